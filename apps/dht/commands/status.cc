@@ -27,11 +27,16 @@ std::string describe_state(const ClusterStatus& status, const MemberRow& member)
 
 std::string first_line(const ClusterStatus& status, const std::string& fault) {
   const std::size_t full = status.warnings("puts_refused").size();
-  std::string risk = status.copy_faults("different").empty() ? ""
-                     : full == 0                             ? "copies differ."
-                                                             : "copies differ, and ";
-  if (full != 0) risk += fmt::format("puts are refused: {} full.", counted(full, "member is", "members are"));
-  if (risk.empty()) return fault.empty() ? "Healthy." : "Not healthy: " + fault;
+  std::vector<std::string> risks;
+  if (!status.warnings("certificate_expired").empty()) {
+    risks.emplace_back("a certificate has expired");
+  } else if (fault.empty() && !status.warnings("certificate_expiring").empty()) {
+    risks.emplace_back("a certificate expires soon");
+  }
+  if (!status.copy_faults("different").empty()) risks.emplace_back("copies differ");
+  if (full != 0) risks.push_back(fmt::format("puts are refused: {} full", counted(full, "member is", "members are")));
+  if (risks.empty()) return fault.empty() ? "Healthy." : "Not healthy: " + fault;
+  const std::string risk = fmt::format("{}.", fmt::join(risks, ", and "));
   return fault.empty() ? "Healthy, but " + risk : fmt::format("Not healthy, and {} {}", risk, fault);
 }
 
@@ -73,7 +78,10 @@ std::vector<std::string> copy_fault_messages(const ClusterStatus& status) {
 /// A loss that does not fit has a warning.
 void print_room_for_loss(const ClusterStatus& status) {
   const Json fits = status.json().value("room_for_loss", Json::object());
-  const bool lacks_room = status.warnings().size() > status.warnings("wrong_clock").size();
+  std::size_t other_warnings = 0;
+  for (const char* kind : {"wrong_clock", "certificate_expiring", "certificate_expired"})
+    other_warnings += status.warnings(kind).size();
+  const bool lacks_room = status.warnings().size() > other_warnings;
   if (fits.empty() || fits.at("member") != true || lacks_room) return;
   print_line(fmt::format("\nThere is room for the {} of any one member{}.",
                          status.json().at("replicas") == 1 ? "leave" : "loss",
@@ -143,6 +151,8 @@ struct NextStop {
 };
 
 NextStop choose_next_stop(const ClusterStatus& status, const Invocation& call) {
+  if (const auto expired = status.warnings("certificate_expired"); !expired.empty())
+    return {.obstacle = expired.front()};
   const std::vector<CopyFaultRow> damages = status.copy_faults("damaged");
   for (const CopyFaultRow& damage : damages) {
     if (damage.stage == "replaceable" && awaits_restart(status.member(damage.member), call))

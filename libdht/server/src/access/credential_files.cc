@@ -7,6 +7,7 @@
 
 #include <dht/text.h>
 
+#include "access/authority_expiry.h"
 #include "access/secret_file.h"
 
 namespace dhtd {
@@ -85,6 +86,8 @@ std::string CredentialFiles::apply_certificate(const std::vector<std::string>& t
   const dht::TlsCredentials credentials{dht::decode_text(texts[0]), dht::decode_text(texts[1]),
                                         has_authority ? dht::decode_text(texts[2]) : ""};
   tls_ ? tls_->replace(credentials) : void(tls_ = dht::make_tls_context(credentials));
+  authority_expiry_ = access::find_authority_expiry(credentials.certificate, credentials.authorities);
+  earliest_expiry_ = std::min(tls_->certificate_expiry(), authority_expiry_.value_or(std::chrono::sys_seconds::max()));
   return {};
 }
 

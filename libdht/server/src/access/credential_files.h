@@ -1,6 +1,7 @@
 // CredentialFiles: the tokens, the cluster secret and the certificate that the options name, kept up to date.
 //
-// Thread rule: one thread calls `watch_tokens` and `poll`. The const methods may be called from any thread.
+// Thread rule: one thread calls `watch_tokens` and `poll`. Only this thread may call `tokens` and
+// `authority_expiry`. The other const methods may be called from any thread.
 #pragma once
 
 #include <atomic>
@@ -29,12 +30,18 @@ class CredentialFiles {
   /// Gives `control` the tokens, now and after each change.
   void watch_tokens(access::AccessControl& control);
   void poll();
-  bool empty() const noexcept { return files_.empty(); }
 
   const dht::PeerSecurity& peer_security() const noexcept { return peer_security_; }
   std::optional<std::chrono::sys_seconds> certificate_expiry() const {
     return tls_ ? std::optional(tls_->certificate_expiry()) : std::nullopt;
   }
+  /// See access::find_authority_expiry.
+  std::optional<std::chrono::sys_seconds> authority_expiry() const noexcept { return authority_expiry_; }
+  /// Of the certificate and its authority.
+  std::optional<std::chrono::sys_seconds> earliest_expiry() const {
+    return tls_ ? std::optional(earliest_expiry_.load()) : std::nullopt;
+  }
+  const std::vector<access::Token>& tokens() const noexcept { return tokens_; }
   /// See WatchedFiles::is_refused.
   bool has_refused_file() const noexcept { return has_refused_file_; }
 
@@ -48,6 +55,8 @@ class CredentialFiles {
   access::AccessControl* control_ = nullptr;
   std::shared_ptr<dht::HmacSecret> secret_;
   std::shared_ptr<dht::ReplaceableTlsContext> tls_;
+  std::optional<std::chrono::sys_seconds> authority_expiry_;
+  std::atomic<std::chrono::sys_seconds> earliest_expiry_{std::chrono::sys_seconds()};
   dht::PeerSecurity peer_security_;
   std::list<WatchedFiles> files_;
   std::atomic<bool> has_refused_file_ = false;

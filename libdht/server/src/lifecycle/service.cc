@@ -20,6 +20,7 @@
 #include "base/handler_scope.h"
 #include "base/threads.h"
 #include "http/http_protocol.h"
+#include "lifecycle/own_facts.h"
 #include "lifecycle/start_log.h"
 #include "metrics/metrics_page.h"
 #include "native/native_protocol.h"
@@ -145,6 +146,7 @@ Service::Service(const dht::ServerOptions& options, const dht::ServerParts& part
       serving_(options.threads),
       scheduler_(std::in_place, serving_.front()),
       activity_({meter_options().now, wall_ms, log_, options.slow, options.logs_slow_keys}) {
+  log_version_and_storage(options, parts);
   if (options.lua) script_threads_.emplace(dht::base::quick_script_threads(options.threads));
   std::vector<listener::ListenerPort> ports = open_ports();
   const listener::ListeningSockets& bound = ports.front().sockets;
@@ -200,7 +202,8 @@ Service::Service(const dht::ServerOptions& options, const dht::ServerParts& part
                   .before_database_write = [this] { redis_->database_marker.note_write(*table_, steady_now()); },
                   .flush_needs_operate = options.flush_needs_operate,
                   .query_plus_is_blank = options.query_plus_is_blank,
-                  .log = log_});
+                  .log = log_,
+                  .doctor = &*doctor_});
   redis_.emplace(redis_parts());
   redis_->accounts = &*access_;
   if (script_threads_) redis_->lua = &script_router_.emplace(*redis_, *script_threads_, node_->inspection().queries);
@@ -211,6 +214,7 @@ Service::Service(const dht::ServerOptions& options, const dht::ServerParts& part
   log_start(options_, parts, bound);
   log_(dht::LogLevel::info, fmt::format("listening on {} as \"{}\"",
                                         to_string(dht::Address{bare_host(options_.host), bound.port}), node_->name()));
+  log_copies_and_page(options_, *node_, bound);
 
   listener::ListenerOptions serve;
   serve.tls = credentials_.peer_security().tls;
@@ -335,6 +339,13 @@ void Service::open_reports() {
                     [this, &inspection](std::string question, std::optional<std::string> only, auto handler) {
                       inspection.queries.ask(node_->map(), std::move(question), std::move(only), std::move(handler));
                     });
+  doctor_.emplace(doctor::Doctor::Parts{
+      .admin = *admin_,
+      .members = inspection.queries,
+      .scheduler = *report_scheduler_,
+      .own_facts = [this] { return own_facts(options_, credentials_, *storage_, admin_->status()); },
+      .wall_clock = [] { return std::chrono::floor<std::chrono::seconds>(std::chrono::system_clock::now()); },
+      .log = log_});
   inspection.queries.set_answerer(std::bind_front(&Service::answer_member, this));
 }
 
@@ -344,6 +355,7 @@ void Service::give_back_scripts() {
 
 void Service::answer_member(const std::string& question, dht::Function<void(std::string)> reply) {
   if (redis::is_sentinel_gossip(question)) return reply(sentinel_port_ ? sentinel_port_->answer(question) : "");
+  if (doctor::is_doctor_message(question)) return doctor_->answer(question, std::move(reply));
   if (!redis::is_script_question(question)) return reporter_->answer(question, std::move(reply));
   script_router_ ? script_router_->answer(question, std::move(reply)) : reply({});
 }
@@ -369,12 +381,13 @@ std::string Service::metrics_page() const {
                                 .request_memory_bytes = request_memory_->used_bytes(),
                                 .request_memory_limit_bytes = request_memory_->limit_bytes(),
                                 .storage_free_bytes = has_no_disk ? std::nullopt : std::optional(free_bytes),
-                                .certificate_expiry = credentials_.certificate_expiry(),
+                                .certificate_expiry = credentials_.earliest_expiry(),
                                 .has_refused_file = credentials_.has_refused_file(),
                                 .process = metrics::read_process_usage(),
                                 .open_descriptors = metrics::count_open_descriptors(),
                                 .started = started_,
-                                .collection_fill_ratio = collection_fill_.ratio(collection_bytes)});
+                                .collection_fill_ratio = collection_fill_.ratio(collection_bytes),
+                                .certificate_warnings = doctor_->certificate_warnings()});
 }
 
 void Service::repeat(asio::steady_timer& timer, std::chrono::milliseconds interval, std::function<void()> task) {
@@ -478,8 +491,10 @@ std::optional<dht::Status> Service::run() {
     if (sentinel_port_) sentinel_port_->tick();
     give_back_scripts();
   });
-  if (!credentials_.empty())
-    repeat(credentials_timer_, CredentialFiles::kPollInterval, [this] { credentials_.poll(); });
+  repeat(credentials_timer_, CredentialFiles::kPollInterval, [this] {
+    credentials_.poll();
+    doctor_->tick(node_->name(), own_expiries(credentials_));
+  });
   repeat(large_values_timer_, kLargeValuesPeriod, [this] { node_->inspection().large_values.begin_period(); });
   repeat(collection_fill_timer_, kCollectionFillInterval,
          [this] { collection_fill_.check(node_->inspection().large_values.largest_collection_bytes(), steady_now()); });

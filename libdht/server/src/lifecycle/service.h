@@ -29,6 +29,7 @@
 #include "admin/node_cluster_admin.h"
 #include "admin/service_state.h"
 #include "config/descriptor_budget.h"
+#include "doctor/doctor.h"
 #include "lifecycle/closable_table.h"
 #include "lifecycle/stop_sequence.h"
 #include "listener/listener.h"
@@ -118,6 +119,7 @@ class Service {
   std::unique_ptr<listener::Listener> listener_;
   std::optional<dht::AsioScheduler> report_scheduler_{std::in_place, control_};
   std::optional<activity::Reporter> reporter_;
+  std::optional<doctor::Doctor> doctor_;
   std::optional<ProgramRoutes> program_routes_;
   std::unique_ptr<HttpRouter> router_;
   std::optional<redis::RedisService> redis_;

@@ -1,6 +1,7 @@
 #include "lifecycle/start_log.h"
 
 #include <algorithm>
+#include <filesystem>
 #include <string>
 
 #include <fmt/format.h>
@@ -26,7 +27,38 @@ std::string_view warning_for_public_address(const dht::ServerOptions& options) {
                                              : "but their clients are refused. Start with --tokens, or with --insecure";
 }
 
+std::string describe_storage(const dht::ServerOptions& options, const dht::ServerParts& parts) {
+  if (parts.storage)
+    return fmt::format("in the program's storage, which is {}durable", parts.storage->is_durable() ? "" : "not ");
+  if (options.data_dir.empty()) return "only in memory (option --data-dir)";
+  std::error_code error;
+  const std::string path = std::filesystem::absolute(options.data_dir, error).string();
+  return fmt::format("in {}{}", error ? options.data_dir : path, options.sync_answers ? "" : ", without syncs");
+}
+
+std::string describe_copy_counts(const dht::ServerOptions& options, const dht::Node& node) {
+  if (const dht::ClusterMapPtr map = node.map(); node.has_cluster())
+    return fmt::format("{}, minimum {}", map->replicas(), map->copies.wanted_minimum);
+  const std::uint32_t minimum = options.min_copies.value_or(1);
+  return fmt::format("{}, minimum {}, unless this node joins a cluster with other numbers",
+                     options.replicas.value_or(std::max(dht::kDefaultReplicas, minimum + 1)), minimum);
+}
+
 }  // namespace
+
+void log_version_and_storage(const dht::ServerOptions& options, const dht::ServerParts& parts) {
+  options.log(dht::LogLevel::info,
+              fmt::format("dhtd {} keeps its data {}", DHTD_VERSION, describe_storage(options, parts)));
+}
+
+void log_copies_and_page(const dht::ServerOptions& options, const dht::Node& node,
+                         const listener::ListeningSockets& bound) {
+  options.log(dht::LogLevel::info, "copies of each entry: " + describe_copy_counts(options, node));
+  const bool has_address = !options.advertise.empty() || !bound.has_wildcard();
+  options.log(dht::LogLevel::info,
+              fmt::format("web UI: {}://{}/ui/", options.tls == dht::TlsMode::off ? "http" : "https",
+                          to_string(has_address ? node.address() : dht::Address{"localhost", bound.port})));
+}
 
 void warn_of_https(const dht::ServerOptions& options, std::string_view subject, std::string_view addresses) {
   if (!dht::base::has_https_scheme(addresses)) return;

@@ -116,11 +116,10 @@ void write_warnings(PageWriter& page, const MetricsSources& sources) {
   using Kind = dht::Warning::Kind;
   const dht::NodeStatus& status = sources.status;
   page.gauge("dhtd_warnings",
-             "Warnings of a lack of room or a wrong clock, in the whole cluster as this node sees it.");
-  for (int number = 0; number <= static_cast<int>(dht::Warning::kLastKind); ++number) {
-    const auto kind = static_cast<Kind>(number);
-    page.value(std::ranges::count(status.warnings, kind, &dht::Warning::kind), label("kind", to_string(kind)));
-  }
+             "Warnings about room, clocks and certificates, in the whole cluster as this node sees it.");
+  const doctor::Findings warnings = doctor::all_warnings(status, sources.certificate_warnings);
+  for (const std::string_view kind : doctor::warning_kinds())
+    page.value(std::ranges::count(warnings, kind, &doctor::Finding::kind), label("kind", kind));
   const dht::Warning* waiting = find_warning(status, Kind::no_room_for_copies);
   page.gauge("dhtd_partitions_waiting_for_room", "Partitions that need a copy for which no member has room.")
       .value(waiting == nullptr ? 0 : waiting->count);
@@ -228,7 +227,8 @@ void write_waits(PageWriter& page, const MetricsSources& sources) {
 
 void write_process(PageWriter& page, const MetricsSources& sources) {
   if (sources.certificate_expiry) {
-    page.gauge("dhtd_certificate_expiry_timestamp_seconds", "When the first certificate of the chain in use expires.")
+    page.gauge("dhtd_certificate_expiry_timestamp_seconds",
+               "The earliest expiry of the chain in use and its authority.")
         .value(sources.certificate_expiry->time_since_epoch().count());
   }
   page.gauge("dhtd_credentials_refused", "1 while a changed file of tokens, secrets or certificates cannot be used.")

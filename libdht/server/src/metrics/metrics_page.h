@@ -13,6 +13,7 @@
 #include <dht/node.h>
 
 #include "access/audit_log.h"
+#include "doctor/warnings.h"
 #include "metrics/process_usage.h"
 #include "metrics/request_metrics.h"
 
@@ -41,6 +42,7 @@ struct MetricsSources {
   std::uint64_t open_descriptors;
   std::chrono::system_clock::time_point started;
   double collection_fill_ratio = 0;
+  doctor::Findings certificate_warnings{};
 };
 
 std::string metrics_page(const MetricsSources& sources);

@@ -13,6 +13,7 @@
 #include "base/assert.h"
 #include "http/target.h"
 #include "http/text.h"
+#include "routes/doctor_report.h"
 #include "routes/parameter_reader.h"
 #include "routes/partition_json.h"
 #include "routes/readiness.h"
@@ -104,6 +105,9 @@ void ClusterHandler::handle(HttpOperation operation, const http::Request& reques
       return set_copies(request, std::move(responder));
     case HttpOperation::verify:
       return verify(request, std::move(responder));
+    case HttpOperation::doctor:
+      if (doctor_ == nullptr) return responder.fail({503, "not_applied", "This server cannot ask the other members."});
+      return send_doctor_report(*doctor_, request, std::move(responder));
     default:
       DHT_ASSERT(operation == HttpOperation::peer);
       return take_peer(request, std::move(responder));
@@ -248,7 +252,15 @@ void ClusterHandler::where(const http::Request& request, Responder responder) {
   responder.send({200, ContentType::json, 0, {}, partition_to_json(status, partition)});
 }
 
+doctor::Findings ClusterHandler::certificate_warnings() const {
+  return doctor_ != nullptr ? doctor_->certificate_warnings() : doctor::Findings();
+}
+
 void ClusterHandler::safe_to_stop(Responder responder) {
+  // The cluster then depends on its open connections, which a restart would close.
+  for (const doctor::Finding& warning : certificate_warnings()) {
+    if (warning.kind == doctor::kCertificateExpired) return responder.fail({503, "not_safe_to_stop", warning.message});
+  }
   const std::string reason = why_not_safe_to_stop(current_status(admin_, state_));
   if (!reason.empty()) return responder.fail({503, "not_safe_to_stop", reason});
   responder.send({200, ContentType::text, 0, {}, "safe\n"});
@@ -259,8 +271,9 @@ void ClusterHandler::status(Responder responder) {
                               std::error_code error, const dht::ClusterStatisticsPtr& statistics) mutable {
     if (error == dht::Errc::stopped) return;  // the responder's destructor answers
     const dht::ClusterStatistics none;
-    responder.send(
-        {200, ContentType::json, 0, {}, to_json(current_status(admin_, state_), statistics ? *statistics : none)});
+    const std::string json =
+        to_json(current_status(admin_, state_), statistics ? *statistics : none, certificate_warnings());
+    responder.send({200, ContentType::json, 0, {}, json});
   });
 }
 

@@ -7,6 +7,7 @@
 
 #include "admin/cluster_admin.h"
 #include "admin/service_state.h"
+#include "doctor/doctor.h"
 #include "http/responder.h"
 #include "routes/routes.h"
 
@@ -17,15 +18,17 @@ bool asks_for_upgrade(const http::Request& request, std::string_view protocol) n
 
 class ClusterHandler {
  public:
-  /// All arguments must outlive the handler.
-  ClusterHandler(ClusterAdmin& admin, const SharedServiceState& state, access::AuditLog& audit) noexcept
-      : admin_(admin), state_(state), audit_(audit) {}
+  /// All arguments must outlive the handler. `doctor` may be null.
+  ClusterHandler(ClusterAdmin& admin, const SharedServiceState& state, access::AuditLog& audit,
+                 doctor::Doctor* doctor) noexcept
+      : admin_(admin), state_(state), audit_(audit), doctor_(doctor) {}
 
   /// `operation` must be that of a route below /dht/.
   void handle(HttpOperation operation, const http::Request& request, http::Responder responder);
 
  private:
   dht::StatusHandler audited(const std::string& change, const http::Request& request, dht::StatusHandler handler);
+  doctor::Findings certificate_warnings() const;
   void peers(http::Responder responder);
   void status(http::Responder responder);
   void partitions(http::Responder responder);
@@ -43,6 +46,7 @@ class ClusterHandler {
   ClusterAdmin& admin_;
   const SharedServiceState& state_;
   access::AuditLog& audit_;
+  doctor::Doctor* const doctor_;
 };
 
 }  // namespace dhtd

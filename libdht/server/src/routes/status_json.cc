@@ -56,15 +56,17 @@ Json symptoms_to_json(const dht::NodeStatus& status) {
   return list;
 }
 
-Json warnings_to_json(const dht::NodeStatus& status) {
+Json warnings_to_json(const doctor::Findings& warnings) {
   Json list = Json::array();
-  for (const dht::Warning& warning : status.warnings) {
-    Json& entry = list.emplace_back(Json{{"kind", to_string(warning.kind)}});
-    if (warning.node) entry["node"] = name_of(*status.map, warning.node);
-    entry["count"] = warning.count;
-    entry["missing_bytes"] = warning.missing_bytes;
-    if (warning.kind == dht::Warning::Kind::wrong_clock) entry["clock_ahead_ms"] = warning.clock_ahead_ms;
-    entry["message"] = dht::describe(warning, *status.map);
+  for (const doctor::Finding& warning : warnings) {
+    Json& entry = list.emplace_back(Json{{"kind", warning.kind}});
+    if (!warning.members.empty()) entry["node"] = warning.members.front();
+    const dht::Warning figures =
+        warning.figures.value_or(dht::Warning{.count = static_cast<std::uint32_t>(warning.members.size())});
+    entry["count"] = figures.count;
+    entry["missing_bytes"] = figures.missing_bytes;
+    if (figures.kind == dht::Warning::Kind::wrong_clock) entry["clock_ahead_ms"] = figures.clock_ahead_ms;
+    entry["message"] = warning.message;
   }
   return list;
 }
@@ -205,7 +207,8 @@ Json to_json(const dht::SearchView& search) {
 
 }  // namespace
 
-std::string to_json(const dht::NodeStatus& status, const dht::ClusterStatistics& statistics) {
+std::string to_json(const dht::NodeStatus& status, const dht::ClusterStatistics& statistics,
+                    const doctor::Findings& certificate_warnings) {
   Json json;
   json["name"] = status.name;
   json["id"] = to_string(status.id);
@@ -228,7 +231,7 @@ std::string to_json(const dht::NodeStatus& status, const dht::ClusterStatistics&
   if (status.search) json["search"] = to_json(*status.search);
   if (!status.other_cluster.empty()) json["other_cluster"] = status.other_cluster;
   json["symptoms"] = symptoms_to_json(status);
-  json["warnings"] = warnings_to_json(status);
+  json["warnings"] = warnings_to_json(doctor::all_warnings(status, certificate_warnings));
   json["copy_faults"] = copy_faults_to_json(status);
   json["room_for_loss"] = room_for_loss_to_json(status, statistics);
   if (!status.outage.empty()) json["outage"] = status.outage;

@@ -7,9 +7,12 @@
 
 #include <dht/node.h>
 
+#include "doctor/warnings.h"
+
 namespace dhtd {
 
 /// `statistics` is empty if the leader has not answered.
-std::string to_json(const dht::NodeStatus& status, const dht::ClusterStatistics& statistics);
+std::string to_json(const dht::NodeStatus& status, const dht::ClusterStatistics& statistics,
+                    const doctor::Findings& certificate_warnings);
 
 }  // namespace dhtd

@@ -14,6 +14,8 @@ const WARNING_TITLES = {
   no_room_for_member_loss: 'no room to lose a member',
   no_room_for_zone_loss: 'no room to lose a zone',
   wrong_clock: 'a clock is wrong',
+  certificate_expired: 'a certificate has expired',
+  certificate_expiring: 'a certificate expires soon',
 };
 const COPY_FAULT_TITLES = { damaged: 'Damaged file', suspect: 'Keys wait for a member' };
 const MOST_SYMPTOMS_SHOWN = 5;
@@ -76,14 +78,17 @@ export function healthOf(status) {
   const { warnings = [] } = status;
   const title = warnings.map(({ kind }) => WARNING_TITLES[kind]).find(Boolean);
   if (!title) return health;
-  const tone = health.tone === 'bad' || warnings[0].kind === 'puts_refused' ? 'bad' : 'warning';
+  const failsRequests = ['puts_refused', 'certificate_expired'].includes(warnings[0].kind);
+  const tone = health.tone === 'bad' || failsRequests ? 'bad' : 'warning';
   return { ...health, tone, text: `${health.text} · ${title}` };
 }
 
 /** A possible loss, differing copies, and the first warning of each kind. A node of version 0.4.0 reports no warnings. */
 export function noticeOf(status) {
   const { possible_loss: possibleLoss, warnings = [] } = status;
-  const messages = Array.from(Map.groupBy(warnings, ({ kind }) => kind).values(), ([first, ...others]) =>
+  // A warning about certificates already names all its members.
+  const topicOf = ({ kind, message }) => (kind.startsWith('certificate_') ? message : kind);
+  const messages = Array.from(Map.groupBy(warnings, topicOf).values(), ([first, ...others]) =>
     first.message + (others.length > 0 ? ` The same holds for ${counted(others.length, 'more member')}.` : ''));
   return [possibleLoss, ...differencesOf(status).map(({ message }) => message), ...messages].filter(Boolean).join('\n');
 }

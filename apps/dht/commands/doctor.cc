@@ -1,0 +1,50 @@
+// The command `doctor`: prints what is unsafe in the cluster. The rules are in the server.
+#include <string>
+
+#include <fmt/format.h>
+
+#include "cluster_status.h"
+#include "commands/commands.h"
+#include "output.h"
+
+namespace dht_tool {
+namespace {
+
+Json fetch_doctor_report(HttpClient& client) try {
+  return client.get_json("/dht/doctor");
+} catch (const CommandError& error) {
+  if (error.http_status() != 404) throw;
+  throw CommandError(ExitCode::refused,
+                     "Nothing was checked: the node runs an older release, which has no /dht/doctor. Upgrade it, or "
+                     "ask another member.");
+}
+
+}  // namespace
+
+void run_doctor(const Invocation& call) {
+  HttpClient client(call.server);
+  const Json report = fetch_doctor_report(client);
+  const Json& findings = report.at("findings");
+  if (call.json) {
+    print_line(report.dump());
+  } else {
+    for (const Json& finding : findings)
+      print_line(
+          fmt::format("{}: {}\n", finding.at("kind").get<std::string>(), finding.at("message").get<std::string>()));
+    for (const Json& message : report.at("not_checked"))
+      print_line("Not checked: " + message.get<std::string>());
+  }
+  const std::string checked = counted(report.at("checked").size(), "member", "members");
+  if (!findings.empty()) {
+    throw CommandError(ExitCode::negative_answer,
+                       fmt::format("Checked {}, and found {}.", checked, counted(findings.size(), "risk", "risks")));
+  }
+  if (report.at("safe") != true) {
+    throw CommandError(ExitCode::unavailable,
+                       "No risk was found, but a part of the cluster is not checked. Check again when all members are "
+                       "ready and run this release.");
+  }
+  if (!call.quiet && !call.json) print_line(fmt::format("Checked {}, and found nothing unsafe.", checked));
+}
+
+}  // namespace dht_tool

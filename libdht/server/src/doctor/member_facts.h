@@ -1,0 +1,55 @@
+// MemberFacts: what only a member's own server knows of its safety. The facts travel in queries between members, so
+// their tags never change.
+//
+// Thread rule: plain values and pure functions.
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include <dht/types.h>
+
+namespace dhtd::doctor {
+
+struct Expiries {
+  std::optional<std::chrono::sys_seconds> certificate{};  ///< none without TLS
+  std::optional<std::chrono::sys_seconds> authority{};    ///< none if no file names the certificate's authority
+
+  bool operator==(const Expiries&) const = default;
+};
+
+struct MemberFacts {
+  dht::NodeId id{};
+  Expiries expiries{};
+  bool skips_syncs = false;
+  bool requires_tls = false;
+  bool refuses_after_leave = false;
+  bool has_refused_file = false;
+  std::uint64_t scrub_age_ms = 0;
+  std::uint64_t scrub_interval_ms = 0;
+  std::string tokens_digest{};                   ///< empty without --tokens; never shown
+  std::string operators_with_prefix{};           ///< the names of such tokens, as `list_names` gives them
+  std::map<std::string, std::string> options{};  ///< by flag: the values that all members should share
+
+  bool operator==(const MemberFacts&) const = default;
+};
+
+struct Message {
+  /// A `notice` has only the sender's id and expiries.
+  enum class Kind : std::uint8_t { question, answer, notice };
+
+  Kind kind = Kind::question;
+  MemberFacts facts{};
+
+  bool operator==(const Message&) const = default;
+};
+
+bool is_doctor_message(std::string_view bytes) noexcept;
+std::string encode_message(const Message& message);
+std::optional<Message> decode_message(std::string_view bytes);
+
+}  // namespace dhtd::doctor

@@ -1,0 +1,97 @@
+#include "doctor/warnings.h"
+
+#include <algorithm>
+#include <utility>
+
+#include <fmt/format.h>
+
+namespace dhtd::doctor {
+namespace {
+
+struct ExpiringFile {
+  std::optional<std::chrono::sys_seconds> Expiries::*expiry;
+  std::string_view name;
+  std::string_view cure;
+};
+
+constexpr ExpiringFile kExpiringFiles[] = {
+    {&Expiries::authority, "certificate authority",
+     "Add a new authority to the file of --tls-authority on all members and clients, and then replace the "
+     "certificates"},
+    {&Expiries::certificate, "certificate", "Replace the files of --tls-certificate and --tls-key"}};
+
+std::string utc_minute_of(std::chrono::sys_seconds time) {
+  const auto day = std::chrono::floor<std::chrono::days>(time);
+  const std::chrono::year_month_day date(day);
+  const auto minutes = (time - day) / std::chrono::minutes(1);
+  return fmt::format("{}-{:02}-{:02} {:02}:{:02} UTC", static_cast<int>(date.year()),
+                     static_cast<unsigned>(date.month()), static_cast<unsigned>(date.day()), minutes / 60,
+                     minutes % 60);
+}
+
+std::string describe_expiry(const ExpiringFile& file, const std::vector<std::string>& names,
+                            const std::vector<std::chrono::sys_seconds>& times, bool has_expired) {
+  const auto [first, last] = std::ranges::minmax(times);
+  const std::string from = utc_minute_of(first);
+  const std::string to = utc_minute_of(last);
+  return fmt::format(
+      "The {} of {} {} {}. {} fail, and a restarted member may not be able to return. {}; no restart is needed.",
+      file.name, list_names(names), has_expired ? "expired" : "expires",
+      from == to ? "on " + from : fmt::format("between {} and {}", from, to),
+      has_expired ? "New TLS connections" : "After that, new TLS connections", file.cure);
+}
+
+}  // namespace
+
+std::string list_names(const std::vector<std::string>& names) {
+  constexpr std::size_t kMostNamed = 5;
+  std::string text;
+  for (std::size_t i = 0; i < std::min(names.size(), kMostNamed); ++i) {
+    if (i > 0) text += i + 1 == names.size() ? " and " : ", ";
+    text += fmt::format("\"{}\"", names[i]);
+  }
+  return names.size() > kMostNamed ? fmt::format("{} and {} more", text, names.size() - kMostNamed) : text;
+}
+
+Findings check_certificates(const std::vector<Member>& members, std::chrono::sys_seconds now) {
+  Findings findings;
+  for (const bool has_expired : {true, false}) {
+    for (const ExpiringFile& file : kExpiringFiles) {
+      std::vector<std::string> names;
+      std::vector<std::chrono::sys_seconds> times;
+      for (const Member& member : members) {
+        const auto& expiry = member.facts.expiries.*file.expiry;
+        if (!expiry || *expiry >= now + kExpiryWarningTime || (*expiry <= now) != has_expired) continue;
+        names.push_back(member.name);
+        times.push_back(*expiry);
+      }
+      if (names.empty()) continue;
+      std::ranges::sort(names);
+      findings.push_back({has_expired ? kCertificateExpired : kCertificateExpiring, names,
+                          describe_expiry(file, names, times, has_expired)});
+    }
+  }
+  return findings;
+}
+
+Findings all_warnings(const dht::NodeStatus& status, const Findings& certificates) {
+  const auto expiring = std::ranges::find(certificates, kCertificateExpiring, &Finding::kind);
+  Findings warnings(certificates.begin(), expiring);
+  for (const dht::Warning& warning : status.warnings) {
+    Finding finding{to_string(warning.kind), {}, dht::describe(warning, *status.map), warning};
+    const dht::NodeRecord* node = status.map->find(warning.node);
+    if (warning.node) finding.members.push_back(node != nullptr ? node->name : to_string(warning.node));
+    warnings.push_back(std::move(finding));
+  }
+  warnings.insert(warnings.end(), expiring, certificates.end());
+  return warnings;
+}
+
+std::vector<std::string_view> warning_kinds() {
+  std::vector<std::string_view> kinds{kCertificateExpired, kCertificateExpiring};
+  for (int number = 0; number <= static_cast<int>(dht::Warning::kLastKind); ++number)
+    kinds.push_back(to_string(static_cast<dht::Warning::Kind>(number)));
+  return kinds;
+}
+
+}  // namespace dhtd::doctor

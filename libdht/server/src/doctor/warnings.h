@@ -1,0 +1,46 @@
+// Finding: a risk and its cure. The warnings are the findings that arise while a cluster runs. The status, the metrics
+// and `dht doctor` all take them from here.
+//
+// Thread rule: plain values and pure functions.
+#pragma once
+
+#include <chrono>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include <dht/node.h>
+
+#include "doctor/member_facts.h"
+
+namespace dhtd::doctor {
+
+inline constexpr std::string_view kCertificateExpired = "certificate_expired";
+inline constexpr std::string_view kCertificateExpiring = "certificate_expiring";
+inline constexpr std::chrono::days kExpiryWarningTime{14};
+
+struct Finding {
+  std::string_view kind{};             ///< a literal, on which programs rely
+  std::vector<std::string> members{};  ///< empty if the finding is about the whole cluster
+  std::string message{};
+  std::optional<dht::Warning> figures{};  ///< if the finding is a warning of the node
+};
+using Findings = std::vector<Finding>;
+
+struct Member {
+  std::string name{};
+  MemberFacts facts{};
+};
+
+/// Such as `"a", "b", "c", "d", "e" and 7 more`.
+std::string list_names(const std::vector<std::string>& names);
+
+/// At most four findings, those of kCertificateExpired first.
+Findings check_certificates(const std::vector<Member>& members, std::chrono::sys_seconds now);
+
+/// Merges the node's warnings with the result of `check_certificates`, the most important first.
+Findings all_warnings(const dht::NodeStatus& status, const Findings& certificates);
+std::vector<std::string_view> warning_kinds();
+
+}  // namespace dhtd::doctor

@@ -1,0 +1,20 @@
+// What this server tells the doctors of all members.
+//
+// Thread rule: call these functions on the thread that polls `credentials`.
+#pragma once
+
+#include <dht/node.h>
+#include <dht/server_options.h>
+
+#include "access/credential_files.h"
+#include "doctor/member_facts.h"
+
+namespace dhtd {
+
+doctor::Expiries own_expiries(const CredentialFiles& credentials);
+
+/// `options` must be `completed`.
+doctor::MemberFacts own_facts(const dht::ServerOptions& options, const CredentialFiles& credentials,
+                              const dht::Storage& storage, const dht::NodeStatus& status);
+
+}  // namespace dhtd

@@ -1,0 +1,78 @@
+"""`dht doctor`, the warnings about certificates, and the first lines of the log."""
+import json
+import os
+import unittest
+from unittest import mock
+
+from security.support.credentials import Authority, Certificate, Secret, Tokens, replace_file, run
+from tool_case import NO, REFUSED, UNAVAILABLE, ToolTest
+
+
+class Doctor(ToolTest):
+
+    def kinds(self, node):
+        return {finding["kind"] for finding in json.loads(node.get("/dht/doctor"))["findings"]}
+
+    def wait_for_warnings(self, node, *kinds):
+        self.servers.wait_for(f"{node} warns of {kinds}",
+                              lambda: tuple(warning["kind"] for warning in node.status()["warnings"]) == kinds)
+
+    def test_unsafe_settings_are_named(self):
+        a = self.node(name="a")
+        b = self.node("--flush-role=operate", name="b", join=a)
+        self.servers.wait_until_safe([a, b])
+        self.assertEqual(self.kinds(a), {"in_memory", "one_copy", "zone_loss", "serves_after_leave", "no_tokens",
+                                         "no_tls", "options_differ"})
+        self.assertIn(b'operate on "b"; write on "a"', self.dht(a, "doctor", code=NO, says="found 7 risks"))
+        for words in ("keeps its data only in memory", "each entry: 2, minimum 1", f"http://{a.address}/ui/"):
+            self.assertIn(words, a.log())
+
+    @unittest.skipUnless(os.environ.get("HAS_ROCKSDB"), "needs RocksDB")
+    def test_a_safe_cluster_becomes_unsafe(self):
+        tokens, secret = Tokens(self.directory / "tokens"), Secret(self.directory / "secret")
+        authority = Authority(self.directory / "authority.pem")
+        certificate = Certificate(self.directory / "node.pem", authority, days=20)
+        self.enterContext(mock.patch.dict(os.environ, DHT_TOKEN=tokens.admin, DHT_TLS_AUTHORITY=str(authority.path)))
+        nodes = []
+        for name in "abc":
+            replace_file(self.directory / f"{name}.pem", authority.path.read_text())
+            nodes.append(self.node(*tokens.options, *secret.options, *certificate.options, "--refuse-after-leave",
+                                   f"--tls-authority={self.directory / name}.pem", f"--zone={name}", "--replicas=3",
+                                   name=name, join=nodes[0] if nodes else None, on_disk=True,
+                                   access={"token": tokens.admin, "tls": authority.client_context()}))
+        a, _, c = nodes
+        self.servers.wait_until_safe(nodes)
+        self.dht(a, "set-copies", "--replicas", "3", "--min", "2")
+        self.servers.wait_for("nothing is found", lambda: not self.kinds(a))
+        self.assertEqual(self.dht(a, "doctor"), b"Checked 3 members, and found nothing unsafe.\n")
+
+        def renew_authority_of_c(days):
+            replace_file(self.directory / "c.pem",
+                         run("openssl", "x509", "-in", authority.path, "-key", authority.key_path, "-days", str(days)))
+
+        renew_authority_of_c(3)
+        self.wait_for_warnings(a, "certificate_expiring")
+        self.assertIn(b"Healthy, but a certificate expires soon.", self.dht(a, "status"))
+        self.assertEqual(a.metric("dhtd_warnings", kind="certificate_expiring"), 1)
+        self.servers.wait_for("c logs it", lambda: 'authority of "c" expires' in c.log())
+        self.servers.wait_for("a may stop", lambda: a.get("/dht/safe-to-stop"))
+        renew_authority_of_c(0)
+        self.wait_for_warnings(a, "certificate_expired")
+        self.assertIn(b"expired", a.request("GET", "/dht/safe-to-stop").body)
+        self.dht(a, "stop-next", "--timeout=3", code=UNAVAILABLE, says="expired")
+        renew_authority_of_c(30)
+        self.wait_for_warnings(a)
+
+        team = tokens.add("shop", "operate", "shop/")
+        self.servers.wait_for("the token is found", lambda: self.kinds(a) == {"operate_with_prefix"})
+        with mock.patch.dict(os.environ, DHT_TOKEN=team):
+            self.dht(a, "doctor", code=REFUSED, says="without a prefix")
+
+        c.kill()
+        report = json.loads(self.dht(a, "doctor", "--json", code=NO))
+        self.assertEqual(report["checked"], ["a", "b"])
+        self.assertIn('"c"', report["not_checked"][0])
+
+
+if __name__ == "__main__":
+    unittest.main()

@@ -1,0 +1,180 @@
+// The rules of `dht doctor`, the notices about certificates, and the expiry of an authority.
+#include "doctor/doctor.h"
+
+#include <random>
+
+#include <doctest/doctest.h>
+
+#include <dht/gnutls.h>
+#include <dht/testing/manual_scheduler.h>
+
+#include "access/authority_expiry.h"
+#include "activity/question.h"
+#include "support/fake_admin.h"
+
+namespace dhtd::doctor {
+namespace {
+
+using std::chrono::days;
+constexpr std::chrono::sys_seconds kToday = std::chrono::sys_days(std::chrono::year(2030) / 3 / 1);
+
+struct SafeCluster {
+  SafeCluster() {
+    for (const char* name : {"a", "b", "c"}) {
+      const dht::NodeId id{facts.size() + 1};
+      nodes.push_back({id, name, {name, 1}, dht::NodeState::active, true});
+      map->voters.push_back(id);
+      facts.push_back({.id = id,
+                       .expiries = {kToday + days(14), kToday + days(14)},
+                       .requires_tls = true,
+                       .refuses_after_leave = true,
+                       .scrub_age_ms = 2000,
+                       .scrub_interval_ms = 1000,
+                       .tokens_digest = "same",
+                       .options = {{"--lua", ""}}});
+    }
+    map->nodes = nodes;
+    map->partitions =
+        std::vector<dht::PartitionRecord>{{.primary = nodes[0].id, .backups = {nodes[1].id, nodes[2].id}}};
+    map->copies = {.replicas = 3, .minimum = 2};
+  }
+
+  Report report() {
+    map->nodes = nodes;
+    std::vector<dht::base::MemberAnswer> answers;
+    for (std::size_t i = 0; i < facts.size(); ++i)
+      answers.push_back({nodes[i].name, encode_message({Message::Kind::answer, facts[i]})});
+    return examine(status, answers, kToday);
+  }
+
+  std::vector<dht::NodeRecord> nodes;
+  std::vector<MemberFacts> facts;
+  std::shared_ptr<dht::ClusterMap> map = std::make_shared<dht::ClusterMap>();
+  dht::NodeStatus status{.name = "a", .id = dht::NodeId{1}, .map = map, .ready = true, .holds_lease = true};
+};
+
+void check_finding(const std::string& kind, const std::string& words, void (*change)(SafeCluster&)) {
+  CAPTURE(kind);
+  SafeCluster cluster;
+  change(cluster);
+  const Findings findings = cluster.report().findings;
+  REQUIRE(findings.size() == 1);
+  CHECK(std::string(findings[0].kind) == kind);
+  CHECK_MESSAGE(findings[0].message.find(words) != std::string::npos, findings[0].message);
+}
+
+TEST_CASE("the doctor has one finding for each risk, and none for a safe cluster") {
+  CHECK(SafeCluster().report().is_safe());
+  const std::string b = "\"b\"";
+  check_finding("in_memory", b, [](auto& c) { c.nodes[1].is_durable = false; });
+  check_finding("one_copy", "--replicas 3 --min 2", [](auto& c) { c.map->copies.minimum = 1; });
+  check_finding("zone_loss", "All copies are in zone \"a\"", [](auto& c) { c.nodes[1].zone = c.nodes[2].zone = "a"; });
+  check_finding("no_sync", b, [](auto& c) { c.facts[1].skips_syncs = true; });
+  check_finding("serves_after_leave", b, [](auto& c) { c.facts[1].refuses_after_leave = false; });
+  check_finding("no_tokens", b, [](auto& c) { c.facts[1].tokens_digest.clear(); });
+  check_finding("no_tls", b, [](auto& c) { c.facts[1].requires_tls = false; });
+  check_finding("credentials_refused", b, [](auto& c) { c.facts[1].has_refused_file = true; });
+  check_finding("old_scrub", b, [](auto& c) { c.facts[1].scrub_age_ms = 2002; });
+  check_finding("old_scrub", "on \"b\",", [](auto& c) {
+    c.facts[0].scrub_interval_ms = c.facts[1].scrub_interval_ms = 0;
+    c.facts[1].scrub_age_ms = 15 * 86'400'000ULL;
+  });
+  check_finding("tokens_differ", "on \"b\" differ", [](auto& c) { c.facts[1].tokens_digest = "other"; });
+  check_finding("operate_with_prefix", "shop", [](auto& c) { c.facts[1].operators_with_prefix = "shop"; });
+  check_finding("options_differ", R"(not set on "a" and "c"; set on "b")", [](auto& c) {
+    c.facts[1].options = {{"--lua", "set"}, {"--of-a-later-release", "1"}};
+  });
+  check_finding("certificate_expiring", "authority of \"b\" expires on 2030-03-14 00:00 UTC",
+                [](auto& c) { c.facts[1].expiries.authority = kToday + days(13); });
+  check_finding("certificate_expired", b, [](auto& c) { c.facts[1].expiries.certificate = kToday; });
+  check_finding("wrong_clock", b, [](auto& c) {
+    c.status.warnings.push_back({dht::Warning::Kind::wrong_clock, c.nodes[1].id});
+  });
+  check_finding("no_room_for_member_loss", b, [](auto& c) {
+    c.status.warnings.push_back({dht::Warning::Kind::no_room_for_member_loss, c.nodes[1].id});
+  });
+  check_finding("copy_fault", b, [](auto& c) { c.status.copy_faults.emplace_back().node = c.nodes[1].id; });
+  check_finding("symptom", "b: sync", [](auto& c) { c.status.symptoms.emplace_back().node = c.nodes[1].id; });
+  check_finding("missing_copies", "7 partitions", [](auto& c) { c.status.under_replicated = 7; });
+}
+
+TEST_CASE_FIXTURE(SafeCluster, "what the doctor could not check is not safe") {
+  CHECK_FALSE(activity::decode_question(encode_message({})).has_value());  // so release 0.4.0 answers "{}"
+  const Report partial = examine(status, {{"b", "{}"}, {"c", "", "is down"}}, kToday);
+  CHECK(partial.not_checked == std::vector<std::string>{"\"b\" runs an older release.", "\"c\" is down."});
+  CHECK(partial.checked.empty());
+  CHECK_FALSE(partial.is_safe());
+  status.ready = false;
+  CHECK_FALSE(report().is_safe());
+}
+
+TEST_CASE_FIXTURE(SafeCluster, "a changed message of a doctor is refused, or survives a round trip") {
+  const Message original{Message::Kind::answer, facts[0]};
+  CHECK(decode_message(encode_message(original)) == original);
+  std::mt19937 random(1);
+  for (int round = 0; round < 1000; ++round) {
+    std::string bytes = encode_message(original);
+    const std::size_t at = random() % bytes.size();
+    bytes[at] = static_cast<char>(random());
+    if (round % 2 == 0) bytes.resize(random() % bytes.size());
+    if (const auto message = decode_message(bytes)) REQUIRE(decode_message(encode_message(*message)) == message);
+  }
+}
+
+struct RecordedQueries final : dht::base::MemberCalls {
+  void ask(dht::ClusterMapPtr, std::string question, std::optional<std::string>,
+           dht::base::MemberAnswersHandler) override {
+    sent.push_back(std::move(question));
+  }
+  void call(dht::ClusterMapPtr, dht::NodeId, std::string, dht::Function<bool()>, CallHandler) override {
+    FAIL("unexpected");
+  }
+  std::vector<std::string> sent;
+};
+
+TEST_CASE_FIXTURE(SafeCluster,
+                  "a doctor announces only a certificate that is about to expire, and forgets old notices") {
+  dhtd::testing::FakeAdmin admin;
+  admin.node_status = status;
+  RecordedQueries queries;
+  dht::testing::ManualScheduler scheduler;
+  int lines = 0;
+  Doctor doctor(
+      {admin, queries, scheduler, {}, [] { return kToday; }, [&](dht::LogLevel, std::string_view) { ++lines; }});
+  const auto tick_after = [&](dht::Duration pause, int days_left) {
+    scheduler.run_for(pause);
+    doctor.tick("a", {.certificate = kToday + days(days_left)});
+    return queries.sent.size();
+  };
+  const std::chrono::seconds moment(1);
+  CHECK(tick_after(moment, 100) == 0);
+  CHECK(tick_after(moment, 1) == 1);
+  CHECK(tick_after(moment, 1) == 1);
+  CHECK(tick_after(Doctor::kNoticeInterval, 1) == 2);
+  CHECK(lines == 1);
+  CHECK(tick_after(Doctor::kLogInterval, 1) == 3);
+  CHECK(lines == 2);
+  CHECK(tick_after(moment, 100) == 4);
+  CHECK(tick_after(Doctor::kLogInterval, 100) == 4);
+
+  for (const dht::NodeId sender : {status.id, nodes[1].id, dht::NodeId{99}})
+    doctor.answer(encode_message({Message::Kind::notice, {sender, {kToday}}}), [](const std::string&) {});
+  tick_after(moment, 100);
+  CHECK(doctor.certificate_warnings().at(0).members == std::vector<std::string>{"b"});
+  tick_after(Doctor::kNoticeLifetime, 100);
+  CHECK(doctor.certificate_warnings().empty());
+}
+
+TEST_CASE("only the authority that has signed a certificate counts for its expiry") {
+  const auto early = dht::issue_certificate(dht::make_authority(days(5)), {"a"}, days(1));
+  const auto late = dht::issue_certificate(dht::make_authority(days(50)), {"a"}, days(1));
+  const std::string both = early.authorities + late.authorities;
+  const auto gap = access::find_authority_expiry(late.certificate, both).value() -
+                   access::find_authority_expiry(early.certificate, both).value();
+  CHECK(std::chrono::round<days>(gap).count() == 45);
+  CHECK_FALSE(access::find_authority_expiry(early.certificate, late.authorities).has_value());
+  CHECK_FALSE(access::find_authority_expiry(early.certificate, "").has_value());
+}
+
+}  // namespace
+}  // namespace dhtd::doctor
