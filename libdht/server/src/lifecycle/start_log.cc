@@ -32,7 +32,7 @@ std::string describe_storage(const dht::ServerOptions& options, const dht::Serve
     return fmt::format("in the program's storage, which is {}durable", parts.storage->is_durable() ? "" : "not ");
   if (options.data_dir.empty()) return "only in memory (option --data-dir)";
   std::error_code error;
-  const std::string path = std::filesystem::absolute(options.data_dir, error).string();
+  const std::string path = std::filesystem::absolute(options.data_dir, error).lexically_normal().string();
   return fmt::format("in {}{}", error ? options.data_dir : path, options.sync_answers ? "" : ", without syncs");
 }
 
