@@ -42,8 +42,8 @@ constexpr const char* kFooter =
     "\n"
     "Exit codes:\n"
     "  0  done\n"
-    "  1  the key is absent, a condition does not hold, verify has\n"
-    "     found a fault, or stop-next has no member left\n"
+    "  1  the key is absent, a condition does not hold, verify or doctor\n"
+    "     has found a fault, or stop-next has no member left\n"
     "  2  wrong usage\n"
     "  3  unavailable or timed out: the command may be retried\n"
     "  4  outcome unknown: the change may have been applied\n"
@@ -303,6 +303,11 @@ void ToolParser::add_cluster_commands() {
          "First wait until all members are active, all copies exist, and\nrebalancing is done");
   add_least_members()->needs("--wait");
   json("Print the answer of /dht/status");
+
+  command("doctor", run_doctor, "Name what is unsafe in the cluster, and the cure",
+          "Changes nothing. Needs the role operate, without a prefix. The exit code is 1 if something is unsafe, and "
+          "otherwise 3 if a member could not be checked.");
+  json("Print the answer of /dht/doctor");
 
   command("verify", run_verify, "Let all members read their files and compare their copies",
           "Needs the role operate. The exit code is 1 if a file is damaged or copies differ, and otherwise 3 if a part "

@@ -162,7 +162,7 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "The certificate of {{ $labels.instance }} expires within 14 days, or a changed file is unusable."
+          summary: "{{ $labels.instance }}: its certificate or authority expires within 14 days, or a file is unusable."
 
       # The first metric comes from dht-backup.service through the node exporter, the others from kube-state-metrics.
       - alert: DhtdBackupOld

@@ -212,6 +212,13 @@ server_operations_sources = files(
   'src/routes/ui.cc',
   'src/access/cluster_hosts.cc',
   'src/access/cluster_recipe.cc',
+  'src/routes/doctor_report.cc',
+  'src/access/authority_expiry.cc',
+  'src/doctor/doctor.cc',
+  'src/doctor/member_facts.cc',
+  'src/doctor/rules.cc',
+  'src/doctor/warnings.cc',
+  'src/lifecycle/own_facts.cc',
 )
 
 server_uses = [asio_dep, cli11_dep, crypto_dep, fmt_dep, json_dep, llhttp_dep]

@@ -12,7 +12,7 @@ import sys
 PARTS_IN_QUOTES = ("base", "codec", "map", "wire", "agreement", "lease", "plan", "leader", "membership", "replica",
                    "storage", "pubsub", "request", "net", "node", "client", "client_server", "coordination")
 SERVER_PARTS = ("admin", "access", "activity", "metrics", "listener", "http", "routes", "redis", "lua", "native",
-                "config", "lifecycle")
+                "doctor", "config", "lifecycle")
 
 # The folders of each part. A file belongs to the first part whose folder it is in.
 PLACES = {
@@ -67,11 +67,12 @@ ALLOWED = {
     "admin": {"base", "contracts", "facade"},
     "access": {"base", "contracts", "pubsub", "gnutls", "server"},
     "activity": {"base", "contracts", "codec", "access"},
-    "metrics": {"base", "contracts", "facade", "admin", "access", "activity"},
+    "doctor": {"base", "contracts", "codec", "facade", "admin"},
+    "metrics": {"base", "contracts", "facade", "admin", "access", "activity", "doctor"},
     "listener": {"base", "contracts", "asio", "net", "access", "activity", "metrics"},
     "http": {"base", "contracts", "access", "listener"},
     "routes": {"base", "contracts", "facade", "wire", "coordination", "server", "admin", "access", "activity", "metrics",
-               "listener", "http"},
+               "listener", "http", "doctor"},
     "redis": {"base", "contracts", "codec", "facade", "pubsub", "admin", "access", "metrics", "listener"},
     "lua": {"base", "contracts", "redis"},
     "native": {"base", "contracts", "facade", "wire", "client_server", "admin", "metrics", "listener"},

@@ -36,6 +36,9 @@ void run_forget(const Invocation& call);
 void run_raise_protocol(const Invocation& call);
 void run_set_copies(const Invocation& call);
 
+// doctor.cc
+void run_doctor(const Invocation& call);
+
 // verify.cc
 void run_verify(const Invocation& call);
 

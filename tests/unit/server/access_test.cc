@@ -38,6 +38,7 @@ const std::map<std::string_view, std::pair<Role, Role>> kRouteRules{
     {"/dht/join", {Role::operate, Role::operate}},
     {"/dht/leave", {Role::operate, Role::operate}},
     {"/dht/forget", {Role::operate, Role::operate}},
+    {"/dht/doctor", {Role::operate, Role::operate}},
     {"/dht/verify", {Role::operate, Role::operate}},
     {"/dht/recover", {Role::operate, Role::operate}},
     {"/dht/snapshot", {Role::observe, Role::observe}},

@@ -43,6 +43,7 @@ struct RouterParts {
   bool flush_needs_operate = false;
   bool query_plus_is_blank = false;
   dht::LogSink log = [](dht::LogLevel, std::string_view) {};
+  doctor::Doctor* doctor = nullptr;
 };
 
 class HttpRouter final : public http::RequestHandler {
@@ -63,7 +64,7 @@ class HttpRouter final : public http::RequestHandler {
 
   const RouterParts parts_;
   EntryHandler entry_{parts_.admin, parts_.limits, parts_.audit};
-  ClusterHandler cluster_{parts_.admin, parts_.state, parts_.audit};
+  ClusterHandler cluster_{parts_.admin, parts_.state, parts_.audit, parts_.doctor};
   std::atomic<bool> has_warned_of_plus_ = false;
 };
 

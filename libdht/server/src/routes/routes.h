@@ -47,6 +47,7 @@ enum class HttpOperation : std::uint8_t {
   raise_protocol,
   set_copies,
   verify,
+  doctor,
   top,
   slow,
   clients,
