@@ -107,6 +107,12 @@ std::optional<std::size_t> find_column(const CsvRow& titles, std::string_view na
 
 bool is_title_row(const CsvRow& row) { return find_column(row, "key") && find_column(row, "value"); }
 
+/// True for 86.400, but not for 0.500 or 1.5ms.
+bool may_group_thousands(std::string_view number) {
+  return number.size() > 4 && number.front() != '0' && number[number.size() - 4] == '.' &&
+         number.find_first_not_of("0123456789.") == std::string_view::npos;
+}
+
 class CsvFormat final : public EntryFormat {
  public:
   CsvFormat(EntrySink& sink, char separator) : sink_(sink), separator_(separator), rows_(separator) {
@@ -146,12 +152,21 @@ class CsvFormat final : public EntryFormat {
       sink_.report.notices.insert("Warning: a line begins with #, and is read as an entry. CSV has no comments.");
     JsonLine entry{.key = std::move(row[key_]), .value = std::move(row[value_])};
     if (ttl_ && !plain_name(row[*ttl_]).empty()) {
-      // Where semicolons separate the fields, a point may separate thousands.
-      if (separator_ == ';' && row[*ttl_].size() > 4 && row[*ttl_].rfind('.') == row[*ttl_].size() - 4)
-        refuse_file("the point in the ttl of line {} may separate thousands. Write whole seconds, or 1500ms", line);
+      if (may_group_thousands(plain_name(row[*ttl_]))) doubt_point(line);
       entry.ttl_s = parse_ttl(row[*ttl_], line);
     }
     sink_.add(std::move(entry), line);
+  }
+
+  /// Spreadsheets use semicolons where a point separates thousands, commas where it does not, and tabs everywhere.
+  void doubt_point(std::uint64_t line) {
+    if (separator_ == ';')
+      refuse_file("the point in the ttl of line {} may separate thousands. Write whole seconds, or 1500ms", line);
+    if (separator_ == ',' || std::exchange(has_doubted_point_, true)) return;
+    sink_.report.notices.insert(
+        fmt::format("Warning: the point in the ttl of line {} is read as a decimal point. If it separates thousands, "
+                    "remove it in all lines, and import with --if always.",
+                    line));
   }
 
   void take_before_entries(CsvRow row) {
@@ -176,6 +191,7 @@ class CsvFormat final : public EntryFormat {
   std::size_t key_ = 0;
   std::size_t value_ = 0;
   std::optional<std::size_t> ttl_;
+  bool has_doubted_point_ = false;
 };
 
 /// Splits without regard to quotes, which is enough to recognize titles.
@@ -202,8 +218,7 @@ std::unique_ptr<EntryFormat> make_csv_format(EntrySink& sink, std::string_view b
   for (const char separator : {',', ';', '\t'}) {
     if (has_title_row(beginning, separator)) return std::make_unique<CsvFormat>(sink, separator);
   }
-  refuse_file(
-      "it is not an export, and neither JSON nor CSV with a title row. If it is CSV, add the first line key,value");
+  return nullptr;
 }
 
 }  // namespace dht_tool

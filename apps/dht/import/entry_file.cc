@@ -8,6 +8,7 @@
 
 #include "command_error.h"
 #include "import/export_checker.h"
+#include "import/json_fault.h"
 #include "output.h"
 
 namespace dht_tool {
@@ -83,15 +84,25 @@ void EntryFile::take_text(std::string_view text, bool is_last) {
     if ((offset == 0 || is_binary) && offset < beginning.size() && beginning.substr(offset).starts_with(signature))
       refuse_file("{}", advice);
   }
-  if (!is_json && reading_ != JsonReading::by_look) refuse_file("it is no JSON. Leave --format out");
   format_ = is_json ? make_json_format(sink_, needs_checksum_, reading_) : make_csv_format(sink_, beginning);
+  if (!format_ && !is_binary && has_text_above_json(beginning)) {
+    refuse_file(
+        "it is {}, and begins with a comment, a Markdown fence or other text. If it is meant as JSON, remove all text "
+        "around the JSON. If it is CSV, add a title row",
+        reading_ == JsonReading::by_look ? "not an export" : "no JSON");
+  }
+  if (!is_json && reading_ != JsonReading::by_look) refuse_file("it is no JSON. Leave --format out");
+  if (!format_) {
+    refuse_file(
+        "it is not an export, and neither JSON nor CSV with a title row. If it is CSV, add the first line key,value");
+  }
   format_->feed(std::exchange(beginning_, {}));
 }
 
 std::string EntryFile::summary() const {
-  return fmt::format("{}{} ({})", counted(report().entries, "entry", "entries"),
+  return fmt::format("{}{}{} ({})", counted(report().entries, "entry", "entries"),
                      report().prefix.empty() ? "" : " with the prefix " + report().prefix,
-                     dht::format_byte_size(bytes_));
+                     report().has_all_databases ? " in all databases" : "", dht::format_byte_size(bytes_));
 }
 
 }  // namespace dht_tool

@@ -29,12 +29,15 @@ struct FileReport {
   bool is_verified = false;  ///< the file is an export with the right checksum
   bool is_filtered = false;  ///< the file is an export with fewer entries than its last line counts
   bool lacks_versions = false;
-  // These three are from the header of an export.
+  // These five are from the header of an export.
   bool is_salvage = false;
+  bool has_all_databases = false;  ///< `prefix` applies to each database
   std::string cluster{};
   std::optional<std::uint64_t> time_ms{};
   std::string prefix{};             ///< of an export, in quotes
   std::set<std::string> notices{};  ///< sentences about what was left out
+
+  bool lacks_databases() const noexcept { return !prefix.empty() && !has_all_databases; }
 };
 
 class EntrySink {
@@ -68,7 +71,7 @@ class EntryFormat {
 
 /// For exports, lines of JSON, arrays, objects, and the output of consul and etcdctl.
 std::unique_ptr<EntryFormat> make_json_format(EntrySink& sink, bool needs_checksum, JsonReading reading);
-/// `beginning` must have the title row.
+/// Returns null unless `beginning` has the title row.
 std::unique_ptr<EntryFormat> make_csv_format(EntrySink& sink, std::string_view beginning);
 
 template <typename... Values>

@@ -48,6 +48,8 @@ ExportChecker::ExportChecker(FileReport& report, bool needs_checksum, simdjson::
   if (!prefix.empty()) report_.prefix = fmt::format("\"{}\"{}", printable(prefix), is_base64 ? " in base64" : "");
   if (std::string_view cluster; header["cluster"].get(cluster) == simdjson::SUCCESS) report_.cluster = cluster;
   if (std::uint64_t time_ms = 0; header["time_ms"].get(time_ms) == simdjson::SUCCESS) report_.time_ms = time_ms;
+  if (bool has_all = false; header["all_databases"].get(has_all) == simdjson::SUCCESS)
+    report_.has_all_databases = has_all;
   if (header["salvage"].get(report_.is_salvage) == simdjson::SUCCESS && report_.is_salvage)
     report_.notices.insert("The file is partial: it has only what one damaged member could read (--salvage).");
   report_.format = "an export";

@@ -1,9 +1,11 @@
 // Reads the formats that are JSON. The first object decides which one a file has.
+#include <algorithm>
 #include <optional>
 
 #include "import/entry_format.h"
 #include "import/export_checker.h"
 #include "import/json_entries.h"
+#include "import/json_fault.h"
 #include "import/json_splitter.h"
 #include "output.h"
 
@@ -26,6 +28,8 @@ std::optional<JsonObject> first_entry_in(simdjson::dom::element array) {
   if (array.at(0).get(first) != simdjson::SUCCESS || !is_entry(first)) return std::nullopt;
   return first;
 }
+
+std::uint64_t line_ends_in(std::string_view text) { return static_cast<std::uint64_t>(std::ranges::count(text, '\n')); }
 
 class JsonFormat final : public EntryFormat {
  public:
@@ -86,7 +90,8 @@ class JsonFormat final : public EntryFormat {
       error = parser_.parse(shortened.data(), shortened.size()).get(object);
     }
     if (error != simdjson::SUCCESS)
-      refuse_file("line {} cannot be parsed as JSON ({})", line(), simdjson::error_message(error));
+      refuse_file("line {} cannot be parsed as JSON ({})", line() + line_ends_in(text.substr(0, find_json_fault(text))),
+                  simdjson::error_message(error));
     return object;
   }
 
@@ -122,9 +127,13 @@ class JsonFormat final : public EntryFormat {
     sink_.report.format = "a JSON object";
     const std::vector<std::string_view> literals = literal_values_of(text);
     std::size_t index = 0;
+    std::uint64_t value_line = line();
+    const char* counted_to = text.data();
     for (const auto [name, value] : object) {
+      const std::string_view literal = literals.at(index++);
+      value_line += line_ends_in({std::exchange(counted_to, literal.data()), literal.data()});
       if (chosen_ == JsonReading::by_look) warn_of_wrapper(name, value, object.size() == 1);
-      sink_.add({.key = std::string(name), .value = text_of(value, literals.at(index++))}, line());
+      sink_.add({.key = std::string(name), .value = text_of(value, literal)}, value_line);
     }
   }
 
@@ -154,10 +163,15 @@ class JsonFormat final : public EntryFormat {
     }
     if (arrays.empty() && !is_of_etcdctl)
       refuse_file("it has no array of objects with a key. If its names are the keys, use --format object");
+    std::uint64_t array_line = line();
+    const char* counted_to = text.data();
     for (const std::string_view array : arrays) {
       if (!array.starts_with('[')) refuse_file("'kvs' is no array");
-      JsonSplitter().feed(array, [&](std::string_view item) {
-        entries_.take(parse(item), item, is_of_etcdctl ? Place::output_of_etcdctl : Place::array, line());
+      array_line += line_ends_in({std::exchange(counted_to, array.data()), array.data()});
+      JsonSplitter items;
+      items.feed(array, [&](std::string_view item) {
+        entries_.take(parse(item), item, is_of_etcdctl ? Place::output_of_etcdctl : Place::array,
+                      array_line + items.line() - 1);
       });
     }
     if (is_of_etcdctl) sink_.report.format = "the output of etcdctl";

@@ -114,6 +114,12 @@ TEST_CASE("a file that could be misread is refused with the cause") {
       {R"({"key":"a","flags":0,"value":"YWJj"})", "Consul"},
       {R"([{"key":"a","flags":["x"],"value":"true"}])", "Consul"},
       {R"({"key":"a"})", "no value"},
+      {"// settings\n{\"a\":1}\n", "text around the JSON"},
+      {"/* settings */ {\"a\":1}\n", "text around the JSON"},
+      {"```json\n{\"a\":1}\n```\n", "text around the JSON"},
+      {"# settings\r\n[\r\n {\r\n  \"key\":1}]", "text around the JSON"},
+      {"{\n\"a\":1,\n\"b\":null}", "line 3 has no value"},
+      {"{\n\"a\":1,\n\"a\":2}", "line 3 has the key"},
       {R"({"a":null})", "no value"},
       {R"({"op":"delete","key":"a"})", "/batch"},
       {R"({"a":"1"} {"a":"2"})", "one such object"},
@@ -124,6 +130,31 @@ TEST_CASE("a file that could be misread is refused with the cause") {
   };
   for (const auto& file : files)
     CHECK_MESSAGE(read(file.first).error.find(file.second) != std::string::npos, read(file.first).error, file.second);
+}
+
+TEST_CASE("a mistake in an object of many lines is reported with its own line") {
+  const std::vector<std::string> good = {"1e999", R"("x\",]")", "[]", R"([1, {"b": [true, null]}])", "{}"};
+  const std::vector<std::string> bad = {"NaN", "'x'", "01", "[1,]", R"("\q")", "1 // one", "{b: 1}", "", "True"};
+  for (unsigned seed = 0; seed < 100; ++seed) {
+    std::mt19937 random(seed);
+    const auto bad_line = 3 + random() % 8;
+    std::string text = "\n{\n";
+    for (unsigned line = 3; line < 11; ++line) {
+      const auto& values = line == bad_line ? bad : good;
+      text += fmt::format("\"{}\": {},\n", line, values[random() % values.size()]);
+    }
+    const std::string error = read(text + "\"last\": 1}").error;
+    CHECK_MESSAGE(error.find(fmt::format("line {} cannot", bad_line)) != std::string::npos, text, error);
+  }
+}
+
+TEST_CASE("a point that may separate thousands gets one warning in a file with tabs") {
+  const auto notices = read("key\tvalue\tttl\na\t1\t86.400 \nb\t1\t3.600\n").report.notices;
+  REQUIRE(notices.size() == 1);
+  CHECK(notices.begin()->find("line 2 is read as a decimal point") != std::string::npos);
+  const Outcome clear = read("key\tvalue\tttl\na\t1\t0.500\nb\t1\t1.25h\nc\t1\t86.4\n");
+  CHECK(clear.entries.size() == 3);
+  CHECK(clear.report.notices.empty());
 }
 
 TEST_CASE("joined and unusual files are read as they are meant") {
