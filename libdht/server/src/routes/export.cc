@@ -14,7 +14,7 @@
 #include <dht/export_format.h>
 
 #include "routes/entry_json.h"
-#include "routes/entry_listing.h"
+#include "routes/export_scope.h"
 #include "routes/long_answer.h"
 #include "routes/table_errors.h"
 
@@ -28,9 +28,8 @@ constexpr std::size_t kLargestExportPieceBytes = std::size_t{2} << 20U;
 /// the more pages has the next one.
 class ExportSource final : public http::BodySource {
  public:
-  ExportSource(dht::Table& table, const ClusterAdmin& admin, const WallClock& clock, std::string prefix,
-               bool is_salvage)
-      : table_(table), admin_(admin), clock_(clock), prefix_(std::move(prefix)), is_salvage_(is_salvage) {
+  ExportSource(ExportScope scope, const ClusterAdmin& admin, const WallClock& clock, bool is_salvage)
+      : scope_(std::move(scope)), admin_(admin), clock_(clock), is_salvage_(is_salvage) {
     for (std::uint32_t number = 0; number < kExportSegments; ++number)
       segments_.push_back({.number = number});
   }
@@ -43,13 +42,14 @@ class ExportSource final : public http::BodySource {
     missing_ = width;
     for (std::size_t i = 0; i < width; ++i) {
       Segment& segment = segments_[i];
-      dht::ListOptions options{.prefix = prefix_, .segment = segment.number, .segments = kExportSegments};
+      dht::ListOptions options{.prefix = scope_.prefix(), .segment = segment.number, .segments = kExportSegments};
       options.only_own = options.skips_damaged = is_salvage_;
       options.deadline = admin_.deadline();
-      table_.list(segment.from, options, [this, &segment, shared](std::error_code error, const dht::TablePage& page) {
-        take(segment, error, page);
-        if (--missing_ == 0) (*shared)(make_piece());  // may destroy this object
-      });
+      scope_.table().list(segment.from, options,
+                          [this, &segment, shared](std::error_code error, const dht::TablePage& page) {
+                            take(segment, error, page);
+                            if (--missing_ == 0) (*shared)(make_piece());  // may destroy this object
+                          });
     }
   }
 
@@ -74,7 +74,8 @@ class ExportSource final : public http::BodySource {
 
   std::string header() const {
     std::string line;
-    dht::append_export_header(line, to_string(cluster_), now_ms(), prefix_);
+    dht::append_export_header(line, to_string(cluster_), now_ms(), scope_.prefix());
+    line.insert(line.rfind('}'), scope_.header_fields());
     if (is_salvage_) line.insert(line.rfind('}'), R"(,"salvage":true)");
     return line;
   }
@@ -109,10 +110,9 @@ class ExportSource final : public http::BodySource {
     return piece;
   }
 
-  dht::Table& table_;
+  const ExportScope scope_;
   const ClusterAdmin& admin_;
   const WallClock& clock_;
-  const std::string prefix_;
   const bool is_salvage_;
   const dht::ClusterId cluster_ = admin_.map()->cluster;
   std::vector<Segment> segments_;  ///< those that are not complete
@@ -126,23 +126,14 @@ class ExportSource final : public http::BodySource {
 
 }  // namespace
 
-std::string read_exported_prefix(ParameterReader& reader, const http::Limits& limits, const http::Request& request) {
-  const std::string prefix = read_prefix(reader, limits);
-  reader.refuse_others();
-  // If the token limits the keys, the header must say so.
-  const std::string& allowed = request.account->token().prefix;
-  return allowed.starts_with(prefix) ? allowed : prefix;
-}
-
 void send_export(const ClusterAdmin& admin, const http::Limits& limits, const WallClock& clock,
                  const http::Request& request, http::Responder responder) {
   ParameterReader reader(request.query);
   const bool is_salvage = reader.flag("salvage");
-  std::string prefix = read_exported_prefix(reader, limits, request);
+  ExportScope scope(reader, limits, request);
   if (reader.failure()) return responder.fail(*reader.failure());
-  send_long_answer(
-      std::move(responder), http::ContentType::json_lines,
-      std::make_unique<ExportSource>(request.account->table(), admin, clock, std::move(prefix), is_salvage));
+  send_long_answer(std::move(responder), http::ContentType::json_lines,
+                   std::make_unique<ExportSource>(std::move(scope), admin, clock, is_salvage));
 }
 
 }  // namespace dhtd

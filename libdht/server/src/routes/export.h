@@ -22,7 +22,4 @@ using WallClock = std::function<std::chrono::system_clock::time_point()>;
 void send_export(const ClusterAdmin& admin, const http::Limits& limits, const WallClock& clock,
                  const http::Request& request, http::Responder responder);
 
-/// Reads the last parameter of an export, and narrows it to the token's prefix.
-std::string read_exported_prefix(ParameterReader& reader, const http::Limits& limits, const http::Request& request);
-
 }  // namespace dhtd

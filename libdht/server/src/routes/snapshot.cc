@@ -11,6 +11,7 @@
 
 #include "coordination/snapshot_reader.h"
 #include "routes/entry_json.h"
+#include "routes/export_scope.h"
 #include "routes/long_answer.h"
 #include "routes/table_errors.h"
 
@@ -22,14 +23,14 @@ constexpr std::chrono::milliseconds kSnapshotProgressInterval{2000};
 
 class SnapshotSource final : public http::BodySource {
  public:
-  SnapshotSource(access::Account& account, ClusterAdmin& admin, const WallClock& clock, const std::string& prefix,
+  SnapshotSource(access::Account& account, ClusterAdmin& admin, const WallClock& clock, ExportScope scope,
                  std::string audit_subject)
       : account_(account),
         audit_subject_(std::move(audit_subject)),
         admin_(admin),
         clock_(clock),
-        prefix_(prefix),
-        reader_(account.table(), {.prefix = prefix, .deadline = admin.deadline()},
+        scope_(std::move(scope)),
+        reader_(scope_.table(), {.prefix = scope_.prefix(), .deadline = admin.deadline()},
                 [&admin](dht::CutHandler handler) { admin.find_cut(std::move(handler)); }) {}
 
   void next(http::BodyPieceHandler handler) override {
@@ -59,8 +60,8 @@ class SnapshotSource final : public http::BodySource {
     }
     if (page.is_last) {
       out += fmt::format(R"({{"event":"cut","cluster":"{}","time_ms":{},)", to_string(admin_.map()->cluster), now_ms);
-      dht::append_bytes_field(out, "prefix", prefix_);
-      out += "}\n";
+      dht::append_bytes_field(out, "prefix", scope_.prefix());
+      out.append(scope_.header_fields()).append("}\n");
     } else if (until_progress_.is_spent()) {
       out += "{\"event\":\"progress\"}\n";
       until_progress_ = {nullptr, kSnapshotProgressInterval};
@@ -72,7 +73,7 @@ class SnapshotSource final : public http::BodySource {
   const std::string audit_subject_;
   const ClusterAdmin& admin_;
   const WallClock& clock_;
-  const std::string prefix_;
+  const ExportScope scope_;
   dht::client::SnapshotReader reader_;
   dht::base::TimeBudget until_progress_{nullptr, kSnapshotProgressInterval};
 };
@@ -82,11 +83,12 @@ class SnapshotSource final : public http::BodySource {
 void send_snapshot(ClusterAdmin& admin, const http::Limits& limits, const WallClock& clock,
                    const http::Request& request, http::Responder responder) {
   ParameterReader reader(request.query);
-  const std::string prefix = read_exported_prefix(reader, limits, request);
+  ExportScope scope(reader, limits, request);
   if (reader.failure()) return responder.fail(*reader.failure());
   std::string subject = request.account->audit().log_request("consistent export", request.client_name());
-  send_long_answer(std::move(responder), http::ContentType::json_lines,
-                   std::make_unique<SnapshotSource>(*request.account, admin, clock, prefix, std::move(subject)));
+  send_long_answer(
+      std::move(responder), http::ContentType::json_lines,
+      std::make_unique<SnapshotSource>(*request.account, admin, clock, std::move(scope), std::move(subject)));
 }
 
 }  // namespace dhtd
