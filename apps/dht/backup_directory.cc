@@ -44,6 +44,13 @@ fs::path created(const fs::path& directory) {
   return directory;
 }
 
+std::string scope_of(const Json& header) {
+  const std::string prefix = header.contains("prefix64") ? header.at("prefix64").dump() + " (base64)"
+                                                         : header.value("prefix", Json("")).dump();
+  if (prefix == R"("")") return "all keys";
+  return fmt::format("prefix {} in {}", prefix, header.contains("all_databases") ? "all databases" : "database 0");
+}
+
 /// Reads only the first and the last line, because there may be many large backups.
 std::optional<BackupFile> read_ends(const fs::path& path) {
   constexpr std::streamoff kHeaderBytes = 512 * 1024;
@@ -64,11 +71,35 @@ std::optional<BackupFile> read_ends(const fs::path& path) {
     return std::nullopt;
   const std::string cluster = header.at("cluster");
   if (!path.stem().string().ends_with('-' + cluster)) return std::nullopt;
-  return BackupFile{path, cluster, header.value("prefix", Json()).dump() + header.value("prefix64", Json()).dump(),
-                    trailer.at("count")};
+  return BackupFile{path, cluster, scope_of(header), trailer.at("count")};
+}
+
+std::vector<fs::path> files_in(const fs::path& directory) {
+  std::vector<fs::path> paths;
+  std::error_code error;
+  for (const fs::directory_entry& entry : fs::directory_iterator(directory, error)) {
+    std::error_code is_gone;
+    if (fs::is_regular_file(entry.symlink_status(is_gone))) paths.push_back(entry.path());
+  }
+  if (error) throw_file_error("list", directory, error);
+  std::ranges::sort(paths, std::greater<>());
+  return paths;
 }
 
 }  // namespace
+
+BackupListing list_backups(const fs::path& directory) {
+  BackupListing listing;
+  for (const fs::path& path : files_in(directory)) {
+    if (!has_name(path, "")) continue;
+    if (std::optional<BackupFile> backup = read_ends(path)) {
+      listing.backups.push_back(*std::move(backup));
+    } else {
+      listing.damaged.push_back(path);
+    }
+  }
+  return listing;
+}
 
 BackupDirectory::BackupDirectory(const fs::path& path)
     : path_(created(path)),
@@ -86,29 +117,11 @@ fs::path BackupDirectory::new_path(const std::string& cluster) const {
   }
 }
 
-std::vector<fs::path> BackupDirectory::files() const {
-  std::vector<fs::path> paths;
-  std::error_code error;
-  for (const fs::directory_entry& entry : fs::directory_iterator(path_, error)) {
-    std::error_code is_gone;
-    if (fs::is_regular_file(entry.symlink_status(is_gone))) paths.push_back(entry.path());
-  }
-  if (error) throw_file_error("list", path_, error);
-  std::ranges::sort(paths, std::greater<>());
-  return paths;
-}
-
 std::vector<BackupFile> BackupDirectory::list() const {
-  std::vector<BackupFile> backups;
-  for (const fs::path& path : files()) {
-    if (!has_name(path, "")) continue;
-    if (std::optional<BackupFile> backup = read_ends(path)) {
-      backups.push_back(*std::move(backup));
-    } else {
-      print_notice(fmt::format("{} is damaged or cannot be read. It stays, and does not count.", path.string()));
-    }
-  }
-  return backups;
+  BackupListing listing = list_backups(path_);
+  for (const fs::path& path : listing.damaged)
+    print_notice(fmt::format("{} is damaged or cannot be read. It stays, and does not count.", path.string()));
+  return std::move(listing.backups);
 }
 
 void BackupDirectory::remove(const fs::path& file) {
@@ -118,7 +131,7 @@ void BackupDirectory::remove(const fs::path& file) {
 }
 
 void BackupDirectory::remove_partial_files() {
-  for (const fs::path& path : files()) {
+  for (const fs::path& path : files_in(path_)) {
     if (is_locked_ && has_name(path, ".partial-??????")) remove(path);
   }
 }

@@ -16,9 +16,20 @@ namespace dht_tool {
 struct BackupFile {
   std::filesystem::path path{};
   std::string cluster{};
-  std::string prefix{};  ///< the field of the header, as JSON
+  std::string scope{};  ///< such as `all keys` or `prefix "shop:" in database 0`
   std::uint64_t entries = 0;
+
+  bool is_much_smaller_than(const BackupFile& other) const noexcept { return 2 * entries < other.entries; }
 };
+
+/// In both lists the newest file comes first.
+struct BackupListing {
+  std::vector<BackupFile> backups{};
+  std::vector<std::filesystem::path> damaged{};  ///< have the name of a backup, but are none or cannot be read
+};
+
+/// Needs no lock and no right to write.
+BackupListing list_backups(const std::filesystem::path& directory);
 
 class BackupDirectory {
  public:
@@ -34,8 +45,6 @@ class BackupDirectory {
   void remove_partial_files();
 
  private:
-  std::vector<std::filesystem::path> files() const;
-
   const std::filesystem::path path_;
   File directory_;
   const bool is_locked_;

@@ -16,6 +16,11 @@
 #include "stopwatch.h"
 
 namespace dht_tool {
+namespace {
+
+constexpr std::size_t kMostKeysInSummary = 10;
+
+}  // namespace
 
 void ImportCounts::add(const ImportCounts& other) {
   written += other.written;
@@ -24,10 +29,15 @@ void ImportCounts::add(const ImportCounts& other) {
   refused += other.refused;
   created += other.created;
   same += other.same;
+  different += other.different;
+  for (const std::string& key : other.first_different) {
+    if (first_different.size() < kMostKeysInSummary) first_different.push_back(key);
+  }
   if (first_refusal.empty()) first_refusal = other.first_refusal;
 }
 
-ImportCounts EntryImporter::write(const std::vector<JsonLine>& entries) {
+ImportCounts EntryImporter::write(const std::vector<JsonLine>& entries, std::optional<unsigned> database) {
+  database_ = database;
   std::vector<PendingEntry> pending;
   for (const JsonLine& entry : entries)
     pending.push_back({&entry, call_.is_dry_run ? ImportStep::compare : ImportStep::put});
@@ -74,7 +84,7 @@ void EntryImporter::send_batch(std::span<PendingEntry> pending, std::int64_t now
     ++answers;
   };
   std::string target = "/batch";
-  add_database(target, call_);
+  if (database_) add_parameter(target, "db", std::to_string(*database_));
   try {
     client_.send({.method = "POST",
                   .target = std::move(target),
@@ -116,13 +126,12 @@ EntryImporter::ImportStep EntryImporter::take_answer(PendingEntry& pending, std:
     compare(*pending.entry, answer);
   } else if (pending.next == ImportStep::read_version && (answer.status == 200 || answer.status == 404)) {
     pending.present_version = answer.version;
-    if (answer.version < pending.entry->version) return ImportStep::put;
-    ++counts_.skipped;
+    if (call_.rule == ImportRule::newer && answer.version < pending.entry->version) return ImportStep::put;
+    skip(*pending.entry, answer);
   } else if (answer.status == 200 || answer.status == 201) {
     ++counts_.written;
   } else if (answer.status == 412) {
-    if (call_.rule == ImportRule::newer && pending.entry->version != 0) return ImportStep::read_version;
-    ++counts_.skipped;
+    return ImportStep::read_version;
   } else if (answer.status == 400 || answer.status == 403 || answer.status == 413) {
     return refuse(pending, to_command_error(answer.status, line).what());
   } else {
@@ -138,18 +147,37 @@ EntryImporter::ImportStep EntryImporter::take_answer(PendingEntry& pending, std:
 void EntryImporter::compare(const JsonLine& entry, const JsonLine& present) {
   const bool exists = present.status == 200;
   const bool is_newer = call_.rule == ImportRule::newer && present.version < entry.version;
-  if (exists && call_.rule != ImportRule::always && !is_newer) return void(++counts_.skipped);
+  if (exists && call_.rule != ImportRule::always && !is_newer) return skip(entry, present);
   ++counts_.written;
   if (!exists) ++counts_.created;
   if (exists && present.value == entry.value) return void(++counts_.same);
-  const dht::RedisDatabase database = call_.database ? dht::RedisDatabase() : dht::RedisDatabase::of(entry.key);
-  if (!call_.database && !database.has_prefix() && dht::RedisDatabase::is_reserved(entry.key)) return;
-  counts_.changes += fmt::format("{}\t{}{}\n", exists ? "overwrite" : "create",
-                                 database.has_prefix() ? fmt::format("[db {}] ", database.number()) : "",
-                                 printable(entry.key.substr(database.prefix_bytes())));
+  list_key(exists ? "overwrite" : "create", entry);
+}
+
+void EntryImporter::skip(const JsonLine& entry, const JsonLine& present) {
+  ++counts_.skipped;
+  const std::optional<std::string> key = present.value == entry.value ? std::nullopt : shown_key(entry);
+  if (!key) return;
+  if (counts_.different++ < kMostKeysInSummary) counts_.first_different.push_back("'" + shortened(*key, 100) + "'");
+  if (call_.lists_differences) list_key("differs", entry);
+}
+
+std::optional<std::string> EntryImporter::shown_key(const JsonLine& entry) const {
+  if (call_.database) return printable(entry.key);
+  const dht::RedisDatabase database = database_ ? dht::RedisDatabase(*database_) : dht::RedisDatabase::of(entry.key);
+  if (database.has_prefix())
+    return fmt::format("[db {}] {}", database.number(),
+                       printable(entry.key.substr(database_ ? 0 : database.prefix_bytes())));
+  if (dht::RedisDatabase::is_reserved(entry.key)) return std::nullopt;
+  return printable(entry.key);
+}
+
+void EntryImporter::list_key(std::string_view outcome, const JsonLine& entry) {
+  if (const auto key = shown_key(entry)) counts_.changes += fmt::format("{}\t{}\n", outcome, *key);
 }
 
 EntryImporter::ImportStep EntryImporter::refuse(const PendingEntry& pending, std::string_view reason) {
+  if (call_.lists_differences) list_key("refused", *pending.entry);
   if (counts_.refused++ == 0)
     counts_.first_refusal = fmt::format("'{}': {}", printable(pending.entry->key.substr(0, 100)), reason);
   return ImportStep::done;

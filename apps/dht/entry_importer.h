@@ -2,7 +2,8 @@
 //
 // With the rule `newer` the importer first tries a put on the condition that the key is absent. If the key exists, the
 // importer reads the key's version. If this version is older than the file's, the importer tries a put on the condition
-// that the version is unchanged. So the import never overwrites what a client writes meanwhile.
+// that the version is unchanged. So the import never overwrites what a client writes meanwhile. With the rule `absent`
+// it reads an existing key, too, to tell the user whether the values differ.
 //
 // Thread rule: use an object from one thread at a time.
 #pragma once
@@ -27,10 +28,12 @@ struct ImportCounts {
   std::uint64_t ended = 0;
   std::uint64_t refused = 0;  ///< too large, or not allowed for the token
   std::string first_refusal;
+  std::uint64_t different = 0;               ///< the part of `skipped` that has another value in the cluster
+  std::vector<std::string> first_different;  ///< a few of these keys, for people
+  std::string changes;                       ///< the lines of one batch for the standard output
   // Only for --dry-run. These two are parts of `written`.
   std::uint64_t created = 0;
   std::uint64_t same = 0;  ///< the cluster's entry has this value already
-  std::string changes;     ///< a line for each key that would get another value
 
   std::uint64_t total() const noexcept { return written + skipped + ended + refused; }
   void add(const ImportCounts& other);
@@ -43,7 +46,7 @@ class EntryImporter {
       : call_(call), cluster_(std::move(cluster)), client_(call.server) {}
 
   /// Tries again while the cluster is unavailable. Throws CommandError after --timeout without progress.
-  ImportCounts write(const std::vector<JsonLine>& entries);
+  ImportCounts write(const std::vector<JsonLine>& entries, std::optional<unsigned> database);
 
  private:
   enum class ImportStep : std::uint8_t { put, read_version, compare, done };
@@ -58,6 +61,10 @@ class EntryImporter {
   void append_request(std::string& batch, const PendingEntry& pending, std::int64_t now_ms) const;
   ImportStep take_answer(PendingEntry& pending, std::string_view line);
   void compare(const JsonLine& entry, const JsonLine& present);
+  void skip(const JsonLine& entry, const JsonLine& present);
+  /// Returns nullopt for the keys that the nodes keep for themselves.
+  std::optional<std::string> shown_key(const JsonLine& entry) const;
+  void list_key(std::string_view outcome, const JsonLine& entry);
   ImportStep refuse(const PendingEntry& pending, std::string_view reason);
   double seconds_left(const JsonLine& entry, std::int64_t now_ms) const;
 
@@ -65,6 +72,7 @@ class EntryImporter {
   const std::string cluster_;
   HttpClient client_;
   JsonLineParser parser_;
+  std::optional<unsigned> database_;  ///< of the present batch
   ImportCounts counts_;
   std::optional<CommandError> retried_error_;  ///< why the last batch must be sent again
 };

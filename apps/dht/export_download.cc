@@ -22,10 +22,13 @@ void check_answer(Check check) {
   }
 }
 
+std::string export_query(const Invocation& call) {
+  return "?prefix=" + percent_encode(call.prefix) + (call.all_databases ? "&all_databases" : "") +
+         (call.is_salvage ? "&salvage" : "");
+}
+
 void download_snapshot(HttpClient& client, const Invocation& call, std::function<void(std::string_view)> take) try {
-  client.send({.method = "POST",
-               .target = "/dht/snapshot?prefix=" + percent_encode(call.prefix),
-               .take_body = std::move(take)});
+  client.send({.method = "POST", .target = "/dht/snapshot" + export_query(call), .take_body = std::move(take)});
 } catch (const CommandError& error) {
   // The request changes no entry.
   if (error.code() == ExitCode::outcome_unknown) throw CommandError(ExitCode::unavailable, error.what());
@@ -35,7 +38,7 @@ void download_snapshot(HttpClient& client, const Invocation& call, std::function
 }  // namespace
 
 void download_export(HttpClient& client, const Invocation& call, const ClusterStatus& status, EntryFile& reader,
-                     ReplacingFile& file) {
+                     ReplacingFile& file, const std::string& spool_directory) {
   const std::uint64_t expected = call.prefix.empty() && !call.is_salvage ? status.entries() : 0;
   ProgressBar bar("Exporting", "entries", call.quiet || (call.file == "-" && ::isatty(STDOUT_FILENO) == 1));
   const auto take = [&](std::string_view piece) {
@@ -44,15 +47,14 @@ void download_export(HttpClient& client, const Invocation& call, const ClusterSt
     bar.show(reader.report().entries, expected);
   };
   if (call.is_consistent) {
-    SnapshotSpool spool;
+    SnapshotSpool spool(spool_directory);
     download_snapshot(client, call, [&](std::string_view piece) {
       spool.feed(piece);
       bar.show(spool.listed(), expected);
     });
     spool.write_export(take);
   } else {
-    client.send({.target = "/dht/export?prefix=" + percent_encode(call.prefix) + (call.is_salvage ? "&salvage" : ""),
-                 .take_body = take});
+    client.send({.target = "/dht/export" + export_query(call), .take_body = take});
   }
   check_answer([&] { reader.finish(); });
   if (!reader.report().is_verified) throw CommandError(ExitCode::unavailable, "The answer is no complete export.");

@@ -9,8 +9,9 @@
 
 namespace dht_tool {
 
-/// Follows `prefix`, `is_consistent`, `is_salvage` and `quiet` of `call`. Does not commit the file.
+/// Follows `prefix`, `all_databases`, `is_consistent`, `is_salvage` and `quiet` of `call`. Does not commit the file. A
+/// snapshot passes through a temporary file in `spool_directory`.
 void download_export(HttpClient& client, const Invocation& call, const ClusterStatus& status, EntryFile& reader,
-                     ReplacingFile& file);
+                     ReplacingFile& file, const std::string& spool_directory = {});
 
 }  // namespace dht_tool

@@ -38,14 +38,15 @@ File File::open(const std::string& path) {
   return {::open(path.c_str(), O_RDONLY), path};
 }
 
-File File::temporary() {
+File File::temporary(std::string directory) {
+  const char* const advice = directory.empty() ? " (TMPDIR sets another directory)" : "";
   // Not /tmp, which is in memory on many systems.
   const char* const variable = std::getenv("TMPDIR");
-  const std::string directory = variable != nullptr && *variable != '\0' ? variable : "/var/tmp";
+  if (directory.empty()) directory = variable != nullptr && *variable != '\0' ? variable : "/var/tmp";
   std::string path = directory + "/dht-XXXXXX";
   const int descriptor = ::mkstemp(path.data());
   if (descriptor >= 0) ::unlink(path.c_str());
-  return {descriptor, "a temporary file in " + directory + " (TMPDIR sets another directory)"};
+  return {descriptor, "a temporary file in " + directory + advice};
 }
 
 File::File(int descriptor, std::string name) : descriptor_(descriptor), name_(std::move(name)) {

@@ -15,8 +15,8 @@ class File {
  public:
   /// Opens a file for reading. "-" is the standard input.
   static File open(const std::string& path);
-  /// Makes a file without a name in $TMPDIR, or in /var/tmp.
-  static File temporary();
+  /// Makes a file without a name in `directory`. The default is $TMPDIR, or /var/tmp.
+  static File temporary(std::string directory = {});
 
   /// Takes ownership of `descriptor`. If it is negative, throws the error in `errno`.
   File(int descriptor, std::string name);

@@ -34,6 +34,7 @@ void SnapshotSpool::take(std::string_view line) {
     const std::optional<std::string> prefix =
         cut.contains("prefix") ? cut.at("prefix").get<std::string>() : dht::decode_base64(cut.value("prefix64", ""));
     dht::append_export_header(header_, cut.value("cluster", ""), cut.at("time_ms"), prefix.value_or(""));
+    if (cut.value("all_databases", false)) header_.insert(header_.rfind('}'), R"(,"all_databases":true)");
   } else if (event.event != "progress") {
     throw to_command_error(503, line);
   }

@@ -18,6 +18,9 @@ namespace dht_tool {
 
 class SnapshotSpool {
  public:
+  /// `directory` is as for `File::temporary`.
+  explicit SnapshotSpool(const std::string& directory) : file_(File::temporary(directory)) {}
+
   void feed(std::string_view piece);
   std::uint64_t listed() const noexcept { return listed_; }
   /// Passes the export to `write`, in pieces: the last line of each key, unless that is an erase.
@@ -29,7 +32,7 @@ class SnapshotSpool {
   std::string_view exported_part(std::string_view line, std::uint64_t number);
   JsonLine parse(std::string_view line);
 
-  File file_ = File::temporary();
+  File file_;
   LineSplitter lines_;
   JsonLineParser parser_;
   std::uint64_t spooled_ = 0;  ///< lines

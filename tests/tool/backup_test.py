@@ -20,6 +20,7 @@ class BackupTest(ToolTest):
     def test_only_its_own_oldest_files_are_deleted(self):
         node, stranger = self.node(), self.node()
         self.fill(node, 20)
+        self.fill(stranger, 20)
         first = self.backup(node, says="plain export")
         self.assertEqual(self.json(node, "status")["protocol"], 2)
         self.assertEqual(first.stat().st_mode & 0o777, 0o600)
@@ -68,6 +69,23 @@ class BackupTest(ToolTest):
         self.backup(node, "--keep=2", code=BACKUP_SHRANK)
         self.fill(node, 6)
         self.assertEqual({before, self.backup(node, "--keep=2")}, self.files())
+
+    def test_a_backup_after_a_total_loss_fails_until_the_entries_are_restored(self):
+        lost, new = self.node(), self.node()
+        self.fill(lost, 10)
+        before = self.backup(lost)
+        self.backup(new, "--keep=1", code=BACKUP_SHRANK, says=before.name)
+        self.fill(new, 2)
+        self.backup(new, "--keep=1", code=BACKUP_SHRANK, says=before.name)
+        self.dht(new, "restore", before)
+        self.assertEqual({before, self.backup(new, "--keep=1")}, self.files())
+
+    def test_a_small_cluster_may_share_the_directory_of_a_large_one(self):
+        small, large = self.node(), self.node()
+        self.fill(large, 10)
+        self.backup(small, says="is empty")
+        for _ in range(2):
+            self.assertEqual({self.backup(large, "--keep=1"), self.backup(small, "--keep=1")}, self.files())
 
     def test_a_backup_of_one_instant_while_a_member_is_down(self):
         a, b, c = self.cluster(3)

@@ -12,6 +12,7 @@
 #include "commands/commands.h"
 #include "export_download.h"
 #include "output.h"
+#include "served_cluster.h"
 #include "stopwatch.h"
 
 namespace dht_tool {
@@ -23,26 +24,40 @@ constexpr unsigned kBackupAttempts = 3;
 struct NewBackup {
   std::filesystem::path path;
   std::string summary;
-  bool is_consistent = false;
+  FileReport report;
+  std::string_view why_plain;  ///< empty if the backup is of one instant
 };
 
-std::string why_no_backup(const ClusterStatus& status, std::size_t least_members) {
-  if (!status.has_majority() || status.partitions("unserved") > 0) return status.why_not_healthy();
-  if (status.members().size() >= least_members) return {};
-  return fmt::format("The cluster of \"{}\" has {} of {} members.", status.name(), status.members().size(),
-                     least_members);
+/// Takes a snapshot if it may. Otherwise makes a plain export, and returns the reason.
+std::string_view download_backup(HttpClient& client, Invocation call, const ClusterStatus& status,
+                                 ReplacingFile& file) {
+  const auto download_as = [&](bool is_consistent) {
+    call.is_consistent = is_consistent;
+    EntryFile received("the export from " + call.server.address);
+    download_export(client, call, status, received, file, /*spool_directory=*/call.file);
+  };
+  // A consistent export would raise the protocol, which ends the option of a downgrade.
+  if (status.json().value("protocol", 2) < 3) {
+    download_as(/*is_consistent=*/false);
+    return "the cluster uses protocol version 2. For one instant, run 'dht raise-protocol' once";
+  }
+  try {
+    download_as(/*is_consistent=*/true);
+    return {};
+  } catch (const CommandError& error) {
+    if (error.http_status() != 403) throw;
+  }
+  download_as(/*is_consistent=*/false);
+  return "the token may not take a snapshot. For one instant, use a token with the role observe";
 }
 
-NewBackup write_backup(HttpClient& client, Invocation call, const ClusterStatus& status,
+NewBackup write_backup(HttpClient& client, const Invocation& call, const ClusterStatus& status,
                        const BackupDirectory& directory) {
   const std::string cluster = status.json().at("cluster");
-  // A consistent export would raise the protocol, which ends the option of a downgrade.
-  call.is_consistent = status.json().value("protocol", 2) >= 3;
   if (fetch_cluster_id(client) != cluster) throw cluster_changed_error(call.server);
   const std::filesystem::path path = directory.new_path(cluster);
   ReplacingFile file(path);
-  EntryFile received("the export from " + call.server.address);
-  download_export(client, call, status, received, file);
+  const std::string_view why_plain = download_backup(client, call, status, file);
   if (fetch_cluster_id(client) != cluster) throw cluster_changed_error(call.server);
   EntryFile stored(path, [](const JsonLine&) {});
   file.read_back([&stored](std::string_view piece) { stored.feed(piece); });
@@ -50,17 +65,15 @@ NewBackup write_backup(HttpClient& client, Invocation call, const ClusterStatus&
   if (!stored.report().is_verified)
     throw CommandError(ExitCode::bad_file, fmt::format("The disk has not kept all entries of {}.", path.string()));
   file.commit();
-  return {path, stored.summary(), call.is_consistent};
+  return {path, stored.summary(), stored.report(), why_plain};
 }
 
-NewBackup make_backup(Invocation call, const BackupDirectory& directory) {
-  call.server.timeout_s = call.server.timeout_s.value_or(kDefaultTimeoutS);
+NewBackup make_backup(const Invocation& call, const BackupDirectory& directory) {
   HttpClient client(call.server);
   for (unsigned attempt = 1;; ++attempt) {
     bool has_begun = false;
     try {
-      const ClusterStatus status = wait_for_status(
-          client, call, [&call](const ClusterStatus& now) { return why_no_backup(now, call.least_members); });
+      const ClusterStatus status = wait_until_served(client, call);
       has_begun = true;
       return write_backup(client, call, status, directory);
     } catch (const CommandError& error) {
@@ -70,6 +83,16 @@ NewBackup make_backup(Invocation call, const BackupDirectory& directory) {
     }
     std::this_thread::sleep_for(std::chrono::seconds(1));
   }
+}
+
+/// These notices are printed even with --quiet, because the user may rely on what the backup lacks.
+void print_shortcomings(const NewBackup& backup) {
+  if (!backup.why_plain.empty())
+    print_notice(fmt::format("The backup is a plain export, whose keys are from different moments, because {}.",
+                             backup.why_plain));
+  if (backup.report.lacks_databases())
+    print_notice("The backup has only database 0. If the prefix has keys in other databases, add --all-databases.");
+  if (backup.report.entries == 0) print_notice("Warning: the backup is empty.");
 }
 
 void write_metrics(const Invocation& call, const BackupFile& backup, bool has_shrunk) {
@@ -99,6 +122,21 @@ void move_dips_to_the_end(std::vector<BackupFile>& older, const BackupFile& newe
                         [&dips](const BackupFile& one) { return !dips.contains(one.path); });
 }
 
+/// A cluster has a new id after a total loss or a recovery, so the backups of its former ids must count as its past.
+/// But a cluster that has a backup after this cluster's first one only shares the directory.
+void drop_concurrent_clusters(std::vector<BackupFile>& older, const BackupFile& newest) {
+  std::set<std::string> concurrent;
+  bool has_begun = false;
+  for (auto one = older.rbegin(); one != older.rend(); ++one) {
+    if (one->cluster == newest.cluster) {
+      has_begun = true;
+    } else if (has_begun) {
+      concurrent.insert(one->cluster);
+    }
+  }
+  std::erase_if(older, [&concurrent](const BackupFile& one) { return concurrent.contains(one.cluster); });
+}
+
 /// Returns the sentence for exit code 7, or an empty text.
 std::string rotate(const Invocation& call, BackupDirectory& directory, const std::filesystem::path& new_path) {
   std::vector<BackupFile> older = directory.list();
@@ -106,20 +144,20 @@ std::string rotate(const Invocation& call, BackupDirectory& directory, const std
   if (found == older.end()) throw CommandError(ExitCode::bad_file, "It cannot be read any more.");
   const BackupFile backup = std::move(*found);
   older.erase(found);
-  const bool had_older = !older.empty();
-  std::erase_if(older, [&](const BackupFile& one) { return one.cluster != backup.cluster; });
-  if (had_older && older.empty())
+  if (!older.empty() && std::ranges::count(older, backup.cluster, &BackupFile::cluster) == 0)
     print_notice("The other backups in this directory are of another cluster, and stay. Check that --server is right.");
-  std::erase_if(older, [&](const BackupFile& one) { return one.prefix != backup.prefix; });
+  std::erase_if(older, [&](const BackupFile& one) { return one.scope != backup.scope; });
+  drop_concurrent_clusters(older, backup);
   const auto largest = std::ranges::max_element(older, {}, &BackupFile::entries);
-  const bool has_shrunk = !call.force && largest != older.end() && 2 * backup.entries < largest->entries;
+  const bool has_shrunk = !call.force && largest != older.end() && backup.is_much_smaller_than(*largest);
   if (!call.metrics_file.empty()) write_metrics(call, backup, has_shrunk);
   if (has_shrunk) {
     return fmt::format(
         "No old backup was deleted, because the new one has only {}, and {} has {}. If entries were lost, restore them "
-        "with 'dht import'. Otherwise add --force, or move the large backups away.",
+        "with 'dht restore'. Otherwise add --force, or move the large backups away.",
         counted(backup.entries, "entry", "entries"), largest->path.string(), largest->entries);
   }
+  std::erase_if(older, [&](const BackupFile& one) { return one.cluster != backup.cluster; });
   move_dips_to_the_end(older, backup);
   for (; call.keep != 0 && older.size() >= call.keep; older.pop_back()) {
     directory.remove(older.back().path);
@@ -136,11 +174,7 @@ void run_backup(const Invocation& call) {
   directory.remove_partial_files();  // the new backup may need their room
   const NewBackup backup = make_backup(call, directory);
   if (!call.quiet) print_notice(fmt::format("Backed up {} in {:.1f} s.", backup.summary, time.seconds()));
-  if (!backup.is_consistent) {
-    print_notice(
-        "The backup is a plain export, whose keys are from different moments, because the cluster uses protocol "
-        "version 2. For one instant, run 'dht raise-protocol' once.");
-  }
+  print_shortcomings(backup);
   std::string shrinkage;
   try {
     print_line(backup.path);
