@@ -3,6 +3,15 @@
 groups:
   - name: dhtd
     rules:
+      # The other critical rules need a node that answers. Service discovery drops the targets of deleted pods, so this
+      # rule remembers a job for a day.
+      - alert: DhtdClusterDown
+        expr: group by (job) (last_over_time(up{job=~"dhtd.*"}[1d])) unless on (job) up{job=~"dhtd.*"} == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "No node of {{ $labels.job }} can be scraped. Check the nodes, their certificate, and the token."
+
       - alert: DhtdNoLeader
         expr: max by (job) (dhtd_has_leader) == 0
         for: 1m
@@ -175,6 +184,16 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The last backup is {{ $value | humanizeDuration }} old. Read the log of dht-backup."
+
+      # The metrics of a backup do not name its cluster. With several clusters, copy this rule for each, and add labels.
+      - alert: DhtdBackupMissing
+        expr: |
+          group by (job) (up{job=~"dhtd.*"})
+          unless on () (dht_backup_timestamp_seconds or kube_cronjob_status_last_successful_time{cronjob="dht-backup"})
+        for: 26h
+        labels: {severity: critical}
+        annotations:
+          summary: "No backup of {{ $labels.job }} is known. Set up dht-backup, or read its log."
 
       - alert: DhtdBackupShrunk
         expr: dht_backup_shrunk == 1

@@ -1,5 +1,7 @@
 # Three nodes on one machine, with Docker Compose. CI cannot start them, because it has no Docker.
 #
+# The nodes have the safe settings of "dhtd make-cluster", which is the recipe for plain machines (see production.md).
+#
 #   docker build -t dhtd -f examples/deploy/Dockerfile .     # in the root of the repository
 #
 # Make the credentials in a volume, where they belong to the user of the nodes. The certificate is valid for a year.
@@ -15,8 +17,8 @@
 #
 #   docker compose -f examples/deploy/compose.yaml up -d
 #   docker compose -f examples/deploy/compose.yaml cp a:/etc/dhtd/authority.pem .
-#   curl --cacert authority.pem -u "app:$APP" -d hello https://localhost:9876/db/greeting
-#   curl --cacert authority.pem -u "app:$APP" https://localhost:9878/db/greeting
+#   curl --cacert authority.pem -u "app:$APP" -X PUT -d hello https://localhost:9876/kv/greeting
+#   curl --cacert authority.pem -u "app:$APP" https://localhost:9878/kv/greeting
 #
 # Restart the nodes one after the other. Before each restart wait until the node, here b, says that this is safe:
 #
@@ -29,7 +31,7 @@ x-node: &node
   command: >-
     --host 0.0.0.0 --join dhtd:9876 --expect 3 --data-dir /data
     --replicas 3 --min-copies 2 --refuse-after-leave
-    --full-collection-error oom
+    --full-collection-error oom --query-plus blank
     --tokens /etc/dhtd/tokens
     --cluster-secret-file /etc/dhtd/secret
     --tls-certificate /etc/dhtd/certificate.pem
@@ -43,6 +45,8 @@ x-node: &node
   healthcheck:
     test: [CMD, curl, -fsS, "http://localhost:9876/healthz"]
     interval: 5s
+    # A node answers only after it has opened its data directory, which can take minutes after a crash.
+    start_period: 30m
   # After SIGTERM a node hands its data over. It gives up by itself after 60 s without progress.
   stop_grace_period: 600s
   restart: unless-stopped

@@ -4,7 +4,7 @@
 # check that grep lists all your other clients:
 #
 #   CREDENTIALS=~/dhtd-credentials
-#   grep -v '^#' $CREDENTIALS/tokens && BACKUP=$(dhtd make-token $CREDENTIALS/tokens backup operate)
+#   grep -v '^#' $CREDENTIALS/tokens && BACKUP=$(dhtd make-token $CREDENTIALS/tokens backup observe)
 #
 # Repeat "create secret" of kubernetes.yaml, and then:
 #
@@ -12,7 +12,7 @@
 #   kubectl apply -f examples/deploy/kubernetes-backup.yaml
 #   kubectl create job dht-backup-now --from=cronjob/dht-backup
 #
-# The alert DhtdBackupOld needs kube-state-metrics.
+# The alerts DhtdBackupOld and DhtdBackupMissing need kube-state-metrics.
 
 apiVersion: v1
 kind: PersistentVolumeClaim
@@ -37,6 +37,8 @@ spec:
     spec:
       # The command retries by itself. After exit code 7 a further attempt would only add another small backup.
       backoffLimit: 0
+      # Without a deadline, a job that hangs or never gets its volume would forbid all later ones.
+      activeDeadlineSeconds: 21600
       template:
         spec:
           restartPolicy: Never
@@ -54,7 +56,6 @@ spec:
               env:
                 - {name: DHT_SERVER, value: "dhtd-clients:9876"}
                 - {name: DHT_TLS_AUTHORITY, value: /etc/dhtd/authority.pem}
-                - {name: TMPDIR, value: /backup}
               securityContext:
                 allowPrivilegeEscalation: false
                 readOnlyRootFilesystem: true

@@ -1,5 +1,7 @@
 # Three nodes on Kubernetes. CI cannot start them, because it has no Kubernetes.
 #
+# The nodes have the safe settings of "dhtd make-cluster", which is the recipe for plain machines (see production.md).
+#
 #   docker build -t dhtd -f examples/deploy/Dockerfile .     # then push the image, and put its name below at "image"
 #
 # Make the credentials with a dhtd on your machine. Replace "default" by your namespace. The certificate is valid for a
@@ -20,7 +22,7 @@
 #
 # Give a client authority.pem and its token, but never the Secret dhtd. In the cluster:
 #
-#   curl --cacert authority.pem -u "app:$APP" -d hello https://dhtd-clients:9876/db/greeting
+#   curl --cacert authority.pem -u "app:$APP" -X PUT -d hello https://dhtd-clients:9876/kv/greeting
 #
 # Remove one node at a time, here the fourth. The answer of "forget" must say that nothing is lost:
 #
@@ -122,6 +124,8 @@ spec:
             - --refuse-after-leave
             # phpredis would otherwise hide the error of a full hash, set or sorted set from its caller.
             - --full-collection-error=oom
+            # Most HTTP libraries send a blank in a query as +.
+            - --query-plus=blank
             - --tokens=/etc/dhtd/tokens
             - --cluster-secret-file=/etc/dhtd/secret
             - --tls-certificate=/etc/dhtd/certificate.pem
@@ -133,6 +137,13 @@ spec:
             requests: {cpu: "1", memory: 1536Mi}
             limits: {cpu: "2", memory: 1536Mi}
           # The probes need neither a token nor TLS.
+          # A node answers only after it has opened its data directory, which can take minutes after a crash. Until
+          # then, for up to 30 minutes, this probe keeps the liveness probe from killing the node.
+          startupProbe:
+            httpGet: {path: /healthz, port: https}
+            periodSeconds: 2
+            timeoutSeconds: 2
+            failureThreshold: 900
           readinessProbe:
             httpGet: {path: /readyz, port: https}
             periodSeconds: 1

@@ -1,7 +1,7 @@
-# Prometheus for the three machines of dhtd.conf, with its credentials. On Debian, as root:
+# Prometheus for the cluster of "dhtd make-cluster cluster a b c". On Debian, as root:
 #
-#   install -m 644 examples/deploy/alerts.yaml $CREDENTIALS/authority.pem /etc/prometheus/
-#   echo "$MONITOR" | install -m 640 -g prometheus /dev/stdin /etc/prometheus/monitor.token
+#   install -m 644 examples/deploy/alerts.yaml cluster/operator/authority.pem /etc/prometheus/
+#   install -m 640 -g prometheus cluster/operator/monitor.token /etc/prometheus/
 #
 # Then add the following to /etc/prometheus/prometheus.yml, and reload Prometheus.
 

@@ -305,3 +305,52 @@ tests:
           - {labels: '{alertname="DhtdBackupOld", job="stopped"}', value: 1}
           - {labels: '{alertname="DhtdBackupOld", job="never-ran"}', value: 1}
           - {labels: '{alertname="DhtdBackupShrunk", job="flushed"}', value: 1}
+
+  - name: DhtdClusterDown
+    interval: 1m
+    input_series:
+      - {series: 'up{job="dhtd-dead", instance="a"}', values: 0+0x20}
+      - {series: 'up{job="dhtd-dead", instance="b"}', values: 1 0+0x19}
+      - {series: 'up{job="dhtd-deleted"}', values: 1 1 stale}
+      - {series: 'up{job="dhtd-one-left", instance="a"}', values: 0+0x20}
+      - {series: 'up{job="dhtd-one-left", instance="b"}', values: 1+0x20}
+      - {series: 'up{job="dhtd-restarted"}', values: 1 0 1+0x18}
+      - {series: 'up{job="web"}', values: 0+0x20}
+    promql_expr_test:
+      - expr: group by (alertname, job) (max_over_time(ALERTS{alertstate="firing", severity="critical"}[2d]))
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="DhtdClusterDown", job="dhtd-dead"}', value: 1}
+          - {labels: '{alertname="DhtdClusterDown", job="dhtd-deleted"}', value: 1}
+
+  - name: DhtdBackupMissing
+    interval: 5m
+    input_series:
+      - {series: 'up{job="dhtd"}', values: 1+0x330}
+      - {series: 'up{job="dhtd-new"}', values: _x100 1+0x230}
+      - {series: 'kube_cronjob_created{cronjob="dht-backup"}', values: 0+0x330}
+    promql_expr_test:
+      - expr: group by (alertname, job) (max_over_time(ALERTS{alertstate="firing", severity="critical"}[2d]))
+        eval_time: 27h
+        exp_samples:
+          - {labels: '{alertname="DhtdBackupMissing", job="dhtd"}', value: 1}
+
+  - name: DhtdBackupMissing is not even pending after a backup by the timer
+    interval: 5m
+    input_series:
+      - {series: 'up{job="dhtd"}', values: 1+0x2}
+      - {series: 'dht_backup_timestamp_seconds{job="node"}', values: _ 300 300}
+    promql_expr_test:
+      - expr: ALERTS
+        eval_time: 10m
+        exp_samples: []
+
+  - name: DhtdBackupMissing is not even pending after a backup by the CronJob
+    interval: 5m
+    input_series:
+      - {series: 'up{job="dhtd"}', values: 1+0x2}
+      - {series: 'kube_cronjob_status_last_successful_time{cronjob="dht-backup"}', values: _ 300 300}
+    promql_expr_test:
+      - expr: ALERTS
+        eval_time: 10m
+        exp_samples: []

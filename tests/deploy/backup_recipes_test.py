@@ -24,11 +24,13 @@ def systemd_command(folder):
     timer = shutil.copy(RECIPES / "dht-backup.timer", folder)
     subprocess.run(["systemd-analyze", "verify", "--man=no", timer, folder / "dht-backup.service"], check=True)
     settings = dict(re.findall(r"^(\w+)=(.*)", unit.replace("%S", "/var/lib"), re.M))
+    require("TimeoutStartSec" in settings, "a backup that hangs would block all later ones")
     return shlex.split(settings["ExecStart"]), dict(item.split("=") for item in settings["Environment"].split())
 
 
 def cron_job_command():
     _, job = yaml.safe_load_all((RECIPES / "kubernetes-backup.yaml").read_text(encoding="utf-8"))
+    require(job["spec"]["jobTemplate"]["spec"]["activeDeadlineSeconds"] < 86400, "a job could block the next one")
     container, = job["spec"]["jobTemplate"]["spec"]["template"]["spec"]["containers"]
     require(f'cronjob="{job["metadata"]["name"]}"' in (RECIPES / "alerts.yaml").read_text(encoding="utf-8"),
             "the alert names another CronJob")
@@ -57,12 +59,11 @@ def main():
     dhtd = sys.argv[1]
     with Servers(dhtd) as servers:
         root = servers.directory
-        for recipe in ("dht-backup.service", "kubernetes-backup.yaml"):
-            check_other_tokens_stay(recipe, dhtd, root / "homes" / recipe)
+        check_other_tokens_stay("kubernetes-backup.yaml", dhtd, root / "home")
         etc = root / "etc/dhtd"
         subprocess.run([dhtd, "make-certificate", etc], check=True)
         subprocess.run([dhtd, "make-secret", etc / "secret"], check=True)
-        token = subprocess.check_output([dhtd, "make-token", etc / "tokens", "backup", "operate"])
+        token = subprocess.check_output([dhtd, "make-token", etc / "tokens", "backup", "observe"])
         for name in ("token", "backup.token"):
             (etc / name).write_bytes(token)
         ports = free_ports(3)

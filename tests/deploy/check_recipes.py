@@ -86,6 +86,7 @@ def kubernetes_nodes():
     require(pod["enableServiceLinks"] is False, "variables of services would be taken for options")
     probes = {kind: container[kind]["httpGet"]["path"] for kind in ("readinessProbe", "livenessProbe")}
     require(probes == {"readinessProbe": "/readyz", "livenessProbe": "/healthz"}, f"wrong probes: {probes}")
+    require(container["startupProbe"]["httpGet"]["path"] == "/healthz", "the start must not depend on other nodes")
     require(clients["ports"][0]["port"] == container["ports"][0]["containerPort"], "ports differ")
     check_secret_volume(pod)
 

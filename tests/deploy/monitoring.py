@@ -223,7 +223,7 @@ class Prometheus:
         _, body = get("127.0.0.1", self.port, "/api/v1/alerts")
         names = {alert["labels"]["alertname"] for alert in json.loads(body)["data"]["alerts"]}
         return names - {"DhtdRequestsSlow", "DhtdRequestsFailing", "DhtdSpaceLow", "DhtdDiskSlow", "DhtdLinkBroken",
-                        "DhtdMemberExcluded"}
+                        "DhtdMemberExcluded", "DhtdBackupMissing"}  # this test makes no backup
 
     def wait_for(self, *alerts):
         wait_for(f"the alerts are {alerts}", lambda: self.alerts() == set(alerts))

@@ -22,7 +22,7 @@ KEYS = [f"key{number}" for number in range(8)]
 
 
 def recipe():
-    page = pathlib.Path("libdht/doc/recovery.md").read_text(encoding="utf-8")
+    page = pathlib.Path("libdht/doc/backup.md").read_text(encoding="utf-8")
     section = page.split("\n## Run a restore drill\n")[1].split("\n## ")[0]
     return re.findall(r"```sh\n(.*?)```", section, re.S)
 
@@ -77,7 +77,7 @@ def main():
         nodes = {name: start(name) for name in ports}
         servers.wait_until_safe(nodes.values())
         write(ports["a"], "saved")
-        os.rename(dht(ports["a"], "backup", root / "backups", "--keep=1"), root / "file/backup.jsonl")
+        dht(ports["a"], "backup", root / "file/backups", "--keep=1")
         for name in ports:
             servers.wait_until_safe(nodes.values())
             nodes[name].stop()
