@@ -430,15 +430,29 @@ void ToolParser::add_file_commands() {
   flag("--force", call_.force, "Also replace an export of another cluster, or with --salvage any export");
 
   command("backup", run_backup, "Add a dated export to a directory, and delete the oldest ones",
-          "The file has the entries of one instant, and is verified and synced. Needs the role operate. On protocol "
-          "version 2 it is a plain export. Only backups of the same cluster and prefix are deleted, and only after a "
-          "success. The command prints the name of the new file.");
+          "The file has the entries of one instant, and is verified and synced. Without the role observe, or on "
+          "protocol version 2, it is a plain export. Only backups of the same cluster and prefix are deleted, and only "
+          "after a success. The command prints the name of the new file.");
   option("DIR", call_.file, "", "The directory; it is created if it is missing")->required()->check(check_not_empty);
   option("--keep", call_.keep, "N", "Keep this many backups, with the new one (default: all)")->check(up_to(1'000'000));
   option("--prefix", call_.prefix, "TEXT", "Only keys of database 0 that begin with this text");
+  flag("--all-databases", call_.all_databases, "Apply --prefix, or the token's prefix, to all databases");
   add_least_members("Wait up to --timeout for at least N members, up or down");
   flag("--force", call_.force, "Also delete old backups if the new one has less than half their entries");
   option("--metrics-file", call_.metrics_file, "FILE", "After a success, write its time for Prometheus' node exporter");
+
+  command("restore", run_restore, "Write the newest backup of a directory into the cluster",
+          "If the newest backup is damaged, empty or much smaller than an older one, or if the directory has several "
+          "clusters or prefixes, the command lists the files and exits with 5. It deletes nothing, and prints each key "
+          "that keeps another value than the file has. It may be interrupted and repeated.");
+  option("DIR", call_.file, "", "The directory of dht backup, or one of its files")->required()->check(check_not_empty);
+  choice("--if", call_.restore_rule, "newer|absent|always",
+         "When to write an entry, as for dht import (default: absent)");
+  option("--prefix", call_.prefix, "TEXT", "Only keys that begin with this text");
+  database("Only the entries of this database (default: all)");
+  add_least_members("Wait up to --timeout for at least N members, up or down");
+  flag("--dry-run", call_.is_dry_run, "Print what would happen to each key, and change nothing");
+  flag("--restart-ttl", call_.restart_ttl, "Give each entry the TTL that it had left at the backup");
 
   command(
       "import", run_import, "Write the entries of a file into the cluster",

@@ -81,6 +81,9 @@ struct Invocation {
 
   std::string file;
   ImportRule rule = ImportRule::newer;
+  ImportRule restore_rule = ImportRule::absent;
+  bool all_databases = false;      ///< `prefix` applies to each database, and not only to database 0
+  bool lists_differences = false;  ///< print each key that does not get the file's value
   JsonReading reading = JsonReading::by_look;
   bool is_consistent = false;
   bool is_salvage = false;

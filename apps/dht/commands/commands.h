@@ -52,6 +52,9 @@ void run_export(const Invocation& call);
 // backup.cc
 void run_backup(const Invocation& call);
 
+// restore.cc
+void run_restore(const Invocation& call);
+
 // top.cc
 void run_top(const Invocation& call);
 

@@ -3,6 +3,7 @@
 #include <dht/prefixed_table.h>
 
 #include "access/account_broker.h"
+#include "access/all_databases_table.h"
 #include "access/audited_table.h"
 
 namespace dhtd::access {
@@ -44,6 +45,10 @@ Account& Account::prefixed(Database database) {
   std::unique_ptr<InDatabase>& made = databases_.at(database.number());
   std::call_once(has_database_.at(database.number()), [&] { made = std::make_unique<InDatabase>(*this, database); });
   return made->account;
+}
+
+std::unique_ptr<dht::Table> Account::make_all_databases_table() {
+  return std::make_unique<AllDatabasesTable>(*this, inner());
 }
 
 void Account::audit_change(std::string_view key, bool is_erased, std::error_code error) const {

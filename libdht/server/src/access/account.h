@@ -44,6 +44,8 @@ class Account final : private dht::TableDecorator {
   dht::Table& table(Database database) { return in(database).table(); }
   /// This account as one whose `table()` is that database.
   Account& in(Database database) { return database.has_prefix() ? prefixed(database) : *this; }
+  /// Returns an AllDatabasesTable, which must not outlive this object.
+  std::unique_ptr<dht::Table> make_all_databases_table();
   /// Like `table`, but --audit-prefix does not apply. For a flush, which has audit lines of its own.
   dht::Table& unaudited_table(Database database) { return in(database).checked_table(); }
   /// Never null. Unlike that of `table()`, it always ends its subscriptions when the token is revoked.
