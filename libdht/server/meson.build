@@ -96,6 +96,7 @@ server_http_sources = files(
   'src/routes/long_answer.cc',
   'src/routes/parameter_reader.cc',
   'src/routes/path_methods.cc',
+  'src/routes/prefix_deletion.cc',
   'src/routes/program_routes.cc',
   'src/routes/routes.cc',
   'src/routes/seconds.cc',
@@ -103,7 +104,6 @@ server_http_sources = files(
   'src/routes/table_errors.cc',
   'src/routes/watch.cc',
   'src/routes/web_pages.cc',
-  'src/routes/prefix_deletion.cc',
 ) + [server_ui_source]
 server_redis_sources = files(
   'src/redis/command.cc',
@@ -177,6 +177,9 @@ server_runtime_sources = files(
 )
 # What operators use, and the start and stop. No request for an entry passes here.
 server_operations_sources = files(
+  'src/access/authority_expiry.cc',
+  'src/access/cluster_hosts.cc',
+  'src/access/cluster_recipe.cc',
   'src/access/credential_files.cc',
   'src/access/make_commands.cc',
   'src/access/secret_file.cc',
@@ -188,7 +191,12 @@ server_operations_sources = files(
   'src/config/container_limits.cc',
   'src/config/descriptor_budget.cc',
   'src/config/option_checks.cc',
+  'src/doctor/doctor.cc',
+  'src/doctor/member_facts.cc',
+  'src/doctor/rules.cc',
+  'src/doctor/warnings.cc',
   'src/lifecycle/hand_over_progress.cc',
+  'src/lifecycle/own_facts.cc',
   'src/lifecycle/start_log.cc',
   'src/lifecycle/stop_sequence.cc',
   'src/metrics/metrics_page.cc',
@@ -205,20 +213,12 @@ server_operations_sources = files(
   'src/redis/topology/sentinel_port.cc',
   'src/routes/activity.cc',
   'src/routes/cluster.cc',
+  'src/routes/doctor_report.cc',
   'src/routes/health.cc',
   'src/routes/partition_json.cc',
   'src/routes/readiness.cc',
   'src/routes/status_json.cc',
   'src/routes/ui.cc',
-  'src/access/cluster_hosts.cc',
-  'src/access/cluster_recipe.cc',
-  'src/routes/doctor_report.cc',
-  'src/access/authority_expiry.cc',
-  'src/doctor/doctor.cc',
-  'src/doctor/member_facts.cc',
-  'src/doctor/rules.cc',
-  'src/doctor/warnings.cc',
-  'src/lifecycle/own_facts.cc',
 )
 
 server_uses = [asio_dep, cli11_dep, crypto_dep, fmt_dep, json_dep, llhttp_dep]

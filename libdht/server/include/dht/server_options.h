@@ -145,8 +145,8 @@ using Environment = std::function<std::optional<std::string>(const std::string& 
 /// default the environment is that of the process.
 ParsedCommandLine parse_command_line(const std::vector<std::string>& arguments, const Environment& environment = {});
 
-/// Runs `make-token`, `make-secret` or `make-certificate`, which write the files that the options name. `arguments`
-/// begins with the command's name. Prints the result or the error, and returns the exit code.
+/// Runs `make-cluster`, `make-token`, `make-secret` or `make-certificate`, which write the files that the options name.
+/// `arguments` begins with the command's name. Prints the result or the error, and returns the exit code.
 int run_make_command(std::span<const std::string> arguments);
 
 }  // namespace dht

@@ -253,7 +253,8 @@ void CommandLineParser::add_security() {
       "(default: no tokens, and only local clients are served)")
       ->check(check_file_name);
   add("--flush-role", flush_role_, "ROLE",
-      "The role that FLUSHALL and FLUSHDB need: write or operate. Give all nodes\nthe same (default: write)")
+      "The role that FLUSHALL, FLUSHDB and deleting a prefix need: write or\noperate. Give all nodes the same "
+      "(default: write)")
       ->check(CLI::IsMember({"write", "operate"}).description(""));
   add("--cluster-secret-file", options_.cluster_secret_file, "FILE",
       "File with one or two secrets. Other nodes must know one of them\n"
