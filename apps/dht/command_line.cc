@@ -439,7 +439,8 @@ void ToolParser::add_file_commands() {
   flag("--all-databases", call_.all_databases, "Apply --prefix, or the token's prefix, to all databases");
   add_least_members("Wait up to --timeout for at least N members, up or down");
   flag("--force", call_.force, "Also delete old backups if the new one has less than half their entries");
-  option("--metrics-file", call_.metrics_file, "FILE", "After a success, write its time for Prometheus' node exporter");
+  option("--metrics-file", call_.metrics_file, "FILE",
+         "Write the new file's time and size for Prometheus' node exporter");
 
   command("restore", run_restore, "Write the newest backup of a directory into the cluster",
           "If the newest backup is damaged, empty or much smaller than an older one, or if the directory has several "

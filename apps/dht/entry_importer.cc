@@ -126,7 +126,8 @@ EntryImporter::ImportStep EntryImporter::take_answer(PendingEntry& pending, std:
     compare(*pending.entry, answer);
   } else if (pending.next == ImportStep::read_version && (answer.status == 200 || answer.status == 404)) {
     pending.present_version = answer.version;
-    if (call_.rule == ImportRule::newer && answer.version < pending.entry->version) return ImportStep::put;
+    if (answer.status == 404 || (call_.rule == ImportRule::newer && answer.version < pending.entry->version))
+      return ImportStep::put;
     skip(*pending.entry, answer);
   } else if (answer.status == 200 || answer.status == 201) {
     ++counts_.written;

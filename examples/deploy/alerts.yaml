@@ -186,10 +186,14 @@ groups:
           summary: "The last backup is {{ $value | humanizeDuration }} old. Read the log of dht-backup."
 
       # The metrics of a backup do not name its cluster. With several clusters, copy this rule for each, and add labels.
+      # The label backup is the name of --metrics-file, so that a team's backup does not count.
       - alert: DhtdBackupMissing
         expr: |
           group by (job) (up{job=~"dhtd.*"})
-          unless on () (dht_backup_timestamp_seconds or kube_cronjob_status_last_successful_time{cronjob="dht-backup"})
+          unless on () (
+            dht_backup_timestamp_seconds{backup="cluster"}
+            or kube_cronjob_status_last_successful_time{cronjob="dht-backup"}
+          )
         for: 26h
         labels: {severity: critical}
         annotations:
@@ -197,6 +201,6 @@ groups:
 
       - alert: DhtdBackupShrunk
         expr: dht_backup_shrunk == 1
-        labels: {severity: warning}
+        labels: {severity: critical}
         annotations:
           summary: "The last backup has less than half the entries of an older one. Check whether data was lost."

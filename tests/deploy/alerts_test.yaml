@@ -339,7 +339,7 @@ tests:
     interval: 5m
     input_series:
       - {series: 'up{job="dhtd"}', values: 1+0x2}
-      - {series: 'dht_backup_timestamp_seconds{job="node"}', values: _ 300 300}
+      - {series: 'dht_backup_timestamp_seconds{job="node", backup="cluster"}', values: _ 300 300}
     promql_expr_test:
       - expr: ALERTS
         eval_time: 10m

@@ -84,6 +84,10 @@ class BackupTest(ToolTest):
         small, large = self.node(), self.node()
         self.fill(large, 10)
         self.backup(small, says="is empty")
+        self.backup(large)
+        self.backup(small, code=BACKUP_SHRANK, says="check --server")
+        self.fill(small, 1)
+        self.backup(small, "--keep=1")
         for _ in range(2):
             self.assertEqual({self.backup(large, "--keep=1"), self.backup(small, "--keep=1")}, self.files())
 

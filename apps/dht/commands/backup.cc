@@ -91,7 +91,9 @@ void print_shortcomings(const NewBackup& backup) {
     print_notice(fmt::format("The backup is a plain export, whose keys are from different moments, because {}.",
                              backup.why_plain));
   if (backup.report.lacks_databases())
-    print_notice("The backup has only database 0. If the prefix has keys in other databases, add --all-databases.");
+    print_notice(
+        "The backup has only database 0. If the prefix has keys in other databases, add --all-databases, and use a new "
+        "directory.");
   if (backup.report.entries == 0) print_notice("Warning: the backup is empty.");
 }
 
@@ -147,15 +149,18 @@ std::string rotate(const Invocation& call, BackupDirectory& directory, const std
   if (!older.empty() && std::ranges::count(older, backup.cluster, &BackupFile::cluster) == 0)
     print_notice("The other backups in this directory are of another cluster, and stay. Check that --server is right.");
   std::erase_if(older, [&](const BackupFile& one) { return one.scope != backup.scope; });
-  drop_concurrent_clusters(older, backup);
+  // An empty backup between full ones comes from a node that has left the cluster.
+  if (backup.entries != 0) drop_concurrent_clusters(older, backup);
   const auto largest = std::ranges::max_element(older, {}, &BackupFile::entries);
   const bool has_shrunk = !call.force && largest != older.end() && backup.is_much_smaller_than(*largest);
   if (!call.metrics_file.empty()) write_metrics(call, backup, has_shrunk);
   if (has_shrunk) {
     return fmt::format(
         "No old backup was deleted, because the new one has only {}, and {} has {}. If entries were lost, restore them "
-        "with 'dht restore'. Otherwise add --force, or move the large backups away.",
-        counted(backup.entries, "entry", "entries"), largest->path.string(), largest->entries);
+        "with 'dht restore'. Otherwise {}.",
+        counted(backup.entries, "entry", "entries"), largest->path.string(), largest->entries,
+        largest->cluster == backup.cluster ? "add --force, or move the large backups away"
+                                           : "check --server, and move the backups of that other cluster id away");
   }
   std::erase_if(older, [&](const BackupFile& one) { return one.cluster != backup.cluster; });
   move_dips_to_the_end(older, backup);
