@@ -79,6 +79,8 @@ void run_du(const Invocation& call) {
   const PrefixUsage usage = measure_usage(call);
   const std::vector<PrefixUsage::Row> rows = usage.largest(call.count.value_or(kDefaultUsageRows));
   call.json ? print_usage_as_json(usage, rows) : print_usage_as_table(usage, rows, call.prefix);
+  if (!call.prefix.empty() && !call.database && !call.quiet && !call.json)
+    print_notice("Only database 0 was counted. Choose another with --db.");
   if (usage.has_dropped_prefixes()) {
     print_notice(
         "Warning: there are too many prefixes, so a large one may be missing. The printed figures are exact. Give a "

@@ -55,11 +55,12 @@ void check_min_copies(const dht::ServerOptions& options, const OptionSources& so
                                      .keeps_protocol = options.keep_protocol,
                                      .skips_syncs = !options.sync_answers && !options.data_dir.empty()});
   if (!conflict) return;
-  const std::string need = *options.min_copies >= dht::kMostReplicas
-                               ? "more copies than a cluster can have"
-                               : "another setting of " + source_of(conflict->flag, sources);
-  throw std::invalid_argument(fmt::format("{} {} needs {}: {}", source_of("--min-copies", sources), *options.min_copies,
-                                          need, conflict->message));
+  const std::string option = fmt::format("{} {}", source_of("--min-copies", sources), *options.min_copies);
+  if (*options.min_copies >= dht::kMostReplicas)
+    throw std::invalid_argument(
+        fmt::format("{} needs more copies than a cluster can have. Give at most {}", option, dht::kMostReplicas - 1));
+  throw std::invalid_argument(
+      fmt::format("{} needs another setting of {}: {}", option, source_of(conflict->flag, sources), conflict->message));
 }
 
 void check_wildcard_host(const dht::ServerOptions& options, const OptionSources& sources) {

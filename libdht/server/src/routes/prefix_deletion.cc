@@ -64,7 +64,8 @@ class PrefixDeletion : public std::enable_shared_from_this<PrefixDeletion> {
     while (!error_ && !erases_.empty() && erases_in_flight_ < kEraseWindow)
       erase_next_group();
     if (erases_in_flight_ != 0) return;
-    error_ || (page_ && page_->next == 0) ? finish() : read_page();
+    if (error_ || (page_ && page_->next == 0)) return finish();
+    read_page();
   }
 
   void read_page() {
@@ -155,11 +156,11 @@ class PrefixDeletion : public std::enable_shared_from_this<PrefixDeletion> {
   std::error_code error_;
 };
 
-/// Refuses each request that could delete other keys than its sender has meant.
+/// Refuses an ambiguous request, which could delete other keys than its sender has meant.
 std::string read_prefix_to_delete(ParameterReader& reader, const http::Limits& limits, const http::Request& request) {
   std::string prefix = read_prefix(reader, limits);
   reader.refuse_others();
-  if (prefix.empty()) reader.refuse("'prefix' is missing or empty. To delete all entries, use Redis' FLUSHALL.");
+  if (prefix.empty()) reader.refuse("'prefix' is missing or empty. To empty a database, use Redis' FLUSHDB.");
   // With --query-plus=blank, no + arrives here.
   if (request.query.find('+') != std::string_view::npos)
     reader.refuse("a + in 'prefix' is ambiguous. Write %20 for a blank, and %2B for a plus sign.");
