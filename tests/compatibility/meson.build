@@ -1,7 +1,8 @@
 # Tests that read the bytes of releases, and build their examples. libdht/doc/contributing.md says how to record a release.
-recorded_releases = ['0.2.0', '0.3.0', '0.4.0']
+recorded_releases = ['0.2.0', '0.3.0', '0.4.0', '0.5.0']
 # The folders with data directories and an export, and the protocol of each cluster.
-recorded_clusters = {'0.2.0': '2', '0.3.0': '2', '0.3.0/raised': '3', '0.4.0': '2', '0.4.0/raised': '4'}
+recorded_clusters = {'0.2.0': '2', '0.3.0': '2', '0.3.0/raised': '3', '0.4.0': '2', '0.4.0/raised': '4',
+                     '0.5.0': '2', '0.5.0/raised': '4'}
 
 if builds_apps and not many_threads_only
   compatibility_exe = executable('compatibility',
@@ -48,11 +49,13 @@ frozen_programs = {
             'small_server': [dht_server_dep]}
            + (has_tls ? {'manual_library': [dht_server_dep, dht_rocksdb_dep, dht_gnutls_dep]} : {}),
   '0.4.0': has_tls ? {'manual_library': [dht_server_dep, dht_rocksdb_dep, dht_gnutls_dep]} : {},
+  '0.5.0': has_tls ? {'manual_library': [dht_server_dep, dht_rocksdb_dep, dht_gnutls_dep]} : {},
 }
 frozen_class_tests = {
   '0.2.0': ['rate_limiter', 'session_store', 'leader_election', 'job_queue'],
   '0.3.0': ['live_config', 'service_registry', 'manual_testing'],
   '0.4.0': ['coroutine_service', 'manual_testing'],
+  '0.5.0': ['manual_testing', 'metered_transport', 'sharded_worker'],
 }
 fs = import('fs')
 
@@ -90,6 +93,18 @@ foreach release, names : frozen_class_tests
     override_options: frozen_options + ['unity=on', 'unity_size=8'])
   test('classes_' + release, frozen_exe, suite: 'compatibility', timeout: 60)
 endforeach
+
+is_sqlite_tested = builds_examples
+foreach name : ['sqlite_database.h', 'sqlite_storage.h', 'sqlite_storage_test.cc']
+  present = meson.project_source_root() / 'examples' / name
+  is_sqlite_tested = is_sqlite_tested and fs.exists(present) and fs.read(present) == fs.read('0.5.0/examples' / name)
+endforeach
+if sqlite_dep.found() and not is_sqlite_tested
+  test('sqlite_storage_0.5.0', executable('sqlite_storage_0_5_0', '0.5.0/examples/sqlite_storage_test.cc',
+                                          dependencies: [dht_testing_dep, doctest_header_dep, sqlite_dep],
+                                          override_options: frozen_options),
+       env: {'TMPDIR': '/dev/shm', 'DHT_TEST_DATA': meson.current_build_dir()}, suite: 'compatibility', timeout: 180)
+endif
 
 if dht_server_dep.found()
   frozen_server = executable('embedded_server_0_3_0', '0.3.0/examples/embedded_server.cc',
