@@ -119,7 +119,7 @@ class RestoreTest(ToolTest):
             self.dht(node, "put", "a:key", "new", "--db=15")
             self.assertEqual(self.dht(node, "restore", *arguments, says="2 of 3"), b"differs\t[db 15] a:key\n")
             self.assertEqual([self.dht(node, "get", "a:key", "--db", one) for one in databases], [b"0", b"1", b"new"])
-        self.assertIn(b"refused\tb:a:key\n", self.dht(node, "restore", whole, code=REFUSED))
+        self.assertIn(b"refused\tb:a:key\n", self.dht(node, "restore", whole, code=REFUSED, says="as --prefix"))
 
 
 if __name__ == "__main__":

@@ -121,6 +121,7 @@ void delete_prefix(const Invocation& call) try {
   if (!call.server.timeout_s) request.wait_s = std::numeric_limits<double>::infinity();
   const Json result = parse_json(HttpClient(call.server).send(request).body);
   const auto deleted = result.at("deleted").get<std::uint64_t>();
+  if (deleted == 0 && call.prefix.ends_with('*')) print_notice("A prefix is no pattern, so its * matches only a *.");
   if (call.json) return print_line(result.dump());
   if (!call.quiet)
     print_notice(

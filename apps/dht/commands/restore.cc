@@ -121,6 +121,11 @@ void run_restore(const Invocation& call) {
     print_notice("The other databases of the backup are left out (see --db).");
   const ImportCounts counts = write_entries(options, file, checked);
   if (!call.quiet) print_counts(counts, call.is_dry_run, options.rule == ImportRule::absent, time.seconds());
+  if (counts.refused != 0 && call.prefix.empty()) {
+    print_notice(
+        "A restore needs the role write. If your access token has a prefix, give it as --prefix, so that its keys are "
+        "restored in all databases.");
+  }
   throw_if_refused(counts);
 }
 
