@@ -23,6 +23,7 @@ namespace {
 namespace fs = std::filesystem;
 
 constexpr std::string_view kBackupPattern = "dht-backup-[0-9]???????T??????.???Z-????????????????.jsonl";
+constexpr std::string_view kPartialSuffix = ".partial-??????";
 
 bool has_name(const fs::path& file, std::string_view suffix) {
   return ::fnmatch(std::string(kBackupPattern).append(suffix).c_str(), file.filename().c_str(), 0) == 0;
@@ -74,13 +75,21 @@ std::optional<BackupFile> read_ends(const fs::path& path) {
   return BackupFile{path, cluster, scope_of(header), trailer.at("count")};
 }
 
+std::string name_up_to_cluster(std::int64_t time_ms) {
+  const std::time_t time_s = time_ms / 1000;
+  return fmt::format("dht-backup-{:%Y%m%dT%H%M%S}.{:03}Z-", fmt::gmtime(time_s), time_ms % 1000);
+}
+
+bool is_plain_file(const fs::path& path) {
+  std::error_code ignored;
+  return fs::is_regular_file(fs::symlink_status(path, ignored));
+}
+
 std::vector<fs::path> files_in(const fs::path& directory) {
   std::vector<fs::path> paths;
   std::error_code error;
-  for (const fs::directory_entry& entry : fs::directory_iterator(directory, error)) {
-    std::error_code is_gone;
-    if (fs::is_regular_file(entry.symlink_status(is_gone))) paths.push_back(entry.path());
-  }
+  for (const fs::directory_entry& entry : fs::directory_iterator(directory, error))
+    paths.push_back(entry.path());
   if (error) throw_file_error("list", directory, error);
   std::ranges::sort(paths, std::greater<>());
   return paths;
@@ -88,11 +97,18 @@ std::vector<fs::path> files_in(const fs::path& directory) {
 
 }  // namespace
 
+bool BackupFile::is_dated_ahead() const {
+  constexpr std::int64_t kHourMs = 3'600'000;
+  return path.filename().string() > name_up_to_cluster(wall_ms() + kHourMs);
+}
+
 BackupListing list_backups(const fs::path& directory) {
   BackupListing listing;
   for (const fs::path& path : files_in(directory)) {
-    if (!has_name(path, "")) continue;
-    if (std::optional<BackupFile> backup = read_ends(path)) {
+    if (!has_name(path, "*") || has_name(path, kPartialSuffix)) continue;
+    if (!has_name(path, "") || !is_plain_file(path)) {
+      if (listing.newest_skipped.empty()) listing.newest_skipped = path;
+    } else if (std::optional<BackupFile> backup = read_ends(path)) {
       listing.backups.push_back(*std::move(backup));
     } else {
       listing.damaged.push_back(path);
@@ -108,9 +124,7 @@ BackupDirectory::BackupDirectory(const fs::path& path)
 
 fs::path BackupDirectory::new_path(const std::string& cluster) const {
   for (std::int64_t time_ms = wall_ms();; ++time_ms) {
-    const std::time_t time_s = time_ms / 1000;
-    fs::path path = path_ / fmt::format("dht-backup-{:%Y%m%dT%H%M%S}.{:03}Z-{}.jsonl", fmt::gmtime(time_s),
-                                        time_ms % 1000, cluster);
+    fs::path path = path_ / (name_up_to_cluster(time_ms) + cluster + ".jsonl");
     std::error_code ignored;
     if (!has_name(path, "") || cluster.find('/') != std::string::npos) throw to_command_error(200, "");
     if (!fs::exists(fs::symlink_status(path, ignored))) return path;
@@ -121,6 +135,9 @@ std::vector<BackupFile> BackupDirectory::list() const {
   BackupListing listing = list_backups(path_);
   for (const fs::path& path : listing.damaged)
     print_notice(fmt::format("{} is damaged or cannot be read. It stays, and does not count.", path.string()));
+  if (!listing.backups.empty() && listing.backups.front().is_dated_ahead())
+    print_notice(fmt::format("Warning: {} is dated in the future, so it counts as the newest backup. Move it away.",
+                             listing.backups.front().path.string()));
   return std::move(listing.backups);
 }
 
@@ -132,7 +149,7 @@ void BackupDirectory::remove(const fs::path& file) {
 
 void BackupDirectory::remove_partial_files() {
   for (const fs::path& path : files_in(path_)) {
-    if (is_locked_ && has_name(path, ".partial-??????")) remove(path);
+    if (is_locked_ && has_name(path, kPartialSuffix) && is_plain_file(path)) remove(path);
   }
 }
 

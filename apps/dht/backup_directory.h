@@ -20,12 +20,16 @@ struct BackupFile {
   std::uint64_t entries = 0;
 
   bool is_much_smaller_than(const BackupFile& other) const noexcept { return 2 * entries < other.entries; }
+  /// True if the time in its name is more than an hour ahead, so that it sorts before later backups.
+  bool is_dated_ahead() const;
 };
 
 /// In both lists the newest file comes first.
 struct BackupListing {
   std::vector<BackupFile> backups{};
   std::vector<std::filesystem::path> damaged{};  ///< have the name of a backup, but are none or cannot be read
+  /// The newest link with the name of a backup, or file with a further suffix such as .gz. May be empty.
+  std::filesystem::path newest_skipped{};
 };
 
 /// Needs no lock and no right to write.

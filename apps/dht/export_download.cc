@@ -4,6 +4,7 @@
 #include <string_view>
 #include <utility>
 
+#include <fmt/format.h>
 #include <unistd.h>
 
 #include "progress_bar.h"
@@ -38,7 +39,7 @@ void download_snapshot(HttpClient& client, const Invocation& call, std::function
 }  // namespace
 
 void download_export(HttpClient& client, const Invocation& call, const ClusterStatus& status, EntryFile& reader,
-                     ReplacingFile& file, const std::string& spool_directory) {
+                     ReplacingFile& file, const std::string& spool_directory) try {
   const std::uint64_t expected = call.prefix.empty() && !call.is_salvage ? status.entries() : 0;
   ProgressBar bar("Exporting", "entries", call.quiet || (call.file == "-" && ::isatty(STDOUT_FILENO) == 1));
   const auto take = [&](std::string_view piece) {
@@ -60,6 +61,10 @@ void download_export(HttpClient& client, const Invocation& call, const ClusterSt
   if (!reader.report().is_verified) throw CommandError(ExitCode::unavailable, "The answer is no complete export.");
   if (call.is_salvage && !reader.report().is_salvage)
     throw CommandError(ExitCode::refused, "The node has ignored --salvage.");
+} catch (const CommandError& error) {
+  if (!call.all_databases || error.http_status() != 400) throw;
+  throw CommandError(error.code(),
+                     fmt::format("{} --all-databases needs dhtd 0.5.0 or later at --server.", error.what()));
 }
 
 }  // namespace dht_tool

@@ -269,9 +269,9 @@ CommandError HttpClient::describe_failure(CURLcode code, const char* detail, con
     return {ExitCode::bad_file,
             fmt::format("Cannot read the authority in {}. Check --tls-authority.", server_.tls_authority_file)};
   if (code == CURLE_PEER_FAILED_VERIFICATION)
-    return {ExitCode::refused,
-            fmt::format("The certificate of {} is not trusted ({}). Check --tls-authority and the host's name.", node,
-                        detail)};
+    return {ExitCode::refused, fmt::format("The certificate of {} is not trusted ({}). Check --tls-authority, the "
+                                           "host's name, and whether the certificate has expired.",
+                                           node, detail)};
   if (code == CURLE_SSL_CONNECT_ERROR)
     return {ExitCode::unavailable,
             fmt::format("No TLS connection to {} ({}). If the node has no TLS, give its address as http://{}.", node,

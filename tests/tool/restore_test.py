@@ -67,6 +67,11 @@ class RestoreTest(ToolTest):
 
         check(self.backup(other), "several clusters")
         check(self.backup(node, "--prefix=key"), "several prefixes")
+        zipped, ahead = self.backup(node), self.backup(node)
+        check(ahead.rename(ahead.with_name(ahead.name.replace("-2", "-3", 1))), "in the future")
+        check(zipped.rename(f"{zipped}.gz"), "compressed")
+        pathlib.Path(f"{good}.sha256").touch()
+        self.restore(node, says=good.name)
         cut = self.backup(node)
         cut.write_bytes(cut.read_bytes()[:-50])
         check(cut, "is damaged")

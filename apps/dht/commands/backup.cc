@@ -48,7 +48,8 @@ std::string_view download_backup(HttpClient& client, Invocation call, const Clus
     if (error.http_status() != 403) throw;
   }
   download_as(/*is_consistent=*/false);
-  return "the token may not take a snapshot. For one instant, use a token with the role observe";
+  return "the token may not take a snapshot. For one instant, use a token with the role observe, once all members run "
+         "0.5.0 or later";
 }
 
 NewBackup write_backup(HttpClient& client, const Invocation& call, const ClusterStatus& status,

@@ -18,12 +18,21 @@
 namespace dht_tool {
 namespace {
 
+/// A file such as NEWEST.sha256 belongs to the newest backup.
+bool has_newer_skipped_file(const BackupListing& listing) {
+  if (listing.backups.empty()) return !listing.newest_skipped.empty();
+  const std::string newest = listing.backups.front().path.string();
+  return listing.newest_skipped.string().substr(0, newest.size()) > newest;
+}
+
 /// Returns an empty text if the newest backup is the obvious choice. The listing must have a file.
 std::string_view why_not_newest(const BackupListing& listing) {
+  if (has_newer_skipped_file(listing)) return "the newest backup is compressed, a link, or out of reach";
   if (listing.backups.empty() || (!listing.damaged.empty() && listing.damaged.front() > listing.backups.front().path))
     return "the newest backup is damaged or cannot be read";
   const BackupFile& newest = listing.backups.front();
   if (newest.entries == 0) return "the newest backup is empty";
+  if (newest.is_dated_ahead()) return "the newest backup is dated in the future";
   for (const BackupFile& older : listing.backups) {
     if (older.cluster != newest.cluster) return "the directory has backups of several clusters";
     if (older.scope != newest.scope) return "the directory has backups of several prefixes or databases";
@@ -38,6 +47,7 @@ void print_backups(const BackupListing& listing) {
     rows.push_back({backup.path.string(), std::to_string(backup.entries), backup.scope});
   for (const std::filesystem::path& path : listing.damaged)
     rows.push_back({path.string(), "?", "damaged or unreadable"});
+  if (has_newer_skipped_file(listing)) rows.push_back({listing.newest_skipped.string(), "?", "not read"});
   std::sort(rows.begin() + 1, rows.end(), std::greater<>());
   std::ranges::for_each(format_table("<><", std::move(rows)), print_notice);
 }
@@ -46,10 +56,10 @@ std::string choose_backup(const std::string& path) {
   std::error_code ignored;
   if (!std::filesystem::is_directory(path, ignored)) return path;
   const BackupListing listing = list_backups(path);
-  if (listing.backups.empty() && listing.damaged.empty()) {
+  if (listing.backups.empty() && listing.damaged.empty() && listing.newest_skipped.empty()) {
     throw CommandError(ExitCode::bad_file,
                        fmt::format("Nothing was restored: {} has no file named dht-backup-TIME-CLUSTER.jsonl. For a "
-                                   "link or a renamed file, run 'dht restore FILE'.",
+                                   "renamed file, run 'dht restore FILE'.",
                                    path));
   }
   const std::string_view reason = why_not_newest(listing);

@@ -131,7 +131,8 @@ void check_tokens(const std::vector<Member>& members, Findings& findings) {
     findings.push_back({"operate_with_prefix", names,
                         fmt::format("An access token with the role operate can remove members despite its prefix. "
                                     "This applies to {}. Replace each by a token with the role observe, and another "
-                                    "with write if needed.",
+                                    "with write if needed. First upgrade all members to 0.5.0 or later, because older "
+                                    "ones do not start with that role.",
                                     tokens)});
   }
   if (digests.size() < 2) return;
