@@ -21,7 +21,7 @@ from support import RECIPES, ROOT, get, protected_servers
 DENIED = ("/dht/join", "/dht/leave", "/dht/forget", "/dht/recover", "/dht/safe-to-stop", "/dht/peer",
           "/dht/raise-protocol", "/dht/set-copies", "/dht/verify")
 QUERIES = {("get", "/dht/where"): "?key=k", ("head", "/dht/where"): "?key=k", ("post", "/dht/slow"): "?threshold=1",
-           ("post", "/dht/clients"): "?close=a/999999"}
+           ("post", "/dht/clients"): "?close=a/999999", ("delete", "/kv"): "?prefix=k", ("patch", "/kv/{key}"): "?ttl=1h"}
 SERVER_TIMEOUT_S = 10
 NGINX = """daemon off; master_process off; pid nginx.pid; error_log stderr; events {{}}
 http {{
@@ -40,7 +40,7 @@ def check_documented_paths(port, login, denies=True):
     for path, methods in paths.items():
         if path in DENIED and not denies:
             continue
-        for method in sorted({"get", "head", "put", "post", "delete"} & set(methods)):
+        for method in sorted({"get", "head", "put", "post", "patch", "delete"} & set(methods)):
             get("localhost", port, "/kv/k", "PUT", "1", login)
             target = path.replace("{key}", "k").replace("{file}", "main.js") + QUERIES.get((method, path), "")
             body = '{"op":"get","key":"k"}' if method in ("put", "post") else None

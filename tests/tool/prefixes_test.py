@@ -1,11 +1,11 @@
 """dht du and dht del --prefix."""
+import hashlib
 import os
-import subprocess
 import unittest
 from unittest import mock
 
 from harness import wait_for
-from tool_case import BAD_USAGE, DHTD, NOWHERE, REFUSED, ToolTest
+from tool_case import BAD_USAGE, NOWHERE, REFUSED, ToolTest
 
 
 class PrefixesTest(ToolTest):
@@ -47,8 +47,9 @@ class PrefixesTest(ToolTest):
 
     def test_a_deletion_is_a_flush_for_roles_and_audit(self):
         file = self.directory / "tokens"
-        tokens = {role: subprocess.check_output([DHTD, "make-token", file, role, role, "shop/"], text=True).strip()
-                  for role in ("write", "operate")}
+        tokens = {role: role * 10 for role in ("write", "operate")}
+        file.write_text("".join(f"{role} {role} shop/ {hashlib.sha256(token.encode()).hexdigest()}\n"
+                                for role, token in tokens.items()), encoding="utf-8")
         node = self.node(f"--tokens={file}", "--flush-role=operate", "--audit-prefix=shop/")
         with mock.patch.dict(os.environ, DHT_TOKEN=tokens["write"]):
             self.dht(node, "put", "--db=3", "shop/a", "")
