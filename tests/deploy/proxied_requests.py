@@ -21,7 +21,8 @@ from support import RECIPES, ROOT, get, protected_servers
 DENIED = ("/dht/join", "/dht/leave", "/dht/forget", "/dht/recover", "/dht/safe-to-stop", "/dht/peer",
           "/dht/raise-protocol", "/dht/set-copies", "/dht/verify")
 QUERIES = {("get", "/dht/where"): "?key=k", ("head", "/dht/where"): "?key=k", ("post", "/dht/slow"): "?threshold=1",
-           ("post", "/dht/clients"): "?close=a/999999", ("delete", "/kv"): "?prefix=k", ("patch", "/kv/{key}"): "?ttl=1h"}
+           ("post", "/dht/clients"): "?close=a/999999", ("delete", "/kv"): "?prefix=k",
+           ("patch", "/kv/{key}"): "?ttl=1h"}
 SERVER_TIMEOUT_S = 10
 NGINX = """daemon off; master_process off; pid nginx.pid; error_log stderr; events {{}}
 http {{
