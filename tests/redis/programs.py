@@ -43,7 +43,7 @@ class Program:
         source = SOURCES / file
         compiled = BUILD / "release/tests/redis" / source.stem
         command = [compiled] if source.suffix == ".c" else [*INTERPRETERS[source.suffix], source]
-        # nice: many interpreters that start together must not cost a node its lease.
+        # nice: many busy interpreters must not cost a node its lease.
         return subprocess.Popen(["nice", "-n5", *command, str(getattr(node, self.port)), *arguments], text=True,
                                 stdin=subprocess.PIPE, stdout=subprocess.PIPE,
                                 env={**os.environ, "NODE_PATH": str(BUILD / "redis/node_modules"),

@@ -49,7 +49,6 @@ class Client(threading.Thread):
 
     def run(self):
         try:
-            self.write("check")
             workloads = [workload(self) for workload in self._program.workloads]
             while True:
                 for workload in workloads:
@@ -89,6 +88,18 @@ class Client(threading.Thread):
         self.has_excuse = False
         say(f"{self.name}: excused: {text}")
         return True
+
+
+def start_clients(stack, client_class, programs, nodes):
+    """Starts one program at a time: many interpreters that start together could make a first request time out."""
+    clients = []
+    for program in programs:
+        say(f"{program.name} starts")
+        clients.append(stack.enter_context(client_class(program, nodes)))
+        clients[-1].write("check")
+    for client in clients:
+        client.start()
+    return clients
 
 
 def wait_for_progress(servers, clients):
@@ -137,10 +148,7 @@ def main():
     with Servers(sys.argv[1]) as servers, contextlib.ExitStack() as stack:
         # The first node is the leader, so its failover takes longest.
         killed, leaving, *staying = servers.start_cluster(4, "--lua", f"--lease={LEASE_MS}")
-        say(f"{len(names)} clients start")
-        clients = [stack.enter_context(Client(programs[name], staying)) for name in names]
-        for client in clients:
-            client.start()
+        clients = start_clients(stack, Client, [programs[name] for name in names], staying)
         wait_for_progress(servers, clients)
         change_members(servers, clients, killed, leaving, staying)
         failed = [client.name for client in clients if not client.is_alive()]

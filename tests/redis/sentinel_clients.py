@@ -11,7 +11,7 @@ import shutil
 import sys
 
 from programs import MAIN_PORT_SENTINEL_PROGRAMS, SENTINEL_PROGRAMS
-from run_clients import LEASE_MS, Client, kill_during_writes, wait_for_progress
+from run_clients import LEASE_MS, Client, kill_during_writes, start_clients, wait_for_progress
 
 from harness import HOST, free_port, free_ports, require, say
 from harness.nodes import Servers, join_option
@@ -167,9 +167,7 @@ def require_use_of(node, clients):
 def running_clients(servers, programs, port, sentinels, label):
     programs = [dataclasses.replace(program, name=f"{program.name}-{label}", port=port) for program in programs]
     with contextlib.ExitStack() as stack:
-        clients = [stack.enter_context(SentinelClient(program, sentinels)) for program in programs]
-        for client in clients:
-            client.start()
+        clients = start_clients(stack, SentinelClient, programs, sentinels)
         wait_for_whole_step(servers, clients)
         yield clients
         wait_for_progress(servers, clients)
