@@ -332,6 +332,38 @@ TEST_CASE("several nodes leave at once, and no entry is lost") {
   }
 }
 
+TEST_CASE("if the leader is lost while all other voters are leaving, one of them takes over") {
+  for (std::uint64_t seed = 1; seed <= 6; ++seed) {
+    CAPTURE(seed);
+    const bool is_durable = seed % 2 == 0;
+    Cluster cluster{{.nodes = 3, .seed = seed, .durable = is_durable}};
+    fill(cluster, 0, "k", 50);
+    const PendingStatus first = cluster.leave(1);
+    const PendingStatus second = cluster.leave(2);
+    const auto is_leaving = [&](std::size_t i) { return scenario::state_of(cluster, 0, i) == dht::NodeState::leaving; };
+    REQUIRE(cluster.run_until([&] { return is_leaving(1) && is_leaving(2); }, 1s));
+    const dht::NodeId lost = cluster.node(0).id();
+    cluster.crash(0);
+
+    REQUIRE(cluster.run_until([&] { return cluster.node(1).map()->leader != lost; }, 5s));
+    REQUIRE(cluster.run_until([&] { return first.is_done() && second.is_done(); }, 120s));
+    REQUIRE((first.status() || second.status()));  // the last member must stay
+    const std::size_t survivor = first.status() ? 1 : 2;
+    // The leaves may have left some partitions only on the lost leader.
+    if (is_durable) {
+      cluster.restart(0);
+      cluster.run_for(10s);
+    } else {
+      const PendingStatus forgotten = cluster.forget(survivor, "node0");
+      REQUIRE(cluster.run_until([&] { return forgotten.is_done(); }, 10s));
+      REQUIRE_FALSE(forgotten.status());
+      fill(cluster, survivor, "k", 50);
+    }
+    for (int i = 0; i < 50; ++i)
+      CHECK(read(cluster, survivor, "k" + std::to_string(i)) == "v");
+  }
+}
+
 TEST_CASE("a member can leave while another member is down") {
   for (const auto between : {0s, 2s, 15s, 40s}) {
     CAPTURE(between.count());

@@ -14,6 +14,7 @@
 #include "leader/refusal.h"
 #include "lease/rules.h"
 #include "map/map_change.h"
+#include "map/node_roles.h"
 #include "map/voters.h"
 
 namespace dht::cluster {
@@ -197,7 +198,7 @@ std::optional<Duration> VoterDriver::on_tick(Duration delay) {
   const Instant now = member_.scheduler().now();
   const bool leads = map->leader == member_.id() && !member_.names_former_process(*map);
   if (standing_in_ || leads || !may_lead(*map, member_.id())) return std::nullopt;
-  // A leaving voter stands only to learn a newer map. It goes last, because each attempt makes the others wait again.
+  // A leaving voter goes last, because it would have to hand the leadership on.
   if (map->find(member_.id())->state == NodeState::leaving) delay = 2 * member_.lease() + others_allowance_;
   // A winner leads only after a sync. So a voter with a slow disk lets the others go first, and if all disks are slow,
   // it does not begin an election while the last winner still waits for its disk.
@@ -218,13 +219,11 @@ void VoterDriver::stand_for_election() {
     const NodeRecord* record = newest->find(self);
     const bool is_former_self = member_.names_former_process(*newest);
     const bool is_free = newest->leader_term == leader_term && (newest->leader != self || is_former_self);
-    // A member that is down in the map may stand for election, too. If all members have stopped, the map may list all
-    // members that return first as down.
-    const bool is_down = record != nullptr && record->state == NodeState::down;
-    const bool is_fit = record != nullptr && (is_down || record->state == NodeState::active);
-    if (!is_free || !is_fit || !may_lead(*newest, self)) return ClusterMapPtr{};
+    if (!is_free || !has_joined(*newest, self) || !may_lead(*newest, self)) return ClusterMapPtr{};
+    // The map may list all voters that still run as leaving or down. So these can win, too, and become active.
     MapChange change(*newest);
-    if (is_down) {
+    if (record->state == NodeState::leaving) change.cancel_leave(self);
+    if (record->state == NodeState::down) {
       change.mark_active(self);
       reopen_partitions_of(self, change);
     }
