@@ -350,7 +350,7 @@ void Leader::change_all(const LeaderContext& at, MapChange& change) {
   joins_.remove_failed(at, change);
   joins_.activate(change);
   change_states(at, change);
-  change_addresses(members_, change);
+  change_addresses(members_, exclusions_, change);
   leaves_.begin(at, change);
   std::set<NodeId> ineligible = this->ineligible(at.now);
   for (const NodeRecord& node : change.map().nodes) {

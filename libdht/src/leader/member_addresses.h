@@ -4,6 +4,7 @@
 // Thread rule: pure functions, called by the leader.
 #pragma once
 
+#include "leader/exclusions.h"
 #include "leader/member_tracker.h"
 #include "map/map_change.h"
 
@@ -14,6 +15,6 @@ bool has_same_address(const NodeRecord& a, const NodeRecord& b);
 /// or the address is new.
 bool note_address(const NodeRecord& reported, const NodeRecord& listed, TrackedMember& member);
 /// Writes the reported names and addresses into the map. A node keeps its old name if another member has the new one.
-void change_addresses(const MemberTracker& members, MapChange& change);
+void change_addresses(const MemberTracker& members, const Exclusions& exclusions, MapChange& change);
 
 }  // namespace dht::cluster

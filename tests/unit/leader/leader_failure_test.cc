@@ -252,6 +252,24 @@ TEST_CASE("members that fall silent together are called down, and all come back 
                     [](const NodeRecord& node) { return node.state == NodeState::active; }));
 }
 
+TEST_CASE("the map gets the new address of a member that is excluded because nobody reaches the old one") {
+  LeaderBench bench(even_map(5, 4));  // node 5 has no partition that would keep it up
+  for (const std::uint64_t node : {2U, 3U})
+    bench.reports[node].symptoms = {{Symptom::Kind::broken_link, NodeId{node}, NodeId{5}, 2000}};
+  bench.pass(4 * LeaderBench::kLease);
+  bench.choose_all();
+  REQUIRE(bench.state(5) == NodeState::down);
+
+  wire::Call call;
+  call.kind = wire::CallKind::heartbeat;
+  call.node = node_record(5);
+  call.node.address = {"elsewhere", 1};
+  bench.heartbeat(call);
+  bench.choose_all();
+  CHECK(bench.map().find(NodeId{5})->address == call.node.address);
+  CHECK(bench.state(5) == NodeState::down);
+}
+
 TEST_CASE("a leaving member that falls silent is called down, too") {
   Bench bench;
   bench.leave(3);
