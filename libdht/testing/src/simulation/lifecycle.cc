@@ -26,6 +26,7 @@ Lifecycle::Lifecycle(OperationRecorder& recorder, Workload& workload, const Stor
       trace_(trace),
       deadline_(setting.deadline),
       is_durable_(setting.durable),
+      skips_syncs_(setting.faults.contains(Fault::unsynced)),
       lease_(*setting.node.lease),
       steps_wall_clocks_(setting.faults.contains(Fault::wall_clock)),
       join_entries_(recorder, storage_watch, seed),
@@ -178,6 +179,9 @@ void Lifecycle::begin_anew(std::size_t place) {
 
 void Lifecycle::crash(std::size_t place, MemoryNetwork::Crash kind) {
   pack_up(place);
+  // Losses follows only the home cluster. A lone node may lose its last writes, too, so its client takes new keys.
+  if (skips_syncs_ && kind == MemoryNetwork::Crash::machine && world_.standing(place) != Standing::member)
+    workload_.end_stay(place);
   world_.crash(place, kind);
 }
 

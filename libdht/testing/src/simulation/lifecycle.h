@@ -84,6 +84,7 @@ class Lifecycle {
   const Trace& trace_;
   const std::chrono::milliseconds deadline_;
   const bool is_durable_;
+  const bool skips_syncs_;
   const Duration lease_;
   const bool steps_wall_clocks_;
   JoinEntries join_entries_;
