@@ -5,14 +5,6 @@
 #include <dht/types.h>
 
 namespace dht::cluster {
-namespace {
-
-bool may_have_name(const ClusterMap& map, NodeId node, const std::string& name) {
-  const NodeRecord* holder = map.find_name(name);
-  return holder == nullptr || holder->id == node || holder->state == NodeState::down;
-}
-
-}  // namespace
 
 bool has_same_address(const NodeRecord& a, const NodeRecord& b) {
   return a.name == b.name && a.address == b.address && a.metadata == b.metadata && a.zone == b.zone;
@@ -29,12 +21,12 @@ bool note_address(const NodeRecord& reported, const NodeRecord& listed, TrackedM
 void change_addresses(const MemberTracker& members, const Exclusions& exclusions, MapChange& change) {
   for (const auto& [id, member] : members.all()) {
     const NodeRecord* node = member.moved_to ? change.map().find(id) : nullptr;
-    if (node == nullptr) continue;
-    // An excluded member returns only when the others reach it, so they need its address while it is down.
-    if (node->state == NodeState::down && (!exclusions.contains(id) || !may_have_name(change.map(), id, node->name)))
-      continue;
+    // An exclusion for a broken link would never end if the others kept probing the old address.
+    if (node == nullptr || (node->state == NodeState::down && !exclusions.contains(id))) continue;
     const NodeRecord& reported = *member.moved_to;
-    const std::string name = may_have_name(change.map(), id, reported.name) ? reported.name : node->name;
+    const NodeRecord* holder = change.map().find_name(reported.name);
+    const bool is_free = holder == nullptr || holder->id == id || holder->state == NodeState::down;
+    const std::string name = is_free ? reported.name : node->name;
     if (name != node->name || reported.address != node->address || reported.metadata != node->metadata) {
       change.rename(id, name, reported.address, reported.metadata);
     }

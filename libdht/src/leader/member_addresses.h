@@ -15,6 +15,7 @@ bool has_same_address(const NodeRecord& a, const NodeRecord& b);
 /// or the address is new.
 bool note_address(const NodeRecord& reported, const NodeRecord& listed, TrackedMember& member);
 /// Writes the reported names and addresses into the map. A node keeps its old name if another member has the new one.
+/// Skips members that are down, unless they are excluded.
 void change_addresses(const MemberTracker& members, const Exclusions& exclusions, MapChange& change);
 
 }  // namespace dht::cluster

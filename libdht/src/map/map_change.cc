@@ -108,7 +108,7 @@ void MapChange::rename(NodeId id, std::string name, Address address, std::string
   NodeRecord& node = member(id);
   const NodeRecord* holder = map_.find_name(name);
   DHT_ASSERT(is_valid_name(name));
-  DHT_ASSERT(holder == nullptr || holder->id == id || holder->state == NodeState::down);
+  DHT_ASSERT(name == node.name || holder == nullptr || holder->state == NodeState::down);
   node.name = std::move(name);
   node.address = std::move(address);
   node.metadata = std::move(metadata);

@@ -46,7 +46,7 @@ class MapChange {
   /// Completes the change of voters. The map that began the change must be chosen, and the leader must be a next voter.
   void finish_voter_change();
 
-  /// Sets a node's name, address and metadata. Another member may have the same name only if it is down.
+  /// Sets a node's name, address and metadata. A new name must be free, or that of a member that is down.
   void rename(NodeId id, std::string name, Address address, std::string metadata);
   void set_zone(NodeId id, std::string zone);
   /// Every node of the map must speak `version`, which must be above the present `least_protocol`.

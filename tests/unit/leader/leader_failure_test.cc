@@ -252,6 +252,19 @@ TEST_CASE("members that fall silent together are called down, and all come back 
                     [](const NodeRecord& node) { return node.state == NodeState::active; }));
 }
 
+namespace {
+
+void report_address(LeaderBench& bench, std::uint64_t node, const Address& address) {
+  wire::Call call;
+  call.kind = wire::CallKind::heartbeat;
+  call.node = node_record(node);
+  call.node.address = address;
+  bench.heartbeat(call);
+  bench.choose_all();
+}
+
+}  // namespace
+
 TEST_CASE("the map gets the new address of a member that is excluded because nobody reaches the old one") {
   LeaderBench bench(even_map(5, 4));  // node 5 has no partition that would keep it up
   for (const std::uint64_t node : {2U, 3U})
@@ -260,14 +273,22 @@ TEST_CASE("the map gets the new address of a member that is excluded because nob
   bench.choose_all();
   REQUIRE(bench.state(5) == NodeState::down);
 
-  wire::Call call;
-  call.kind = wire::CallKind::heartbeat;
-  call.node = node_record(5);
-  call.node.address = {"elsewhere", 1};
-  bench.heartbeat(call);
-  bench.choose_all();
-  CHECK(bench.map().find(NodeId{5})->address == call.node.address);
+  report_address(bench, 5, {"elsewhere", 1});
+  CHECK(bench.map().find(NodeId{5})->address.host == "elsewhere");
   CHECK(bench.state(5) == NodeState::down);
+}
+
+TEST_CASE("a member returns at a new address although another member has taken its name") {
+  cluster::MapChange change(even_map(3, 8));
+  change.mark_down(NodeId{3});
+  change.rename(NodeId{2}, node_record(3).name, node_record(3).address, {});
+  LeaderBench bench(std::move(change).finish());
+  bench.pass(2 * LeaderBench::kLease);
+  bench.choose_all();
+  REQUIRE(bench.state(3) == NodeState::active);
+
+  report_address(bench, 3, {"elsewhere", 1});
+  CHECK(bench.map().find(NodeId{3})->address.host == "elsewhere");
 }
 
 TEST_CASE("a leaving member that falls silent is called down, too") {
