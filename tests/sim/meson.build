@@ -8,8 +8,10 @@ if not is_sanitized
   test('sim_campaign_more', sim, args: ['--first', '31', '--runs', '170'], suite: 'sim', timeout: 600)
 endif
 # These found a learner that was added twice, a storage that was taken from a busy replica, voters that were all
-# leaving, a lone node without syncs, and a member that was excluded at its old address.
-foreach seed : is_sanitized ? [] : ['665171713528', '665171704366', '750662106596', '750662106802', '750662108948']
+# leaving, a lone node without syncs, a member that was excluded at its old address, and a watch that was judged in the
+# middle of a reset.
+foreach seed : is_sanitized ? [] : ['665171713528', '665171704366', '750662106596', '750662106802', '750662108948',
+                                    '1327572204413']
   test('sim_seed_' + seed, sim, args: ['--first', seed, '--runs', '1'], suite: 'sim', timeout: 120)
 endforeach
 # Above 16 members, nodes ask only samples, and only the voters store claims.

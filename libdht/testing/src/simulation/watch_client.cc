@@ -94,11 +94,15 @@ void WatchClient::check_at_rest(Table& table) {
     return std::nullopt;
   };
   Cluster& cluster = recorder_.world().cluster();
-  for (const Instant limit = cluster.timeline().now() + kWatchPatience; outdated() && cluster.timeline().now() < limit;)
-    cluster.run_for(std::chrono::milliseconds(20));
+  const auto await_watches = [&, limit = cluster.timeline().now() + kWatchPatience] {
+    while (outdated() && cluster.timeline().now() < limit)
+      cluster.run_for(std::chrono::milliseconds(20));
+  };
+  await_watches();
   // All members that the dht::Client knows may have gone, or moved to other addresses.
   std::error_code remote_error;
   remote_.get(kWatchedLeft, {}, remote_error);
+  await_watches();  // a watch that was equal by chance may have been reset during the get
   const bool is_excused = remote_error && lasting_versions(roaming_->view().entries()) == expected;
   if (const auto who = outdated(); who && !is_excused)
     recorder_.findings().add("equal mirrors", "at rest " + *who + " differs from the table");
