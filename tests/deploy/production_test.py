@@ -1,4 +1,5 @@
 """Types the commands of production.md, unchanged, and compares their output with the page. Each must succeed.
+On new hosts it does the same with the move of a data directory in maintenance.md.
 
 Usage: sh tests/runner/isolate.sh --required python3 production_test.py DHTD DHT
 
@@ -6,6 +7,7 @@ Each host is a network namespace with its own /etc and /var/lib. Stand-ins take 
 tests/package/cluster.sh runs install.sh with the real package and systemd.
 """
 import contextlib
+import json
 import os
 import pathlib
 import re
@@ -30,9 +32,17 @@ exec ip netns exec "$(cat "$SITE/$host/address")" env -i PATH="$PATH" HOME="$SIT
   cd; mount --bind etc /etc; mount --bind lib /var/lib; exec sh -c "$0"' "$*"
 """
 SYSTEMCTL = """#!/bin/sh -e
-[ "$*" = 'enable --quiet --now dhtd' ]
 cd /
-[ -e ~/log ] || {command} </dev/null >~/log 2>&1 &
+if [ "$*" = 'disable --now dhtd' ]; then
+  kill "$(cat ~/pid)"
+  exec flock ~/pid true
+fi
+[ "$*" = 'enable --quiet --now dhtd' ]
+[ ! -e ~/log ] || exit 0
+exec 9>~/pid </dev/null >~/log 2>&1
+flock 9  # the node holds this lock until it ends
+{command} &
+echo $! >&9
 """
 
 
@@ -43,9 +53,9 @@ def service_command():
     return command + " --threads 1 --lease 3000 --partitions 64"  # the hosts share one busy machine
 
 
-def prepare(site, programs):
-    """Makes the hosts, and returns the operator's environment."""
-    addresses = dict(zip(HOSTS, Machines(len(HOSTS)).addresses, strict=True))
+def prepare(site, machines, programs):
+    """Makes the files of new hosts, and returns the operator's environment."""
+    addresses = dict(zip(HOSTS, machines.addresses, strict=True))
     names = "127.0.0.1 localhost\n" + "".join(f"{address} {host}\n" for host, address in addresses.items())
     files = {"hosts": names, ".curlrc": "no-progress-meter\n", "bin/ssh": SSH,
              "bin/systemctl": SYSTEMCTL.format(command=service_command())}
@@ -92,12 +102,18 @@ def terminal(site, environment):
         shell.wait()
 
 
+def type_page(name, type_command):
+    """Yields each command of the page and its output, after it has run."""
+    for command, shown in steps_of((ROOT / "libdht/doc" / name).read_text(encoding="utf-8")):
+        output = type_command(command)
+        require(matches(shown, output), f"the page shows another output:\n{shown}")
+        yield command, output
+
+
 def follow_page(site, type_command):
     example = (RECIPES / "dhtd.conf").read_text(encoding="utf-8")
     outputs = ""
-    for command, shown in steps_of((ROOT / "libdht/doc/production.md").read_text(encoding="utf-8")):
-        output = type_command(command)
-        require(matches(shown, output), f"the page shows another output:\n{shown}")
+    for command, output in type_page("production.md", type_command):
         outputs += output
         if "cp cluster/operator/tokens" in command:  # a reader is slower than the nodes' reload
             type_command("for host in a b c; do until dht -s $host:9876 --token-file cluster/operator/shop.token "
@@ -139,16 +155,36 @@ def check_wrong_host_is_refused(type_command):
     type_command("cmp cluster/a/key.pem a/etc/dhtd/key.pem")
 
 
+def move_a_directory(type_command):
+    def members():
+        return {member["name"]: member["id"] for member in json.loads(type_command("dht status --json"))["members"]}
+
+    for command, _ in type_page("production.md", type_command):
+        if command == "dht doctor":
+            break
+    type_command("dht put greeting hello")
+    before = members()
+    require(list(type_page("maintenance.md", type_command)), "the page has no commands")
+    before["d"] = before.pop("b")
+    require(members() == before, "d is not the member that b was")
+    require(type_command("dht -s d:9876 get greeting") == "hello", "d does not serve the entry")
+    require("nothing unsafe" in type_command("dht doctor"), "the doctor has a finding")
+
+
 def main():
     if len(sys.argv) != 3:
         sys.exit(__doc__)
     signal.signal(signal.SIGTERM, lambda *_: sys.exit("terminated"))  # so that a timeout ends the nodes, too
+    machines = Machines(len(HOSTS))
     with tempfile.TemporaryDirectory(ignore_cleanup_errors=True) as directory:
-        site = pathlib.Path(directory)
-        with terminal(site, prepare(site, sys.argv[1:])) as type_command:
+        site = pathlib.Path(directory, "production")
+        with terminal(site, prepare(site, machines, sys.argv[1:])) as type_command:
             follow_page(site, type_command)
             check_promises(site, type_command)
             check_wrong_host_is_refused(type_command)
+        site = pathlib.Path(directory, "move")
+        with terminal(site, prepare(site, machines, sys.argv[1:])) as type_command:
+            move_a_directory(type_command)
 
 
 if __name__ == "__main__":
