@@ -153,25 +153,30 @@ class IncidentTest(ToolTest):
         for i in range(50):
             web.call("MSET", f"order:{i}", i, f"cache:{i}", i)
         web.call("HSET", "order:totals", "sum", 7)
+        archive = self.client("web")
+        archive.pipeline([("SELECT", 2), ("SET", "order:old", "archived")])
         self.dht(self.nodes[0], "raise-protocol")
         self.type("dht backup backups --keep 7 --members 3")
         self.assertEqual(self.client("batch", node=1).call("FLUSHALL"), "OK")
+        self.dht(self.nodes[1], "del", "--prefix=cache:")
         web.call("SET", "order:7", "newer")
         self.type("dht backup backups --keep 7 --members 3", code=BACKUP_SHRANK)
 
-        search = "for node in a b c; do ssh root@$node journalctl -u dhtd | grep 'audit: FLUSH'; done"
-        line = 'FLUSHALL requested by token "batch" at 127.0.0.1 is done (deleted keys: 101)'
-        wait_for("the flush is logged", lambda: line in self.nodes[1].log())
-        self.assertIn(line, self.type(search, code=1))
+        search = "for node in a b c; do ssh root@$node journalctl -u dhtd | grep -i 'audit: flush'; done"
+        for line in ('FLUSHALL requested by token "batch" at 127.0.0.1 is done (deleted keys: 102)',
+                     'flush of prefix "cache:" in database 0 requested by token "admin" at 127.0.0.1'):
+            wait_for("the flush is logged", lambda line=line: line in self.nodes[1].log())
+            self.assertIn(line, self.type(search, code=1))
         before, _ = self.type("tail -n1 backups/*.jsonl").split("\n\n")
-        self.assertIn('"count":101', before)
+        self.assertIn('"count":103', before)
         backup = re.search(r"backups/\S+", before)[0]
-        plan = self.type('dht import "$BACKUP" --prefix order: --dry-run', BACKUP=backup)
+        plan = self.type('dht restore "$BACKUP" --prefix order: --dry-run', BACKUP=backup)
         self.assertEqual(plan.count("create\torder:"), 50)
         self.assertEqual(web.call("DBSIZE"), 1)
-        self.type('dht import "$BACKUP" --prefix order:', BACKUP=backup)
+        self.type('dht restore "$BACKUP" --prefix order:', BACKUP=backup)
         self.assertEqual(web.call("MGET", "order:6", "order:7", "cache:6"), [b"6", b"newer", None])
         self.assertEqual((web.call("HGET", "order:totals", "sum"), web.call("DBSIZE")), (b"7", 51))
+        self.assertEqual(archive.call("GET", "order:old"), b"archived")
 
         def audited_writes():
             return re.findall(r'audit: write of "order:.* by token "(.*?)"(.*)', self.nodes[0].log())
