@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <chrono>
 #include <cstdint>
+#include <memory>
 #include <string>
 #include <system_error>
 #include <utility>
@@ -22,7 +23,7 @@ namespace {
 
 /// Three nodes with two copies of each entry. Only the last one runs. It was recovered by force.
 struct Recovered {
-  Recovered() {
+  explicit Recovered(ClusterOptions options = durable(3)) : cluster(std::move(options)) {
     put_all(cluster, 0, kKeys, "a");
     for (const std::size_t i : {0U, 1U, 2U})
       cluster.crash(i);
@@ -46,7 +47,7 @@ struct Recovered {
   }
 
   static constexpr int kKeys = 60;
-  Cluster cluster{durable(3)};
+  Cluster cluster;
 };
 
 std::size_t count_entries(const SimulatedDisk& disk) {
@@ -154,6 +155,37 @@ TEST_CASE("a member that is forgotten after a forced recovery goes on alone and 
   REQUIRE_FALSE(at.cluster.join_and_wait(0, 2));
   CHECK(found(at.cluster, 0, Recovered::kKeys, "a") == 0);
   CHECK(at.cluster.node(2).map()->nodes.size() == 2);
+}
+
+TEST_CASE("a restarted survivor of a forced recovery does not join a force-removed member") {
+  for (std::uint64_t seed = 1; seed <= 4; ++seed) {
+    for (const bool removed_has_seeds : {false, true}) {
+      CAPTURE(seed);
+      CAPTURE(removed_has_seeds);
+      ClusterOptions options = durable(3, seed);
+      bool is_recovered = false;
+      options.on_new_process = [&](const NewProcess& process) {
+        if (is_recovered && (process.node == 2 || removed_has_seeds))
+          process.options.join = "node0:9876,node1:9876,node2:9876";
+        return std::shared_ptr<void>();
+      };
+      Recovered at{std::move(options)};
+      is_recovered = true;
+      const auto forgotten = at.cluster.forget(2, "node0,node1");
+      REQUIRE(at.cluster.run_until([&] { return forgotten.is_done(); }, 30s));
+      const ClusterId id = at.cluster.node(2).map()->cluster;
+      for (int i = 1; i < Recovered::kKeys; ++i)
+        at.cluster.table(2).erase("key" + std::to_string(i));
+      at.cluster.table(2).put("key0", "a");
+      at.cluster.crash(2);
+      at.cluster.restart(2);
+      at.cluster.restart(0);
+      at.cluster.run_for(70s);
+      CHECK(at.cluster.node(2).map()->cluster == id);
+      CHECK(at.cluster.node(2).map()->nodes.size() == (removed_has_seeds ? 2 : 1));
+      CHECK(at.served() == 1);
+    }
+  }
 }
 
 TEST_CASE("a partition of a forgotten member goes on with the newest of its old copies") {

@@ -86,10 +86,12 @@ std::optional<Address> ClusterWatch::look_for_other_origin(const FoundPeers& pee
   const ClusterMapPtr stored = member_.has_past() ? member_.options().past->map : nullptr;
   const bool was_alone = stored && (stored->cluster != own->cluster || is_alone(*stored, member_.id())) &&
                          is_alone(*own, member_.id()) && member_.scheduler().now() < started_at_ + kBringingTime;
+  // After a forced recovery, the list names the lost members. A join to one of them would bring deleted entries back.
+  const bool brings_entries = was_alone && own->former.empty();
   std::string warning;
   for (const auto& [address, peer] : peers.members()) {
     if (peer->map->table() == own->table() || !peer->holds_lease) continue;
-    if (was_alone || (is_empty && (peer->has_entries || is_preferred(*peer->map, *own)))) return address;
+    if (brings_entries || (is_empty && (peer->has_entries || is_preferred(*peer->map, *own)))) return address;
     if (!is_empty && peer->has_entries) {
       warning = fmt::format(
           "There are two clusters with entries at this node's seed addresses: {} of size {}, to which this node "
