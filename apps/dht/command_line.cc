@@ -100,6 +100,11 @@ bool would_be_misread(std::string_view argument) {
   return argument == "++" || (begins_as_option && argument.size() > 2);
 }
 
+/// CLI11 would take the next argument as the value of --prefix=$UNSET.
+bool lacks_value(std::string_view argument) {
+  return argument.starts_with("--") && argument.find('=') == argument.size() - 1;
+}
+
 class ToolParser {
  public:
   explicit ToolParser(Invocation& call);
@@ -512,6 +517,10 @@ CommandFunction ToolParser::parse(int argc, const char* const* argv) {
     throw CommandError(
         ExitCode::bad_usage,
         fmt::format("'{}' is ambiguous. Write -- before such a key or value, or use --OPTION=VALUE.", *misread));
+  }
+  if (const auto* const empty = std::find_if(argv, options_end, lacks_value); empty != options_end) {
+    throw CommandError(ExitCode::bad_usage,
+                       fmt::format("Nothing was done, because '{}' has no value. Give one, or leave it out.", *empty));
   }
   try {
     app_.parse(argc, argv);

@@ -40,6 +40,9 @@ class CommandLineTest(NodeTest):
         self.assertRegex(tokens[0], "^dht_[0-9a-f]{64}$")
         self.assertEqual(self.private_text("tokens"), f"a read * {first}\nb write shop/ {second}\n")
 
+    def test_an_option_without_a_value_does_not_take_the_next_one(self):
+        self.check_refused("--zone= --help", "'--zone=' has no value", exit_code=2)
+
     def test_make_token_warns(self):
         for words, warning in (("operate shop/", "can still remove members"), ("Observe", "0.4.0 .* whole tokens file"),
                                ("write '\"shop/\"'", "begins with a quote"), ("operate", "^$"), ("write shop/", "^$")):

@@ -42,7 +42,8 @@ class PrefixesTest(ToolTest):
         self.assertEqual(self.dht(node, "ls"), b"a b\n")
 
     def test_an_empty_or_doubtful_prefix_is_refused(self):
-        for arguments in ([], ["--prefix", ""], ["--prefix="], ["k", "--prefix=p"], ["--prefix=p", "--if-version=1"]):
+        for arguments in ([], ["--prefix", ""], ["--prefix="], ["--prefix=", "--json"], ["--prefix=", "k"],
+                          ["k", "--prefix=p"], ["--prefix=p", "--if-version=1"]):
             self.dht(NOWHERE, "del", *arguments, code=BAD_USAGE, says="--prefix")
 
     def test_a_deletion_is_a_flush_for_roles_and_audit(self):

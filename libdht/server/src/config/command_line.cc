@@ -480,6 +480,11 @@ dht::ParsedCommandLine CommandLineParser::parse(std::vector<std::string> argumen
   if (!arguments.empty() && !arguments.front().starts_with('-')) {
     if (const auto message = why_no_command(arguments.front())) throw std::invalid_argument(*message);
   }
+  // CLI11 would take the next argument as the value of --zone=$UNSET, and so drop an option.
+  for (const std::string& argument : arguments) {
+    if (argument.starts_with("--") && argument.find('=') == argument.size() - 1)
+      throw std::invalid_argument(fmt::format("'{}' has no value. Give one, or leave the option out.", argument));
+  }
   values_.set_home(environment("HOME"));
   std::reverse(arguments.begin(), arguments.end());  // CLI11 takes the last argument first
   app_.parse(std::move(arguments));
