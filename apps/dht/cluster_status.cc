@@ -74,6 +74,23 @@ const MemberRow& ClusterStatus::member(const std::string& name) const {
                      fmt::format("No member has the name \"{}\". 'dht status' lists the members.", name));
 }
 
+const MemberRow& ClusterStatus::only_member(const std::string& name) const {
+  const MemberRow& first = member(name);
+  for (const MemberRow& other : members_) {
+    if (other.name != name || other.id == first.id || other.state == "down") continue;
+    throw CommandError(ExitCode::refused,
+                       fmt::format("Nothing was changed: the members at {} and {} both have the name \"{}\". Restart "
+                                   "one of them with another --name.",
+                                   first.address, other.address, name));
+  }
+  return first;
+}
+
+const MemberRow& ClusterStatus::own_member() const {
+  const auto found = std::ranges::find(members_, json_.value("id", ""), &MemberRow::id);
+  return found != members_.end() ? *found : member(name());
+}
+
 bool ClusterStatus::has_majority() const { return std::ranges::any_of(members_, &MemberRow::lease); }
 
 std::uint64_t ClusterStatus::entries() const {

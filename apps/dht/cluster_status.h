@@ -72,6 +72,10 @@ class ClusterStatus {
   const std::vector<MemberRow>& members() const noexcept { return members_; }
   /// Throws CommandError if no member has this name.
   const MemberRow& member(const std::string& name) const;
+  /// The same, but also throws if two members that are not down have this name.
+  const MemberRow& only_member(const std::string& name) const;
+  /// The node that has answered. Throws CommandError if it is no member.
+  const MemberRow& own_member() const;
   /// `which` is "total", "under_replicated", "unserved" or "moving".
   std::uint64_t partitions(const char* which) const { return json_.at("partitions").at(which); }
   std::uint64_t entries() const;

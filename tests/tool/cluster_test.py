@@ -103,5 +103,28 @@ class Cluster(ToolTest):
         self.assertIn("Copying", self.on_terminal(a, "forget", c.name))
         self.assertEqual(len(copies_in(a)), 2 * 64)
 
+    @unittest.skipUnless(os.environ["HAS_ROCKSDB"], "needs --data-dir")
+    def test_leave_does_not_guess_which_of_two_members_with_one_name_is_meant(self):
+        a, b, c = self.cluster(3, "--replicas=1", on_disk=True)
+
+        def await_members(*expected):
+            self.servers.wait_for(f"the members are {expected}", lambda: sorted(expected) == sorted(
+                (member["name"], member["state"]) for member in a.status()["members"]))
+
+        c.kill()
+        await_members((a.name, "active"), (b.name, "active"), (c.name, "down"))
+        b.kill()
+        b.options = [option.replace(f"--name={b.name}", f"--name={c.name}") for option in b.options]
+        b.start()
+        await_members((a.name, "active"), (c.name, "active"), (c.name, "down"))
+        c.start()
+        await_members((a.name, "active"), (c.name, "active"), (c.name, "active"))
+        for command in (["leave"], ["plan", "leave"]):
+            self.dht(a, *command, c.name, code=REFUSED, says="both have the name")
+        self.healthy(a)
+        last = max(b, c, key=lambda node: node.status()["id"])
+        self.dht(last, "leave")
+        self.assertEqual(len(last.members()), 1)
+
 
 unittest.main()

@@ -125,7 +125,7 @@ void run_join(const Invocation& call) {
 void run_leave(const Invocation& call) {
   HttpClient client(call.server);
   const ClusterStatus status = ClusterStatus::fetch(client);
-  const MemberRow& member = status.member(call.name.value_or(status.name()));
+  const MemberRow& member = call.name ? status.only_member(*call.name) : status.own_member();
   if (member.state == "down" && member.excluded) {
     throw CommandError(
         ExitCode::refused,

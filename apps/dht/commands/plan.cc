@@ -103,7 +103,7 @@ class MovePlan {
   }
 
  private:
-  dht::NodeId id_of(const std::string& name) const { return to_id(status_.member(name).id); }
+  dht::NodeId id_of(const std::string& name) const { return to_id(status_.only_member(name).id); }
 
   std::vector<PartitionHolders> fetch_layout() {
     const Json answer = client_.get_json("/dht/partitions");
@@ -208,7 +208,7 @@ void run_plan_join(const Invocation& call) {
   } else {
     HttpClient client(call.server);
     const ClusterStatus own = ClusterStatus::fetch(client);
-    const MemberRow& node = own.member(own.name());
+    const MemberRow& node = own.own_member();
     if (own.members().size() > 1) {
       throw CommandError(
           ExitCode::refused,
