@@ -179,8 +179,10 @@ void EntryImporter::list_key(std::string_view outcome, const JsonLine& entry) {
 
 EntryImporter::ImportStep EntryImporter::refuse(const PendingEntry& pending, std::string_view reason) {
   if (call_.lists_differences) list_key("refused", *pending.entry);
-  if (counts_.refused++ == 0)
-    counts_.first_refusal = fmt::format("'{}': {}", printable(pending.entry->key.substr(0, 100)), reason);
+  if (counts_.refused++ == 0) {
+    const std::string key = shown_key(*pending.entry).value_or(printable(pending.entry->key));
+    counts_.first_refusal = fmt::format("'{}': {}", shortened(key, 100), reason);
+  }
   return ImportStep::done;
 }
 

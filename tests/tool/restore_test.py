@@ -125,6 +125,12 @@ class RestoreTest(ToolTest):
             self.assertEqual(self.dht(node, "restore", *arguments, says="2 of 3"), b"differs\t[db 15] a:key\n")
             self.assertEqual([self.dht(node, "get", "a:key", "--db", one) for one in databases], [b"0", b"1", b"new"])
         self.assertIn(b"refused\tb:a:key\n", self.dht(node, "restore", whole, code=REFUSED, says="as --prefix"))
+        os.environ["DHT_TOKEN"] = admin
+        redis.call("FLUSHALL")
+        self.dht(node, "put", "a:key", "1", "--db=1")
+        only_in_database_1 = self.backup(node, "--prefix=a:", "--all-databases", "--force")
+        os.environ["DHT_TOKEN"] = observer
+        self.dht(node, "restore", only_in_database_1, "--if=always", code=REFUSED, says="first is '[db 1] a:key'")
 
 
 if __name__ == "__main__":

@@ -10,7 +10,7 @@ namespace dht_tool {
 namespace {
 
 constexpr std::int64_t kExportFormat = 1;
-constexpr std::string_view kWayOn = "To import the entries that it has, add --no-checksum";
+constexpr std::string_view kWayOn = "To import the entries that it has, run 'dht import' with --no-checksum";
 
 void append_as_exported(std::string& out, simdjson::dom::element value) {
   if (value.is_string()) return dht::append_text(out, value.get_string().value_unsafe());
