@@ -158,33 +158,34 @@ TEST_CASE("a member that is forgotten after a forced recovery goes on alone and 
 }
 
 TEST_CASE("a restarted survivor of a forced recovery does not join a force-removed member") {
-  for (std::uint64_t seed = 1; seed <= 4; ++seed) {
-    for (const bool removed_has_seeds : {false, true}) {
-      CAPTURE(seed);
-      CAPTURE(removed_has_seeds);
-      ClusterOptions options = durable(3, seed);
-      bool is_recovered = false;
-      options.on_new_process = [&](const NewProcess& process) {
-        if (is_recovered && (process.node == 2 || removed_has_seeds))
-          process.options.join = "node0:9876,node1:9876,node2:9876";
-        return std::shared_ptr<void>();
-      };
-      Recovered at{std::move(options)};
-      is_recovered = true;
-      const auto forgotten = at.cluster.forget(2, "node0,node1");
-      REQUIRE(at.cluster.run_until([&] { return forgotten.is_done(); }, 30s));
-      const ClusterId id = at.cluster.node(2).map()->cluster;
-      for (int i = 1; i < Recovered::kKeys; ++i)
-        at.cluster.table(2).erase("key" + std::to_string(i));
-      at.cluster.table(2).put("key0", "a");
-      at.cluster.crash(2);
-      at.cluster.restart(2);
-      at.cluster.restart(0);
-      at.cluster.run_for(70s);
-      CHECK(at.cluster.node(2).map()->cluster == id);
-      CHECK(at.cluster.node(2).map()->nodes.size() == (removed_has_seeds ? 2 : 1));
-      CHECK(at.served() == 1);
-    }
+  for (std::uint64_t seed = 0; seed < 12; ++seed) {
+    CAPTURE(seed);
+    const bool removed_has_seeds = seed % 2 == 0;
+    const int kept_keys = seed % 4 < 2 ? 1 : 0;
+    ClusterOptions options = durable(3, seed);
+    bool is_recovered = false;
+    options.on_new_process = [&](const NewProcess& process) {
+      if (is_recovered && (process.node == 2 || removed_has_seeds))
+        process.options.join = "node0:9876,node1:9876,node2:9876";
+      return std::shared_ptr<void>();
+    };
+    Recovered at{std::move(options)};
+    is_recovered = true;
+    const auto forgotten = at.cluster.forget(2, "node0,node1");
+    REQUIRE(at.cluster.run_until([&] { return forgotten.is_done(); }, 30s));
+    const ClusterId id = at.cluster.node(2).map()->cluster;
+    for (int i = 0; i < Recovered::kKeys; ++i)
+      at.cluster.table(2).erase("key" + std::to_string(i));
+    put_all(at.cluster, 2, kept_keys, "a");
+    at.cluster.crash(2);
+    at.cluster.restart(2);
+    at.cluster.restart(0);
+    at.cluster.run_for(70s);
+    CHECK(at.cluster.node(2).map()->cluster == id);
+    CHECK(at.cluster.node(2).map()->nodes.size() == (removed_has_seeds ? 2 : 1));
+    CHECK(at.served() == kept_keys);
+    const std::string warning = at.cluster.node(2).status().other_cluster;
+    CHECK((warning.find("keep this one") == std::string::npos) == removed_has_seeds);
   }
 }
 

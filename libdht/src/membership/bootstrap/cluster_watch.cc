@@ -16,6 +16,8 @@ namespace {
 constexpr Duration kBringingTime = std::chrono::minutes(1);
 /// How long another cluster with entries must exist before the user is told: it may be about to join this one.
 constexpr Duration kMergePatience = std::chrono::seconds(15);
+constexpr const char* kKeepRecovered =
+    " But if this cluster has force-removed the other nodes, keep this one, because deleted keys would return.";
 
 }  // namespace
 
@@ -87,19 +89,19 @@ std::optional<Address> ClusterWatch::look_for_other_origin(const FoundPeers& pee
   const bool was_alone = stored && (stored->cluster != own->cluster || is_alone(*stored, member_.id())) &&
                          is_alone(*own, member_.id()) && member_.scheduler().now() < started_at_ + kBringingTime;
   // After a forced recovery, the list names the lost members. A join to one of them would bring deleted entries back.
-  const bool brings_entries = was_alone && own->former.empty();
+  const bool is_recovered = !own->former.empty() && own->is_durable(member_.id());
   std::string warning;
   for (const auto& [address, peer] : peers.members()) {
     if (peer->map->table() == own->table() || !peer->holds_lease) continue;
-    if (brings_entries || (is_empty && (peer->has_entries || is_preferred(*peer->map, *own)))) return address;
-    if (!is_empty && peer->has_entries) {
+    const bool yields = is_empty && (peer->has_entries || is_preferred(*peer->map, *own));
+    if (!is_recovered && (was_alone || yields)) return address;
+    if (yields || peer->has_entries) {
       warning = fmt::format(
-          "There are two clusters with entries at this node's seed addresses: {} of size {}, to which this node "
-          "belongs, and "
-          "{} of size {} at {}. Choose the cluster that goes on, usually the larger one. Send POST /dht/join to each "
+          "There are two clusters{} at this node's seed addresses: {} of size {}, to which this node belongs, and "
+          "{} of size {} at {}. Choose the cluster that goes on, usually the larger one.{} Send POST /dht/join to each "
           "node of the other cluster. Of two values of a key, the newer one is kept.",
-          to_string(own->cluster), count_members(*own), to_string(peer->map->cluster), count_members(*peer->map),
-          to_string(address));
+          is_empty ? "" : " with entries", to_string(own->cluster), count_members(*own), to_string(peer->map->cluster),
+          count_members(*peer->map), to_string(address), is_recovered ? kKeepRecovered : "");
     }
   }
   warn_of_other_origin(warning);

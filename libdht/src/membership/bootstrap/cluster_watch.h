@@ -4,7 +4,8 @@
 //   neither knows which one is right. This node refuses requests while it sees the other cluster. It keeps its lease,
 //   so that the other side sees the split brain, too.
 // - If the origins differ and this node's cluster is empty, the node joins the other one. If both have entries, an
-//   operator decides, because a join keeps only one of two values of a key.
+//   operator decides, because a join keeps only one of two values of a key. An operator also decides for a
+//   durable node after a forced recovery.
 //
 // Thread rule: the membership's strand; `refuses_requests`, `resumed_at` and `add_to` from any thread.
 #pragma once
