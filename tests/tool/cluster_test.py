@@ -119,9 +119,9 @@ class Cluster(ToolTest):
         await_members((a.name, "active"), (c.name, "active"), (c.name, "down"))
         c.start()
         await_members((a.name, "active"), (c.name, "active"), (c.name, "active"))
+        self.healthy(a)
         for command in (["leave"], ["plan", "leave"]):
             self.dht(a, *command, c.name, code=REFUSED, says="both have the name")
-        self.healthy(a)
         last = max(b, c, key=lambda node: node.status()["id"])
         self.dht(last, "leave")
         self.assertEqual(len(last.members()), 1)
