@@ -64,6 +64,7 @@ class MakeClusterTest(NodeTest):
             self.assertIn("is not a host", self.make("new", "a", "b", host, exit_code=1))
         for words, message in {"a b c": "at least 3", "new a b A:9876": "twice", "new a b 0::0": "no address",
                                "new a b localhost": "cannot connect", "site d e f": "exists already",
+                               "new db:1 db:2 db-1": "two nodes would be named db-1",
                                "site/a/secret a b c": "cannot be created"}.items():
             self.assertIn(message, self.make(*words.split(), exit_code=1))
         self.assertEqual(self.files(), before)

@@ -89,8 +89,13 @@ std::vector<ClusterHost> parse_cluster_hosts(std::span<const std::string> words)
                      .address = address,
                      .listen_host = is_loopback ? address.host : wildcard,
                      .shares_machine = is_repeated || is_loopback});
-    if (!names.insert(hosts.back().name).second)
+    if (std::ranges::count(addresses, address) > 1)
       throw std::invalid_argument(to_string(address) + " is named twice. Give each node a host or a port of its own");
+    if (!names.insert(hosts.back().name).second) {
+      throw std::invalid_argument(
+          fmt::format("two nodes would be named {}, because a port becomes part of a name. Choose another port",
+                      hosts.back().name));
+    }
   }
   return hosts;
 }
