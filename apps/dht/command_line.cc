@@ -93,18 +93,6 @@ std::string normalize(std::string_view value_name, std::string text) {
   return count ? std::to_string(*count) : text;
 }
 
-/// CLI11 takes ++ for the end of a command, and drops it. It takes -hello for -h and more options, and -sum for
-/// --server um. So a command would succeed without doing its work, or ask another node.
-bool would_be_misread(std::string_view argument) {
-  const bool begins_as_option = argument.starts_with("-h") || argument.starts_with("-q") || argument.starts_with("-s");
-  return argument == "++" || (begins_as_option && argument.size() > 2);
-}
-
-/// CLI11 would take the next argument as the value of --prefix=$UNSET.
-bool lacks_value(std::string_view argument) {
-  return argument.starts_with("--") && argument.find('=') == argument.size() - 1;
-}
-
 class ToolParser {
  public:
   explicit ToolParser(Invocation& call);
@@ -512,16 +500,7 @@ void ToolParser::finish_server_options() {
 }
 
 CommandFunction ToolParser::parse(int argc, const char* const* argv) {
-  const auto* const options_end = std::find(argv, argv + argc, std::string_view("--"));
-  if (const auto* const misread = std::find_if(argv, options_end, would_be_misread); misread != options_end) {
-    throw CommandError(
-        ExitCode::bad_usage,
-        fmt::format("'{}' is ambiguous. Write -- before such a key or value, or use --OPTION=VALUE.", *misread));
-  }
-  if (const auto* const empty = std::find_if(argv, options_end, lacks_value); empty != options_end) {
-    throw CommandError(ExitCode::bad_usage,
-                       fmt::format("Nothing was done, because '{}' has no value. Give one, or leave it out.", *empty));
-  }
+  refuse_ambiguous_arguments(app_, {argv, argv + argc});
   try {
     app_.parse(argc, argv);
   } catch (const CLI::Success& text) {

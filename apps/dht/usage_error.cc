@@ -7,6 +7,8 @@
 
 #include <fmt/format.h>
 
+#include "command_error.h"
+
 namespace dht_tool {
 namespace {
 
@@ -51,7 +53,41 @@ std::string suggest_command(const CLI::App& parent, const std::string& path, con
   return names.empty() ? "" : fmt::format(" Did you mean {}?", names);
 }
 
+/// CLI11 takes ++ for the end of a command, and drops it. It takes -hello for -h and more options, and -sum for
+/// --server um. So a command would succeed without doing its work, or ask another node.
+bool would_be_misread(std::string_view argument) {
+  const bool begins_as_option = argument.starts_with("-h") || argument.starts_with("-q") || argument.starts_with("-s");
+  return argument == "++" || (begins_as_option && argument.size() > 2);
+}
+
+/// True if the option `name` takes a value in `command`, or in a subcommand that the arguments name.
+bool takes_value(const CLI::App& command, const std::string& name, std::span<const char* const> arguments) {
+  if (const CLI::Option* option = command.get_option_no_throw(name)) return option->get_expected_max() > 0;
+  return std::ranges::any_of(command.get_subcommands({}), [&](const CLI::App* subcommand) {
+    const auto names_it = [subcommand](const char* argument) { return subcommand->check_name(argument); };
+    return std::ranges::any_of(arguments, names_it) && takes_value(*subcommand, name, arguments);
+  });
+}
+
 }  // namespace
+
+void refuse_ambiguous_arguments(const CLI::App& program, std::span<const char* const> arguments) {
+  for (const std::string argument : arguments) {
+    if (argument == "--") return;
+    if (would_be_misread(argument)) {
+      throw CommandError(
+          ExitCode::bad_usage,
+          fmt::format("'{}' is ambiguous. Write -- before such a key or value, or use --OPTION=VALUE.", argument));
+    }
+    // CLI11 would take the next argument as the value of --prefix=$UNSET.
+    if (argument.starts_with("--") && argument.ends_with('=') &&
+        takes_value(program, argument.substr(0, argument.size() - 1), arguments)) {
+      throw CommandError(
+          ExitCode::bad_usage,
+          fmt::format("Nothing was done, because '{}' has no value. Give one, or leave it out.", argument));
+    }
+  }
+}
 
 std::string explain_usage_error(const CLI::App& program, const CLI::ParseError& error) {
   std::string path = program.get_name();

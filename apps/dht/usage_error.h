@@ -1,13 +1,17 @@
 // Explains a wrong command line, and suggests the command that the user may have meant.
 //
-// Thread rule: a pure function.
+// Thread rule: pure functions.
 #pragma once
 
+#include <span>
 #include <string>
 
 #include <CLI/CLI.hpp>
 
 namespace dht_tool {
+
+/// Throws CommandError for an argument that `program.parse` would silently misread.
+void refuse_ambiguous_arguments(const CLI::App& program, std::span<const char* const> arguments);
 
 /// `error` is what `program.parse` has thrown.
 std::string explain_usage_error(const CLI::App& program, const CLI::ParseError& error);

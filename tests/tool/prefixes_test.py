@@ -46,6 +46,14 @@ class PrefixesTest(ToolTest):
                           ["k", "--prefix=p"], ["--prefix=p", "--if-version=1"]):
             self.dht(NOWHERE, "del", *arguments, code=BAD_USAGE, says="--prefix")
 
+    def test_a_flag_and_a_value_may_end_with_an_equals_sign(self):
+        node = self.node()
+        for key in ("a=2", "a=1", "ab"):
+            self.dht(node, "put", key, "")
+        self.assertEqual(self.dht(node, "ls", "--sort=", "a="), b"a=1\na=2\n")
+        self.assertEqual(self.json(node, "del", "--prefix=a="), {"deleted": 2})
+        self.dht(node, "top", "--sort=", "--once", code=BAD_USAGE, says="has no value")
+
     def test_a_deletion_is_a_flush_for_roles_and_audit(self):
         file = self.directory / "tokens"
         tokens = {role: role * 10 for role in ("write", "operate")}

@@ -482,7 +482,9 @@ dht::ParsedCommandLine CommandLineParser::parse(std::vector<std::string> argumen
   }
   // CLI11 would take the next argument as the value of --zone=$UNSET, and so drop an option.
   for (const std::string& argument : arguments) {
-    if (argument.starts_with("--") && argument.find('=') == argument.size() - 1)
+    if (!argument.starts_with("--") || !argument.ends_with('=')) continue;
+    const CLI::Option* const option = app_.get_option_no_throw(argument.substr(0, argument.size() - 1));
+    if (option != nullptr && option->get_expected_max() > 0)
       throw std::invalid_argument(fmt::format("'{}' has no value. Give one, or leave the option out.", argument));
   }
   values_.set_home(environment("HOME"));
