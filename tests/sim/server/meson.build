@@ -12,6 +12,9 @@ server_sim = executable('server_sim', sim_parts,
 test('server_sim', server_sim, args: ['--runs', is_sanitized ? '3' : '100'], suite: 'sim', timeout: 600)
 if not is_sanitized
   test('server_sim_replay', sh, args: [files('same_trace.sh'), server_sim], suite: 'sim', timeout: 120)
+  # An EXEC has conflicts, and then its commit meets a cut link.
+  test('server_sim_late_commit', server_sim, args: ['--first', '1267832901570', '--runs', '1'], suite: 'sim',
+       timeout: 120)
 endif
 if get_option('all_checks')
   test('server_sim_long', sh, args: [files('../fresh_campaign.sh'), server_sim, '2000'], suite: 'campaign', timeout: 0,

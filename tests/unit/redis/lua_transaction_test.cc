@@ -148,16 +148,18 @@ TEST_CASE_FIXTURE(Counted, "scripts that have seen a loser's write run once more
   CHECK(finish(loser) == ":8\r\n");
 }
 
-TEST_CASE_FIXTURE(Counted, "EVAL and EXEC give up at the same deadline, but the commit of EXEC gets a full one") {
+TEST_CASE_FIXTURE(Counted, "all attempts of EVAL, EXEC and a command that computes share one deadline") {
   heat_key();
   table.rival = [this, heat = table.rival] {
     heat();
     service.time = service.time + 1300ms;
   };
-  for (const std::string& command : {add_hot_to("{t}sum"), in_multi(add_hot_to("{t}sum"))}) {
+  for (const std::string& command :
+       {add_hot_to("{t}sum"), in_multi(add_hot_to("{t}sum")), std::string("RENAME {t}hot {t}sum\r\n")}) {
+    CAPTURE(command);
     CHECK(finish(send(command)).ends_with("other clients changed its keys again and again.\r\n"));
+    CHECK(std::exchange(table.timeouts, {}) == std::vector{4000ms, 2700ms, 1400ms, 500ms});
   }
-  CHECK(table.timeouts == std::vector{4000ms, 2700ms, 1400ms, 500ms, 4000ms, 4000ms, 1400ms, 4000ms});
   CHECK_FALSE(table.fake.get("{t}sum"));
 }
 

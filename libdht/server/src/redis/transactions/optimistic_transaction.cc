@@ -57,8 +57,8 @@ dht::Instant OptimisticTransaction::first_deadline() const noexcept {
   return deadline_of(*std::ranges::min_element(waiting_, {}, deadline_of));
 }
 
-milliseconds OptimisticTransaction::timeout(dht::Instant now, milliseconds for_commit) const noexcept {
-  return std::max(std::chrono::ceil<milliseconds>(first_deadline() - now), commits_ > 0 ? for_commit : milliseconds(1));
+milliseconds OptimisticTransaction::timeout(dht::Instant now) const noexcept {
+  return std::max(std::chrono::ceil<milliseconds>(first_deadline() - now), commits_ > 0 ? kLeastTime : milliseconds(1));
 }
 
 OptimisticTransaction::Next OptimisticTransaction::take(std::error_code error, dht::TransactionResult& result,

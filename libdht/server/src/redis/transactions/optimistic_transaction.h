@@ -71,8 +71,8 @@ class OptimisticTransaction {
   Next commit(std::vector<Step> checks, std::span<const Step> writes);
 
   std::span<const Step> steps() const noexcept { return steps_; }
-  /// A commit that is given up has an unknown outcome, so it gets `for_commit` even after the deadline.
-  std::chrono::milliseconds timeout(dht::Instant now, std::chrono::milliseconds for_commit = kLeastTime) const noexcept;
+  /// A commit that is given up has an unknown outcome, so it gets at least kLeastTime, even after the deadline.
+  std::chrono::milliseconds timeout(dht::Instant now) const noexcept;
   /// Moves the values out of the result of a read.
   Next take(std::error_code error, dht::TransactionResult& result, dht::Instant now);
 

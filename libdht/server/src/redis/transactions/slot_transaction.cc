@@ -93,7 +93,7 @@ std::span<const Step> SlotTransaction::steps() const noexcept {
 }
 
 std::chrono::milliseconds SlotTransaction::timeout() const {
-  return decision_ ? decision_->attempt.timeout(service_.now(), service_.deadline()) : service_.deadline();
+  return decision_ ? decision_->attempt.timeout(service_.now()) : service_.deadline();
 }
 
 SlotTransaction::Progress SlotTransaction::take(std::error_code error, dht::TransactionResult result) {
