@@ -79,9 +79,10 @@ void refuse_ambiguous_arguments(const CLI::App& program, std::span<const char* c
           ExitCode::bad_usage,
           fmt::format("'{}' is ambiguous. Write -- before such a key or value, or use --OPTION=VALUE.", argument));
     }
-    // CLI11 would take the next argument as the value of --prefix=$UNSET.
-    if (argument.starts_with("--") && argument.ends_with('=') &&
-        takes_value(program, argument.substr(0, argument.size() - 1), arguments)) {
+    if (!argument.starts_with("--") || !argument.ends_with('=')) continue;
+    // CLI11 would take the next argument as the value of --prefix=$UNSET, and --force=$UNSET would turn a check off.
+    const std::string name = argument.substr(0, argument.size() - 1);
+    if (name == "--force" || name == "--no-checksum" || takes_value(program, name, arguments)) {
       throw CommandError(
           ExitCode::bad_usage,
           fmt::format("Nothing was done, because '{}' has no value. Give one, or leave it out.", argument));

@@ -46,6 +46,9 @@ class CommandLineTest(NodeTest):
     def test_a_flag_may_end_with_an_equals_sign(self):
         self.assertRegex(self.dhtd("--lua= --version").stdout, "^dhtd ")
 
+    def test_an_empty_value_does_not_turn_security_off(self):
+        self.check_refused("--insecure= --version", "'--insecure=' has no value", exit_code=2)
+
     def test_make_token_warns(self):
         for words, warning in (("operate shop/", "can still remove members"), ("Observe", "0.4.0 .* whole tokens file"),
                                ("write '\"shop/\"'", "begins with a quote"), ("operate", "^$"), ("write shop/", "^$")):

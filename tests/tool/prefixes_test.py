@@ -54,6 +54,10 @@ class PrefixesTest(ToolTest):
         self.assertEqual(self.json(node, "del", "--prefix=a="), {"deleted": 2})
         self.dht(node, "top", "--sort=", "--once", code=BAD_USAGE, says="has no value")
 
+    def test_an_empty_value_does_not_turn_a_check_off(self):
+        for arguments in (["backup", "backups", "--force="], ["import", "file", "--no-checksum="]):
+            self.dht(NOWHERE, *arguments, code=BAD_USAGE, says="has no value")
+
     def test_a_deletion_is_a_flush_for_roles_and_audit(self):
         file = self.directory / "tokens"
         tokens = {role: role * 10 for role in ("write", "operate")}

@@ -480,11 +480,11 @@ dht::ParsedCommandLine CommandLineParser::parse(std::vector<std::string> argumen
   if (!arguments.empty() && !arguments.front().starts_with('-')) {
     if (const auto message = why_no_command(arguments.front())) throw std::invalid_argument(*message);
   }
-  // CLI11 would take the next argument as the value of --zone=$UNSET, and so drop an option.
+  // CLI11 would take the next argument as the value of --zone=$UNSET, and --insecure=$UNSET would admit everybody.
   for (const std::string& argument : arguments) {
     if (!argument.starts_with("--") || !argument.ends_with('=')) continue;
     const CLI::Option* const option = app_.get_option_no_throw(argument.substr(0, argument.size() - 1));
-    if (option != nullptr && option->get_expected_max() > 0)
+    if (argument == "--insecure=" || (option != nullptr && option->get_expected_max() > 0))
       throw std::invalid_argument(fmt::format("'{}' has no value. Give one, or leave the option out.", argument));
   }
   values_.set_home(environment("HOME"));
