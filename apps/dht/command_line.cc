@@ -442,7 +442,7 @@ void ToolParser::add_file_commands() {
   option("DIR", call_.file, "", "The directory of dht backup, or one of its files")->required()->check(check_not_empty);
   choice("--if", call_.restore_rule, "newer|absent|always",
          "When to write an entry, as for dht import (default: absent)");
-  option("--prefix", call_.prefix, "TEXT", "Only keys that begin with this text");
+  option("--prefix", call_.prefix, "TEXT", "Only keys that begin with this text")->check(check_not_empty);
   database("Only the entries of this database (default: all)");
   add_least_members("Wait up to --timeout for at least N members, up or down");
   flag("--dry-run", call_.is_dry_run, "Print what would happen to each key, and change nothing");

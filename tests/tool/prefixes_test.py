@@ -45,6 +45,7 @@ class PrefixesTest(ToolTest):
         for arguments in ([], ["--prefix", ""], ["--prefix="], ["--prefix=", "--json"], ["--prefix=", "k"],
                           ["k", "--prefix=p"], ["--prefix=p", "--if-version=1"]):
             self.dht(NOWHERE, "del", *arguments, code=BAD_USAGE, says="--prefix")
+        self.dht(NOWHERE, "restore", "backups", "--prefix", "", code=BAD_USAGE, says="must not be empty")
 
     def test_a_flag_and_a_value_may_end_with_an_equals_sign(self):
         node = self.node()
