@@ -147,8 +147,11 @@ std::string rotate(const Invocation& call, BackupDirectory& directory, const std
   if (found == older.end()) throw CommandError(ExitCode::bad_file, "It cannot be read any more.");
   const BackupFile backup = std::move(*found);
   older.erase(found);
-  if (!older.empty() && std::ranges::count(older, backup.cluster, &BackupFile::cluster) == 0)
-    print_notice("The other backups in this directory are of another cluster, and stay. Check that --server is right.");
+  if (!older.empty() && std::ranges::count(older, backup.cluster, &BackupFile::cluster) == 0) {
+    print_notice(
+        "The other backups in this directory are of another cluster, and stay. Check that --server is right. "
+        "If you have restored them after a total loss, move them away.");
+  }
   std::erase_if(older, [&](const BackupFile& one) { return one.scope != backup.scope; });
   // An empty backup between full ones comes from a node that has left the cluster.
   if (backup.entries != 0) drop_concurrent_clusters(older, backup);
