@@ -36,7 +36,8 @@ std::string cross_slot_text(const ClusterAdmin& admin);
 /// The error of a script whose keys are in several hash slots.
 std::string cross_slot_script_text(dht::RedisDatabase database);
 inline constexpr std::string_view kLateScript =
-    "TRYAGAIN the script was not run to its end, and nothing was changed: slow scripts have used up its time.";
+    "TRYAGAIN the script was not run to its end, and nothing was changed: slow scripts or a failover have used up "
+    "its time.";
 
 // The limits that a command can hit, for `limit_text`.
 inline constexpr std::string_view kStepsLimit =
