@@ -163,6 +163,18 @@ TEST_CASE_FIXTURE(Counted, "all attempts of EVAL, EXEC and a command that comput
   CHECK_FALSE(table.fake.get("{t}sum"));
 }
 
+TEST_CASE_FIXTURE(Counted, "after repeated conflicts no attempt begins whose commit would outlast the deadline") {
+  heat_key();
+  table.rival = [this, heat = table.rival] {
+    heat();
+    service.time = service.time + 600ms;
+  };
+  for (const std::string& command : {add_hot_to("{t}sum"), in_multi(add_hot_to("{t}sum"))}) {
+    CHECK(finish(send(command)).ends_with("other clients changed its keys again and again.\r\n"));
+    CHECK(std::exchange(table.timeouts, {}) == std::vector{4000ms, 3400ms, 2800ms, 2200ms, 1600ms, 1000ms});
+  }
+}
+
 TEST_CASE("a read that had hardly any time does not hide the conflict before it") {
   for (const auto left : {1ms, 3000ms}) {
     redis::Participant loser{.deadline = dht::Instant{left}, .error = dht::Errc::conflict};

@@ -65,7 +65,7 @@ OptimisticTransaction::Next OptimisticTransaction::take(std::error_code error, d
                                                         dht::Instant now) {
   if (error == dht::Errc::precondition_failed) {
     const bool may_spare_others = waiting_.size() > 1 && result.failed_step;
-    return may_spare_others ? commit_without(steps_.at(*result.failed_step).key, now) : end(dht::Errc::conflict);
+    return may_spare_others ? commit_without(steps_.at(*result.failed_step).key, now) : end_in_conflict(now);
   }
   if (error || commits_ > 0) return end(error);
   for (std::size_t i = 0; i < result.steps.size(); ++i) {
@@ -93,6 +93,15 @@ OptimisticTransaction::Next OptimisticTransaction::commit_without(std::string_vi
       stale.insert(step.key);
   }
   return commit();
+}
+
+/// A retry that does not fit would end with its commit in flight, and so with an unknown outcome. The first conflict
+/// always gets a retry, because that attempt may have waited for a failover.
+OptimisticTransaction::Next OptimisticTransaction::end_in_conflict(dht::Instant now) {
+  Participant& first = *waiting_.front().participant;
+  if (waiting_.size() == 1 && first.error == dht::Errc::conflict && now - began_ > timeout(now))
+    first.fail(dht::Errc::conflict);
+  return end(dht::Errc::conflict);
 }
 
 OptimisticTransaction::Next OptimisticTransaction::end(std::error_code error) {

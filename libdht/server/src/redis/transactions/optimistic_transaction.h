@@ -85,6 +85,7 @@ class OptimisticTransaction {
 
   dht::Instant first_deadline() const noexcept;
   Next commit_without(std::string_view changed_key, dht::Instant now);
+  Next end_in_conflict(dht::Instant now);
   Next end(std::error_code error);
 
   EntryCopies entries_;
