@@ -223,6 +223,10 @@ Answer sample_answer_with_integrity() {
           .is_forked = true};
 }
 
+Call sample_call_with_use() { return {.node = {.id = kA}, .report = {.use = TableUse::unused}}; }
+
+Answer sample_answer_with_use() { return {.use = TableUse::used, .lacks_reports = true, .has_left = true}; }
+
 ClusterMap sample_map_with_copies() {
   ClusterMap map = sample_map();
   map.revision = 301;

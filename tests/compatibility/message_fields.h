@@ -67,7 +67,8 @@ inline auto fields(const Answer& m) {
                   m.cluster_time_ns, m.who, m.boot, m.claims, m.remembered, m.seeker, m.holds_lease, m.has_entries,
                   m.recovers, m.reopened, m.begun_empty, m.checks_process, m.symptoms, m.sync_median_ms,
                   m.write_pressure, m.common_protocol, m.expiring_elsewhere, m.warnings, m.least_room_bytes, m.draining,
-                  m.copy_faults, m.scrub_request, m.sender, m.fenced, m.is_forked, m.static_list);
+                  m.copy_faults, m.scrub_request, m.sender, m.fenced, m.is_forked, m.static_list, m.use,
+                  m.lacks_reports, m.has_left);
 }
 
 template <typename T>

@@ -227,6 +227,7 @@ void add_messages(WireSamples& all, MessageType type) {
       add("call.health", sample_of(decode_call, sample_call_with_health()), Lane::control);
       add("call.room", sample_of(decode_call, sample_call_with_room()), Lane::control);
       add("call.integrity", sample_of(decode_call, sample_call_with_integrity()), Lane::control);
+      add("call.use", sample_of(decode_call, sample_call_with_use()), Lane::control);
       add("call.static", sample_of(decode_call, {.node = {.id = NodeId{1}}, .static_list = StaticList{2, true, true}}),
           Lane::control);
       break;
@@ -235,6 +236,7 @@ void add_messages(WireSamples& all, MessageType type) {
       add("answer.health", sample_of(decode_answer, sample_answer_with_health()), Lane::control);
       add("answer.room", sample_of(decode_answer, sample_answer_with_room()), Lane::control);
       add("answer.integrity", sample_of(decode_answer, sample_answer_with_integrity()), Lane::control);
+      add("answer.use", sample_of(decode_answer, sample_answer_with_use()), Lane::control);
       add("answer.static", sample_of(decode_answer, {.static_list = StaticList{1, true}}), Lane::control);
       add("answer.defaults", sample_of(decode_answer, {}), Lane::control);
       break;

@@ -38,6 +38,8 @@ Answer sample_answer_with_health();
 Answer sample_answer_with_room();
 Call sample_call_with_integrity();
 Answer sample_answer_with_integrity();
+Call sample_call_with_use();
+Answer sample_answer_with_use();
 ClusterMap sample_map_with_copies();
 
 /// The queries that servers send each other, and their edits of sorted sets.

@@ -18,6 +18,29 @@ namespace {
 
 using namespace std::chrono_literals;
 
+TEST_CASE("after a failed step_aside the leader takes joins, and can step aside again") {
+  Cluster cluster(durable(3));
+  const std::size_t leader = scenario::leader_of(cluster, 0);
+  const auto step_aside = [&] {
+    const PendingStatus aside = cluster.step_aside(leader);
+    REQUIRE(cluster.run_until([&] { return aside.is_done(); }));
+    return aside.status().code;
+  };
+  for (const std::size_t i : {1U, 2U})
+    cluster.crash((leader + i) % 3);
+  cluster.run_for(5s);
+  REQUIRE(step_aside() == Errc::not_applied);
+  for (const std::size_t i : {1U, 2U})
+    cluster.restart((leader + i) % 3);
+  cluster.run_for(10s);
+  REQUIRE(scenario::leader_of(cluster, 0) == leader);
+  CHECK_FALSE(cluster.join_and_wait(cluster.add_node(), leader));
+  CHECK_FALSE(step_aside());
+  const PendingStatus join = cluster.join(leader, cluster.add_node());
+  REQUIRE(cluster.run_until([&] { return join.is_done(); }));
+  CHECK(join.status().code == Errc::stopped);
+}
+
 TEST_CASE("members are restarted one after the other, and no request fails") {
   Cluster cluster(durable(3));
   put_all(cluster, 0, 60, "a");

@@ -117,6 +117,9 @@ struct CopyReport {
   bool operator==(const CopyReport&) const = default;
 };
 
+/// Whether a cluster's table has ever had an entry. Nodes keep this only in memory.
+enum class TableUse : std::uint8_t { unknown, unused, used };
+
 /// A node's report to the leader. Each heartbeat carries one.
 struct NodeReport {
   StorageStatistics statistics{};             ///< only of the partitions for which the node is the primary
@@ -136,6 +139,7 @@ struct NodeReport {
   std::vector<CopyFault> differences{};  ///< found by the node's scrub
   /// How long the node's suspect copies have waited since its first lease. Not zero while it may have any.
   std::uint64_t suspect_for_ms = 0;
+  TableUse use = TableUse::unknown;  ///< as far as this node has seen or heard
 
   bool operator==(const NodeReport&) const = default;
 };

@@ -169,6 +169,8 @@ class Leader {
   Exclusions exclusions_;
   std::uint16_t common_protocol_ = 0;  ///< zero until all members have told their versions
   Instant common_protocol_news_until_{Duration::min()};
+  TableUse use_ = TableUse::unused;  ///< merged from all reports, also those of former members
+  bool lacks_reports_ = true;
   WaitingCalls waiting_;
   JoinRequests joins_;
   LeaveRequests leaves_;

@@ -35,6 +35,8 @@ void Leader::on_heartbeat(Ticket ticket, const wire::Call& call, Instant now, Le
   answer.eviction_ppm = members_.evicting_backups(call.node.id, *map_);
   answer.entries_elsewhere = members_.entries_besides(call.node.id);
   answer.expiring_elsewhere = members_.expiring_besides(call.node.id);
+  answer.use = use_;
+  answer.lacks_reports = lacks_reports_;
   answer.warnings = moves_.warnings();
   answer.warnings.insert(answer.warnings.end(), outlook_.warnings().begin(), outlook_.warnings().end());
   answer.warnings.insert(answer.warnings.end(), wrong_clocks_.begin(), wrong_clocks_.end());
@@ -62,6 +64,7 @@ void Leader::take_report(const wire::Call& call, TrackedMember& member, Instant 
     if (listed.state == NodeState::active) outlook_.note_report(call.report);
     if (member.report.differences != call.report.differences) member.differences_since = now;
     if (members_.take_report(member, call.report, call.revision)) note_news();
+    use_ = wire::merged(use_, call.report.use);
     member.reported_time = now;
     member.wall_ms = call.wall_ms;
     const bool is_suspect = std::ranges::any_of(call.report.partitions,
@@ -87,12 +90,14 @@ void Leader::survey_members(const LeaderContext& at) {
   const Instant now = at.now;
   outlook_.update(at);
   draining_.clear();
+  lacks_reports_ = false;
   std::uint16_t common = UINT16_MAX;
   for (const NodeRecord& node : map_->nodes) {
     TrackedMember& member = *members_.find(node.id);
     member.is_draining = is_draining(node.id, now);
     if (member.is_draining && node.state == NodeState::active) draining_.push_back(node.id);
     note_condition(node, now);
+    if (node.state == NodeState::down || (is_member(&node) && !member.reported_at)) lacks_reports_ = true;
     if (node.state != NodeState::down) common = std::min(common, member.protocol);
   }
   if (common != 0 && std::exchange(common_protocol_, common) != common) common_protocol_news_until_ = now + lease_ / 2;

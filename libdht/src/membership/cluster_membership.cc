@@ -242,6 +242,7 @@ void ClusterMembership::on_forgotten() {
 void ClusterMembership::go_alone(std::string_view reason) {
   if (is_forgotten_) return;
   is_forgotten_ = true;
+  if (heartbeats_.has_had_lease()) search_.cluster_watch().settle();
   member_.later({}, [this, reason] {
     member_.log(LogLevel::error, reason);
     stand_alone(parts(), [this](const Status&) {
@@ -366,9 +367,11 @@ wire::Answer ClusterMembership::greet(const wire::Call& hello) {
   greeting.recovers = recovery_.is_running() || roll_call_.announces_recovery();
   greeting.try_later = !join_handlers_.empty();
   greeting.holds_lease = heartbeats_.holds_lease();
+  greeting.use = heartbeats_.table_use();
+  greeting.has_left = member_.store().has_left();
   // The entries of a node that refuses clients after its leave are no rival to its former cluster.
   greeting.has_entries =
-      heartbeats_.cluster_has_entries() && !(member_.options().refuses_after_leave && member_.store().has_left());
+      heartbeats_.cluster_has_entries() && !(member_.options().refuses_after_leave && greeting.has_left);
   // Send this voter's accepted map, too: a forced recovery needs it, and perhaps no other node has it.
   const ClusterMapPtr& accepted = voter_.accepted_map();
   if (accepted && is_newer(*accepted, *greeting.map)) greeting.reply.emplace().map = accepted;

@@ -50,10 +50,13 @@ class ClusterMembership final : public Membership {
         rejoin_(parts()),
         search_(
             parts(),
-            [this](const Address& peer, StatusHandler done) {
-              request({.kind = Request::Kind::join, .peers = {{.address = peer}}, .handler = std::move(done)});
+            [this](const Address& peer, ClusterId table, StatusHandler done) {
+              request({.kind = Request::Kind::join,
+                       .peers = {{.address = peer}},
+                       .found_table = table,
+                       .handler = std::move(done)});
             },
-            [this] { return !join_handlers_.empty() || !recovery_handlers_.empty(); }),
+            [this] { return !join_handlers_.empty() || is_leaving() || !recovery_handlers_.empty(); }),
         roll_call_(
             parts(), [this] { return may_call_roll(); }, [this](const ClusterMapPtr& map) { learn_map(map); },
             [this](const ClusterMapPtr& base, std::vector<NodeId> ended) {
@@ -199,6 +202,7 @@ class ClusterMembership final : public Membership {
     Kind kind = Kind::join;
     std::vector<NamedAddress> peers{};
     JoinGoal goal = JoinGoal::one_peer;
+    ClusterId found_table{};  ///< set for a join that the ClusterSearch asks for
     std::string names{};
     CopyCounts counts{};
     StatusHandler handler{};
@@ -221,6 +225,8 @@ class ClusterMembership final : public Membership {
   void begin_join(Request request);
   void begin_leave(Request request);
   void begin_stepping_aside(Request request);
+  /// From now on this node joins no cluster, and lets no node join it.
+  void close_for_good();
   void begin_forget(Request request);
   void forget_next();
   void begin_recovery(Request request);

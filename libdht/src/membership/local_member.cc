@@ -128,6 +128,7 @@ bool LocalMember::adopt(const ClusterMapPtr& map) {
   if (map->leader == id()) clock_.begin_leading(scheduler_.now());
   exclude_older_peers(*map);
   history_.add(map);
+  former_members_.follow(*before, *map);
   // A leader that has changed an address has heard from that node later than this node.
   std::erase_if(moved_, [&](const auto& item) {
     const NodeRecord* record = map->find(item.first);
@@ -234,6 +235,7 @@ void LocalMember::become(const ClusterMapPtr& map) {
   if (map->leader == id()) clock_.begin_leading(now);
   set_least_protocol(map->least_protocol);
   history_.add(map);
+  former_members_.follow(*this->map(), *map);
   heard_.clear();
   note_leader_heard(map->cluster);
   // Forget the addresses of nodes outside the new cluster: nobody corrects these addresses any more, and other nodes

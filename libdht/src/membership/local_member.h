@@ -25,6 +25,7 @@
 #include "membership/confinement.h"
 #include "membership/control_client.h"
 #include "membership/data_plane.h"
+#include "membership/former_members.h"
 #include "membership/loop_watchdog.h"
 #include "membership/membership_store.h"
 #include "membership/peer_filter.h"
@@ -97,6 +98,7 @@ class LocalMember {
   Confinement& confinement() noexcept { return confinement_; }
   PeerFilter& filter() noexcept { return filter_; }
   const MapHistory& history() const noexcept { return history_; }
+  const FormerMembers& former_members() const noexcept { return former_members_; }
   /// Stores what a start at a new address has changed. Call it before the node makes a claim or takes a map.
   void note_start();
 
@@ -237,6 +239,7 @@ class LocalMember {
   Function<void()> on_forgotten_;
   bool expects_removal_ = false;
   std::uint16_t least_protocol_ = kBaseProtocol;
+  FormerMembers former_members_;
   ClusterMapPtr target_;
   lease::ClusterClock clock_;
   const Duration estimate_ahead_ =

@@ -132,16 +132,26 @@ void ClusterMembership::begin_join(Request request) {
   joining_peers_ = request.peers;
   joining_goal_ = request.goal;
   join_handlers_.push_back(std::move(request.handler));
-  join_.start(std::move(request.peers), request.goal, [this, from = member_.map()->cluster](const Status& status) {
+  auto done = [this, from = member_.map()->cluster](const Status& status) {
     if (status.code == Errc::stopped && stopped_) return;
+    if (member_.map()->cluster != from && !member_.store().has_left()) {
+      search_.cluster_watch().settle();
+      search_.watch();
+    }
     if (status) {
       log_failure("join", status);
     } else if (member_.map()->cluster != from) {
-      search_.watch();
       log_success(fmt::format("joined: {} members", member_.map()->nodes.size()));
     }
     finish(join_handlers_, status);
-  });
+  };
+  join_.start(std::move(request.peers), request.goal, request.found_table, std::move(done));
+}
+
+void ClusterMembership::close_for_good() {
+  leaves_for_good_ = true;
+  search_.stop();
+  leader_.close_for_good();
 }
 
 void ClusterMembership::begin_stepping_aside(Request request) {
@@ -150,11 +160,11 @@ void ClusterMembership::begin_stepping_aside(Request request) {
   }
   aside_handlers_.push_back(std::move(request.handler));
   if (aside_handlers_.size() > 1) return;
-  search_.stop();
-  leader_.close_for_good();
-  leaves_for_good_ = true;
+  leader_.set_closed(true);
   leave_.start_stepping_aside([this](const Status& status) {
     if (stopped_) return;
+    // After a failure the program may keep the node running, as an ordinary member.
+    status ? leader_.set_closed(false) : close_for_good();
     if (status) {
       log_failure("handing over", status);
     } else if (!status.message.empty()) {
@@ -168,9 +178,7 @@ void ClusterMembership::begin_stepping_aside(Request request) {
 
 void ClusterMembership::begin_leave(Request request) {
   if (request.kind == Request::Kind::leave_for_good) {
-    leaves_for_good_ = true;
-    search_.stop();
-    leader_.close_for_good();
+    close_for_good();
     if (member_.options().forwards_after_last_leave) leave_.forgo_own_cluster();
   }
   if (!join_handlers_.empty()) {
@@ -184,6 +192,7 @@ void ClusterMembership::begin_leave(Request request) {
   if (leave_handlers_.empty() || !checks_room) leave_.set_checks_room(checks_room);
   leave_handlers_.push_back(std::move(request.handler));
   if (leave_handlers_.size() > 1) return;
+  search_.cluster_watch().settle();
   leader_.set_closed(true);
   leave_.start([this, from = member_.map()->cluster](const Status& status) {
     if (stopped_) return;

@@ -108,6 +108,7 @@ MembershipStore::MembershipStore(Storage* storage, Scheduler& strand)
 
 /// If the format cannot be raised, the map is stored anyway: the other members still refuse an older release.
 void MembershipStore::note_change() {
+  if (!is_durable()) return;
   const std::uint16_t protocol = least_protocol_of(all_);
   if (protocol > format_protocol_ && !storage_->raise_format_for(protocol)) format_protocol_ = protocol;
   record_.note_change();
@@ -115,7 +116,6 @@ void MembershipStore::note_change() {
 
 void MembershipStore::keep(StoredMembership all) {
   DHT_ASSERT(all.id && all.map && all.voter.cluster == all.map->cluster);
-  if (!is_durable()) return;
   if (all_.map) all.time_ahead_of_wall = all_.time_ahead_of_wall;
   all_ = std::move(all);
   note_change();

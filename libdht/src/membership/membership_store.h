@@ -85,6 +85,7 @@ class MembershipStore {
   /// Calls `then` when all changes so far are on disk, perhaps before this function returns.
   void when_durable(Function<void()> then) { record_.when_durable(std::move(then)); }
   void stop() { record_.stop(); }
+  /// See `MembershipOrigin::has_left`, but also for this process, and without durable storage.
   bool has_left() const noexcept { return all_.has_left; }
 
  private:

@@ -157,6 +157,9 @@ static void visit_fields(FieldVisitor visit, Answer& answer) {
       {42, answer.fenced},
       {43, answer.is_forked},
       {44, answer.static_list},
+      {45, answer.use, EnumUpTo<TableUse::used>{}},
+      {46, answer.lacks_reports},
+      {47, answer.has_left},
   });
 }
 

@@ -37,9 +37,9 @@ struct HandOverOrder {
 /// caller). A call or an answer may carry `map_update` instead of `map`.
 enum class CallKind : std::uint8_t {
   /// Asks a node who it is. A guest may make only this call, `join`, and calls to a node without a cluster. Answer: map
-  /// or seeker, who, boot, claims, remembered, holds_lease, has_entries, recovers. `try_later` is true while the node
-  /// joins another cluster. `reply` is set if the node has accepted a newer map. With `wants_no_map` the answer has
-  /// only who and boot.
+  /// or seeker, who, boot, claims, remembered, holds_lease, has_entries, use, has_left, recovers. `try_later` is true
+  /// while the node joins another cluster. `reply` is set if the node has accepted a newer map. With `wants_no_map` the
+  /// answer has only who and boot.
   hello = 1,
   /// Asks to join the cluster. Call: node, from, requested, wall_ms. Answer: drop_copies, and map, which lists the
   /// caller as joining.
@@ -162,6 +162,10 @@ struct Answer {
   std::set<Address> fenced{};               ///< as in Call, for `map` and `reply->map`
   bool is_forked = false;                   ///< the two nodes follow different chains of maps
   std::optional<StaticList> static_list{};  ///< as in Call
+  /// For `heartbeat`: the members' `NodeReport::use`, merged. For `hello`: see membership/known_use.h.
+  TableUse use = TableUse::unknown;
+  bool lacks_reports = false;  ///< for `heartbeat`: `use` lacks a member that is down or has not reported yet
+  bool has_left = false;       ///< for `hello`: the answering node has left its cluster or was removed, and is alone
 };
 
 std::string encode(const Call& call);

@@ -179,6 +179,7 @@ void visit_fields(FieldVisitor visit, NodeReport& report) {
       {15, report.damage},
       {16, report.differences, KnownKinds{}},
       {17, report.suspect_for_ms},
+      {18, report.use, EnumUpTo<TableUse::used>{}},
   });
 }
 

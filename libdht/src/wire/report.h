@@ -41,6 +41,12 @@ struct ConditionUpdate {
 /// Pairs of a node and a number, such as the node's count of claims.
 using NodeNumbers = std::vector<std::pair<NodeId, std::uint64_t>>;
 
+/// Merges what two nodes know. A table is unused only if both know that.
+constexpr TableUse merged(TableUse one, TableUse other) noexcept {
+  if (one == TableUse::used || other == TableUse::used) return TableUse::used;
+  return one == other ? one : TableUse::unknown;
+}
+
 /// Durations of symptoms and syncs travel in 32 bits, so that no sum or multiple of them overflows.
 constexpr std::uint64_t capped_ms(std::uint64_t duration_ms) noexcept {
   return std::min<std::uint64_t>(duration_ms, std::numeric_limits<std::uint32_t>::max());

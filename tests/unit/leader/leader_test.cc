@@ -159,6 +159,27 @@ TEST_CASE("the answer to a heartbeat has the other members' number of entries, a
   CHECK(bench.leader.statistics(bench.now).members.at(1) == MemberStatistics{NodeId{2}, call.report.statistics});
 }
 
+TEST_CASE("the answer to a heartbeat calls the table unused only if each member has always reported that") {
+  LeaderBench bench(even_map(2, 8));
+  Leader leader(NodeId{1}, bench.leader.map(), {.lease = std::chrono::seconds(2)}, bench.now, {});
+  const auto answer_for = [&](std::uint64_t node, TableUse use) {
+    auto call = heartbeat_call(node, bench.map().revision);
+    call.report.use = use;
+    LeaderActions effects;
+    leader.on_heartbeat(1, call, bench.now, effects, true);
+    leader.on_tick(bench.now, effects);
+    leader.on_heartbeat(2, call, bench.now, effects, true);
+    return effects.replies.back().answer;
+  };
+  CHECK(answer_for(1, TableUse::unused).lacks_reports);
+  const wire::Answer of_all = answer_for(2, TableUse::unused);
+  CHECK((of_all.use == TableUse::unused && !of_all.lacks_reports));
+  for (const TableUse use : {TableUse::unknown, TableUse::used}) {  // release 0.5.0 reports `unknown`
+    CHECK(answer_for(2, use).use == use);
+    CHECK(answer_for(2, TableUse::unused).use == use);
+  }
+}
+
 TEST_CASE("a member's heartbeat acknowledges a revision; that of a joining node is about its own cluster") {
   LeaderBench bench(even_map(2, 8));
   bench.join(3);

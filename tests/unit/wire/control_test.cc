@@ -50,6 +50,7 @@ bool same(const Answer& a, const Answer& b) {
          same_pointee(a.statistics, b.statistics) && a.grant == b.grant && a.who == b.who && a.boot == b.boot &&
          a.remembered == b.remembered && a.claims == b.claims && a.recovers == b.recovers &&
          a.holds_lease == b.holds_lease && a.reopened == b.reopened && a.begun_empty == b.begun_empty &&
+         a.use == b.use && a.lacks_reports == b.lacks_reports && a.has_left == b.has_left &&
          a.reply.has_value() == b.reply.has_value() && (!a.reply || same(*a.reply, *b.reply));
 }
 
@@ -124,6 +125,9 @@ class Maker {
     if (coin()) answer.claims = number();
     answer.recovers = coin();
     answer.has_entries = coin();
+    answer.use = static_cast<TableUse>(random_() % 3);
+    answer.lacks_reports = coin();
+    answer.has_left = coin();
     if (coin()) answer.seeker = a_map()->nodes.front();
     answer.holds_lease = coin();
     answer.checks_process = coin();
@@ -158,6 +162,7 @@ class Maker {
     NodeReport report{.statistics = {.entries = number(), .bytes = number()}, .usage = {number(), number(), number()}};
     report.usage.free_disk_bytes = number();
     report.is_full = coin();
+    report.use = static_cast<TableUse>(random_() % 3);
     if (coin()) report.usage.space = Space{coin(), number(), number(), number(), number(), number(), number()};
     report.usage.weight = static_cast<std::uint32_t>(1 + random_() % kMostWeight);
     if (coin()) report.copies = {5, number(), {{7, number()}}, number(), number(), number()};

@@ -92,7 +92,8 @@ bool ClusterSearch::needs_all_answers() const {
   // Voters greet all addresses, to find members that have moved. Another cluster does not help them.
   if (!is_seeking() && !own->is_voter(member_.id())) return false;
   return std::ranges::none_of(peers_.members(), [&](const auto& item) {
-    return item.second->holds_lease && (is_seeking() || item.second->map->is_or_was(own->cluster));
+    return item.second->holds_lease &&
+           (is_seeking() ? !item.second->has_left : item.second->map->is_or_was(own->cluster));
   });
 }
 
@@ -170,27 +171,24 @@ void ClusterSearch::end_greeting(const Address& address) {
 void ClusterSearch::consider() {
   if (is_joining_ || bootstrap_.is_running() || is_busy_()) return;
   if (!is_seeking()) {
-    if (const std::optional<Address> other = watch_.consider(peers_)) join(*other);
+    if (const std::optional<FoundMember> other = watch_.consider(peers_)) join(*other);
     return;
   }
   const auto members = peers_.members();
   const auto names_this_node =
       std::ranges::find_if(members, [this](const auto& item) { return has_joined(*item.second->map, member_.id()); });
   if (names_this_node != members.end()) return bootstrap_.enter(names_this_node->second->map, [] {});
-  const std::pair<Address, const FoundPeer*>* best = nullptr;
-  for (const auto& item : members) {
-    const bool is_better = best == nullptr || is_preferred(*item.second->map, *best->second->map);
-    if (item.second->holds_lease && is_better) best = &item;
+  if (const std::optional<FoundMember> host = peers_.host()) {
+    if (member_.scheduler().now() >= next_join_) join(*host);
+    return;
   }
-  if (best != nullptr && member_.scheduler().now() < next_join_) return;
-  if (best != nullptr) return join(best->first);
   if (members.empty()) bootstrap_.found_if_due();
   tell_wait();
 }
 
-void ClusterSearch::join(const Address& peer) {
+void ClusterSearch::join(const FoundMember& host) {
   is_joining_ = true;
-  join_(peer, [this](const Status& status) {
+  join_(host.first, host.second->map->table(), [this](const Status& status) {
     is_joining_ = false;
     if (!status || !is_seeking()) return;
     publish(fmt::format("The cluster refused the join: {}", status.message), {});
@@ -223,7 +221,9 @@ void ClusterSearch::publish(const std::string& state, const std::string& details
 }
 
 void ClusterSearch::tell_wait() {
-  for (const auto& [address, peer] : peers_.members()) {
+  const std::vector<FoundMember> members = peers_.members();
+  for (const auto& [address, peer] : members) {
+    if (peer->has_left) continue;
     const NodeRecord* node = peer->map->find(peer->node);
     return publish(fmt::format("This node waits for cluster {} at {}, which has no majority of its voters.",
                                to_string(peer->map->cluster), node == nullptr ? to_string(address) : node->name),
@@ -237,6 +237,12 @@ void ClusterSearch::tell_wait() {
       silent += fmt::format("{}{} ({})", silent.empty() ? "" : ", ", to_string(searched.address), searched.fault);
   }
   if (!silent.empty()) silent = " Unreachable: " + silent + ".";
+  if (!members.empty()) {
+    return publish(fmt::format("Waiting for the other seed addresses, because the node at {} has left its cluster and "
+                               "has only an old copy. To join that node anyway, send POST /dht/join.",
+                               to_string(members.front().first)),
+                   silent);
+  }
   if (!peers_.may_found()) {
     return publish(
         "Waiting for a cluster to join. This node does not bootstrap one, because it has only one seed address and no "

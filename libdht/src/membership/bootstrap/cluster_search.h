@@ -33,10 +33,10 @@ namespace dht::cluster {
 
 class ClusterSearch {
  public:
-  /// Lets this node join the cluster of the node at address `peer`.
-  using Join = Function<void(const Address& peer, StatusHandler done)>;
+  /// Lets this node join the cluster of the node at address `peer`, unless that cluster no longer has `table`.
+  using Join = Function<void(const Address& peer, ClusterId table, StatusHandler done)>;
 
-  /// `is_busy` returns true during a join or a forced recovery by this node. Then the search changes nothing.
+  /// `is_busy` returns true while this node joins, leaves, steps aside or recovers. Then the search changes nothing.
   ClusterSearch(MembershipParts parts, Join join, Function<bool()> is_busy);
 
   /// Begins to look for this node's cluster. Call this only if the node has none, so that it is a seeker.
@@ -50,6 +50,7 @@ class ClusterSearch {
   /// Sets `view.search`, `view.other_cluster` and `view.outage`.
   void add_to(MembershipView& view) const;
   const ClusterWatch& cluster_watch() const noexcept { return watch_; }
+  ClusterWatch& cluster_watch() noexcept { return watch_; }
   Bootstrap& bootstrap() noexcept { return bootstrap_; }
 
  private:
@@ -66,7 +67,7 @@ class ClusterSearch {
   void end_greeting(const Address& address);
   /// Decides from all answers whether to join, enter or found a cluster.
   void consider();
-  void join(const Address& peer);
+  void join(const FoundMember& host);
 
   void set_view(const std::string& summary);
   /// Shows `state` and `details` in the view. Logs them when `state` changes, and every 30 s.

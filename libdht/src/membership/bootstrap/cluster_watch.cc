@@ -14,17 +14,20 @@ namespace {
 
 /// For this long after a restart, a durable node that is alone joins another cluster with its entries.
 constexpr Duration kBringingTime = std::chrono::minutes(1);
-/// How long another cluster with entries must exist before the user is told: it may be about to join this one.
+/// How long another cluster must exist before the user is told: it may be about to join this one.
 constexpr Duration kMergePatience = std::chrono::seconds(15);
 constexpr const char* kKeepRecovered =
     " But if this cluster has force-removed the other nodes, keep this one, because deleted keys would return.";
+constexpr const char* kKeepBesideLeaver =
+    " The other node has left a cluster, and serves an old copy. If it has left this one, keep this one, because "
+    "deleted keys would return, and stop that node unless it shall join again.";
 
 }  // namespace
 
 ClusterWatch::ClusterWatch(MembershipParts parts)
-    : parts_(parts), member_(parts.member), started_at_(member_.scheduler().now()) {}
+    : parts_(parts), member_(parts.member), brings_entries_until_(member_.scheduler().now() + kBringingTime) {}
 
-std::optional<Address> ClusterWatch::consider(const FoundPeers& peers) {
+std::optional<FoundMember> ClusterWatch::consider(const FoundPeers& peers) {
   const bool holds_lease = parts_.heartbeats.holds_lease();
   look_for_split_brain(peers, holds_lease);
   return holds_lease && !suspects_split_brain() ? look_for_other_origin(peers) : std::nullopt;
@@ -80,29 +83,45 @@ void ClusterWatch::end_split_brain() {
   member_.data().notify([](MembershipCallbacks& node) { node.on_lease(); });
 }
 
-std::optional<Address> ClusterWatch::look_for_other_origin(const FoundPeers& peers) {
-  const ClusterMapPtr own = member_.map();
-  const bool is_empty = !parts_.heartbeats.cluster_has_entries();
-  // The `join` list tells to which cluster a restarted node belongs. So if the node is alone, it joins that cluster
-  // even if both have entries. But the last member of a cluster must not follow a member that has just left it.
+/// The `join` list tells to which cluster a restarted node belongs. So if the node is alone, it joins that cluster even
+/// if both have entries.
+bool ClusterWatch::is_restarted_alone(const ClusterMap& own) const {
   const ClusterMapPtr stored = member_.has_past() ? member_.options().past->map : nullptr;
-  const bool was_alone = stored && (stored->cluster != own->cluster || is_alone(*stored, member_.id())) &&
-                         is_alone(*own, member_.id()) && member_.scheduler().now() < started_at_ + kBringingTime;
+  return stored && (stored->cluster != own.cluster || is_alone(*stored, member_.id())) && is_alone(own, member_.id()) &&
+         member_.scheduler().now() < brings_entries_until_;
+}
+
+bool ClusterWatch::yields_to(const FoundPeer& peer, const ClusterMap& own) const {
+  if (parts_.heartbeats.table_use() != TableUse::unused) return false;
+  // Nobody follows a node that has left, so such a node must finish its move, whatever the sizes are.
+  if (member_.store().has_left()) return is_moving_;
+  return peer.use == TableUse::used || is_preferred(*peer.map, own);
+}
+
+std::optional<FoundMember> ClusterWatch::look_for_other_origin(const FoundPeers& peers) {
+  const ClusterMapPtr own = member_.map();
   // After a forced recovery, the list names the lost members. A join to one of them would bring deleted entries back.
   const bool is_recovered = !own->former.empty() && own->is_durable(member_.id());
   std::string warning;
   for (const auto& [address, peer] : peers.members()) {
     if (peer->map->table() == own->table() || !peer->holds_lease) continue;
-    const bool yields = is_empty && (peer->has_entries || is_preferred(*peer->map, *own));
-    if (!is_recovered && (was_alone || yields)) return address;
-    if (yields || peer->has_entries) {
-      warning = fmt::format(
-          "There are two clusters{} at this node's seed addresses: {} of size {}, to which this node belongs, and "
-          "{} of size {} at {}. Choose the cluster that goes on, usually the larger one.{} Send POST /dht/join to each "
-          "node of the other cluster. Of two values of a key, the newer one is kept.",
-          is_empty ? "" : " with entries", to_string(own->cluster), count_members(*own), to_string(peer->map->cluster),
-          count_members(*peer->map), to_string(address), is_recovered ? kKeepRecovered : "");
+    const bool is_former = member_.former_members().contains(peer->node);
+    if (!is_recovered && !is_former && !peer->has_left && (is_restarted_alone(*own) || yields_to(*peer, *own))) {
+      is_moving_ = true;
+      return FoundMember{address, peer};
     }
+    // A node that has left is a second cluster only if it serves entries.
+    const bool has_left = peer->has_left || (is_former && is_alone(*peer->map, peer->node));
+    if (has_left && !peer->has_entries) continue;
+    const bool have_entries = peer->has_entries && parts_.heartbeats.cluster_has_entries();
+    const char* advice = has_left ? kKeepBesideLeaver : "";
+    if (is_recovered) advice = kKeepRecovered;
+    warning = fmt::format(
+        "There are two clusters{} at this node's seed addresses: {} of size {}, to which this node belongs, and "
+        "{} of size {} at {}. Choose the cluster that goes on, usually the larger one.{} Send POST /dht/join to each "
+        "node of the other cluster. Of two values of a key, the newer one is kept.",
+        have_entries ? " with entries" : "", to_string(own->cluster), count_members(*own),
+        to_string(peer->map->cluster), count_members(*peer->map), to_string(address), advice);
   }
   warn_of_other_origin(warning);
   return std::nullopt;

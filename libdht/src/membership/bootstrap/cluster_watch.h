@@ -3,9 +3,10 @@
 // - A cluster of the same origin (`ClusterMap::table`) is a *split brain*: both have recovered the same entries, and
 //   neither knows which one is right. This node refuses requests while it sees the other cluster. It keeps its lease,
 //   so that the other side sees the split brain, too.
-// - If the origins differ and this node's cluster is empty, the node joins the other one. If both have entries, an
-//   operator decides, because a join keeps only one of two values of a key. An operator also decides for a
-//   durable node after a forced recovery.
+// - If the origins differ and this node's cluster was never used (known_use.h), the node joins the other one.
+//   Otherwise an operator decides, because a join keeps only one of two values of a key, and brings deleted keys back.
+//   An operator also decides for a durable node after a forced recovery, and for a node that has left.
+// - A node never follows a former member, or a node that has left.
 //
 // Thread rule: the membership's strand; `refuses_requests`, `resumed_at` and `add_to` from any thread.
 #pragma once
@@ -27,8 +28,14 @@ class ClusterWatch {
  public:
   explicit ClusterWatch(MembershipParts parts);
 
-  /// Takes the latest answers. Returns the address of a cluster that this node should join, if there is one.
-  std::optional<Address> consider(const FoundPeers& peers);
+  /// Takes the latest answers. Returns a member of a cluster that this node should join, if there is one.
+  std::optional<FoundMember> consider(const FoundPeers& peers);
+  /// Call this when a join, a leave or a removal has decided where this process belongs. If the node is alone from then
+  /// on, neither its restart nor an earlier move makes it join a cluster.
+  void settle() noexcept {
+    is_moving_ = false;
+    brings_entries_until_ = {Duration::min()};
+  }
   /// Drops all findings, because this node is in another cluster now.
   void reset();
 
@@ -43,14 +50,17 @@ class ClusterWatch {
  private:
   void look_for_split_brain(const FoundPeers& peers, bool holds_lease);
   void end_split_brain();
-  std::optional<Address> look_for_other_origin(const FoundPeers& peers);
+  std::optional<FoundMember> look_for_other_origin(const FoundPeers& peers);
+  bool is_restarted_alone(const ClusterMap& own) const;
+  bool yields_to(const FoundPeer& peer, const ClusterMap& own) const;
   void warn_of_other_origin(const std::string& warning);
 
   MembershipParts parts_;
   LocalMember& member_;
-  Instant started_at_;
+  Instant brings_entries_until_;  ///< see `is_restarted_alone`
   std::optional<Instant> split_seen_at_;
-  std::optional<Instant> other_seen_at_;  ///< when a cluster of another origin with entries was first seen
+  std::optional<Instant> other_seen_at_;  ///< when a cluster of another origin was first seen
+  bool is_moving_ = false;                ///< if this node has left its cluster, then to join the one that it yields to
   std::atomic<bool> refuses_requests_{false};
   std::atomic<std::int64_t> resumed_at_ns_{Duration::min().count()};  ///< written before `refuses_requests_`
   mutable std::mutex mutex_;                                          ///< guards the next two fields

@@ -5,6 +5,8 @@
 
 #include <fmt/format.h>
 
+#include "membership/join/peer_search.h"
+
 namespace dht::cluster {
 
 std::optional<FoundPeer> to_found_peer(const wire::Answer& answer, Instant asked_at) {
@@ -19,6 +21,8 @@ std::optional<FoundPeer> to_found_peer(const wire::Answer& answer, Instant asked
                    .has_entries = answer.has_entries,
                    .recovers = answer.recovers,
                    .is_joining = answer.try_later,
+                   .has_left = answer.has_left,
+                   .use = answer.has_entries ? TableUse::used : answer.use,
                    .asked_at = asked_at};
 }
 
@@ -165,12 +169,23 @@ bool FoundPeers::is_here(NodeId node, const ClusterMap& map) const {
   });
 }
 
-std::vector<std::pair<Address, const FoundPeer*>> FoundPeers::members() const {
-  std::vector<std::pair<Address, const FoundPeer*>> members;
+std::vector<FoundMember> FoundPeers::members() const {
+  std::vector<FoundMember> members;
   for (const auto& [address, place] : places_) {
     if (place.peer && place.peer->map) members.emplace_back(address, &*place.peer);
   }
   return members;
+}
+
+std::optional<FoundMember> FoundPeers::host() const {
+  std::vector<FoundMember> hosts = members();
+  const auto has_left = [](const FoundMember& member) { return member.second->has_left; };
+  if (!std::ranges::all_of(hosts, has_left) || !is_complete()) std::erase_if(hosts, has_left);
+  std::optional<FoundMember> best;
+  for (const FoundMember& host : hosts) {
+    if (host.second->holds_lease && (!best || is_preferred(*host.second->map, *best->second->map))) best = host;
+  }
+  return best;
 }
 
 SearchView FoundPeers::view() const {

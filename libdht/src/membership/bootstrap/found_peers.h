@@ -17,6 +17,7 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include <dht/cluster_map.h>
@@ -38,8 +39,13 @@ struct FoundPeer {
   bool has_entries = false;            ///< true if the peer's cluster has any entry
   bool recovers = false;               ///< true if the peer is about to recover its cluster
   bool is_joining = false;             ///< true if the peer may enter another cluster at any moment
+  bool has_left = false;               ///< true if the peer is alone, because it has left its cluster
+  TableUse use = TableUse::unknown;
   Instant asked_at{};
 };
+
+/// A node that has a cluster, and the address at which it answers. Valid until the next answer.
+using FoundMember = std::pair<Address, const FoundPeer*>;
 
 /// Returns the node that has sent this answer to a `hello`; nullopt if the answer is a refusal or malformed.
 std::optional<FoundPeer> to_found_peer(const wire::Answer& answer, Instant asked_at);
@@ -84,8 +90,11 @@ class FoundPeers {
   /// answers with its name and address. Always false for a node with durable storage, which keeps its vote.
   bool is_gone(const NodeRecord& node, const ClusterMap& map) const;
 
-  /// The answering nodes that have a cluster, each with the address at which it answers.
-  std::vector<std::pair<Address, const FoundPeer*>> members() const;
+  /// The answering nodes that have a cluster.
+  std::vector<FoundMember> members() const;
+  /// The member whose cluster a seeker should join, if there is one. A node that has left has only an old copy, so it
+  /// counts only if every address answers, and no other node has a cluster.
+  std::optional<FoundMember> host() const;
 
   SearchView view() const;
 

@@ -93,8 +93,7 @@ void Heartbeats::beat() {
 }
 
 void Heartbeats::log_loss() {
-  const bool had_one = lease_.until() > Instant{Duration::min()};
-  if (logged_loss_ || !had_one || holds_lease()) return;
+  if (logged_loss_ || !has_had_lease() || holds_lease()) return;
   logged_loss_ = true;
   if (member_.is_stalled()) return;  // the LoopWatchdog has logged the cause
   member_.log(LogLevel::warning,
@@ -172,6 +171,7 @@ void Heartbeats::send_own() {
   wire::Call call = member_.make_call(wire::CallKind::heartbeat);
   call.revision = report_->map->revision;
   call.report = report_->content;
+  call.report.use = use_.on_report(map->table(), call.report.use);
   symptoms_.add_to(call.report);
   call.conditions_version = conditions_.version();
   has_own_entries_ = call.report.statistics.entries > 0;
@@ -258,6 +258,7 @@ void Heartbeats::on_own_answer(const wire::Answer& answer) {
   if (!answer.error) {
     for (const auto& [node, claims] : answer.member_claims)
       member_.rollbacks().remember(node, claims);
+    use_.on_answer(member_.map()->table(), answer.use, answer.lacks_reports);
     update_view(answer);
   }
   if (!answer.grant || has_given_lease_back_) return;

@@ -19,6 +19,7 @@
 #include "leader/condition_list.h"
 #include "lease/node_lease.h"
 #include "membership/drivers/leader_driver.h"
+#include "membership/known_use.h"
 #include "membership/local_member.h"
 #include "membership/probes/symptom_monitor.h"
 
@@ -56,8 +57,11 @@ class Heartbeats {
   const SymptomMonitor& symptoms() const noexcept { return symptoms_; }
   /// True if any member had entries at its last heartbeat.
   bool cluster_has_entries() const { return has_own_entries_ || member_.view().entries_elsewhere > 0; }
+  TableUse table_use() const { return use_.of(member_.map()->table()); }
 
   bool holds_lease() const { return member_.scheduler().now() < lease_.until(); }
+  /// True if this process has held a lease in its present cluster, and has not given it up.
+  bool has_had_lease() const { return lease_.until() > Instant{Duration::min()}; }
   /// The entries that a join would bring into the cluster of `target`. None if some may be copies from there.
   StorageStatistics entries_for(const ClusterMap& target) const;
   /// Call this when the node has another table than the one of its last report.
@@ -116,6 +120,7 @@ class Heartbeats {
   std::uint64_t drops_ = 0;  ///< counts the calls of `drop_lease`, which void the renewals that requests do not see yet
   KnownConditions conditions_;
   SymptomMonitor symptoms_{member_, [this] { send_soon(); }};
+  KnownUse use_{member_.has_past() ? member_.map()->table() : ClusterId{}};
   bool has_own_entries_ = false;
   std::uint16_t common_protocol_ = 0;
   std::uint64_t answers_without_protocol_ = 0;

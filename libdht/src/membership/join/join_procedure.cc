@@ -25,9 +25,10 @@ constexpr Duration kHelloPatience = std::chrono::seconds(1);
 JoinProcedure::JoinProcedure(MembershipParts parts)
     : parts_(parts), member_(parts.member), leader_(parts.leader), leave_(parts), search_(parts.member) {}
 
-void JoinProcedure::start(std::vector<NamedAddress> peers, JoinGoal goal, StatusHandler done) {
+void JoinProcedure::start(std::vector<NamedAddress> peers, JoinGoal goal, ClusterId only_table, StatusHandler done) {
   peers_ = std::move(peers);
   goal_ = goal;
+  only_table_ = only_table;
   done_ = std::move(done);
   began_ = member_.scheduler().now();
   has_moved_ = false;
@@ -54,6 +55,9 @@ void JoinProcedure::on_found(const PeerSearch::Result& found) {
   const ClusterMapPtr own = member_.map();
   // If a forced recovery has given this node's cluster a new id, wait until this node has moved there or was removed.
   if (found.cluster->is_or_was(own->cluster)) return try_again({});
+  if (only_table_ && found.cluster->table() != only_table_)
+    return end(
+        {Errc::not_applied, fmt::format("the peer is no longer in the cluster that was found there. {}", kept())});
   if (is_elsewhere(*own, found)) {
     return end(
         {Errc::incompatible,

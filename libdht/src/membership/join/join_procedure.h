@@ -28,8 +28,9 @@ class JoinProcedure {
  public:
   explicit JoinProcedure(MembershipParts parts);
 
-  /// Begins a join. Calls `done` once, when the join has ended.
-  void start(std::vector<NamedAddress> peers, JoinGoal goal, StatusHandler done);
+  /// Begins a join. Calls `done` once, when the join has ended. Unless `only_table` is zero, the join fails if the
+  /// peers' cluster has another table.
+  void start(std::vector<NamedAddress> peers, JoinGoal goal, ClusterId only_table, StatusHandler done);
 
   /// Takes a newer map of the cluster that this node is joining.
   void on_target_map(const ClusterMapPtr& map);
@@ -73,6 +74,7 @@ class JoinProcedure {
   PeerSearch search_;
   std::vector<NamedAddress> peers_;
   JoinGoal goal_ = JoinGoal::one_peer;
+  ClusterId only_table_{};
   StatusHandler done_;
   Instant began_{};
   Instant asked_to_join_{};

@@ -30,6 +30,7 @@ NodeReport SlotReporter::report() {
     table_.with_slot(partition, [&](const PartitionSlot& slot) {
       const SlotSize size = size_of(slot, map->partitions[partition]);
       if (std::exchange(sizes_[partition], size) != size) has_new_sizes = true;
+      if (slot.replica && slot.replica->last_version() != 0) has_seen_version_ = true;
       if (add_state(partition, slot, *map, report)) table_.unreported().add(partition);
     });
   });
@@ -37,6 +38,7 @@ NodeReport SlotReporter::report() {
   report.statistics = totals_.statistics;
   report.usage.expiring_entries = totals_.expiring_entries;
   report.copies = totals_.copies;
+  report.use = has_seen_version_ ? TableUse::used : TableUse::unused;
   return report;
 }
 

@@ -44,6 +44,7 @@ class SlotReporter {
   const RetainedCopies& retained_;
   std::vector<SlotSize> sizes_;
   Totals totals_;
+  bool has_seen_version_ = false;  ///< a replica keeps its last version when its entries are erased
   PartitionId next_refreshed_ = 0;
 };
 
