@@ -68,7 +68,7 @@ void answer_ready_to_stop(const LeaderContext& context) {
   if (asking.empty()) return;
   std::set<NodeId> fit;
   for (const NodeRecord& node : context.map->nodes) {
-    const bool stays = !context.members.of(node.id).step_aside;
+    const bool stays = !is_stepping_aside(context.members.of(node.id), context.now);
     if (node.state == NodeState::active && context.is_alive(node.id) && stays) fit.insert(node.id);
   }
   for (const NodeId node : asking) {

@@ -102,6 +102,15 @@ TEST_CASE("step_aside waits for a learner for at most five seconds, however ofte
   CHECK(bench.partition(kPartition).primary == kStops);
 }
 
+TEST_CASE("a member that has stayed after its step_aside takes over for another member") {
+  StopBench bench(durable(copied_map(3, 2, 2)));
+  const NodeId backup = bench.partition(kPartition).backups.at(0);
+  bench.step_aside(backup.value);
+  bench.pass(std::chrono::seconds(31));
+  const Ticket aside = bench.step_aside(kStops.value);
+  CHECK_FALSE(bench.is_answered(aside));
+}
+
 TEST_CASE("step_aside is answered at once where no other member can take over") {
   ClusterMap map = durable(copied_map(3));
   SUBCASE("there is no backup") { map.partitions.edit(kPartition).backups.clear(); }
