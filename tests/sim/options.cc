@@ -17,7 +17,7 @@ const std::string_view kUsage =
     "  --nodes N          begins with N members, up to 1000 (default: 1 to 5)\n"
     "  --only FAULTS      injects none but these, a list separated by commas\n"
     "  --without FAULTS   injects all but these\n"
-    "  --kind KIND        only runs of this kind: chaos, liveness, room, damage or twins (default: a mix)\n"
+    "  --kind KIND        only runs of this kind: chaos, liveness, room, damage, twins or leavers (default: a mix)\n"
     "  --frozen FAULT     only liveness runs with this fault\n"
     "  --sizes SIZES      small, or default: 1024 partitions, default timers and limits (default: one in a hundred)\n"
     "\n"
@@ -75,8 +75,12 @@ std::string set(Options& options, std::string_view flag, std::string_view value)
   }
   if (flag == "--kind") {
     using enum RunKind;
-    for (const auto& [name, kind] :
-         {std::pair("chaos", chaos), {"liveness", liveness}, {"room", room}, {"damage", damage}, {"twins", twins}}) {
+    for (const auto& [name, kind] : {std::pair("chaos", chaos),
+                                     {"liveness", liveness},
+                                     {"room", room},
+                                     {"damage", damage},
+                                     {"twins", twins},
+                                     {"leavers", leavers}}) {
       if (value != name) continue;
       options.kind = kind;
       return "";

@@ -10,6 +10,7 @@
 #include "forced_recovery.h"
 #include "founding.h"
 #include "healing.h"
+#include "leaver_run.h"
 #include "liveness.h"
 #include "log_watch.h"
 #include "long_outage.h"
@@ -28,6 +29,7 @@ constexpr unsigned kLivenessPercent = 20;
 constexpr unsigned kRoomPercent = 10;
 constexpr unsigned kDamagePercent = 5;
 constexpr unsigned kTwinsPercent = 6;
+constexpr unsigned kLeaversPercent = 5;
 constexpr unsigned kDefaultSizesPercent = 1;
 /// Of the runs with disks. In the others each partition loses its changes by itself, as dht/storage.h allows.
 constexpr unsigned kGroupCommitPercent = 50;
@@ -141,6 +143,7 @@ SimulationReport simulate_any_kind(const SimulationOptions& options) {
   if (is_of(RunKind::room, kRoomPercent)) return simulate_room(options);
   if (is_of(RunKind::damage, kDamagePercent)) return simulate_damage(options);
   if (is_of(RunKind::twins, kTwinsPercent)) return simulate_twins(options);
+  if (is_of(RunKind::leavers, kLeaversPercent)) return simulate_leavers(options);
   return simulate_chaos(options, has_default_sizes);
 }
 

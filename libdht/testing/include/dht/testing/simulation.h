@@ -89,6 +89,13 @@
 //   chains apart         nodes that had different maps of one revision never share a later map
 //   one wrong clock      with three or more voters no entry expires early, and the time does not go back
 //
+// In a *leaver run* the table is empty or tiny, and all nodes have one `join` list. They may first bootstrap several
+// clusters, which must merge. Then members leave or are force-removed, and keep running. Others restart, or fail to
+// step aside. In the end all must be able to join again. Beside `linearizable`, `one owner` and `progress`:
+//
+//   members stay         no member leaves its cluster unasked, and no used cluster joins an unused one
+//   leavers stay alone   a node that has left stays alone until it is restarted or told to join
+//
 // In three runs of ten each node has two event loops, as in dhtd: one for its membership and one for its data. They
 // fall behind independently. A member whose data loop stands still is failed over within four leases, or five if it
 // leads.
@@ -113,12 +120,13 @@
 namespace dht::testing {
 
 enum class RunKind : std::uint8_t {
-  any,  ///< about 20 % liveness, 8 % room, 4 % damage and 4 % twin runs, unless `faults` or `nodes` is set
+  any,  ///< about 20 % liveness, 8 % room, 4 % damage, 4 % twin and 3 % leaver runs, unless `faults` or `nodes` is set
   chaos,
   liveness,
-  room,    ///< always of small sizes; `any` draws no room run if `on_new_process` is set
-  damage,  ///< bits flip on the disks; always of small sizes
-  twins,   ///< copies of data directories start beside the originals, and wall clocks jump; always of small sizes
+  room,     ///< always of small sizes; `any` draws no room run if `on_new_process` is set
+  damage,   ///< bits flip on the disks; always of small sizes
+  twins,    ///< copies of data directories start beside the originals, and wall clocks jump; always of small sizes
+  leavers,  ///< former members keep running beside an empty or tiny table; always of small sizes
 };
 
 enum class RunSizes : std::uint8_t {
