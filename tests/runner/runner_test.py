@@ -81,11 +81,13 @@ class StepTest(unittest.TestCase):
                                     (steps.RELEASE, {"integration"}, "integration"),
                                     (steps.ASAN, {"integration", "basic"}, "asan_processes"),
                                     (steps.ASAN, {"sim", "basic"}, "asan"),
-                                    (steps.ASAN, {"integration", "long"}, "asan_long"), (steps.ASAN, {"fuzz"}, "fuzz"),
+                                    (steps.ASAN, {"integration", "long"}, "asan_long"),
+                                    (steps.FUZZ, {"fuzz"}, "fuzz"), (steps.FUZZ, {"fuzz_long"}, "fuzz_long"),
                                     (steps.TSAN, {"unit", "threads"}, "tsan"),
                                     (steps.TSAN, {"long", "threads"}, "tsan_long")]:
             self.assertEqual(steps.step_of(build, frozenset(suites)).name, name)
         self.assertIsNone(steps.step_of(steps.TSAN, frozenset({"unit"})))
+        self.assertIsNone(steps.step_of(steps.FUZZ, frozenset({"unit"})))
 
 
 if __name__ == "__main__":

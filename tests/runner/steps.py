@@ -25,9 +25,11 @@ RELEASE = Build("release", (*COMMON, "--native-file=tests/gcc.ini", "--buildtype
 # Built by clang, so that both compilers see every file. Undefined behaviour must end the program, or the test would
 # pass. The check vptr opens pipes, and so reports false errors in the test that runs out of file descriptors.
 ASAN = Build("asan", (*SANITIZED, "--native-file=tests/clang.ini", "-Db_sanitize=address,undefined", "-Db_lundef=false",
-                      "-Dcpp_args=-g1 -fno-sanitize=vptr -fno-sanitize-recover=all", "-Dfuzz=true"), 8)
+                      "-Dcpp_args=-g1 -fno-sanitize=vptr -fno-sanitize-recover=all"), 8)
+# A build of its own, because the fuzzer's instrumentation slows all other tests down.
+FUZZ = Build("fuzz", (*ASAN.options, "-Dfuzz=true"), 8)
 TSAN = Build("tsan", (*SANITIZED, "--native-file=tests/gcc.ini", "-Db_sanitize=thread", "-Dcpp_args=-g1"), 8)
-BUILDS = (RELEASE, ASAN, TSAN)
+BUILDS = (RELEASE, ASAN, FUZZ, TSAN)
 
 
 @dataclasses.dataclass(frozen=True)
@@ -63,15 +65,15 @@ EACH_CHANGE = (
     Step("package", "programs with the installed static libraries; as root, a cluster from the Debian package",
          suites=("package", "consumer")),
     Step("asan", "unit tests, scenarios and the simulator under the address and undefined behaviour sanitizers", ASAN),
-    Step("fuzz", "each fuzz target, for a fixed number of inputs", ASAN),
-    Step("tsan", "the tests with several threads, under the thread sanitizer", TSAN, within="threads"),
 )
 BEFORE_A_RELEASE = (
     Step("campaign", "long campaigns of the simulator"),
     Step("long", "long tests of real processes and disks"),
     Step("chaos", "broken links, disks and processes in real clusters"),
     Step("planted", "each planted bug must be found, with its expected finding"),
-    Step("fuzz_long", "each fuzz target for a minute, with a new seed", ASAN),
+    Step("tsan", "the tests with several threads, under the thread sanitizer", TSAN, within="threads"),
+    Step("fuzz", "each fuzz target, for a fixed number of inputs", FUZZ, within="fuzz"),
+    Step("fuzz_long", "each fuzz target for a minute, with a new seed", FUZZ),
     Step("files", "each file of libdht compiles by itself, as in a build with default options"),
     Step("subproject", "libdht as a Meson subproject and by FetchContent, built by clang; the shared libraries"),
     Step("pgo", "the profile-guided Debian package; as root, a cluster from it"),
