@@ -117,6 +117,15 @@ rarely_run = get_option('b_sanitize') == 'none' ? lightly_optimized : ['optimiza
 # For CLI11, which runs once. This level compiles as fast as none.
 barely_optimized = rarely_run == ['optimization=1'] ? ['optimization=g'] : rarely_run
 
+# The address sanitizer compiles unoptimized code in half the time, and runs it three times as long. That pays for code
+# on which the simulator and the scenarios spend little time. The fuzz targets need its speed.
+is_address_sanitized = get_option('b_sanitize').contains('address')
+rarely_simulated = is_address_sanitized and not get_option('fuzz') ? ['optimization=0'] : []
+if builds_tests and is_address_sanitized and cpp.get_id() == 'clang' and cpp.version().version_compare('<15')
+  # This version compiles the check into each function, but does not run it by default.
+  add_project_arguments('-fsanitize-address-use-after-return=never', language: 'cpp')
+endif
+
 # For code that parses input. The fuzz targets link the same objects as the tests.
 fuzzed = get_option('fuzz') ? ['-fsanitize=fuzzer-no-link'] : []
 

@@ -231,7 +231,7 @@ foreach name, sources : {'runtime': server_runtime_sources, 'http': server_http_
                          'redis': server_redis_sources + server_common_sources}
   server_parts += static_library('server_' + name, sources, include_directories: server_include,
                                  cpp_args: [version_args, name == 'runtime' ? [] : fuzzed],
-                                 dependencies: server_includes_of, override_options: in_units)
+                                 dependencies: server_includes_of, override_options: rarely_simulated + in_units)
 endforeach
 # Lua 5.1 is Redis' dialect. Only its headers are needed here: see src/lua/api.h.
 # Any package of Lua 5.1 has them, but the library must be one of the C++ builds that src/lua/api.cc loads.

@@ -13,7 +13,7 @@ register_world_dep = declare_dependency(
   link_with: [register_world, dht_testing_lib, dht_lib],
   dependencies: [fmt_dep])
 
-test('register_history', executable('register_history', 'register_history_test.cc',
+test('register_history', executable('register_history', 'register_history_test.cc', cpp_args: light_test_args,
                                     dependencies: [register_world_dep, doctest_main_dep]), suite: 'sim')
 register_sim = executable('register_sim', 'register_sim.cc', dependencies: [register_world_dep])
 test('register_sim', register_sim, args: ['--runs', get_option('b_sanitize') == 'none' ? '3000' : '500'], suite: 'sim', timeout: 300)
