@@ -31,23 +31,33 @@ if dht_server_dep.found() and dht_rocksdb_dep.found() and has_tls
                                     override_options: 'optimization=0'), suite: 'examples', timeout: 60)
 endif
 
-if builds_tests and sqlite_dep.found()
-  # Simulations make thousands of syncs, so their disks are in memory. The storage checks use a real disk.
-  test('sqlite_storage', executable('example_sqlite_storage_test', 'sqlite_storage_test.cc',
-                                    dependencies: [dht_testing_dep, doctest_header_dep, sqlite_dep],
-                                    override_options: 'optimization=0'),
-       env: {'TMPDIR': '/dev/shm', 'DHT_TEST_DATA': meson.current_build_dir()}, suite: 'examples', timeout: 180)
-elif builds_tests
-  test('sqlite_storage', find_program('sh'), args: ['-c', 'echo "SKIPPED: SQLite is missing"; exit 77'],
-       suite: 'examples')
+if not builds_tests
+  subdir_done()
 endif
 
 # Classes to copy from, each in a header, with tests that show how to test such a class.
-if builds_tests
-  foreach name : ['session_store', 'rate_limiter', 'leader_election', 'job_queue', 'live_config', 'service_registry',
-                  'coroutine_service', 'manual_testing', 'sharded_worker', 'metered_transport']
-    test(name, executable('example_' + name + '_test', name + '_test.cc',
-                          dependencies: [dht_testing_dep, doctest_header_dep], override_options: ['optimization=0']),
-         suite: 'examples', timeout: 60)
-  endforeach
+class_names = ['session_store', 'rate_limiter', 'leader_election', 'job_queue', 'live_config', 'service_registry',
+               'coroutine_service', 'manual_testing', 'metered_transport']
+class_sources = sqlite_dep.found() ? ['sqlite_storage_test.cc'] : []
+foreach name : class_names
+  class_sources += name + '_test.cc'
+endforeach
+# One unit compiles in a fraction of the time. There cannot be two, because each file defines doctest's `main`.
+class_tests = executable('example_tests', class_sources, dependencies: [dht_testing_dep, doctest_header_dep, sqlite_dep],
+                         override_options: ['optimization=0', 'unity=on', 'unity_size=100'])
+foreach name : class_names
+  test(name, class_tests, args: '--source-file=*/' + name + '_test.cc', suite: 'examples', timeout: 60)
+endforeach
+# A program of its own, because job_queue.h has a `Job`, too.
+test('sharded_worker', executable('example_sharded_worker_test', 'sharded_worker_test.cc',
+                                  dependencies: [dht_testing_dep, doctest_header_dep], override_options: 'optimization=0'),
+     suite: 'examples', timeout: 60)
+
+if sqlite_dep.found()
+  # Simulations make thousands of syncs, so their disks are in memory. The storage checks use a real disk.
+  test('sqlite_storage', class_tests, args: '--source-file=*/sqlite_storage_test.cc',
+       env: {'TMPDIR': '/dev/shm', 'DHT_TEST_DATA': meson.current_build_dir()}, suite: 'examples', timeout: 180)
+else
+  test('sqlite_storage', find_program('sh'), args: ['-c', 'echo "SKIPPED: SQLite is missing"; exit 77'],
+       suite: 'examples')
 endif
