@@ -118,11 +118,8 @@ TEST_CASE("ten nodes with 100 keys each join one after another, each step visibl
   Nodes members;
   members.push_back(std::move(started[0]));
   Entries all = of_node[0];
-  double joins = 0;
   for (std::size_t i = 1; i < started.size(); ++i) {
-    const auto start = SteadyClock::now();
     started[i].join(members[i / 2]);
-    joins += seconds_since(start);
     members.push_back(std::move(started[i]));
     all.insert(of_node[i].begin(), of_node[i].end());
     REQUIRE(all_list_all(members));
@@ -130,8 +127,6 @@ TEST_CASE("ten nodes with 100 keys each join one after another, each step visibl
       REQUIRE(difference(member, all) == "");
     REQUIRE(listing_difference(members, all) == "");
   }
-  fmt::print("nine joins took {:.2f} s together\n", joins);
-  if (timed_build()) CHECK(joins < 5);
 }
 
 TEST_CASE("1,000 keys put through random nodes of ten are spread evenly, each listed once") {

@@ -67,7 +67,7 @@ if builds_apps
   endif
 
   # Tests that check times, or have very short leases, run alone: they could fail on a busy machine.
-  alone = ['crash', 'failover', 'join', 'large_value'] + durable_names
+  alone = ['crash', 'failover', 'large_value'] + durable_names
   # The steps `basic` and `long` of tests/run.sh take these.
   basic_names = ['one_node', 'http_input', 'join', 'leave', 'durable']
   long_names = ['descriptors', 'disk_trouble', 'durable_storm', 'full_disk', 'kill_all', 'large_value', 'maintenance',
