@@ -79,6 +79,7 @@ for step in "$@"; do
     package | pgo | subproject) more="$packages_for_clang $packages_to_consume $packages_to_package $packages_to_boot" ;;
     redis) more=$packages_for_redis ;;
     tool) more=openssl ;;
+    upgrade | upgrade_older) more=$packages_for_clang ;;
     security) more=$packages_for_security ;;
     ui) if [ -n "${CHROMIUM:-}" ]; then more=; else more=$packages_for_ui; fi ;;
     *) more= ;;

@@ -31,7 +31,8 @@ class Run:
         builder = concurrent.futures.ThreadPoolExecutor(max_workers=1)
         try:
             # The first build needs few packages, so it runs while the others are installed.
-            if not self._install("install for building", []):
+            if not self._install("install for building",
+                                 [step for step in self._chosen if step.name in steps.BUILT_WITH_PACKAGES]):
                 return
             first = self._find_batches(steps.BUILDS[:1])
             built = {batch.name: builder.submit(self._build, batch, is_first=True) for batch in first[:1]}

@@ -81,7 +81,7 @@ BEFORE_A_RELEASE = (
     Step("macos", "client, node and fakes compile and link for macOS; needs micromamba"),
     Step("arm64", "their unit tests under qemu, with musl and libc++; the server compiles; needs micromamba"),
     Step("rocksdb", "the durable storage with other versions of RocksDB; needs micromamba"),
-    Step("upgrade_older", "clusters of 0.2.0 and 0.3.0, upgraded node by node"),
+    Step("upgrade_older", "clusters of the earlier releases, upgraded node by node"),
     Step("asan_long", "the long tests and scenarios, as in the step asan", ASAN, suites=("long",)),
     Step("asan_processes", "dhtd and dht as real processes, as in the step asan", ASAN,
          suites=("integration", "tool", "processes")),
@@ -93,6 +93,9 @@ BEFORE_A_RELEASE = (
 )
 STEPS = (*EACH_CHANGE, *BEFORE_A_RELEASE)
 GROUPS = {"all": EACH_CHANGE, "prerelease": BEFORE_A_RELEASE}
+
+# These steps need their packages already for their build.
+BUILT_WITH_PACKAGES = frozenset({"upgrade", "upgrade_older"})
 
 # The tests of these suites run real processes, and mostly wait for them.
 WAITING_SUITES = frozenset({"integration", "tool", "deploy", "redis", "security", "ui", "chaos", "upgrade",

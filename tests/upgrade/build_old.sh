@@ -21,13 +21,20 @@ add_client() {
     echo "executable('line_client', 'line_client.cc', dependencies: dht_dep)" >>"$directory/source/meson.build"
 }
 
+# From 0.4.0 on, a release builds with clang, which needs two thirds of the time, and can omit its second copy of Asio.
+if git -C "$root" grep -q private_asio "$commit" -- meson_options.txt; then
+  set -- --native-file="$root/tests/clang.ini" -Dprivate_asio=false
+else
+  set -- --native-file="$root/tests/gcc.ini"
+fi
+
 # Most of the compiler's time goes into headers and optimization, so the units are large and not optimized.
 build() {
   git -C "$root" archive --prefix=source/ "$commit" | tar -x -C "$directory" &&
     { [ -z "$client" ] || add_client; } &&
     meson setup "$directory/objects" "$directory/source" --buildtype=plain -Doptimization=0 -Dwarning_level=0 \
       -Dunity=on -Dunity_size=200 -Dtests=false -Dtesting_library=false -Dexamples=false -Dbench=disabled \
-      -Drocksdb=enabled -Dtls=disabled -Djemalloc=disabled --native-file="$root/tests/gcc.ini" \
+      -Drocksdb=enabled -Dtls=disabled -Djemalloc=disabled "$@" \
       -Dcpp_args="'-fmacro-prefix-map=$(realpath -- "$directory")/='" &&
     ninja -C "$directory/objects" -j "$(nproc)" apps/dhtd/dhtd ${client:+line_client} &&
     { [ -z "$client" ] || mv "$directory/objects/line_client" "$client"; } &&
@@ -36,7 +43,7 @@ build() {
 
 rm -rf "$directory"
 mkdir -p "$directory" || exit 1
-if ! build >"$directory/build.log" 2>&1 </dev/null; then
+if ! build "$@" >"$directory/build.log" 2>&1 </dev/null; then
   tail -n 60 "$directory/build.log" >&2
   exit 1
 fi
