@@ -73,15 +73,16 @@ for step in "$@"; do
     chaos) more=$packages_to_break ;;
     compare) more=$packages_to_compare ;;
     debian13) more=$packages_to_bootstrap ;;
-    deploy) more=$packages_to_deploy ;;
+    deploy | deploy_long) more=$packages_to_deploy ;;
     lint) more=$packages_to_lint ;;
     manual) more=$packages_for_docs ;;
     package | pgo | subproject) more="$packages_for_clang $packages_to_consume $packages_to_package $packages_to_boot" ;;
-    redis) more=$packages_for_redis ;;
+    redis) more='redis-server redis-tools' ;;
+    redis_long) more=$packages_for_redis ;;
     tool) more=openssl ;;
     upgrade | upgrade_older) more=$packages_for_clang ;;
-    security) more=$packages_for_security ;;
-    ui) if [ -n "${CHROMIUM:-}" ]; then more=; else more=$packages_for_ui; fi ;;
+    security | security_long) more=$packages_for_security ;;
+    ui | ui_long) if [ -n "${CHROMIUM:-}" ]; then more=; else more=$packages_for_ui; fi ;;
     *) more= ;;
   esac
   packages="$packages${more:+ $more}"
@@ -94,11 +95,11 @@ failed=0
 for step in "$@"; do
   case $step in
     compare) provide_peers ;;
-    deploy) unpack_packages "$root/build/unpacked" $packages_to_monitor ;;
+    deploy | deploy_long) unpack_packages "$root/build/unpacked" $packages_to_monitor ;;
     lint) provide_fast_clang_tidy && install_npm_packages tests/lint build/lint && provide_ruff ;;
     package) provide_newest_libraries ;;
-    redis) install_npm_packages tests/redis/clients build/redis ;;
-    ui) install_npm_packages tests/ui build/ui ;;
+    redis_long) install_npm_packages tests/redis/clients build/redis ;;
+    ui | ui_long) install_npm_packages tests/ui build/ui ;;
   esac || failed=1
 done
 exit "$failed"

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Runs real Redis clients against one cluster while a node joins, a node leaves, and a node is killed.
 
-Usage: run_clients.py DHTD [CLIENT...]     by default all clients of programs.py; `sh tests/provide.sh redis` installs them
+Usage: run_clients.py DHTD [CLIENT...]     by default all of programs.py; `sh tests/provide.sh redis_long` installs them
 
 No acknowledged write may be lost, no lock held twice, and no increment counted twice. No client may see an error, with
 one exception: the one write that a client has under way at the kill may have an unknown outcome.

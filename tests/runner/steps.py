@@ -57,10 +57,10 @@ EACH_CHANGE = (
     Step("counts", "the instructions and system calls of a request, compared with the recorded ones"),
     Step("lint", "clang-format on all files; clang-tidy, shellcheck, ruff, eslint and mypy on new ones"),
     Step("manual", "the quickstart, the commands of the README and the tutorial, and the API reference"),
-    Step("deploy", "the recipes in examples/deploy, the metrics, and restarts behind HAProxy"),
-    Step("redis", "answers compared with redis-server, and real Redis clients"),
-    Step("security", "credentials, attacks and overload, on real nodes"),
-    Step("ui", "the page at /ui/ in Chromium"),
+    Step("deploy", "the short form: the production guide, the metrics and alerts, and requests through proxies"),
+    Step("redis", "the short form: answers compared with redis-server"),
+    Step("security", "the short form: credentials and attacks, on real nodes"),
+    Step("ui", "the short form: keys and tokens on the page at /ui/, in Chromium"),
     Step("upgrade", "a cluster of the last release, upgraded node by node"),
     Step("package", "programs with the installed static libraries; as root, a cluster from the Debian package",
          suites=("package", "consumer")),
@@ -70,6 +70,10 @@ BEFORE_A_RELEASE = (
     Step("campaign", "long campaigns of the simulator"),
     Step("long", "long tests of real processes and disks"),
     Step("chaos", "broken links, disks and processes in real clusters"),
+    Step("deploy_long", "the recipes for containers and backups, zones, and restarts behind HAProxy"),
+    Step("redis_long", "more random commands, real Redis clients, Sentinel, and the copy from Redis"),
+    Step("security_long", "overload, and the rotation of credentials"),
+    Step("ui_long", "the cluster, its activity and watches on the page at /ui/"),
     Step("planted", "each planted bug must be found, with its expected finding"),
     Step("tsan", "the tests with several threads, under the thread sanitizer", TSAN, within="threads"),
     Step("fuzz", "each fuzz target, for a fixed number of inputs", FUZZ, within="fuzz"),
@@ -99,7 +103,7 @@ BUILT_WITH_PACKAGES = frozenset({"upgrade", "upgrade_older"})
 
 # The tests of these suites run real processes, and mostly wait for them.
 WAITING_SUITES = frozenset({"integration", "tool", "deploy", "redis", "security", "ui", "chaos", "upgrade",
-                            "upgrade_older", "debian"})
+                            "upgrade_older", "debian", "deploy_long", "redis_long", "security_long", "ui_long"})
 
 
 def step_of(build: Build, suites: frozenset[str]) -> Step | None:

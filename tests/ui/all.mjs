@@ -11,9 +11,13 @@ import { watchTests } from './watch_tests.mjs';
 describe('the page', () => {
   after(() => browser.close());
   // The tests mostly wait for the page's next request, so two can share a processor.
-  describe('cluster', { concurrency: 2 }, clusterTests);
-  describe('keys', { concurrency: 2 }, keyTests);
-  describe('activity', { concurrency: 2 }, activityTests);
-  describe('tokens', tokenTests);
-  describe('watches', watchTests);
+  if (process.env.UI_FORM !== 'long') {
+    describe('keys', { concurrency: 2 }, keyTests);
+    describe('tokens', tokenTests);
+  }
+  if (process.env.UI_FORM !== 'short') {
+    describe('cluster', { concurrency: 2 }, clusterTests);
+    describe('activity', { concurrency: 2 }, activityTests);
+    describe('watches', watchTests);
+  }
 });

@@ -3,6 +3,7 @@
 #
 #   sh tests/ui/check.sh [DHTD]     by default the server of the release build
 #
+# UI_FORM=short runs only the tests of the step ui, and UI_FORM=long those of ui_long.
 # CHROMIUM may name the browser. The exit code is 0 if all checks passed.
 set -u
 root=$(CDPATH='' cd -- "$(dirname -- "$0")/../.." && pwd)

@@ -1,2 +1,5 @@
 # The browser needs the whole machine.
-test('ui', sh, args: [files('check.sh'), dhtd_exe], is_parallel: false, suite: 'ui', timeout: 600)
+foreach step, form : {'ui': 'short', 'ui_long': 'long'}
+  test(step, sh, args: [files('check.sh'), dhtd_exe], env: {'UI_FORM': form}, is_parallel: false, suite: step,
+       timeout: 600)
+endforeach
