@@ -66,9 +66,9 @@ build_dhtd() {
   # A compiler may need 1.5 GiB.
   jobs=$(awk -v cores="$(nproc)" '/^MemAvailable:/ { n = int($2 / 1572864); print (n > cores ? cores : n < 1 ? 1 : n) }' \
     /proc/meminfo)
-  # The build takes 4 to 10 minutes of CPU time, and its longest step up to one.
+  # The build takes 4 to 14 minutes of CPU time, and its longest step up to two.
   echo "Building dhtd and dht on $jobs core(s). The first time this takes" \
-    "$(((jobs + 3) / jobs)) to $((9 / jobs + 2)) minutes."
+    "$(((jobs + 3) / jobs)) to $((14 / jobs + 2)) minutes."
   ninja -C "$build" -j "$jobs" apps/dhtd/dhtd apps/dht/dht >"$build/build.log" 2>&1 ||
     { tail -n 40 "$build/build.log" >&2; fail "the build failed; its output is in $build/build.log"; }
   kill "$progress_pid"
