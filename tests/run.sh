@@ -3,7 +3,7 @@
 #
 #   sh tests/run.sh               a first check: unit tests, scenarios, a short campaign, some real processes
 #   sh tests/run.sh all           all that must hold before a change is accepted
-#   sh tests/run.sh prerelease    the checks that are too slow for each change
+#   sh tests/run.sh prerelease    the checks that are too slow for each change; resumes where it has stopped
 #   sh tests/run.sh --help        the single steps
 #
 # Everything is built under build/. The last line is "N passed, N failed, N skipped".

@@ -6,7 +6,7 @@ from collections.abc import Collection, Iterable
 from pathlib import Path
 from typing import Any
 
-from steps import BENCHMARKS, WAITING_SUITES, Build, Step, step_of
+from steps import BEFORE_A_RELEASE, BENCHMARKS, WAITING_SUITES, Build, Step, step_of
 
 # Batches run in this order. Tests that wait come first, because the later batches are compiled meanwhile. An
 # outdated planted bug fails its build, which must not keep other tests from running.
@@ -25,13 +25,10 @@ class Test:
 
 @dataclasses.dataclass(frozen=True)
 class Batch:
+    name: str
     build: Build
     kind: str
     tests: tuple[Test, ...]
-
-    @property
-    def name(self) -> str:
-        return f"{self.build.name}-{self.kind}"
 
     @property
     def result_file(self) -> Path:
@@ -71,6 +68,14 @@ def read_tests(build: Build) -> list[Test]:
 
 
 def batches_of(tests: Collection[Test], builds: Iterable[Build]) -> list[Batch]:
-    batches = [Batch(build, kind, tuple(test for test in tests if (test.step.build, test.kind) == (build, kind)))
-               for build in builds for kind in KINDS]
-    return sorted((batch for batch in batches if batch.tests), key=lambda batch: KINDS.index(batch.kind))
+    """CI's steps share batches. The release command ends one step after the other, so an interrupt loses only one."""
+    def split(name: str, build: Build, chosen: list[Test]) -> list[Batch]:
+        return [Batch(f"{name}-{kind}", build, kind, of_kind) for kind in KINDS
+                if (of_kind := tuple(test for test in chosen if test.kind == kind))]
+
+    shared = [test for test in tests if test.step not in BEFORE_A_RELEASE]
+    groups = [[batch] for build in builds
+              for batch in split(build.name, build, [test for test in shared if test.step.build == build])]
+    groups += [split(step.name, step.build, [test for test in tests if test.step == step]) for step in BEFORE_A_RELEASE]
+    in_order = sorted(filter(None, groups), key=lambda group: KINDS.index(group[0].kind))
+    return [batch for group in in_order for batch in group]

@@ -11,6 +11,7 @@ from pathlib import Path
 import steps
 from batches import Batch, batches_of, read_tests
 from commands import AT_IDLE_PRIORITY, Commands
+from passed_steps import PassedSteps
 from report import Report, Result, Verdict, results_of
 from steps import Build, Step
 
@@ -21,9 +22,10 @@ EXIT_INTERRUPTED = 130
 class Run:
     """One thread builds the batches in order, on idle CPU time. The calling thread tests each built batch."""
 
-    def __init__(self, chosen: Sequence[Step], report: Report) -> None:
+    def __init__(self, chosen: Sequence[Step], report: Report, passed: PassedSteps) -> None:
         self._chosen = chosen
         self._report = report
+        self._passed = passed
         self._commands = Commands()
         self._cores = len(os.sched_getaffinity(0))
 
@@ -41,12 +43,16 @@ class Run:
             batches = batches_of([test for batch in found for test in batch.tests], steps.BUILDS)
             builds = [built.get(batch.name) or builder.submit(self._build, batch, is_first=not built and not number)
                       for number, batch in enumerate(batches)]
+            last_batches = {test.step: batch for batch in batches for test in batch.tests}
             for batch, is_built in zip(batches, builds, strict=True):
                 if is_built.result():
                     self._test(batch)
                 else:
                     self._report.add(Result(test.step.name, test.name, Verdict.SKIPPED, "SKIPPED: its build failed")
                                      for test in batch.tests)
+                for step, last in last_batches.items():
+                    if last is batch:
+                        self._passed.record(step, self._report.verdicts_of(step.name))
         finally:
             self._commands.stop()
             builder.shutdown(cancel_futures=True)
@@ -120,17 +126,29 @@ def main() -> int:
     for number in (signal.SIGTERM, signal.SIGHUP):
         signal.signal(number, signal.default_int_handler)
     started = time.monotonic()
+    passed = PassedSteps(Path.cwd())
+    is_release = "prerelease" in names
+    if is_release:
+        choices["prerelease"] = passed.missing()
+    chosen = list(dict.fromkeys(step for name in names for step in choices[name]))
+    if is_release and (earlier := [step.name for step in steps.BEFORE_A_RELEASE if step not in chosen]):
+        print(f"== Already passed for these sources: {' '.join(earlier)}", flush=True)
     report = Report()
+    is_interrupted = False
     try:
-        Run(list(dict.fromkeys(step for name in names for step in choices[name])), report).run()
+        if chosen:
+            Run(chosen, report, passed).run()
     except KeyboardInterrupt:
         report.add([Result("preparation", "run", Verdict.FAILED, "Interrupted. The remaining tests did not run.")])
-        print(report.text(time.monotonic() - started))
+        is_interrupted = True
+    missing = [step.name for step in passed.missing()] if is_release else []
+    notes = [f"Steps that have not passed for these sources: {' '.join(missing) or 'none'}"] if is_release else []
+    print(report.text(time.monotonic() - started, notes))
+    if is_interrupted:
         return EXIT_INTERRUPTED
     # Root can run every check, so a gate that skips one is broken.
     may_skip = os.geteuid() != 0 or not set(names) & set(steps.GROUPS)
-    print(report.text(time.monotonic() - started))
-    return 1 if report.having(Verdict.FAILED) or (report.having(Verdict.SKIPPED) and not may_skip) else 0
+    return 1 if report.having(Verdict.FAILED) or ((report.having(Verdict.SKIPPED) or missing) and not may_skip) else 0
 
 
 if __name__ == "__main__":

@@ -83,7 +83,10 @@ class Report:
     def having(self, verdict: Verdict) -> list[Result]:
         return [result for result in self._results if result.verdict == verdict]
 
-    def text(self, wall_s: float) -> str:
+    def verdicts_of(self, step: str) -> list[Verdict]:
+        return [result.verdict for result in self._results if result.step == step]
+
+    def text(self, wall_s: float, notes: Iterable[str] = ()) -> str:
         lines = ["", "== Times in seconds. Builds and tests overlap, so the wall times do not add up.",
                  f"{'':32}{'wall':>7}{'CPU':>7}"]
         rows = list(self._times)
@@ -103,5 +106,6 @@ class Report:
             reason = re.search(r"SKIPPED: (.*)", result.log)
             lines.append(f"SKIPPED: {result.step} / {result.name}{': ' + reason[1] if reason else ''}")
         lines += [f"FAILED: {result.step} / {result.name}" for result in failed]
+        lines += notes
         lines.append(", ".join(f"{len(self.having(verdict))} {verdict.value}" for verdict in Verdict))
         return "\n".join(lines)

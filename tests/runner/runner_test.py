@@ -1,13 +1,16 @@
 """Shows that a check which did not run is never counted as passed, and that a failure reaches the end of the output."""
 import json
 import os
+import signal
 import socket
 import subprocess
 import sys
+import tempfile
 import unittest
 from pathlib import Path
 
 import steps
+from passed_steps import PassedSteps
 from report import Report, Result, Verdict, excerpt, results_of
 
 HERE = Path(__file__).resolve().parent
@@ -88,6 +91,135 @@ class StepTest(unittest.TestCase):
             self.assertEqual(steps.step_of(build, frozenset(suites)).name, name)
         self.assertIsNone(steps.step_of(steps.TSAN, frozenset({"unit"})))
         self.assertIsNone(steps.step_of(steps.FUZZ, frozenset({"unit"})))
+
+
+# Each test does what the file build/NAME.does says, and then passes unless that has set another result.
+FAKE_MESON = """#!/bin/sh
+if [ "$1" = setup ]; then
+  mkdir -p "$2/meson-logs" && cp -r build/meson-info "$2"
+  exit
+fi
+directory=$3 log=${5#*=}-isolated.json
+shift 8
+for name; do
+  case $name in --*) continue ;; esac
+  echo "$name" >>build/ran
+  result=OK
+  [ ! -f "build/$name.does" ] || . "./build/$name.does"
+  printf '{"name": "%s", "result": "%s", "stdout": "", "duration": 1, "returncode": 0}\\n' "$name" "$result" \\
+    >>"$directory/meson-logs/$log"
+done
+"""
+RELEASE_STEPS = [step.name for step in steps.BEFORE_A_RELEASE]
+MISSING = "Steps that have not passed for these sources: "
+
+
+class ResumeTest(unittest.TestCase):
+    """Runs main.py in a repository of its own, with fakes of Meson and ninja."""
+
+    def setUp(self):
+        directory = tempfile.TemporaryDirectory()
+        self.addCleanup(directory.cleanup)
+        self.root = Path(directory.name)
+        # Most steps get one test, with the step's name. `long` has two batches.
+        suites = {step.name: [step.name] for step in steps.STEPS if not step.suites and step != steps.BENCHMARKS}
+        suites |= {"tsan": ["threads"], "long": ["long", "threads"], "long_waiting": ["long", "integration"],
+                   "package": ["package"]}
+        tests = [{"name": name, "suite": [f"libdht:{suite}" for suite in suites[name]], "depends": []}
+                 for name in suites]
+        for name, text in {"build/meson-info/intro-tests.json": json.dumps(tests),
+                           "build/meson-info/intro-benchmarks.json": '[{"name": "benchmarks", "depends": []}]',
+                           "build/meson-info/intro-targets.json": "[]", "build/bin/meson": FAKE_MESON,
+                           "build/bin/ninja": "#!/bin/sh", "build/bin/chrt": "#!/bin/sh", "tests/provide.sh": "",
+                           ".gitignore": "/build/", "a.cc": "", "a.md": ""}.items():
+            self.write(name, text)
+            (self.root / name).chmod(0o755)
+        self.git("init")
+        self.git("add", ".")
+
+    def write(self, name, text):
+        (self.root / name).parent.mkdir(parents=True, exist_ok=True)
+        (self.root / name).write_text(text, encoding="utf-8")
+
+    def git(self, *words):
+        subprocess.run(["git", "-c", "user.name=a", "-c", "user.email=a@example.org", *words], cwd=self.root,
+                       check=True, capture_output=True)
+
+    def run_steps(self, *names):
+        """Returns the exit code, the tests that ran, and the last two lines."""
+        self.write("build/ran", "")
+        result = subprocess.run([sys.executable, "-B", HERE / "main.py", *names], cwd=self.root, check=False, text=True,
+                                capture_output=True,
+                                env={**os.environ, "PATH": f"{self.root}/build/bin:{os.environ['PATH']}"})
+        ran = (self.root / "build/ran").read_text(encoding="utf-8").split()
+        return result.returncode, ran, result.stdout.splitlines()[-2:]
+
+    def passed(self):
+        return set(RELEASE_STEPS) - {step.name for step in PassedSteps(self.root).missing()}
+
+    def test_only_steps_that_have_not_passed_run_again(self):
+        self.write("build/chaos.does", "result=FAIL")
+        self.write("build/macos.does", "result=SKIP")
+        code, _, end = self.run_steps("prerelease")
+        self.assertEqual((code, end[0]), (1, MISSING + "chaos macos"))
+        self.assertRegex(end[1], r"^\d+ passed, 1 failed, 1 skipped$")
+        self.write("build/chaos.does", "")
+        self.write("build/macos.does", "")
+        self.assertEqual(self.run_steps("prerelease"),
+                         (0, ["chaos", "macos"], [MISSING + "none", "2 passed, 0 failed, 0 skipped"]))
+        self.assertEqual(self.run_steps("prerelease"), (0, [], [MISSING + "none", "0 passed, 0 failed, 0 skipped"]))
+
+    def test_a_killed_run_keeps_the_steps_that_have_ended(self):
+        self.write("build/files.does", "kill -KILL $PPID; exit")
+        self.assertEqual(self.run_steps("campaign", "files", "macos")[0], -signal.SIGKILL)
+        self.assertEqual(self.passed(), {"campaign"})
+
+    def test_an_interrupted_step_has_not_passed(self):
+        self.write("build/long.does", "kill -TERM $PPID; exit")
+        code, ran, end = self.run_steps("prerelease")
+        self.assertEqual((code, ran, end[0]), (130, ["long_waiting", "long"], MISSING + " ".join(RELEASE_STEPS)))
+
+    def test_a_step_needs_all_its_batches(self):
+        self.write("build/long_waiting.does", "result=SKIP")
+        self.run_steps("long")
+        self.assertEqual(self.passed(), set())
+
+    def test_a_named_step_runs_again_and_its_failure_counts(self):
+        self.run_steps("chaos")
+        self.assertEqual(self.passed(), {"chaos"})
+        self.write("build/chaos.does", "result=FAIL")
+        self.run_steps("chaos")
+        self.assertEqual(self.passed(), set())
+
+    def test_ci_runs_everything_each_time(self):
+        self.assertEqual(self.run_steps("all")[:2], self.run_steps("all")[:2])
+        self.assertFalse((self.root / "build/passed").exists())
+
+    def test_any_change_counts_but_a_commit_is_none(self):
+        self.run_steps("campaign", "deploy_long")
+        self.git("commit", "-m", "a")
+        self.assertEqual(self.passed(), {"campaign", "deploy_long"})
+        self.write("a.md", "changed")
+        self.assertEqual(self.passed(), {"campaign"})
+        self.write("untracked.h", "")
+        self.assertEqual(self.passed(), set())
+        (self.root / "untracked.h").unlink()
+        self.assertEqual(self.passed(), {"campaign"})
+        self.write("a.cc", "changed")
+        self.assertEqual(self.passed(), set())
+
+    def test_a_step_during_which_the_sources_change_has_passed_for_neither(self):
+        self.write("build/chaos.does", "echo changed >a.cc")
+        self.run_steps("chaos")
+        self.assertEqual(self.passed(), set())
+        self.write("a.cc", "")
+        self.assertEqual(self.passed(), set())
+
+    def test_without_git_nothing_is_remembered(self):
+        (self.root / ".git").rename(self.root / "build/git")
+        self.write(".git", "no repository")
+        self.run_steps("chaos")
+        self.assertEqual(self.passed(), set())
 
 
 if __name__ == "__main__":

@@ -98,6 +98,10 @@ BEFORE_A_RELEASE = (
 STEPS = (*EACH_CHANGE, *BEFORE_A_RELEASE)
 GROUPS = {"all": EACH_CHANGE, "prerelease": BEFORE_A_RELEASE}
 
+# No test of these steps reads a *.md file, so they stay passed when only the manual changes.
+WITHOUT_THE_MANUAL = frozenset({"campaign", "long", "chaos", "redis_long", "security_long", "planted", "fuzz",
+                                "fuzz_long", "files", "debian13", "macos", "arm64", "rocksdb", "upgrade_older",
+                                "asan_long", "tsan_long", "headers", "bench"})
 # These steps need their packages already for their build.
 BUILT_WITH_PACKAGES = frozenset({"upgrade", "upgrade_older"})
 
