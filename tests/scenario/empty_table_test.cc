@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <set>
 #include <string>
+#include <utility>
 
 #include <doctest/doctest.h>
 #include <fmt/format.h>
@@ -23,7 +24,8 @@ using dht::testing::PendingStatus;
 /// Nodes that all have each other as seed addresses.
 struct SeededNodes {
   SeededNodes(std::uint32_t count, std::uint64_t seed, bool is_durable)
-      : cluster({.nodes = 0, .seed = seed, .node = options(count), .durable = is_durable}) {
+      : SeededNodes(count, {.nodes = 0, .seed = seed, .node = options(count), .durable = is_durable}) {}
+  SeededNodes(std::uint32_t count, dht::testing::ClusterOptions chosen) : cluster(std::move(chosen)) {
     while (cluster.size() < count)
       cluster.add_node();
   }
@@ -127,6 +129,18 @@ TEST_CASE("of two empty clusters the unused one joins the used one, and otherwis
   }
 }
 
+TEST_CASE("a cluster stays unused if a node takes several heartbeats to store its join") {
+  dht::testing::ClusterOptions options{.nodes = 0, .node = SeededNodes::options(3), .durable = true};
+  options.sync_delay = options.sync_delay_max = 300ms;
+  SeededNodes nodes(3, std::move(options));
+  nodes.bootstrap_apart();
+  nodes.cluster.run_for(10s);
+  REQUIRE(nodes.members_of(1) == 2);
+  nodes.cluster.table(0).put("key", "value");
+  nodes.cluster.network().heal();
+  CHECK(nodes.cluster.run_until([&] { return nodes.members_of(0) == 3; }, 90s));
+}
+
 TEST_CASE("an empty cluster stays, and reports the other one, unless all its members know that it is unused") {
   enum class Cause : std::uint8_t { used, restarted, member_is_down };
   for (const Cause cause : {Cause::used, Cause::restarted, Cause::member_is_down}) {
@@ -160,7 +174,7 @@ TEST_CASE("a cluster stays used after all members that saw its entries have left
   CHECK(nodes.tables() == 3);
 }
 
-TEST_CASE("a new node that reaches only a node that has left waits for the other seed addresses") {
+TEST_CASE("a new node does not join a node that has left, even if it reaches no other") {
   SeededNodes nodes(3, 1, false);
   nodes.cluster.run_for(5s);
   REQUIRE_FALSE(nodes.cluster.leave_and_wait(2));
@@ -170,7 +184,7 @@ TEST_CASE("a new node that reaches only a node that has left waits for the other
   nodes.restart(1);
   nodes.cluster.run_for(20s);
   const auto search = nodes.cluster.node(1).status().search;
-  CHECK((search && search->summary.find("node2:9876 has left its cluster") != std::string::npos));
+  CHECK((search && search->summary.find("node2:9876 (the node has left") != std::string::npos));
   nodes.cluster.network().heal();
   CHECK(nodes.cluster.run_until([&] { return nodes.table_of(1) == nodes.table_of(0); }, 20s));
 }

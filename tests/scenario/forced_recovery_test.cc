@@ -185,7 +185,7 @@ TEST_CASE("a restarted survivor of a forced recovery does not join a force-remov
     CHECK(at.cluster.node(2).map()->nodes.size() == (removed_has_seeds ? 2 : 1));
     CHECK(at.served() == kept_keys);
     const std::string warning = at.cluster.node(2).status().other_cluster;
-    CHECK((warning.find("keep this one") == std::string::npos) == removed_has_seeds);
+    CHECK((warning.find("deleted keys would return") == std::string::npos) == removed_has_seeds);
   }
 }
 

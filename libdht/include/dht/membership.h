@@ -282,7 +282,7 @@ struct MembershipView {
   std::vector<MemberView> members{};
   std::uint64_t entries_elsewhere = 0;  ///< the number of entries of which other members are the primaries
   std::optional<SearchView> search{};   ///< set while the node has no cluster
-  /// Tells an operator what to do if a node of the `join` list is in another cluster that has entries. Otherwise empty.
+  /// Tells an operator what to do if a node of the `join` list stays in another cluster. Otherwise empty.
   std::string other_cluster{};
   std::vector<Symptom> symptoms{};  ///< of all members, the most important first; a long list is cut
   /// How much longer than usual an answer may take because most disks are slow. Zero in a healthy cluster.

@@ -242,7 +242,7 @@ void ClusterMembership::on_forgotten() {
 void ClusterMembership::go_alone(std::string_view reason) {
   if (is_forgotten_) return;
   is_forgotten_ = true;
-  if (heartbeats_.has_had_lease()) search_.cluster_watch().settle();
+  if (heartbeats_.has_had_lease()) search_.cluster_watch().forbid_automatic_join();
   member_.later({}, [this, reason] {
     member_.log(LogLevel::error, reason);
     stand_alone(parts(), [this](const Status&) {

@@ -39,8 +39,8 @@ class KnownUse {
 
   /// Returns `unused` only if every member has reported that.
   TableUse of(ClusterId table) const noexcept {
-    const bool is_open = table != table_ || (use_ == TableUse::unused && lacks_reports_);
-    return is_open ? TableUse::unknown : use_;
+    const bool is_unknown = table != table_ || (use_ == TableUse::unused && lacks_reports_);
+    return is_unknown ? TableUse::unknown : use_;
   }
 
  private:

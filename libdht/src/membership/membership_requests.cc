@@ -132,15 +132,17 @@ void ClusterMembership::begin_join(Request request) {
   joining_peers_ = request.peers;
   joining_goal_ = request.goal;
   join_handlers_.push_back(std::move(request.handler));
-  auto done = [this, from = member_.map()->cluster](const Status& status) {
+  const bool is_automatic = static_cast<bool>(request.found_table);
+  auto done = [this, is_automatic, from = member_.map()->cluster](const Status& status) {
     if (status.code == Errc::stopped && stopped_) return;
-    if (member_.map()->cluster != from && !member_.store().has_left()) {
-      search_.cluster_watch().settle();
-      search_.watch();
-    }
+    // Even after a failure the node may be in the other cluster, or alone. Only an automatic join goes on from there.
+    const bool has_moved = member_.map()->cluster != from;
+    const bool is_between = member_.store().has_left();
+    if (has_moved && !(is_between && is_automatic)) search_.cluster_watch().forbid_automatic_join();
+    if (has_moved && !is_between) search_.watch();
     if (status) {
       log_failure("join", status);
-    } else if (member_.map()->cluster != from) {
+    } else if (has_moved) {
       log_success(fmt::format("joined: {} members", member_.map()->nodes.size()));
     }
     finish(join_handlers_, status);
@@ -164,7 +166,8 @@ void ClusterMembership::begin_stepping_aside(Request request) {
   leave_.start_stepping_aside([this](const Status& status) {
     if (stopped_) return;
     // After a failure the program may keep the node running, as an ordinary member.
-    status ? leader_.set_closed(false) : close_for_good();
+    if (!status) close_for_good();
+    leader_.set_closed(false);
     if (status) {
       log_failure("handing over", status);
     } else if (!status.message.empty()) {
@@ -192,7 +195,7 @@ void ClusterMembership::begin_leave(Request request) {
   if (leave_handlers_.empty() || !checks_room) leave_.set_checks_room(checks_room);
   leave_handlers_.push_back(std::move(request.handler));
   if (leave_handlers_.size() > 1) return;
-  search_.cluster_watch().settle();
+  search_.cluster_watch().forbid_automatic_join();
   leader_.set_closed(true);
   leave_.start([this, from = member_.map()->cluster](const Status& status) {
     if (stopped_) return;

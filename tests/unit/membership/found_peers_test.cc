@@ -47,23 +47,6 @@ FoundPeers peers(const std::vector<std::pair<std::string, std::vector<std::strin
 
 }  // namespace
 
-TEST_CASE("a node that has left is a host only if every address answers, and no other node has a cluster") {
-  FoundPeers list = peers({{"all", {"1", "2", "3"}}}, 3);
-  FoundPeer leaver = member(2, ClusterId{1});
-  leaver.holds_lease = leaver.has_left = true;
-  list.on_answer(at("1"), seeker(1));
-  list.on_answer(at("2"), leaver);
-  CHECK_FALSE(list.host());
-  FoundPeer other = member(3, ClusterId{2});
-  list.on_answer(at("3"), other);
-  CHECK_FALSE(list.host());
-  other.holds_lease = true;
-  list.on_answer(at("3"), other);
-  CHECK(list.host().value().first == at("3"));
-  list.on_answer(at("3"), seeker(3));
-  CHECK(list.host().value().first == at("2"));
-}
-
 TEST_CASE("founders answer behind more than half of the names, at more than half of the addresses") {
   FoundPeers list = peers({{"a", {"1"}}, {"b", {"2"}}, {"c", {"3"}}}, 0);
   list.on_answer(at("1"), seeker(1));

@@ -79,7 +79,7 @@ void ClusterSearch::look() {
   next_member_look_ = is_served ? now + kMemberInterval : now;
   // Decide now, without waiting for silent addresses.
   if (!forget_former_cluster() && !peers_.addresses().empty()) consider();
-  greets_all_ = !is_served && !peers_.addresses().empty() && needs_all_answers();
+  greets_all_ = is_served ? watch_.sees_others_move() : !peers_.addresses().empty() && needs_all_answers();
   for (const Address& name : peers_.names())
     resolve(name);
   const std::set<Address> addresses = peers_.addresses();
@@ -92,8 +92,7 @@ bool ClusterSearch::needs_all_answers() const {
   // Voters greet all addresses, to find members that have moved. Another cluster does not help them.
   if (!is_seeking() && !own->is_voter(member_.id())) return false;
   return std::ranges::none_of(peers_.members(), [&](const auto& item) {
-    return item.second->holds_lease &&
-           (is_seeking() ? !item.second->has_left : item.second->map->is_or_was(own->cluster));
+    return item.second->holds_lease && (is_seeking() || item.second->map->is_or_was(own->cluster));
   });
 }
 
@@ -142,6 +141,10 @@ void ClusterSearch::on_greeted(const Address& address, Instant asked_at, std::er
     peers_.on_silence(address, error ? why_silent(error) : answer.message);
     return end_greeting(address);
   }
+  if (peer->has_left && is_seeking()) {
+    peers_.on_silence(address, "the node has left its cluster, and has only an old copy");
+    return end_greeting(address);
+  }
   FoundPeer& found = *peer;
   const bool is_confirmed = !found.seeker || found.node == member_.id() || found.seeker->address == address;
   if (!is_confirmed) return greet_where_advertised(address, std::move(found));
@@ -178,10 +181,13 @@ void ClusterSearch::consider() {
   const auto names_this_node =
       std::ranges::find_if(members, [this](const auto& item) { return has_joined(*item.second->map, member_.id()); });
   if (names_this_node != members.end()) return bootstrap_.enter(names_this_node->second->map, [] {});
-  if (const std::optional<FoundMember> host = peers_.host()) {
-    if (member_.scheduler().now() >= next_join_) join(*host);
-    return;
+  const FoundMember* best = nullptr;
+  for (const auto& item : members) {
+    const bool is_better = best == nullptr || is_preferred(*item.second->map, *best->second->map);
+    if (item.second->holds_lease && is_better) best = &item;
   }
+  if (best != nullptr && member_.scheduler().now() < next_join_) return;
+  if (best != nullptr) return join(*best);
   if (members.empty()) bootstrap_.found_if_due();
   tell_wait();
 }
@@ -221,9 +227,7 @@ void ClusterSearch::publish(const std::string& state, const std::string& details
 }
 
 void ClusterSearch::tell_wait() {
-  const std::vector<FoundMember> members = peers_.members();
-  for (const auto& [address, peer] : members) {
-    if (peer->has_left) continue;
+  for (const auto& [address, peer] : peers_.members()) {
     const NodeRecord* node = peer->map->find(peer->node);
     return publish(fmt::format("This node waits for cluster {} at {}, which has no majority of its voters.",
                                to_string(peer->map->cluster), node == nullptr ? to_string(address) : node->name),
@@ -237,12 +241,6 @@ void ClusterSearch::tell_wait() {
       silent += fmt::format("{}{} ({})", silent.empty() ? "" : ", ", to_string(searched.address), searched.fault);
   }
   if (!silent.empty()) silent = " Unreachable: " + silent + ".";
-  if (!members.empty()) {
-    return publish(fmt::format("Waiting for the other seed addresses, because the node at {} has left its cluster and "
-                               "has only an old copy. To join that node anyway, send POST /dht/join.",
-                               to_string(members.front().first)),
-                   silent);
-  }
   if (!peers_.may_found()) {
     return publish(
         "Waiting for a cluster to join. This node does not bootstrap one, because it has only one seed address and no "

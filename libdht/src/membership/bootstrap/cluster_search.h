@@ -5,7 +5,8 @@
 // voters runs. If there is no cluster, the seekers create one together: they agree on its first map
 // (bootstrap.h). If there is only a cluster without such a majority, the seekers wait for it and create no
 // other, because its members have data. If the list is long, a node asks only a sample of the addresses. If the sample
-// shows no cluster that this node can use, the node asks all addresses. A member that is not a voter never does.
+// shows no cluster that this node can use, the node asks all addresses. A member that is not a voter does so only
+// during a merge. For a seeker, a node that has left its cluster counts as silent.
 //
 // Internally, a seeker is alone in a cluster that nobody uses. So it joins another cluster like any other node.
 //

@@ -18,9 +18,9 @@ constexpr Duration kBringingTime = std::chrono::minutes(1);
 constexpr Duration kMergePatience = std::chrono::seconds(15);
 constexpr const char* kKeepRecovered =
     " But if this cluster has force-removed the other nodes, keep this one, because deleted keys would return.";
-constexpr const char* kKeepBesideLeaver =
-    " The other node has left a cluster, and serves an old copy. If it has left this one, keep this one, because "
-    "deleted keys would return, and stop that node unless it shall join again.";
+
+/// After a forced recovery, the list names the lost members. A join to one of them would bring deleted entries back.
+bool is_recovered(const ClusterMap& own, NodeId self) { return !own.former.empty() && own.is_durable(self); }
 
 }  // namespace
 
@@ -35,7 +35,7 @@ std::optional<FoundMember> ClusterWatch::consider(const FoundPeers& peers) {
 
 void ClusterWatch::reset() {
   end_split_brain();
-  warn_of_other_origin({});
+  warn_of_other_origin({}, {});
 }
 
 void ClusterWatch::add_to(MembershipView& view) const {
@@ -100,42 +100,60 @@ bool ClusterWatch::yields_to(const FoundPeer& peer, const ClusterMap& own) const
 
 std::optional<FoundMember> ClusterWatch::look_for_other_origin(const FoundPeers& peers) {
   const ClusterMapPtr own = member_.map();
-  // After a forced recovery, the list names the lost members. A join to one of them would bring deleted entries back.
-  const bool is_recovered = !own->former.empty() && own->is_durable(member_.id());
+  const TableUse use = parts_.heartbeats.table_use();
+  sees_others_move_ = false;
   std::string warning;
-  for (const auto& [address, peer] : peers.members()) {
-    if (peer->map->table() == own->table() || !peer->holds_lease) continue;
-    const bool is_former = member_.former_members().contains(peer->node);
-    if (!is_recovered && !is_former && !peer->has_left && (is_restarted_alone(*own) || yields_to(*peer, *own))) {
+  Instant seen_at{};
+  for (const FoundMember& other : peers.members()) {
+    const FoundPeer& peer = *other.second;
+    if (peer.map->table() == own->table() || !peer.holds_lease) continue;
+    const bool is_former = member_.former_members().contains(peer.node);
+    const bool may_follow = !is_recovered(*own, member_.id()) && !is_former && !peer.has_left;
+    if (may_follow && (is_restarted_alone(*own) || yields_to(peer, *own))) {
       is_moving_ = true;
-      return FoundMember{address, peer};
+      return other;
     }
-    // A node that has left is a second cluster only if it serves entries.
-    const bool has_left = peer->has_left || (is_former && is_alone(*peer->map, peer->node));
-    if (has_left && !peer->has_entries) continue;
-    const bool have_entries = peer->has_entries && parts_.heartbeats.cluster_has_entries();
-    const char* advice = has_left ? kKeepBesideLeaver : "";
-    if (is_recovered) advice = kKeepRecovered;
-    warning = fmt::format(
-        "There are two clusters{} at this node's seed addresses: {} of size {}, to which this node belongs, and "
-        "{} of size {} at {}. Choose the cluster that goes on, usually the larger one.{} Send POST /dht/join to each "
-        "node of the other cluster. Of two values of a key, the newer one is kept.",
-        have_entries ? " with entries" : "", to_string(own->cluster), count_members(*own),
-        to_string(peer->map->cluster), count_members(*peer->map), to_string(address), advice);
+    const bool is_lone = is_alone(*peer.map, peer.node);
+    if (is_former && !is_lone && use == TableUse::unused) sees_others_move_ = true;
+    // A node that has left is a second cluster only if it serves entries. Release 0.5.0 does not tell that it has left.
+    const bool has_left = peer.has_left || (is_former && is_lone);
+    const bool may_have_left = is_lone && peer.use == TableUse::unknown && use == TableUse::used;
+    if ((has_left || may_have_left) && !peer.has_entries) continue;
+    warning = describe_other_origin(other, has_left);
+    seen_at = peer.asked_at;
   }
-  warn_of_other_origin(warning);
+  warn_of_other_origin(warning, seen_at);
   return std::nullopt;
 }
 
-/// An empty `warning` ends the present one.
-void ClusterWatch::warn_of_other_origin(const std::string& warning) {
-  const Instant now = member_.scheduler().now();
+std::string ClusterWatch::describe_other_origin(const FoundMember& other, bool has_left) const {
+  const ClusterMapPtr own = member_.map();
+  const auto& [address, peer] = other;
+  const bool have_entries = peer->has_entries && parts_.heartbeats.cluster_has_entries();
+  const std::string found = fmt::format(
+      "There are two clusters{} at this node's seed addresses: {} of size {}, to which this node belongs, and {} of "
+      "size {} at {}.",
+      have_entries ? " with entries" : "", to_string(own->cluster), count_members(*own), to_string(peer->map->cluster),
+      count_members(*peer->map), to_string(address));
+  if (has_left && !member_.store().has_left()) {
+    return found +
+           " That node has left its cluster, and serves an old copy. Stop it, or send POST /dht/join to it. Do not let "
+           "this node join it, because deleted keys would return.";
+  }
+  return fmt::format(
+      "{} Choose the cluster that goes on, usually the larger one.{} Send POST /dht/join to each node of the other "
+      "cluster. Of two values of a key, the newer one is kept.",
+      found, is_recovered(*own, member_.id()) ? kKeepRecovered : "");
+}
+
+/// An empty `warning` ends the present one. `seen_at` is when this node asked the other cluster.
+void ClusterWatch::warn_of_other_origin(const std::string& warning, Instant seen_at) {
   if (warning.empty()) {
     other_seen_at_.reset();
   } else if (!other_seen_at_) {
-    other_seen_at_ = now;
+    other_seen_at_ = seen_at;
   }
-  if (other_seen_at_ && now - *other_seen_at_ < kMergePatience) return;
+  if (other_seen_at_ && seen_at - *other_seen_at_ < kMergePatience) return;
   {
     const std::lock_guard lock(mutex_);
     if (std::exchange(other_cluster_, warning) == warning) return;

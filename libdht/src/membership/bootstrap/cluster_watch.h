@@ -32,7 +32,7 @@ class ClusterWatch {
   std::optional<FoundMember> consider(const FoundPeers& peers);
   /// Call this when a join, a leave or a removal has decided where this process belongs. If the node is alone from then
   /// on, neither its restart nor an earlier move makes it join a cluster.
-  void settle() noexcept {
+  void forbid_automatic_join() noexcept {
     is_moving_ = false;
     brings_entries_until_ = {Duration::min()};
   }
@@ -41,6 +41,8 @@ class ClusterWatch {
 
   /// True from the first sight of a split brain on. Then the answers must be renewed often.
   bool suspects_split_brain() const noexcept { return split_seen_at_.has_value(); }
+  /// True if this node may join the cluster that former members have joined. It needs the answer of another node there.
+  bool sees_others_move() const noexcept { return sees_others_move_; }
   bool refuses_requests() const noexcept { return refuses_requests_.load(std::memory_order_acquire); }
   /// When this node last stopped refusing requests; the smallest Instant if it never has.
   Instant resumed_at() const noexcept { return {Duration{resumed_at_ns_.load(std::memory_order_relaxed)}}; }
@@ -53,14 +55,16 @@ class ClusterWatch {
   std::optional<FoundMember> look_for_other_origin(const FoundPeers& peers);
   bool is_restarted_alone(const ClusterMap& own) const;
   bool yields_to(const FoundPeer& peer, const ClusterMap& own) const;
-  void warn_of_other_origin(const std::string& warning);
+  std::string describe_other_origin(const FoundMember& other, bool has_left) const;
+  void warn_of_other_origin(const std::string& warning, Instant seen_at);
 
   MembershipParts parts_;
   LocalMember& member_;
   Instant brings_entries_until_;  ///< see `is_restarted_alone`
   std::optional<Instant> split_seen_at_;
   std::optional<Instant> other_seen_at_;  ///< when a cluster of another origin was first seen
-  bool is_moving_ = false;                ///< if this node has left its cluster, then to join the one that it yields to
+  bool is_moving_ = false;                ///< this node has decided to yield, and may have left its cluster for that
+  bool sees_others_move_ = false;
   std::atomic<bool> refuses_requests_{false};
   std::atomic<std::int64_t> resumed_at_ns_{Duration::min().count()};  ///< written before `refuses_requests_`
   mutable std::mutex mutex_;                                          ///< guards the next two fields

@@ -5,8 +5,6 @@
 
 #include <fmt/format.h>
 
-#include "membership/join/peer_search.h"
-
 namespace dht::cluster {
 
 std::optional<FoundPeer> to_found_peer(const wire::Answer& answer, Instant asked_at) {
@@ -175,17 +173,6 @@ std::vector<FoundMember> FoundPeers::members() const {
     if (place.peer && place.peer->map) members.emplace_back(address, &*place.peer);
   }
   return members;
-}
-
-std::optional<FoundMember> FoundPeers::host() const {
-  std::vector<FoundMember> hosts = members();
-  const auto has_left = [](const FoundMember& member) { return member.second->has_left; };
-  if (!std::ranges::all_of(hosts, has_left) || !is_complete()) std::erase_if(hosts, has_left);
-  std::optional<FoundMember> best;
-  for (const FoundMember& host : hosts) {
-    if (host.second->holds_lease && (!best || is_preferred(*host.second->map, *best->second->map))) best = host;
-  }
-  return best;
 }
 
 SearchView FoundPeers::view() const {

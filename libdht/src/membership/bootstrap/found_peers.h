@@ -92,9 +92,6 @@ class FoundPeers {
 
   /// The answering nodes that have a cluster.
   std::vector<FoundMember> members() const;
-  /// The member whose cluster a seeker should join, if there is one. A node that has left has only an old copy, so it
-  /// counts only if every address answers, and no other node has a cluster.
-  std::optional<FoundMember> host() const;
 
   SearchView view() const;
 

@@ -223,6 +223,7 @@ void Heartbeats::send_to_target(const ClusterMapPtr& target) {
   }
   wire::Call call = member_.make_call(wire::CallKind::heartbeat);
   call.revision = target->revision;
+  call.report.use = TableUse::unused;  // the leader may have made this node a member already
   call.lease_ask = ask_with(target_lease_);
   member_.calls().call(
       member_.peer_of(*target, target->leader), std::move(call), member_.lease(),

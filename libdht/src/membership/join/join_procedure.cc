@@ -146,6 +146,8 @@ void JoinProcedure::nobody_answered(const std::string& unreached) {
 }
 
 void JoinProcedure::leave_first() {
+  if (only_table_ && parts_.heartbeats.table_use() != TableUse::unused)
+    return end({Errc::conflict, fmt::format("this node's cluster may be in use by now. {}", kept())});
   leave_.start([this](Status status) {
     if (status) {
       status.message = "the node could not leave its present cluster first: " + status.message;

@@ -28,8 +28,8 @@ class JoinProcedure {
  public:
   explicit JoinProcedure(MembershipParts parts);
 
-  /// Begins a join. Calls `done` once, when the join has ended. Unless `only_table` is zero, the join fails if the
-  /// peers' cluster has another table.
+  /// Begins a join. Calls `done` once, when the join has ended. An automatic join sets `only_table`. It fails if the
+  /// peers' cluster has another table, or if this node would have to leave a cluster that may be in use.
   void start(std::vector<NamedAddress> peers, JoinGoal goal, ClusterId only_table, StatusHandler done);
 
   /// Takes a newer map of the cluster that this node is joining.
