@@ -22,8 +22,9 @@ RUN apt-get update && \
       libcurl3-gnutls liblua5.1-0 libsimdjson14 && \
     rm -rf /var/lib/apt/lists/*
 COPY --from=build /src/build/apps/dhtd/dhtd /src/build/apps/dht/dht /usr/local/bin/
-# A new volume gets the owner of its directory. /etc/dhtd is for the credentials, which never belong into the image.
-RUN install -d -o 10001 -g 10001 /data /etc/dhtd
+# A new volume gets the owner and the mode of its directory.
+# /etc/dhtd is for the credentials, which never belong into the image.
+RUN install -d -m 700 -o 10001 -g 10001 /data && install -d -o 10001 -g 10001 /etc/dhtd
 USER 10001:10001
 EXPOSE 9876
 ENTRYPOINT ["dhtd"]

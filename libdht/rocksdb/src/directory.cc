@@ -13,6 +13,7 @@
 
 #include <fcntl.h>
 #include <fmt/format.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <dht/error.h>
@@ -102,6 +103,20 @@ void write_format(const std::string& directory, std::uint32_t format) {
   sync_directory(directory);
 }
 
+/// The mode of the directory protects the entries, because RocksDB's files are readable for all. New parents get the
+/// usual mode, and an existing directory keeps its mode.
+void create_for_owner(const std::string& directory) {
+  fs::path path = directory;
+  while (path.has_relative_path() && (!path.has_filename() || path.filename() == "."))
+    path = path.parent_path();
+  std::error_code error;
+  if (fs::is_directory(directory, error)) return;
+  error.clear();
+  if (path.has_parent_path()) fs::create_directories(path.parent_path(), error);
+  if (error) throw cannot_use(directory, error.value());
+  if (::mkdir(path.c_str(), S_IRWXU) != 0 && errno != EEXIST) throw cannot_use(directory, errno);
+}
+
 /// Makes the path to a new directory durable: any part of it may have just been created. Skips the parents that this
 /// user cannot open, and those whose file system has no sync.
 void sync_parents(const std::string& directory) {
@@ -128,9 +143,7 @@ void raise_format_of(const std::string& directory, std::uint32_t format) {
 
 DirectoryState prepare_directory(const std::string& directory) {
   if (directory.empty()) throw OpenError(system_code(ENOENT), "No directory was named for the data. Name one.");
-  std::error_code error;
-  fs::create_directories(directory, error);
-  if (error) throw cannot_use(directory, error.value());
+  create_for_owner(directory);
   const std::vector<std::string> names = names_in(directory);
   if (::access(directory.c_str(), R_OK | W_OK | X_OK) != 0) throw cannot_use(directory, errno);
   if (std::ranges::count(names, kFormatFile) != 0) {

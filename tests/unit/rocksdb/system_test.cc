@@ -11,6 +11,7 @@
 #include <linux/filter.h>
 #include <linux/seccomp.h>
 #include <sys/prctl.h>
+#include <sys/stat.h>
 #include <sys/syscall.h>
 #include <unistd.h>
 
@@ -54,6 +55,22 @@ TEST_CASE("each new directory on the path to the data is synced in its parent") 
   synced_paths = nullptr;
   for (const std::filesystem::path& directory : {top, top / "a", top / "a" / "b"})
     CHECK(synced.contains(directory));
+}
+
+TEST_CASE("a new data directory is only for its owner, and other directories keep their modes") {
+  using std::filesystem::perms;
+  const TempDirectory temporary;
+  const std::string top = temporary.path().string();
+  const mode_t mask = ::umask(022);
+  std::filesystem::create_directory(top + "/existing");
+  for (const char* name : {"/plain", "/slash/", "/dot/.", "/parent/below", "/existing"})
+    rocks::prepare_directory(top + name);
+  ::umask(mask);
+  const auto mode_of = [&](const char* name) { return std::filesystem::status(top + name).permissions() & perms::all; };
+  for (const char* name : {"/plain", "/slash", "/dot", "/parent/below"})
+    CHECK(mode_of(name) == perms::owner_all);
+  for (const char* name : {"/parent", "/existing"})
+    CHECK(mode_of(name) == perms{0755});
 }
 
 TEST_CASE("the reserve is filled up on a file system that cannot allocate space") {

@@ -22,7 +22,7 @@
 namespace dht {
 
 struct RocksdbOptions {
-  /// The storage creates the directory if it does not exist. It refuses a directory with other data.
+  /// The storage creates the directory if it does not exist, with the mode 700. It refuses a directory with other data.
   std::string directory{};
   /// If true, `SyncPurpose::answer` waits for the disk. If false, answered writes can be lost when the machine crashes,
   /// but not when only the process crashes.
