@@ -95,13 +95,13 @@ void Database::open(const RocksdbOptions& options, const Tuning& tuning) {
 
 void Database::open_rocks_as(Opening opening, DirectoryState state, const RocksdbOptions& options,
                              const Tuning& tuning) {
-  const std::optional<std::uint64_t> synced = read_sync_file(directory_);
-  UnpartitionedFiles old_files;
-  if (state == DirectoryState::used && (synced || opening == Opening::lenient))
-    old_files = check_whole(directory_, synced.value_or(0), tuning, opening);
+  const std::uint64_t synced = read_sync_file(directory_).value_or(0);
+  const CheckedFiles checked =
+      state == DirectoryState::used ? check_whole(directory_, synced, tuning, opening) : CheckedFiles{};
   block_cache_ = make_block_cache(options.cache_bytes);
-  rocksdb::Options made = writing_options(options, tuning, failure_, damage_, block_cache_, old_files);
+  rocksdb::Options made = writing_options(options, tuning, failure_, damage_, block_cache_, checked.old_files);
   made.env = files_.get();
+  made.wal_filter = &replay_limit_.emplace(checked.flushed);
   made.listeners.push_back(compaction_writes_);
   made.sst_partitioner_factory = file_boundaries_;
   if (reserve_.bytes() != 0) fit_to_reserve(made, reserve_.bytes());
@@ -111,7 +111,7 @@ void Database::open_rocks_as(Opening opening, DirectoryState state, const Rocksd
   skip_rocksdb_at_exit_of_child();
   // `open_rocks` has moved the log's contents, with the number of the last sync, into files that are synced.
   mark_ = mark_in(*rocks_, directory_, FileChanges::all_that_is_readable);
-  check_mark(mark_, synced.value_or(0), directory_, FileChanges::all_that_is_readable);
+  check_mark(mark_, synced, directory_, FileChanges::all_that_is_readable);
   partitions_ = read_partitions();
 }
 

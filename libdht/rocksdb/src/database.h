@@ -25,6 +25,7 @@
 #include "failure.h"
 #include "file_boundaries.h"
 #include "layout.h"
+#include "log_history.h"
 #include "opening.h"
 #include "range_scan.h"
 #include "storage/log_progress.h"
@@ -114,6 +115,7 @@ class Database {
   const std::shared_ptr<DescriptorFileSystem> descriptors_;
   const std::unique_ptr<rocksdb::Env> files_;
   std::shared_ptr<rocksdb::Cache> block_cache_;
+  std::optional<ReplayLimit> replay_limit_;
   std::unique_ptr<rocksdb::DB> rocks_;
   std::optional<SyncNumberFile> sync_file_;
   std::optional<UnsyncedMarker> unsynced_;

@@ -1,5 +1,6 @@
 #include "opening.h"
 
+#include <algorithm>
 #include <string_view>
 #include <vector>
 
@@ -13,8 +14,10 @@
 #include "failure.h"
 #include "layout.h"
 #include "lenient_opening.h"
+#include "log_history.h"
 #include "rocksdb_version.h"
 #include "table_checks.h"
+#include "unsynced_marker.h"
 
 namespace dht::rocks {
 namespace {
@@ -63,6 +66,22 @@ std::unique_ptr<rocksdb::DB> open_with(Open open, const std::string& directory, 
 #endif
   if (!status.ok()) throw cannot_open(directory, status, kept);
   return database;
+}
+
+std::unique_ptr<rocksdb::DB> open_for_reading(const std::string& directory, rocksdb::Options options, Opening opening,
+                                              rocksdb::WalFilter& filter) {
+  options.wal_filter = &filter;
+  if (opening == Opening::lenient) make_lenient(options);
+  const auto open = [&](auto* opened) { return rocksdb::DB::OpenForReadOnly(options, directory, opened); };
+  return open_with(open, directory, FileChanges::as_they_were);
+}
+
+/// The opening is lenient, so that it also finds the batches behind damage.
+LogFindings read_logs(const std::string& directory, const rocksdb::Options& options) {
+  LogHistory history;
+  const std::unique_ptr<rocksdb::DB> database = open_for_reading(directory, options, Opening::lenient, history);
+  // Release 0.4.0 and earlier neither order their logs nor create the marker.
+  return history.findings(database->GetLatestSequenceNumber(), has_unsynced_marker(directory));
 }
 
 /// A truncated MANIFEST also names missing files. An opening for writing would delete the newer files with their data.
@@ -129,19 +148,20 @@ void check_mark(std::uint64_t mark, std::uint64_t synced, const std::string& dir
       kept);
 }
 
-UnpartitionedFiles check_whole(const std::string& directory, std::uint64_t synced, const Tuning& tuning,
-                               Opening opening) {
+CheckedFiles check_whole(const std::string& directory, std::uint64_t synced, const Tuning& tuning, Opening opening) {
   const DirectoryLock lock(directory, *tuning.env);
   const auto files =
       rocksdb::NewCompositeEnv(with_deletion_guard(with_table_checks(tuning.env->GetFileSystem()), KeptFiles::all));
   rocksdb::Options options = looking_options(tuning);
   options.env = files.get();
-  if (opening == Opening::lenient) make_lenient(options);
-  const auto open = [&](auto* opened) { return rocksdb::DB::OpenForReadOnly(options, directory, opened); };
-  const std::unique_ptr<rocksdb::DB> database = open_with(open, directory, FileChanges::as_they_were);
+  const LogFindings found = read_logs(directory, options);
+  ReplayLimit limit(found.flushed);
+  const std::unique_ptr<rocksdb::DB> database = open_for_reading(directory, options, opening, limit);
+  if (found.damage) throw damaged(directory, *found.damage, FileChanges::as_they_were);
   if (opening == Opening::lenient) check_tables_exist(*database, directory);
-  check_mark(mark_in(*database, directory, FileChanges::as_they_were), synced, directory, FileChanges::as_they_were);
-  return measure_unpartitioned_files(*database);
+  check_mark(mark_in(*database, directory, FileChanges::as_they_were), std::max(synced, found.synced), directory,
+             FileChanges::as_they_were);
+  return {.old_files = measure_unpartitioned_files(*database), .flushed = found.flushed};
 }
 
 std::unique_ptr<rocksdb::DB> open_rocks(const std::string& directory, const rocksdb::Options& options) {

@@ -45,11 +45,16 @@ std::uint64_t mark_in(rocksdb::DB& database, const std::string& directory, FileC
 /// Throws OpenError if the database's `mark` is below the number in the file `synced`.
 void check_mark(std::uint64_t mark, std::uint64_t synced, const std::string& directory, FileChanges kept);
 
+/// What the options for writing depend on.
+struct CheckedFiles {
+  UnpartitionedFiles old_files{};
+  /// The last write in the table files.
+  rocksdb::SequenceNumber flushed = 0;
+};
+
 /// Checks the database. Throws OpenError if synced writes are missing or other damage is found. Opens the files only
-/// for reading: opening them for writing would delete everything after the damage. Returns what the
-/// options for writing depend on.
-UnpartitionedFiles check_whole(const std::string& directory, std::uint64_t synced, const Tuning& tuning,
-                               Opening opening);
+/// for reading: opening them for writing would delete everything after the damage.
+CheckedFiles check_whole(const std::string& directory, std::uint64_t synced, const Tuning& tuning, Opening opening);
 
 /// Opens the database for writing. Throws OpenError.
 std::unique_ptr<rocksdb::DB> open_rocks(const std::string& directory, const rocksdb::Options& options);

@@ -9,7 +9,7 @@
 //
 // This file is never synced, so its number may be too low, but never too high. After a crash of the machine the file
 // may also be missing or damaged while the log is fine. So a file without a valid checksum is ignored, and the storage
-// opens. If the number is too low or ignored, damage to the log may stay undetected.
+// opens. If the number is too low or ignored, a lost end of the log may stay undetected. See also log_history.h.
 //
 // Thread rule: one thread at a time.
 #pragma once
@@ -21,6 +21,10 @@
 #include "file_handle.h"
 
 namespace dht::rocks {
+
+/// At most so many numbers are written between two syncs: one with a batch that RocksDB had refused, one with the open
+/// batch, and one alone. So a number in the log proves that the number which is lower by this count has been synced.
+inline constexpr std::uint64_t kMostNumbersOfOneSync = 3;
 
 /// The number in the file, or nullopt if the file is missing or damaged.
 std::optional<std::uint64_t> read_sync_file(const std::string& directory);

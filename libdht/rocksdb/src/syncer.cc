@@ -65,7 +65,7 @@ void Syncer::serve(storage::SyncQueue& requests) {
     requests.take_all_from(waiting_);
     is_claimed_ = false;
   }
-  batches_.write_all(SyncNumber::append);
+  batches_.write_all(SyncNumber::append);  // only once for each sync, see `kMostNumbersOfOneSync`
   if (!database_.failure().failed() && database_.synced() < database_.written()) database_.sync();
   const std::error_code error = database_.failure().failed() ? database_.failure().code() : std::error_code();
   const OpenBatch::Number synced = database_.synced();

@@ -11,9 +11,16 @@
 #include "open_error.h"
 
 namespace dht::rocks {
+namespace {
+
+std::string marker_path(const std::string& directory) { return directory + "/unsynced"; }
+
+}  // namespace
+
+bool has_unsynced_marker(const std::string& directory) { return ::access(marker_path(directory).c_str(), F_OK) == 0; }
 
 UnsyncedMarker::UnsyncedMarker(const std::string& directory, bool sync_answers, DiskReserve& reserve)
-    : path_(directory + "/unsynced"),
+    : path_(marker_path(directory)),
       exists_(::access(path_.c_str(), F_OK) == 0 || errno != ENOENT),
       is_suspect_(exists_) {
   if (sync_answers) return;

@@ -13,6 +13,9 @@
 
 namespace dht::rocks {
 
+/// False if that cannot be determined.
+bool has_unsynced_marker(const std::string& directory);
+
 class UnsyncedMarker {
  public:
   /// Create this before the first write, while no other process can use the directory. Throws OpenError.

@@ -23,6 +23,29 @@ void require_eventually(const auto& condition) {
   }
 }
 
+/// Zero, unless the test program has the option --rand-seed=N.
+inline std::uint64_t chosen_seed() { return doctest::getContextOptions()->rand_seed; }
+
+/// Sorted by name.
+inline std::vector<std::filesystem::path> files_ending(const std::filesystem::path& directory,
+                                                       std::string_view ending) {
+  std::vector<std::filesystem::path> files;
+  for (const auto& entry : std::filesystem::directory_iterator(directory)) {
+    if (entry.path().string().ends_with(ending)) files.push_back(entry.path());
+  }
+  std::ranges::sort(files);
+  return files;
+}
+
+/// The flush is held back, so the old log stays.
+inline void begin_new_log(Trial& trial, rocksdb::DB& database) {
+  trial.files().hold(FaultFileSystem::Action::write, ".sst");
+  rocksdb::FlushOptions options;
+  options.wait = false;
+  options.allow_write_stall = true;
+  REQUIRE(database.Flush(options).ok());
+}
+
 inline FileScrub await_scrub(Storage& storage) {
   require_eventually([&] { return !storage.file_scrub().is_running; });
   return storage.file_scrub();

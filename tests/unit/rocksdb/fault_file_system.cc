@@ -1,6 +1,8 @@
 #include "fault_file_system.h"
 
+#include <algorithm>
 #include <filesystem>
+#include <fstream>
 #include <string_view>
 #include <utility>
 
@@ -69,6 +71,13 @@ class Directory final : public rocksdb::FSDirectoryWrapper {
 };
 
 }  // namespace
+
+void zero_sector(const std::string& path, std::uint64_t at) {
+  const std::string zeroes(std::min<std::uint64_t>(kSectorBytes, std::filesystem::file_size(path) - at), '\0');
+  std::fstream file(path, std::ios::binary | std::ios::in | std::ios::out);
+  file.seekp(static_cast<std::streamoff>(at));
+  file << zeroes;
+}
 
 void FaultFileSystem::fail(Action action, std::string ending, IOStatus status) {
   const std::lock_guard lock(mutex_);
@@ -142,7 +151,10 @@ void FaultFileSystem::thaw(bool machine_crashed) {
     std::error_code gone;
     const std::uint64_t size = std::filesystem::file_size(path, gone);
     if (gone || size <= file.synced) continue;
-    std::filesystem::resize_file(path, file.synced + random_() % (size - file.synced + 1));
+    const std::uint64_t kept = random_() % (size - file.synced + 1);
+    std::filesystem::resize_file(path, file.synced + kept);
+    if (kept == 0 || !path.ends_with(".log") || random_() % 2 == 0) continue;
+    zero_sector(path, std::max(file.synced, (file.synced + random_() % kept) / kSectorBytes * kSectorBytes));
   }
 }
 

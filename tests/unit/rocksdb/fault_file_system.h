@@ -22,6 +22,11 @@
 
 namespace dht::testing {
 
+inline constexpr std::size_t kSectorBytes = 512;
+
+/// Overwrites `kSectorBytes` from the offset `at` with zeroes. The file keeps its size.
+void zero_sector(const std::string& path, std::uint64_t at);
+
 class FaultFileSystem final : public rocksdb::FileSystemWrapper {
  public:
   enum class Action : unsigned char { write, sync, read, open_for_reading };
@@ -57,7 +62,7 @@ class FaultFileSystem final : public rocksdb::FileSystemWrapper {
   /// From now on every change of a file fails.
   void freeze();
   /// Ends a `freeze`; all files must be closed. If the machine crashed, each file loses a random part of the bytes that
-  /// were written and not synced.
+  /// were written and not synced: its end, and in a log also a sector before that.
   void thaw(bool machine_crashed);
 
   // Called for each action. `before` returns the error with which the action must fail.

@@ -25,6 +25,8 @@ if dht_rocksdb_dep.found()
       'scrub_test.cc',
       'sync_number_test.cc',
       'table_damage_test.cc',
+      'damage_property_test.cc',
+      'log_history_test.cc',
     ),
     cpp_args: light_test_args,
     include_directories: [dht_src, dht_rocksdb_src],

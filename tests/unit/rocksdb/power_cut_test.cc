@@ -35,15 +35,6 @@ TEST_CASE("power cut: a directory is suspect from an unclean end without syncs u
   }
 }
 
-/// Begins a new log. The flush is held back, so the old log stays.
-void switch_log(Trial& trial) {
-  trial.files().hold(FaultFileSystem::Action::write, ".sst");
-  rocksdb::FlushOptions options;
-  options.wait = false;
-  options.allow_write_stall = true;
-  REQUIRE(trial.rocks().Flush(options).ok());
-}
-
 TEST_CASE("power cut: a log is written only when the older logs are synced") {
   for (const bool sync_answers : {false, true}) {
     CAPTURE(sync_answers);
@@ -51,7 +42,7 @@ TEST_CASE("power cut: a log is written only when the older logs are synced") {
     trial.options.sync_answers = sync_answers;
     trial.open();
     for (int log = 0; log < 3; ++log) {
-      if (log != 0) switch_log(trial);
+      if (log != 0) begin_new_log(trial, trial.rocks());
       // More than RocksDB's buffer for the log.
       REQUIRE_FALSE(put(*trial.partition(), std::to_string(log), std::string(300'000, 'v')));
       trial.rocks();
@@ -74,7 +65,7 @@ TEST_CASE("power cut: if the old log cannot be synced, the storage fails and the
     trial.open();
     const auto partition = trial.partition();
     REQUIRE_FALSE(put(*partition, "old", "v"));
-    switch_log(trial);
+    begin_new_log(trial, trial.rocks());
     trial.files().fail(FaultFileSystem::Action::sync, ".log", rocksdb::IOStatus::IOError("injected"));
     const std::uint64_t written = trial.files().written_bytes();
     CHECK((put(*partition, "new", "v") || sync(*partition)));
