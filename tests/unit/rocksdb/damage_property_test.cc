@@ -19,8 +19,8 @@
 namespace dht::testing {
 namespace {
 
-/// Names the directory that a child process checks.
-constexpr const char* kDamagedDirectory = "DHT_TEST_DAMAGED_DIRECTORY";
+/// Names the damaged file to a child process.
+constexpr const char* kDamagedFile = "DHT_TEST_DAMAGED_FILE";
 constexpr std::uint64_t kStages = 4;
 constexpr std::uint64_t kKeysOfStage = 12;
 
@@ -56,16 +56,16 @@ void fill_small_directory(Trial& trial) {
   trial.crash();
 }
 
-void check_entries_or_error(const std::string& directory) {
+void check_entries_or_error(const std::filesystem::path& damaged) {
   const rlimit no_core_file{};
   ::setrlimit(RLIMIT_CORE, &no_core_file);
   Trial trial;
-  trial.options.directory = directory;
-  const auto before = files_in(directory);
+  trial.options.directory = damaged.parent_path();
+  const auto before = files_in(trial.path());
   if (const std::optional<Refusal> refusal = trial.try_open()) {
     INFO(refusal->sentence);
     // Only the opening for writing reads the partitions' records.
-    CHECK((files_in(directory) == before || (refusal->says(".sst") && !refusal->says("Nothing was changed"))));
+    if (damaged.extension() != ".sst" || refusal->says("Nothing was changed")) CHECK(files_in(trial.path()) == before);
     return;
   }
   std::map<std::string, std::string> expected;
@@ -82,12 +82,12 @@ void check_entries_or_error(const std::string& directory) {
 }
 
 /// Starts this program again, because a forked child would lack RocksDB's threads. Returns the status of `waitpid`.
-int check_in_child(const std::filesystem::path& directory, const std::filesystem::path& output) {
+int check_in_child(const std::filesystem::path& damaged, const std::filesystem::path& output) {
   std::string program = std::filesystem::read_symlink("/proc/self/exe");
   std::string filter = "--test-case=damage property:*";
   const std::array<char*, 3> arguments{program.data(), filter.data(), nullptr};
-  std::string chosen = fmt::format("{}={}", kDamagedDirectory, directory.string());
-  std::string temporary = "DHT_TEST_DATA=" + directory.parent_path().string();
+  std::string chosen = fmt::format("{}={}", kDamagedFile, damaged.string());
+  std::string temporary = "DHT_TEST_DATA=" + output.parent_path().string();
   std::vector<char*> variables{chosen.data(), temporary.data()};
   for (char** variable = environ; *variable != nullptr; ++variable)
     variables.push_back(*variable);
@@ -116,7 +116,7 @@ void check_harm(const std::filesystem::path& file, Harm harm, std::uint64_t at, 
   if (harm == Harm::flip) flip_byte(copy / file.filename(), at, 1 << bit);
   if (harm == Harm::cut) std::filesystem::resize_file(copy / file.filename(), at);
   if (harm == Harm::zero) zero_sector(copy / file.filename(), at);
-  const int status = check_in_child(copy, scratch.path() / "output");
+  const int status = check_in_child(copy / file.filename(), scratch.path() / "output");
   // See the limits in libdht/doc/internals/rocksdb.md.
   const bool may_abort = DHT_ROCKSDB_BEFORE(8, 0) && file.extension() == ".sst";
   if (status == 0 || (may_abort && WIFSIGNALED(status) && WTERMSIG(status) == SIGABRT)) return;
@@ -129,7 +129,7 @@ int cases_for_each_harm(const std::filesystem::path& file) {
 }
 
 TEST_CASE("damage property: each synced entry is returned, or there is an error") {
-  if (const char* const directory = std::getenv(kDamagedDirectory)) return check_entries_or_error(directory);
+  if (const char* const damaged = std::getenv(kDamagedFile)) return check_entries_or_error(damaged);
   std::mt19937_64 random(chosen_seed());
   for (const bool sync_answers : {false, true}) {
     CAPTURE(sync_answers);
