@@ -7,6 +7,7 @@
 #include <iostream>
 #include <utility>
 
+#include <fmt/format.h>
 #include <rocksdb/perf_level.h>
 #if __has_include(<rocksdb/advanced_cache.h>)
 #include <rocksdb/advanced_cache.h>  // defines rocksdb::Cache from 8.0 on
@@ -87,6 +88,13 @@ void Database::open(const RocksdbOptions& options, const Tuning& tuning) {
     // This fails too, unless the damage is in a table file.
     open_rocks_as(Opening::lenient, state, options, tuning);
     damage_.note(error.damage());
+  }
+  if (const std::string& log = replay_limit_->log_with_gap(); !log.empty() && options.log) {
+    options.log(
+        LogLevel::warning,
+        fmt::format("the last writes were dropped, because the log {} has a gap before them. All earlier writes "
+                    "are kept. A power failure leaves such gaps; if there was none, check the disk",
+                    log));
   }
   sync_file_.emplace(directory_, mark_);
   if (state == DirectoryState::founded) sync_directory(directory_);

@@ -104,11 +104,14 @@ LogFindings LogHistory::findings(rocksdb::SequenceNumber flushed, bool are_logs_
 }
 
 ReplayLimit::WalProcessingOption ReplayLimit::LogRecordFound(unsigned long long /*log_number*/,
-                                                             const std::string& /*log_path*/,
+                                                             const std::string& log_path,
                                                              const rocksdb::WriteBatch& batch,
                                                              rocksdb::WriteBatch* /*changed*/, bool* /*is_changed*/) {
   const rocksdb::SequenceNumber first = first_sequence_of(batch.Data());
-  if (first > last_ + 1) return WalProcessingOption::kStopReplay;
+  if (first > last_ + 1) {
+    if (log_with_gap_.empty()) log_with_gap_ = log_path;
+    return WalProcessingOption::kStopReplay;
+  }
   last_ = std::max(last_, first + batch.Count() - 1);
   return WalProcessingOption::kContinueProcessing;
 }

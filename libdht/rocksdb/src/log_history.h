@@ -63,8 +63,12 @@ class ReplayLimit final : public rocksdb::WalFilter {
                                      const rocksdb::WriteBatch& batch, rocksdb::WriteBatch* changed,
                                      bool* is_changed) override;
 
+  /// The path of the log in which the replay has ended at a gap. Empty if there was no gap.
+  const std::string& log_with_gap() const noexcept { return log_with_gap_; }
+
  private:
   rocksdb::SequenceNumber last_;
+  std::string log_with_gap_;
 };
 
 }  // namespace dht::rocks

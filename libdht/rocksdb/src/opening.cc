@@ -157,7 +157,8 @@ CheckedFiles check_whole(const std::string& directory, std::uint64_t synced, con
   const LogFindings found = read_logs(directory, options);
   ReplayLimit limit(found.flushed);
   const std::unique_ptr<rocksdb::DB> database = open_for_reading(directory, options, opening, limit);
-  if (found.damage) throw damaged(directory, *found.damage, FileChanges::as_they_were);
+  // The error names no damaged file, because a lenient opening cannot help.
+  if (found.damage) throw OpenError(Errc::corrupt, damaged(directory, *found.damage, FileChanges::as_they_were).what());
   if (opening == Opening::lenient) check_tables_exist(*database, directory);
   check_mark(mark_in(*database, directory, FileChanges::as_they_were), std::max(synced, found.synced), directory,
              FileChanges::as_they_were);

@@ -165,7 +165,10 @@ TEST_CASE("log history: a power cut may take the first sector of the newer log")
   writer.write(16);
   writer.kill();
   zero_sector(files_ending(trial.path(), ".log").back(), 0);
+  int warnings = 0;
+  trial.options.log = [&](LogLevel, std::string_view line) { warnings += line.starts_with("the last writes") ? 1 : 0; };
   check_opens_with_first(trial, 4);
+  CHECK(warnings == 1);
 }
 
 TEST_CASE("log history: deletions that a compaction has removed leave no gap") {
