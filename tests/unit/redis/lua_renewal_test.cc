@@ -7,7 +7,7 @@
 #include <utility>
 
 #include <doctest/doctest.h>
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <dht/table_decorator.h>
 #include <dht/testing/fake_table.h>

@@ -7,7 +7,7 @@
 #include <stdexcept>
 
 #include <arpa/inet.h>
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <dht/server_options.h>
 #include <dht/text.h>

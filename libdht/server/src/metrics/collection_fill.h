@@ -9,7 +9,7 @@
 #include <optional>
 #include <utility>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <dht/log.h>
 #include <dht/scheduler.h>

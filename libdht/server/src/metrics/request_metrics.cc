@@ -1,6 +1,6 @@
 #include "metrics/request_metrics.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 namespace dhtd::metrics {
 

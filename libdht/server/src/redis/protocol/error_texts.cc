@@ -1,6 +1,6 @@
 #include "redis/protocol/error_texts.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <dht/error.h>
 

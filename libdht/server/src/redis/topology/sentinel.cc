@@ -3,7 +3,7 @@
 #include <memory>
 #include <utility>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include "access/account_broker.h"
 #include "pubsub/broker.h"

@@ -3,7 +3,7 @@
 #include <chrono>
 #include <utility>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include "access/account_broker.h"
 #include "redis/topology/slot_map.h"
