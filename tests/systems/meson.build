@@ -12,6 +12,7 @@ if get_option('all_checks')
     test(step, sh, args: [files('cross.sh'), step], env: {'DHT_TEST_DOWNLOADS': '1'}, suite: step, timeout: 3600,
          priority: 10)
   endforeach
+  test('newest', sh, args: files('newest.sh'), suite: 'newest', timeout: 3600, priority: 10)
   test('rocksdb_versions', sh, args: files('rocksdb.sh'), env: {'DHT_TEST_DOWNLOADS': '1'},
        depends: [doctest_main, dht_testing_lib, dht_lib], suite: 'rocksdb', timeout: 3600, priority: 10)
 endif
