@@ -47,6 +47,20 @@ provide_newest_libraries() {
     asio fmt </dev/null
 }
 
+# For tests/systems/newest.sh, anew each time. Each library has a prefix of its own, so that none holds another back.
+provide_newest_packages() {
+  command -v micromamba >/dev/null || return 0  # the test is then skipped
+  prefix=$root/build/newest_packages
+  echo "Installing with micromamba into $prefix: the newest compiler and libraries"
+  rm -rf "$prefix"
+  set -- --quiet --yes --override-channels --channel conda-forge
+  micromamba create "$@" --prefix "$prefix/tools" gxx meson </dev/null || return 1
+  for package in asio cli11 fmt gnutls libcurl libjemalloc nlohmann_json rocksdb simdjson spdlog; do
+    micromamba create "$@" --prefix "$prefix/libraries/$package" --no-deps "$package" </dev/null || return 1
+  done
+  touch "$prefix/complete"
+}
+
 # For tests/bench/compare.sh. Debian 12 has neither server.
 provide_peers() {
   PATH=$PATH:$root/build/peers/bin
@@ -97,6 +111,7 @@ for step in "$@"; do
     compare) provide_peers ;;
     deploy | deploy_long) unpack_packages "$root/build/unpacked" $packages_to_monitor ;;
     lint) provide_fast_clang_tidy && install_npm_packages tests/lint build/lint && provide_ruff ;;
+    newest) provide_newest_packages ;;
     package) provide_newest_libraries ;;
     redis_long) install_npm_packages tests/redis/clients build/redis ;;
     ui | ui_long) install_npm_packages tests/ui build/ui ;;

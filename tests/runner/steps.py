@@ -85,6 +85,7 @@ BEFORE_A_RELEASE = (
     Step("macos", "client, node and fakes compile and link for macOS; needs micromamba"),
     Step("arm64", "their unit tests under qemu, with musl and libc++; the server compiles; needs micromamba"),
     Step("rocksdb", "the durable storage with other versions of RocksDB; needs micromamba"),
+    Step("newest", "libraries, server and tool compile with the newest g++ and libraries; needs micromamba"),
     Step("upgrade_older", "clusters of the earlier releases, upgraded node by node"),
     Step("asan_long", "the long tests and scenarios, as in the step asan", ASAN, suites=("long",)),
     Step("asan_processes", "dhtd and dht as real processes, as in the step asan", ASAN,
@@ -100,8 +101,8 @@ GROUPS = {"all": EACH_CHANGE, "prerelease": BEFORE_A_RELEASE}
 
 # No test of these steps reads a *.md file, so they stay passed when only the manual changes.
 WITHOUT_THE_MANUAL = frozenset({"campaign", "long", "chaos", "redis_long", "security_long", "planted", "fuzz",
-                                "fuzz_long", "files", "debian13", "macos", "arm64", "rocksdb", "upgrade_older",
-                                "asan_long", "tsan_long", "headers", "bench"})
+                                "fuzz_long", "files", "debian13", "macos", "arm64", "rocksdb", "newest",
+                                "upgrade_older", "asan_long", "tsan_long", "headers", "bench"})
 # These steps need their packages already for their build.
 BUILT_WITH_PACKAGES = frozenset({"upgrade", "upgrade_older"})
 
