@@ -14,7 +14,7 @@ std::string encode(const Request<Kind>& message) {
 
 template <typename Kind>
 std::string encode(const Reply<Kind>& message) {
-  return std::string(encode_reply<Kind>(message.header, message.result));
+  return std::string(encode_reply<Kind>(message.header, message.result).bytes());
 }
 
 }  // namespace dht::request

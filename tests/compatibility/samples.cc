@@ -42,7 +42,7 @@ using Decoder = std::optional<Message> (*)(std::string_view);
 template <typename Message>
 std::string payload_of(const Message& message) {
   if constexpr (requires { encode_briefly(message); }) {
-    return std::string(encode_briefly(message));
+    return std::string(encode_briefly(message).bytes());
   } else {
     return encode(message);
   }

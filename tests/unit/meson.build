@@ -19,4 +19,5 @@ if not many_threads_only
   subdir('session')
   subdir('redis')
   subdir('import')
+  subdir('exit')
 endif

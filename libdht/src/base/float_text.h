@@ -28,7 +28,7 @@ inline constexpr std::size_t kLongestFloat = std::size_t{5} * 1024;
 
 /// The program's own locale may have a decimal comma.
 inline locale_t plain_locale() noexcept {
-  static const auto kPlainLocale = ::newlocale(LC_ALL_MASK, "C", nullptr);
+  static const ::locale_t kPlainLocale = ::newlocale(LC_ALL_MASK, "C", nullptr);
   return kPlainLocale;
 }
 

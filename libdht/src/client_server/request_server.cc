@@ -264,7 +264,8 @@ void RequestServer::reply(std::uint64_t request, const OpenRequest& open, std::e
     if (!error && open.known == version_of(result)) error = Errc::unchanged;
     if (error) result.reset();
   }
-  const std::string_view payload = request::encode_reply<Kind>(reply_header(request, error), result);
+  const wire::EncodedMessage reply = request::encode_reply<Kind>(reply_header(request, error), result);
+  const std::string_view payload = reply.bytes();
   const bool fits = host_.admit_reply(payload.size(), !open.may_write);
   host_.note_end(open.admission, fits ? error : Errc::overloaded, is_absent);
   fits ? wire::append_client_frame(output_, Kind::kTraits.reply_type, payload) : refuse(request, Errc::overloaded);

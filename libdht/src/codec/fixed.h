@@ -137,26 +137,33 @@ class FixedReader {
   bool ok_ = true;
 };
 
-/// Like `encode_fixed`, but the result is valid only until this thread calls the function again with a `write` of the
-/// same type.
-template <typename Write>
-std::string_view encode_fixed_briefly(Write write) {
-  constexpr std::size_t kLeastKept = 4 * 1024;
-  constexpr std::size_t kMostKept = 256 * 1024;
-  thread_local std::unique_ptr<char[]> memory;
-  thread_local std::size_t capacity = 0;
-  EncodedSize counter;
-  write(counter);
-  const std::size_t size = counter.size();
-  if (size > capacity || capacity > kMostKept) {
-    capacity = std::max(size, kLeastKept);
-    memory = std::make_unique_for_overwrite<char[]>(capacity);
+/// Like `encode_fixed`, but a short message needs no allocation. A buffer for each thread would be destroyed too early,
+/// because the destructor of a global or thread-local object may still send a message.
+class EncodedMessage {
+ public:
+  template <typename Fields>
+  explicit EncodedMessage(Fields fields) {
+    EncodedSize counter;
+    fields(counter);
+    const std::size_t size = counter.size();
+    if (size > sizeof short_) long_ = std::make_unique_for_overwrite<char[]>(size);
+    char* const memory = long_ ? long_.get() : short_;
+    FixedWriter out(memory, size);
+    fields(out);
+    DHT_ASSERT(out.left() == 0);
+    bytes_ = {memory, size};
   }
-  FixedWriter out(memory.get(), size);
-  write(out);
-  DHT_ASSERT(out.left() == 0);
-  return {memory.get(), size};
-}
+  EncodedMessage(const EncodedMessage&) = delete;
+  EncodedMessage& operator=(const EncodedMessage&) = delete;
+
+  /// Valid as long as this object.
+  std::string_view bytes() const noexcept { return bytes_; }
+
+ private:
+  std::string_view bytes_;
+  std::unique_ptr<char[]> long_;
+  char short_[2048];
+};
 
 /// Reads the number of elements, and then each element with `get`, which must take at least one byte. Reserves nothing,
 /// so a wrong number costs no memory.

@@ -4,6 +4,7 @@
 #include <set>
 #include <utility>
 
+#include "base/no_destructor.h"
 #include "leader/member_addresses.h"
 #include "map/node_roles.h"
 
@@ -55,9 +56,9 @@ MemberTracker::MemberTracker(NodeId self, const ClusterMap& map) : self_(self) {
 }
 
 const TrackedMember& MemberTracker::of(NodeId node) const {
-  static const TrackedMember kUnknown;
+  static const base::NoDestructor<TrackedMember> kUnknown;
   const auto found = records_.find(node);
-  return found != records_.end() ? found->second : kUnknown;
+  return found != records_.end() ? found->second : *kUnknown;
 }
 
 TrackedMember* MemberTracker::find(NodeId node) {

@@ -112,7 +112,7 @@ bool LeaseTable::is_alive(NodeId node, Instant now) const {
 bool LeaseTable::is_heard(NodeId node, Instant now) const { return node == self_ || now <= entry_of(node).alive_until; }
 
 const LeaseTable::Entry& LeaseTable::entry_of(NodeId node) const {
-  static const Entry kUnknown;
+  static constexpr Entry kUnknown{};
   const auto found = entries_.find(node);
   return found != entries_.end() ? found->second : kUnknown;
 }

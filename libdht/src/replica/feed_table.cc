@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/no_destructor.h"
 #include "base/prefix_search.h"
 
 namespace dht::replica {
@@ -111,9 +112,9 @@ FeedTable::Feeds::iterator FeedTable::erase(Feeds::iterator feed) noexcept {
 }
 
 const FeedTable::Group& FeedTable::group(std::uint64_t id) const noexcept {
-  static const Group kEmpty;
+  static const base::NoDestructor<Group> kEmpty;
   const auto found = groups_.find(id);
-  return found == groups_.end() ? kEmpty : found->second;
+  return found == groups_.end() ? *kEmpty : found->second;
 }
 
 void FeedTable::note_group_poll(std::uint64_t group, Instant now) noexcept {

@@ -74,7 +74,7 @@ struct Reply {
   typename Kind::Result result{};
 };
 
-/// For `wire::encode_fixed` or `wire::encode_fixed_briefly`.
+/// For `wire::encode_fixed` or `wire::EncodedMessage`.
 template <typename Kind>
 auto fields_of(const wire::RequestHeader& header, const Kind& request) {
   return [&header, &request](auto& out) {
@@ -88,10 +88,9 @@ std::string encode_request(const wire::RequestHeader& header, const Kind& reques
   return wire::encode_fixed(fields_of(header, request));
 }
 
-/// The result is valid until this thread encodes another reply.
 template <typename Kind>
-std::string_view encode_reply(const wire::ReplyHeader& header, const typename Kind::Result& result) {
-  return wire::encode_fixed_briefly([&](auto& out) {
+wire::EncodedMessage encode_reply(const wire::ReplyHeader& header, const typename Kind::Result& result) {
+  return wire::EncodedMessage([&](auto& out) {
     wire::put(out, header);
     Kind::put_result(out, result);
   });

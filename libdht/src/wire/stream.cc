@@ -149,12 +149,12 @@ std::string encode(const StreamAck& message) {
   return encode_fixed([&message](auto& out) { put(out, message); });
 }
 
-std::string_view encode_briefly(const StreamPiece& message) {
-  return encode_fixed_briefly([&message](auto& out) { put(out, message); });
+EncodedMessage encode_briefly(const StreamPiece& message) {
+  return EncodedMessage([&message](auto& out) { put(out, message); });
 }
 
-[[gnu::flatten]] std::string_view encode_briefly(const StreamAck& message) {
-  return encode_fixed_briefly([&message](auto& out) { put(out, message); });
+[[gnu::flatten]] EncodedMessage encode_briefly(const StreamAck& message) {
+  return EncodedMessage([&message](auto& out) { put(out, message); });
 }
 
 std::string encode_without_changes(const StreamPiece& message) {

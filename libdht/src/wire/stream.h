@@ -17,13 +17,13 @@ namespace dht::wire {
 
 std::string encode(const StreamPiece& message);
 std::string encode(const StreamAck& message);
-/// Like `encode`, but faster. The result is valid until the calling thread calls `encode_briefly` again.
-std::string_view encode_briefly(const StreamPiece& message);
+/// Like `encode`, but faster.
+EncodedMessage encode_briefly(const StreamPiece& message);
 /// Encodes the piece without `changes.encoded()`, which the caller sends after the result. `ends_with_changes` must be
 /// true for the piece.
 std::string encode_without_changes(const StreamPiece& message);
 bool ends_with_changes(const StreamPiece& message) noexcept;
-std::string_view encode_briefly(const StreamAck& message);
+EncodedMessage encode_briefly(const StreamAck& message);
 
 /// Returns nullopt if the bytes are not exactly one such message.
 std::optional<StreamPiece> decode_stream_piece(std::string_view bytes);

@@ -126,7 +126,7 @@ TEST_CASE("a result that does not fit the steps of its transaction is an unknown
     make_request(request::Transact{{&step, 1}}, {},
                  [&](std::error_code error, const TransactionResult&) { seen = error; })
         .complete({static_cast<std::uint16_t>(MessageType::transact_reply),
-                   request::encode_reply<request::Transact>({}, result)});
+                   request::encode_reply<request::Transact>({}, result).bytes()});
     return seen;
   };
   CHECK_FALSE(error_after({.steps = {sum}}));

@@ -131,7 +131,7 @@ TEST_CASE("encode_briefly() gives the same bytes as encode(), for messages of an
     CHECK((decode_reply<Get>(encode(reply))->result == reply.result));
     StreamPiece piece = sample_piece();
     piece.changes = {{.kind = StorageChange::Kind::put, .key = "k", .value = value, .version = 1}};
-    CHECK(encode_briefly(piece) == encode(piece));
+    CHECK(encode_briefly(piece).bytes() == encode(piece));
   }
 }
 

@@ -9,6 +9,7 @@
 
 #include "base/assert.h"
 #include "base/letter_case.h"
+#include "base/no_destructor.h"
 
 namespace dhtd::redis {
 namespace {
@@ -87,7 +88,7 @@ const Command& find_subcommand(const Command& parent, std::string_view name) {
 }  // namespace
 
 std::span<const Command> all_commands() {
-  static const auto commands = [] {
+  static const dht::base::NoDestructor commands([] {
     std::vector<Command> all;
     for (const auto part : {activity_commands(), bit_commands(),        cluster_commands(),   connection_commands(),
                             copying_commands(),  expiry_commands(),     hash_commands(),      introspection_commands(),
@@ -97,19 +98,19 @@ std::span<const Command> all_commands() {
       all.insert(all.end(), part.begin(), part.end());
     }
     return all;
-  }();
-  return commands;
+  }());
+  return *commands;
 }
 
 std::span<const metrics::OperationLabel> command_labels() {
-  static const auto labels = [] {
+  static const dht::base::NoDestructor labels([] {
     std::vector<metrics::OperationLabel> all;
     for (const Command& command : all_commands())
       all.push_back({command.name});
     all.push_back({"other"});
     return all;
-  }();
-  return labels;
+  }());
+  return *labels;
 }
 
 const Command* command_named(std::string_view name) { return look_up(name).command; }

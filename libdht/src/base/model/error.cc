@@ -1,5 +1,7 @@
 #include <dht/error.h>
 
+#include "base/no_destructor.h"
+
 namespace dht {
 
 namespace {
@@ -65,13 +67,8 @@ class ErrorCategory final : public std::error_category {
 }  // namespace
 
 const std::error_category& error_category() noexcept {
-  // Never destroyed, because the destructor of a global table still makes errors.
-  union Holder {
-    ErrorCategory category{};
-    ~Holder() {}
-  };
-  static const Holder holder{};
-  return holder.category;
+  static const base::NoDestructor<ErrorCategory> kCategory;
+  return *kCategory;
 }
 
 }  // namespace dht

@@ -47,7 +47,8 @@ void send_reply(Transport& transport, LinkId link, const ReplyHeader& header, ty
       rest = {value, *value};
     }
   }
-  const std::string_view payload = request::encode_reply<Kind>(header, result);
+  const wire::EncodedMessage reply = request::encode_reply<Kind>(header, result);
+  const std::string_view payload = reply.bytes();
   const std::size_t bytes = payload.size() + rest.bytes.size();
   if (is_refusable && bytes > kSmallReplyBytes && !transport.has_room_for_reply(link, bytes))
     return send_reply<Kind>(transport, link, reply_header(header.request, Errc::overloaded));

@@ -40,7 +40,7 @@ SendResult ReplicationStreams::send_piece(NodeId follower, const wire::StreamPie
   constexpr auto kType = static_cast<std::uint16_t>(wire::MessageType::stream_piece);
   const std::string_view changes = piece.changes.encoded();
   if (changes.size() < kLeastSharedBytes || !wire::ends_with_changes(piece)) {
-    return transport_.send(peer, Lane::replication, {kType, wire::encode_briefly(piece)});
+    return transport_.send(peer, Lane::replication, {kType, wire::encode_briefly(piece).bytes()});
   }
   const std::string front = wire::encode_without_changes(piece);
   const SharedBytes rest{std::make_shared<const wire::Changes>(piece.changes), changes};
@@ -69,8 +69,8 @@ void ReplicationStreams::watch_followers(PartitionId partition) {
 
 void ReplicationStreams::send_ack(LinkId link, const wire::StreamAck& ack) {
   // Ignore errors: the primary notices if the connection has broken.
-  const std::string_view payload = wire::encode_briefly(ack);
-  static_cast<void>(transport_.reply(link, {static_cast<std::uint16_t>(wire::MessageType::stream_ack), payload}));
+  constexpr auto kType = static_cast<std::uint16_t>(wire::MessageType::stream_ack);
+  static_cast<void>(transport_.reply(link, {kType, wire::encode_briefly(ack).bytes()}));
 }
 
 bool ReplicationStreams::on_piece(const LinkInfo& from, std::string_view payload) {

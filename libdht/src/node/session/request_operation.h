@@ -64,9 +64,7 @@ class RequestOperation final : public Operation {
                               {kType, wire::with_size_of(rest.bytes, encode_request(header, front)), &rest});
       }
     }
-    if constexpr (Kind::kTraits.origin == request::Traits::Origin::join)  // no thread should keep a batch's buffer
-      return transport.send(peer, Lane::request, {kType, encode_request(header, request_)});
-    return transport.send(peer, Lane::request, {kType, wire::encode_fixed_briefly(fields_of(header, request_))});
+    return transport.send(peer, Lane::request, {kType, wire::EncodedMessage(fields_of(header, request_)).bytes()});
   }
   std::size_t request_bytes() const override {
     wire::EncodedSize counter;

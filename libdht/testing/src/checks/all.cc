@@ -3,6 +3,7 @@
 
 #include <dht/testing/storage_checks.h>
 
+#include "base/no_destructor.h"
 #include "storage_tester.h"
 #include "transport/tester.h"
 
@@ -11,7 +12,7 @@ namespace dht::testing {
 bool StorageSubject::run_until(const std::function<bool()>& condition) { return checks::poll_until(condition); }
 
 std::span<const StorageCheck> storage_checks() {
-  static const std::vector<StorageCheck> all = [] {
+  static const base::NoDestructor all([] {
     std::vector<StorageCheck> made;
     for (const std::span<const StorageCheck> part :
          {checks::entry_checks(), checks::scan_checks(), checks::expiry_checks(), checks::eviction_checks(),
@@ -20,8 +21,8 @@ std::span<const StorageCheck> storage_checks() {
       made.insert(made.end(), part.begin(), part.end());
     }
     return made;
-  }();
-  return all;
+  }());
+  return *all;
 }
 
 bool applies(const StorageCheck& check, StorageSubject& subject, bool crashes) {
@@ -41,14 +42,14 @@ bool applies(const StorageCheck& check, StorageSubject& subject, bool crashes) {
 bool TransportSubject::run_until(const std::function<bool()>& condition) { return checks::poll_until(condition); }
 
 std::span<const TransportCheck> transport_checks() {
-  static const std::vector<TransportCheck> all = [] {
+  static const base::NoDestructor all([] {
     using namespace checks::transport;
     std::vector<TransportCheck> made;
     for (const std::span<const TransportCheck> part : {frame_checks(), connection_checks(), limit_checks()})
       made.insert(made.end(), part.begin(), part.end());
     return made;
-  }();
-  return all;
+  }());
+  return *all;
 }
 
 }  // namespace dht::testing
