@@ -50,6 +50,7 @@ if rocksdb_dep.found()
     'src/table_damage.cc',
     'src/table_verification.cc',
     'src/unsynced_marker.cc',
+    'src/recount.cc',
   )
   dht_rocksdb_lib = library('dht-rocksdb', dht_rocksdb_sources,
     include_directories: [dht_include, dht_rocksdb_include, dht_src], link_with: dht_lib,

@@ -253,7 +253,6 @@ void DurablePartition::count_expiring() try {
 /// A write that replaces an unreadable entry cannot delete the key of its expiry. Neither such a key nor an unreadable
 /// entry may hold up the expiry of other entries.
 bool DurablePartition::has_readable_entry(const ExpiryKeyView& expiry) {
-  if (!engine_.database.damage().is_found()) return true;
   std::optional<ReplacedEntry> found;
   find_replaced(expiry.position, expiry.key, ReadScope::disk, found);
   return found && found->expires_at_ms == expiry.expires_at_ms;
@@ -273,7 +272,9 @@ StorageScanResult DurablePartition::scan_expired_now(std::uint64_t up_to_ms, std
       engine_.database.malformed_entry();
       return false;
     }
-    if (expiry->expires_at_ms <= up_to_ms && !has_readable_entry(*expiry)) return true;
+    // Without damage a stale key is rare. A check of the first key ensures that each search makes progress.
+    const bool is_checked = chunk.entries.empty() || engine_.database.damage().is_found();
+    if (is_checked && expiry->expires_at_ms <= up_to_ms && !has_readable_entry(*expiry)) return true;
     first_ms = std::min(first_ms, expiry->expires_at_ms);
     if (expiry->expires_at_ms > up_to_ms || chunk.entries.size() == most) return false;
     chunk.entries.push_back({std::string(expiry->key), {.expires_at_ms = expiry->expires_at_ms}, expiry->position});

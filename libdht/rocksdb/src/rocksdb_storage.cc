@@ -7,6 +7,7 @@
 #include "base/integer_text.h"
 #include "directory.h"
 #include "open_error.h"
+#include "recount.h"
 #include "storage/built_in.h"
 
 namespace dht::rocks {
@@ -73,7 +74,7 @@ RocksdbStorage::RocksdbStorage(const RocksdbOptions& options, const Tuning& tuni
       cache_limit_bytes_(options.cache_bytes),
       database_(options, tuning),
       batches_(database_, database_.rocks().GetOptions().write_buffer_size / kBatchesInWriteBuffer),
-      closed_(database_.take_partitions()),
+      closed_(recount_after_damage(database_, batches_, options.log)),
       meter_(directory_, database_, batches_),
       options_(database_.rocks()),
       reclaimer_(database_, meter_, options_, tuning.reclaim, sum_of(closed_)),

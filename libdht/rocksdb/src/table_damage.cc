@@ -15,6 +15,14 @@ namespace {
 constexpr std::string_view kTableEnding = ".sst";
 
 std::string damage_path(const std::string& directory) { return directory + "/damaged"; }
+std::string recount_path(const std::string& directory) { return directory + "/recount"; }
+
+bool write_durably(const std::string& directory, const std::string& path, std::string_view bytes) {
+  const FileHandle file(::open(path.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0644));
+  if (!file || ::write(file.number(), bytes.data(), bytes.size()) != std::ssize(bytes)) return false;
+  const FileHandle parent(::open(directory.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
+  return parent && ::fsync(file.number()) == 0 && ::fsync(parent.number()) == 0;
+}
 
 void erase_each(std::string& text, std::string_view part) {
   for (std::size_t at = text.find(part); at != std::string::npos; at = text.find(part, at))
@@ -74,14 +82,17 @@ std::string TableDamage::text() const {
 
 void TableDamage::save() {
   const std::lock_guard lock(saving_mutex_);
+  if (is_found_ && !has_saved_recount_) has_saved_recount_ = write_durably(directory_, recount_path(directory_), "");
   const std::string found = text();
-  if (found == saved_) return;
   // A full disk leaves an empty file, which still says that there is damage.
-  const FileHandle file(::open(damage_path(directory_).c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0644));
-  const std::string line = found + '\n';
-  if (!file || ::write(file.number(), line.data(), line.size()) != std::ssize(line)) return;
-  const FileHandle directory(::open(directory_.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
-  if (directory && ::fsync(file.number()) == 0 && ::fsync(directory.number()) == 0) saved_ = found;
+  if (found != saved_ && write_durably(directory_, damage_path(directory_), found + '\n')) saved_ = found;
+}
+
+bool TableDamage::needs_recount() const { return !is_found_ && ::access(recount_path(directory_).c_str(), F_OK) == 0; }
+
+void TableDamage::note_recounted() {
+  const std::lock_guard lock(saving_mutex_);
+  if (!is_found_) ::unlink(recount_path(directory_).c_str());
 }
 
 }  // namespace dht::rocks

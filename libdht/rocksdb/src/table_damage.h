@@ -1,4 +1,5 @@
 // TableDamage: the first damage that was found in a table file. The file `damaged` keeps it for later processes.
+// The empty file `recount` comes with it, and stays when the operator deletes `damaged`: see recount.h.
 //
 // Thread rule: may be used from any thread. Only `is_found` and `text` never wait for the disk.
 #pragma once
@@ -17,11 +18,15 @@ class TableDamage {
 
   /// `cause` is the text of RocksDB's error. It replaces an earlier cause only if that names no file.
   void note(std::string_view cause);
-  /// Writes the file if that is due. Call this regularly, because the disk may have been full.
+  /// Writes the files if that is due. Call this regularly, because the disk may have been full.
   void save();
   bool is_found() const noexcept { return is_found_; }
   /// See `Storage::damage`.
   std::string text() const;
+  /// True if there was damage, and is none now.
+  bool needs_recount() const;
+  /// Call this when the results of the recount are durable.
+  void note_recounted();
 
  private:
   const std::string directory_;
@@ -30,6 +35,7 @@ class TableDamage {
   std::string text_;
   std::mutex saving_mutex_;
   std::string saved_;
+  bool has_saved_recount_ = false;
 };
 
 }  // namespace dht::rocks

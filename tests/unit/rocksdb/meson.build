@@ -14,6 +14,7 @@ if dht_rocksdb_dep.found()
       'node_test.cc',
       'opening_test.cc',
       'reclaim_policy_test.cc',
+      'recount_test.cc',
       'rocksdb_checks_test.cc',
       'size_test.cc',
       'small_entries_test.cc',
