@@ -1,6 +1,7 @@
 #include "http_client.h"
 
 #include <algorithm>
+#include <array>
 #include <cctype>
 #include <chrono>
 #include <exception>
@@ -110,6 +111,30 @@ ExitCode exit_code_of(long status, std::string_view error) {
   if (status == 400) return ExitCode::bad_usage;
   if (status == 503 || status == 408 || error == "unreachable") return ExitCode::unavailable;
   return status == 502 || status == 504 ? ExitCode::outcome_unknown : ExitCode::refused;
+}
+
+/// Returns an empty string if the field is missing or no string, as in the JSON of a proxy.
+std::string text_field(const Json& object, const char* name) {
+  return object.contains(name) && object.at(name).is_string() ? object.at(name).get<std::string>() : "";
+}
+
+/// True for a 408 or 5xx without one of dhtd's error codes. A proxy sends these even if it has passed the request on.
+bool is_proxy_failure(const NodeAnswer& answer) {
+  constexpr auto kCodesOfNodes = std::to_array<std::string_view>(
+      {"too_slow", "internal", "handler_failed", "not_implemented", "bad_report", "not_applied", "no_cluster",
+       "overloaded", "stopped", "cancelled", "unreachable", "cluster_changed", "not_safe_to_stop", "outcome_unknown",
+       "version_not_supported", "out_of_memory"});
+  return (answer.status == 408 || answer.status >= 500) &&
+         std::ranges::count(kCodesOfNodes, text_field(parse_json(answer.body), "error")) == 0;
+}
+
+CommandError proxy_failure(const std::string& address, long status, const NodeRequest& request) {
+  const std::string cause =
+      fmt::format("The answer from {} has the status {} without an error code of dhtd, so a proxy may have sent it.",
+                  address, status);
+  if (request.method == "GET" || request.is_repeatable)
+    return {ExitCode::unavailable, cause + " Try again, or check the proxy and --server.", status};
+  return {ExitCode::outcome_unknown, cause + " The node may have applied the request, or may still do so.", status};
 }
 
 }  // namespace
@@ -259,6 +284,7 @@ NodeAnswer HttpClient::send_once(const NodeRequest& request, bool& has_passed_on
   if (code != CURLE_OK) throw describe_failure(code, detail, request);
   NodeAnswer& answer = transfer.answer;
   curl_easy_getinfo(curl, CURLINFO_RESPONSE_CODE, &answer.status);
+  if (is_proxy_failure(answer)) throw proxy_failure(server_.address, answer.status, request);
   if (answer.status / 100 != 2 && answer.status != 304) throw to_command_error(answer.status, answer.body);
   return std::move(answer);
 }
@@ -312,15 +338,16 @@ Json parse_json(std::string_view text) {
 
 CommandError to_command_error(long status, std::string_view json) {
   const Json failure = parse_json(json);
-  if (!failure.contains("message")) {
+  std::string message = text_field(failure, "message");
+  if (message.empty()) {
     return {exit_code_of(status, ""),
             fmt::format("The answer has the status {}, and does not come from a dhtd. Check --server.", status),
             status};
   }
-  std::string message = failure.at("message");
+  const std::string error = text_field(failure, "error");
   if (status == 401) message += " dht takes the token from DHT_TOKEN or --token-file.";
-  if (failure.value("error", "") == "tls_required") message += " dht also uses TLS with --tls-authority.";
-  return {exit_code_of(status, failure.value("error", "")), message, status};
+  if (error == "tls_required") message += " dht also uses TLS with --tls-authority.";
+  return {exit_code_of(status, error), message, status};
 }
 
 std::string percent_encode(std::string_view bytes) {

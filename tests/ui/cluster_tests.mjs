@@ -106,6 +106,19 @@ export function clusterTests() {
     await visit(seeker, (page) => shows(page, '#health', 'Looking for a cluster'));
   });
 
+  it('does not take the 503 of a proxy for the answer of a node', async (test) => {
+    await visit(await startNode(test), async (page) => {
+      let answer;
+      await page.route('**/dht/status', (route) => (answer ? route.fulfill(answer) : route.continue()));
+      for (answer of [
+        { status: 503, body: 'upstream connect error' },
+        { status: 500, json: { error: 'Internal Server Error', message: 'Nothing was changed.' } },
+      ]) {
+        await page.locator('#alert', { hasText: `status ${answer.status} without an error code of dhtd` }).waitFor();
+      }
+    });
+  });
+
   // A real move may be over between two requests of the page, so this test supplies the node's answers.
   it('shows a join, and one troubled partition of 16384', async (test) => {
     const healthy = { state: 'healthy', moving: false, primary: 'a' };

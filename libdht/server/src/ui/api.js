@@ -8,7 +8,7 @@ const WAIT_SECONDS = 20;
 const KEYS_PER_PAGE = 100;
 const MOST_VALUE_BYTES = 16 * 1024;
 
-/** An error that the node has answered. */
+/** An error that the node, or a proxy in front of it, has answered. */
 export class Refusal extends Error {
   constructor(status, { error, message }) {
     super(message);
@@ -18,6 +18,16 @@ export class Refusal extends Error {
 }
 
 export const explain = (error) => (error instanceof Refusal ? error.message : 'No answer from the node.');
+
+/** A 5xx without an error code of dhtd comes from a proxy, so it tells nothing about the node or the request. */
+async function refusalOf(response) {
+  const { status } = response;
+  const body = await response.json().catch(() => null);
+  const hasCode = typeof body?.error === 'string' && /^[a-z_]+$/.test(body.error) && typeof body.message === 'string';
+  if (hasCode) return new Refusal(status, body);
+  const message = `The response has the status ${status} without an error code of dhtd, so a proxy may have sent it.`;
+  return status >= 500 ? new Refusal(status, { message }) : new Error(message);
+}
 
 async function request(path, { seconds = ANSWER_SECONDS, signal, headers, ...options } = {}) {
   const timeout = AbortSignal.timeout(seconds * 1000);
@@ -29,7 +39,7 @@ async function request(path, { seconds = ANSWER_SECONDS, signal, headers, ...opt
     cache: 'no-store',
     signal: signal ? AbortSignal.any([signal, timeout]) : timeout,
   });
-  if (response.status >= 400) throw new Refusal(response.status, await response.json());
+  if (response.status >= 400) throw await refusalOf(response);
   return response;
 }
 
