@@ -205,6 +205,11 @@ bool TargetLayout::track_changes(const ClusterMap& map) {
   for (const std::size_t changed : map.partitions.differing_indices(last_seen_)) {
     const auto p = static_cast<PartitionId>(changed);
     if (!leads_to_target(p, map.partitions[p])) return false;
+    // A node that is leaving or draining is in the target only to keep its copy. It must not get a new one.
+    const auto is_outdated = [&](NodeId node) {
+      return !std::ranges::binary_search(members_, node, {}, &ZonedMember::id) && !map.partitions[p].is_held_by(node);
+    };
+    if (std::ranges::any_of(everybody(target_[p]), is_outdated)) note_room_news();
     unsettled_.erase(p);
     if (!is_settled(p, map.partitions[p])) unsettled_.insert(p);
   }

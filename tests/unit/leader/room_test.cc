@@ -73,5 +73,55 @@ TEST_CASE("after a member has ended a copy, the leader waits for clearly more ro
   CHECK(learners_of(bench.map(), NodeId{3}) == 1);
 }
 
+/// The only partition has three copies, and a minimum of two. Node 2 is the member without a copy.
+LeaderBench bench_with_minimum(std::uint64_t primary, std::vector<NodeId> backups) {
+  ClusterMap map = durable(copied_map(4, 3, 1));
+  map.least_protocol = kCopiesProtocol;
+  map.copies = {.replicas = 3, .minimum = 2, .wanted_minimum = 2};
+  map.partitions.edit(0).primary = NodeId{primary};
+  map.partitions.edit(0).backups = std::move(backups);
+  return LeaderBench(std::move(map));
+}
+
+void fill_disk_of_node_2(LeaderBench& bench) {
+  for (const NodeRecord& node : bench.map().nodes)
+    bench.reports[node.id.value] = report_of_disk(60'000, 60'000, 1);
+  bench.reports[2] = report_of_disk(120'000, 0, 0);
+  bench.know_newest_map = true;
+  bench.pass(LeaderBench::kMoment);
+  bench.choose_all();
+}
+
+TEST_CASE("a leaving member that has kept a copy for lack of room gets no new one when it loses that copy") {
+  LeaderBench bench = bench_with_minimum(1, {NodeId{3}, NodeId{4}});
+  fill_disk_of_node_2(bench);
+  bench.let_die(4);
+  bench.leave(3);
+  bench.choose_all();
+  REQUIRE(bench.state(3) == NodeState::leaving);
+  REQUIRE(bench.partition(0).has_backup(NodeId{3}));
+  bench.report_of(0).lost_backups = bench.partition(0).backups;
+  bench.heartbeat(1);
+  bench.choose_all();
+  bench.pass(2 * LeaderBench::kLease);
+  bench.choose_all();
+  CHECK(bench.partition(0).backups.empty());
+  CHECK(bench.partition(0).learners.empty());
+}
+
+TEST_CASE("for the minimum, a hand-over keeps the leaving primary rather than a backup that is down") {
+  LeaderBench bench = bench_with_minimum(4, {NodeId{1}, NodeId{3}});
+  fill_disk_of_node_2(bench);
+  bench.let_die(3);
+  bench.leave(4);
+  bench.choose_all();
+  bench.pass(LeaderBench::kMoment);
+  REQUIRE_FALSE(bench.ordered.empty());
+  bench.report_stopped(0);
+  bench.choose_all();
+  CHECK(bench.partition(0).primary == NodeId{1});
+  CHECK(bench.partition(0).backups == std::vector{NodeId{4}});
+}
+
 }  // namespace
 }  // namespace dht::testing
