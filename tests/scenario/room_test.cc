@@ -154,6 +154,30 @@ TEST_CASE("a small node without a weight takes what fits, and its join ends") {
   CHECK_NOTHROW(scenario::fill(cluster, 0, "new", 100));
 }
 
+TEST_CASE("writes that pile up behind a complete copy do not fill the learner above its level") {
+  NodeOptions options = limited();
+  options.partitions = 1;
+  Cluster cluster{{.nodes = 1, .node = options}};
+  cluster.table(0).put("first", "v");
+  options.max_memory_bytes = kLimitBytes / 10;
+  const std::size_t small = cluster.add_node(options);
+  cluster.network().slow_one_way(cluster.address(small), cluster.address(0), 50ms);
+  cluster.join(small, 0);
+  REQUIRE(cluster.run_until([&] { return !cluster.node(0).map()->partitions[0].learners.empty(); }, 10s));
+  cluster.run_for(10ms);  // the copy is complete, and its acknowledgement is on its way
+  for (int i = 0; i < 100; ++i)
+    cluster.table(0).put("k" + std::to_string(i), std::string(kValueBytes, 'v'));
+  std::uint64_t most_bytes = 0;
+  for (int i = 0; i < 200; ++i) {
+    cluster.run_for(1ms);
+    most_bytes = std::max(most_bytes, space_of(cluster, small).used_bytes);
+  }
+  CHECK(most_bytes > options.max_memory_bytes / 2);
+  CHECK(most_bytes <= options.max_memory_bytes + kValueBytes);
+  CHECK(rests(cluster));
+  CHECK(warning_of(cluster, no_room_for_copies).count == 1);
+}
+
 TEST_CASE("a node whose entries do not fit fails to join, and keeps them") {
   Cluster cluster{{.nodes = 2, .node = limited(kLimitBytes / 2)}};
   bool is_foreseen = true;

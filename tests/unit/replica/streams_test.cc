@@ -74,6 +74,26 @@ TEST_CASE("a copy asks for one chunk at a time, and goes on when it is given one
   CHECK(primary.replica().report().level.empty());
 }
 
+TEST_CASE("a complete learner without room refuses a write, unless the write waits for it") {
+  for (const bool is_counted : {false, true}) {
+    Host primary;
+    Host learner;
+    primary.serve(1);
+    primary.put("a", "0");
+    primary.configure({{kLearner, 5}});
+    for (auto& sent : std::exchange(primary.pieces, {}))
+      learner.on_piece(std::move(sent.piece));
+    REQUIRE(learner.replica().usable_at());
+    if (is_counted) deliver(primary, learner);
+    learner.has_room = false;
+    CHECK(primary.put("b", "1")->is_there() == !is_counted);
+    deliver(primary, learner);
+    CHECK(learner.value("b") == (is_counted ? "1" : "(none)"));
+    CHECK(primary.replica().report().level.empty() == !is_counted);
+    CHECK(primary.replica().report().lost.empty() == is_counted);
+  }
+}
+
 TEST_CASE("a chunk for a stream that has ended meanwhile is not read") {
   Host primary(kSmall);
   primary.serve(1);

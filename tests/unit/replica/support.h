@@ -197,6 +197,7 @@ class Host final : public ReplicaRunner {
   std::uint64_t correction_ms = 0;   ///< how far a leader has set the cluster's time ahead of `now_ms`
   std::uint64_t lease_since_ms = 0;  ///< since when the host has a lease
   std::uint64_t uncertainty_ms = 0;
+  bool has_room = true;  ///< for the changes of a copy
 
   Replica& replica() { return replica_; }
   PrimaryRole& primary() {
@@ -207,6 +208,10 @@ class Host final : public ReplicaRunner {
   void reenter(PartitionId partition, Step step) override {
     REQUIRE(partition == kPartition);
     in_step([&](ReplicaActions& effects) { step(replica_, effects); });
+  }
+
+  bool admits_to_copy(const PartitionCopy&, const wire::Changes& changes) override {
+    return has_room || changes.empty();
   }
 
   void serve(Epoch epoch, const std::vector<LearnerRecord>& learners = {}) {

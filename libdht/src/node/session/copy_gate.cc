@@ -20,7 +20,12 @@ CopyPurpose purpose_of(const replica::PartitionCopy& copy, const ClusterMap& map
     return node != self && cluster::is_active(map, node) && !memory.is_draining(node);
   };
   const auto runs = [&](NodeId node) { return !cluster::is_down(map, node); };
-  const std::size_t needed = copy.usable_at() ? map.replicas() : map.copies.wanted_minimum;
+  // A new copy is usable, too, when it is complete.
+  const auto has_old_copy = [self](const LearnerRecord& learner) {
+    return learner.node == self && learner.has_old_copy;
+  };
+  const bool catches_up = copy.usable_at() && (!copy.is_complete || std::ranges::any_of(record.learners, has_old_copy));
+  const std::size_t needed = catches_up ? map.replicas() : map.copies.wanted_minimum;
   if (cluster::count_holders(record, stays) < needed) return CopyPurpose::rescue;
   return cluster::count_holders(record, runs) < map.replicas() ? CopyPurpose::repair : CopyPurpose::rebalance;
 }

@@ -20,7 +20,7 @@ class CopyGate {
   CopyGate(const PartitionTable& table, const MemoryLimit& memory, Membership& membership)
       : table_(table), memory_(memory), membership_(membership) {}
 
-  /// False if the learner must end its incomplete copy. Call it just before the changes are stored, because pieces that
+  /// False if the learner must end its copy. Call it just before the changes are stored, because pieces that
   /// wait for the storage are not among its used bytes.
   bool admits(const replica::PartitionCopy& copy, const wire::Changes& changes);
   /// See `CopyReport::given_up`.

@@ -11,9 +11,11 @@
 namespace dht::replica {
 namespace {
 
-/// A complete copy takes every piece, because writes wait for it.
+/// A copy takes every piece once writes wait for it, because the leader may then have made it a backup. Until then the
+/// primary tells a complete learner of no committed change (`Followers::send`).
 bool lacks_room(const PartitionCopy& copy, const wire::StreamPiece& piece) {
-  return !copy.is_complete && !copy.storage.runner().admits_to_copy(copy, piece.changes);
+  const bool is_counted = copy.is_complete && (copy.role != Role::learner || piece.committed != 0);
+  return !is_counted && !copy.storage.runner().admits_to_copy(copy, piece.changes);
 }
 
 }  // namespace

@@ -110,7 +110,8 @@ void Followers::send_change(const ReplicationLog::LoggedChange& change, const st
 
 void Followers::send(StreamSender& stream, wire::StreamPiece piece, ReplicaActions& effects) {
   piece.last_version = copy_.clock.last();
-  piece.committed = copy_.committed;
+  // Writes that do not wait for a complete learner can pile up without bound, so it must check that they fit.
+  piece.committed = stream.is_counted() || stream.is_scanning() ? copy_.committed : 0;
   effects.pieces.push_back({stream.follower(), stream.next_piece(std::move(piece))});
   if (stream.is_interrupted()) effects.pieces.pop_back();
 }

@@ -92,6 +92,8 @@ class StreamSender {
   std::size_t chunk_bytes_in_flight(std::size_t chunk_bytes) const noexcept {
     return unacknowledged_chunk_bytes_ + (chunk_under_way_ && is_chunk_granted_ ? chunk_bytes : 0);
   }
+  /// True from the beginning of a copy or a comparison until its last piece is sent.
+  bool is_scanning() const noexcept { return is_copying_ && scan_end_ == 0; }
   ScanCursor cursor() const noexcept { return cursor_; }
   void begin_chunk() noexcept {
     chunk_under_way_ = true;
