@@ -16,10 +16,14 @@ foreach seed : is_sanitized ? [] : ['665171713528', '665171704366', '75066210659
 endforeach
 # Above 16 members, nodes ask only samples, and only the voters store claims.
 test('sim_large', sim, args: ['--nodes', '24', '--runs', is_sanitized ? '1' : '10'], suite: 'sim', timeout: 300)
+# A mix has too few runs of the rare kinds, so each kind has a campaign. `sim_program` checks that none is missing.
+campaign_runs = {'chaos': '14000', 'liveness': '4000', 'room': '20000', 'damage': '4000', 'twins': '4000', 'leavers': '4000'}
 if get_option('all_checks')
-  # It is the likeliest to fail, so it runs first and shows each failed seed at once.
-  test('sim_campaign_long', sh, args: [files('fresh_campaign.sh'), sim, '20000'], suite: 'campaign', timeout: 0,
-       is_parallel: false, priority: 30, verbose: true)
+  # These are the likeliest to fail, so they run first and show each failed seed at once.
+  foreach kind, runs : campaign_runs
+    test('sim_campaign_' + kind, sh, args: [files('fresh_campaign.sh'), sim, runs, '--kind', kind], suite: 'campaign',
+         timeout: 0, is_parallel: false, priority: 30, verbose: true)
+  endforeach
   test('sim_large_long', sim, args: ['--nodes', '24', '--first', '11', '--runs', '30'], suite: 'campaign', timeout: 300)
   foreach seed : ['1008', '1038']
     test('sim_hundred_' + seed, sim, args: ['--nodes', '100', '--first', seed, '--runs', '1'], suite: 'campaign',
@@ -27,6 +31,7 @@ if get_option('all_checks')
   endforeach
 endif
 test('sim_program', executable('sim_test', sim_parts + files('sim_test.cc'),
+                               cpp_args: '-DCAMPAIGN_KINDS="@0@"'.format(','.join(campaign_runs.keys())),
                                dependencies: [dht_testing_dep, doctest_main_dep, fmt_dep], override_options: in_units), suite: 'sim')
 
 subdir('register')

@@ -29,7 +29,6 @@ const std::string_view kUsage =
 namespace {
 
 using dht::testing::FaultSet;
-using dht::testing::RunKind;
 using dht::testing::RunSizes;
 
 std::optional<std::uint64_t> to_number(std::string_view text) {
@@ -74,13 +73,7 @@ std::string set(Options& options, std::string_view flag, std::string_view value)
     return options.frozen_fault ? "" : fmt::format("\"{}\" is no frozen fault; see --list-faults", value);
   }
   if (flag == "--kind") {
-    using enum RunKind;
-    for (const auto& [name, kind] : {std::pair("chaos", chaos),
-                                     {"liveness", liveness},
-                                     {"room", room},
-                                     {"damage", damage},
-                                     {"twins", twins},
-                                     {"leavers", leavers}}) {
+    for (const auto& [name, kind] : kKinds) {
       if (value != name) continue;
       options.kind = kind;
       return "";

@@ -3,15 +3,27 @@
 // Thread rule: plain values.
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include <dht/testing/simulation.h>
 
 namespace sim {
+
+/// The values of `--kind`, in alphabetical order.
+inline constexpr std::array<std::pair<std::string_view, dht::testing::RunKind>, 6> kKinds{{
+    {"chaos", dht::testing::RunKind::chaos},
+    {"damage", dht::testing::RunKind::damage},
+    {"leavers", dht::testing::RunKind::leavers},
+    {"liveness", dht::testing::RunKind::liveness},
+    {"room", dht::testing::RunKind::room},
+    {"twins", dht::testing::RunKind::twins},
+}};
 
 struct Options {
   enum class Task { campaign, replay, list_faults, help };

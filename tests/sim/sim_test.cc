@@ -4,6 +4,7 @@
 #include <cstdio>
 #include <cstdlib>
 #include <map>
+#include <string>
 #include <vector>
 
 #include <doctest/doctest.h>
@@ -58,6 +59,13 @@ TEST_CASE("the kind and the sizes of runs are chosen by name") {
   CHECK(parse({"--kind", "calm"}).complaint == "--kind cannot be calm");
   CHECK(parse({"--sizes", "huge"}).complaint == "--sizes cannot be huge");
   CHECK(parse({"--frozen", "join"}).complaint == "\"join\" is no frozen fault; see --list-faults");
+}
+
+TEST_CASE("the release command has a campaign for each kind of run") {
+  std::string names;
+  for (const auto& [name, kind] : sim::kKinds)
+    names.append(names.empty() ? "" : ",").append(name);
+  CHECK(names == CAMPAIGN_KINDS);  // from meson.build
 }
 
 TEST_CASE("invalid options get an error message") {
