@@ -5,6 +5,7 @@
 
 #include "leader/move_driver.h"
 #include "map/copy_rules.h"
+#include "map/node_roles.h"
 
 namespace dht::cluster {
 namespace {
@@ -202,7 +203,8 @@ void MoveDriver::begin_partition(PartitionId p, const PartitionReport* report, c
     std::uint32_t& to = under_way[node];
     const bool has_room = (from < max_moves_per_node_ || overtakes) && to < max_moves_per_node_;
     if (is_held_off(node, inputs.now) || is_busy || node != wanted.front() || !has_room) continue;
-    if (record.has_learner(node)) continue;  // it stands in for a node behind a broken link, and has begun
+    if (record.has_learner(node)) continue;        // it stands in for a node behind a broken link, and has begun
+    if (!is_active(change.map(), node)) continue;  // the target is outdated
     // A full copy erases the learner's entries first. Below the minimum these may be the only others, so the primary
     // must ask for an old copy, whatever the member has reported.
     change.add_learner(p, node, has_old_copy(node) || is_short);

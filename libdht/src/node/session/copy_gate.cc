@@ -20,10 +20,10 @@ CopyPurpose purpose_of(const replica::PartitionCopy& copy, const ClusterMap& map
     return node != self && cluster::is_active(map, node) && !memory.is_draining(node);
   };
   const auto runs = [&](NodeId node) { return !cluster::is_down(map, node); };
-  // A new copy is usable, too, when it is complete.
   const auto has_old_copy = [self](const LearnerRecord& learner) {
     return learner.node == self && learner.has_old_copy;
   };
+  // A new copy is usable, too, when it is complete. From then on only the map tells it from an old copy.
   const bool catches_up = copy.usable_at() && (!copy.is_complete || std::ranges::any_of(record.learners, has_old_copy));
   const std::size_t needed = catches_up ? map.replicas() : map.copies.wanted_minimum;
   if (cluster::count_holders(record, stays) < needed) return CopyPurpose::rescue;

@@ -12,9 +12,10 @@ namespace dht::replica {
 namespace {
 
 /// A copy takes every piece once writes wait for it, because the leader may then have made it a backup. Until then the
-/// primary tells a complete learner of no committed change (`Followers::send`).
+/// primary sends a complete learner `committed = 0`. A backup's stream has no `since`, and may come before the map.
 bool lacks_room(const PartitionCopy& copy, const wire::StreamPiece& piece) {
-  const bool is_counted = copy.is_complete && (copy.role != Role::learner || piece.committed != 0);
+  const bool is_backup = copy.role != Role::learner || piece.stream.since == 0;
+  const bool is_counted = copy.is_complete && (is_backup || piece.committed != 0);
   return !is_counted && !copy.storage.runner().admits_to_copy(copy, piece.changes);
 }
 

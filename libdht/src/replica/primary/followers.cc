@@ -110,7 +110,7 @@ void Followers::send_change(const ReplicationLog::LoggedChange& change, const st
 
 void Followers::send(StreamSender& stream, wire::StreamPiece piece, ReplicaActions& effects) {
   piece.last_version = copy_.clock.last();
-  // Writes that do not wait for a complete learner can pile up without bound, so it must check that they fit.
+  // Zero tells a complete learner to check its room, because writes do not wait for it yet and can pile up.
   piece.committed = stream.is_counted() || stream.is_scanning() ? copy_.committed : 0;
   effects.pieces.push_back({stream.follower(), stream.next_piece(std::move(piece))});
   if (stream.is_interrupted()) effects.pieces.pop_back();
