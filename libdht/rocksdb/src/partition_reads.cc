@@ -272,7 +272,7 @@ StorageScanResult DurablePartition::scan_expired_now(std::uint64_t up_to_ms, std
       engine_.database.malformed_entry();
       return false;
     }
-    // Without damage a stale key is rare. A check of the first key ensures that each search makes progress.
+    // Without damage only the first key is checked: that is cheap, and each search still makes progress.
     const bool is_checked = chunk.entries.empty() || engine_.database.damage().is_found();
     if (is_checked && expiry->expires_at_ms <= up_to_ms && !has_readable_entry(*expiry)) return true;
     first_ms = std::min(first_ms, expiry->expires_at_ms);

@@ -45,7 +45,11 @@ bool find_stale_expiries(Database& database, StoredPartitionId name, Recount& re
   const std::string begin = expiries_from(name, 0);
   const std::string end = expiries_from(name, PartitionStorage::kNeverExpires);
   std::uint64_t keys = 0;
-  if (database.scan(begin, end, [&](std::string_view, std::string_view) { return ++keys != 0; })) return false;
+  const auto count_key = [&](std::string_view, std::string_view) {
+    ++keys;
+    return true;
+  };
+  if (database.scan(begin, end, count_key)) return false;
   return !database.scan(begin, end, [&](std::string_view key, std::string_view) {
     if (keys <= recount.expiring + recount.stale_expiries.size()) return false;
     if (is_stale_expiry(database, name, key)) recount.stale_expiries.emplace_back(key);
