@@ -88,6 +88,10 @@ void MoveDriver::finish(const ClusterMap& chosen, const MoveInputs& inputs, MapC
                 [&](const auto& entry) { return chosen.partitions[entry.first].epoch != entry.second.epoch; });
   std::erase_if(back_offs_, [&](const auto& entry) { return chosen.find(entry.first) == nullptr; });
   if (change.map().replicas() < chosen.replicas()) lowered_at_ = chosen.revision + 1;
+  for (const NodeRecord& node : change.map().nodes) {
+    if (node.state == NodeState::leaving && chosen.find(node.id)->state != node.state)
+      leave_begun_at_ = chosen.revision + 1;
+  }
   awaits_answers_ = false;
   awaits_weights_ = std::ranges::any_of(inputs.members.all(), [&](const auto& item) {
     return !item.second.reported_at && is_target(change.map(), item.first, inputs);
@@ -162,7 +166,7 @@ void MoveDriver::finish_stopped(const PartitionStatus& at, const MoveInputs& inp
   }
   std::vector<NodeId> staying;
   const std::size_t wanted = std::max<std::size_t>(change.map().replicas() - 1,
-                                                   have_answered(*at.target, inputs) ? 0 : at.record.backups.size());
+                                                   have_answered(at.partition, inputs) ? 0 : at.record.backups.size());
   // A member that steps aside can stay a backup. It is removed only when a write has to wait for it.
   const auto can_stay = [&](NodeId node) {
     return is_target(change.map(), node, inputs) ||
@@ -238,7 +242,7 @@ void MoveDriver::promote(const PartitionStatus& at, const MoveInputs& inputs, Ma
 void MoveDriver::trim(const PartitionStatus& at, const MoveInputs& inputs, MapChange& change) {
   const PartitionRecord record = change.map().partitions[at.partition];
   if (!is_complete(record, *at.target) || inputs.members.of(record.primary).has_hole(at.partition)) return;
-  if (!have_answered(*at.target, inputs)) {
+  if (!have_answered(at.partition, inputs)) {
     awaits_answers_ = true;
     return;
   }
@@ -258,10 +262,13 @@ void MoveDriver::trim(const PartitionStatus& at, const MoveInputs& inputs, MapCh
 }
 
 /// A member that has just crashed still counts as alive, and the plan may keep only its copy.
-bool MoveDriver::have_answered(const PartitionHolders& holders, const MoveInputs& inputs) const {
+bool MoveDriver::have_answered(PartitionId p, const MoveInputs& inputs) const {
+  const PartitionHolders& holders = plan_.target()[p];
+  // A leave lowers the number of copies, too, if no member has room for a replacement.
+  const Revision since = plan_.without_room().contains(p) ? std::max(lowered_at_, leave_begun_at_) : lowered_at_;
   const auto has_answered = [&](NodeId node) {
     const TrackedMember& member = inputs.members.of(node);
-    return member.reported_at && member.acknowledged >= lowered_at_;
+    return member.reported_at && member.acknowledged >= since;
   };
   return has_answered(holders.primary) && std::ranges::all_of(holders.backups, has_answered);
 }
@@ -290,7 +297,7 @@ void MoveDriver::order(const ClusterMap& chosen, const ClusterMap* proposal, con
                                          : successor_of(at, inputs, chosen) ||
                                                (target.primary != record.primary && record.learners.empty() &&
                                                 is_target(chosen, target.primary, inputs) &&
-                                                is_complete(record, target) && have_answered(target, inputs) &&
+                                                is_complete(record, target) && have_answered(p, inputs) &&
                                                 !(awaits_weights_ && is_target(chosen, record.primary, inputs)));
     if (!is_ready) continue;
     last_orders_[p] = {record.epoch, inputs.now};

@@ -101,7 +101,7 @@ class MoveDriver {
   void begin_partition(PartitionId partition, const PartitionReport* report, const MoveInputs& inputs,
                        MapChange& change, std::map<NodeId, std::uint32_t>& under_way);
   void begin_beside_hole(PartitionId partition, const MoveInputs& inputs, MapChange& change);
-  bool have_answered(const PartitionHolders& holders, const MoveInputs& inputs) const;
+  bool have_answered(PartitionId partition, const MoveInputs& inputs) const;
   void warn_of_room(const ClusterMap& map, const AwaitedMembers& awaited);
   void retry_by(Instant time);
   bool is_held_off(NodeId target, Instant now);
@@ -121,7 +121,8 @@ class MoveDriver {
   std::optional<Instant> retry_at_;
   std::vector<Warning> warnings_;
   Revision lowered_at_ = 0;      ///< the map in which this leader has lowered the number of copies
-  bool awaits_answers_ = false;  ///< surplus copies stay until their partitions' other holders have that map
+  Revision leave_begun_at_ = 0;  ///< the map in which this leader has last begun a leave
+  bool awaits_answers_ = false;  ///< surplus copies stay until their partitions' other holders have these maps
   bool awaits_weights_ = false;  ///< a living member has not reported yet, so the planned shares may be wrong
   bool has_begun_ = false;
   bool awaits_reports_ = false;       ///< a living member may have old copies that the plan does not know

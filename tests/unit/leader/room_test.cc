@@ -123,5 +123,25 @@ TEST_CASE("for the minimum, a hand-over keeps the leaving primary rather than a 
   CHECK(bench.partition(0).backups == std::vector{NodeId{4}});
 }
 
+TEST_CASE("a leaving member gives up a copy without a replacement only after the other holder has answered") {
+  for (const bool has_crashed : {false, true}) {
+    for (const std::uint64_t primary : {3U, 4U}) {
+      ClusterMap map = durable(copied_map(4, 2, 1));
+      map.partitions.edit(0).primary = NodeId{primary};
+      map.partitions.edit(0).backups = {NodeId{primary == 3 ? 4U : 3U}};
+      LeaderBench bench(std::move(map));
+      fill_disk_of_node_2(bench);
+      bench.reports[1] = bench.reports[2];
+      bench.pass(LeaderBench::kMoment);
+      if (has_crashed) bench.silent = {4};
+      bench.leave(3);
+      bench.choose_all();
+      bench.pass(LeaderBench::kLease / 2);
+      bench.choose_all();
+      CHECK((bench.partition(0).is_held_by(NodeId{3}) && bench.ordered.empty()) == has_crashed);
+    }
+  }
+}
+
 }  // namespace
 }  // namespace dht::testing
