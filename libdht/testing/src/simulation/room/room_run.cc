@@ -90,6 +90,7 @@ class RoomRun {
     const auto ends = [&] { return !findings_.empty() || ends_early(); };
     for (const Instant end = now() + duration; now() < end && !ends();) {
       members_.advance();
+      watch_.note_exclusions();
       world_.cluster().run_until(ends, std::min(plan_.lease() / 2, end - now()));
     }
   }

@@ -12,12 +12,16 @@ const LearnerRecord* learner_with_old_copy(const PartitionRecord& record, NodeId
   return found != record.learners.end() && found->has_old_copy ? &*found : nullptr;
 }
 
-/// The promised levels, computed without the library's code for them.
-std::uint64_t allowed_level(const FiniteStore& store, const ClusterMap& map, PartitionId partition, NodeId node) {
+/// The promised levels, computed without the library's code for them. The `excluded` members are about to go.
+std::uint64_t allowed_level(const FiniteStore& store, const ClusterMap& map, PartitionId partition, NodeId node,
+                            const std::map<NodeId, Instant>& excluded) {
   if (store.kind == FiniteStore::Kind::opaque_disk) return store.limit_bytes;
   const PartitionRecord& record = map.partitions[partition];
   const auto holders = [&](NodeState state) {
-    const auto counts = [&](const NodeRecord& one) { return one.state == state && record.is_held_by(one.id); };
+    const auto counts = [&](const NodeRecord& one) {
+      return one.state == state && record.is_held_by(one.id) &&
+             (state == NodeState::down || !excluded.contains(one.id));
+    };
     return static_cast<std::size_t>(std::ranges::count_if(map.nodes, counts));
   };
   const bool catches_up = learner_with_old_copy(record, node) != nullptr;
@@ -37,6 +41,7 @@ bool has_begun_to_catch_up(std::string_view state) {
 void RoomWatch::on_new_map(const ClusterMapPtr& map) {
   const ClusterMapPtr before = maps_.empty() ? map : maps_.back().second;
   maps_.emplace_back(world_.timeline().now(), map);
+  note_exclusions();
   if (world_.newest_map()->revision != map->revision) return;  // a later map may have dropped copies
   for (const std::size_t partition : map->partitions.differing_indices(before->partitions)) {
     for (const std::size_t place : world_.running())
@@ -44,8 +49,19 @@ void RoomWatch::on_new_map(const ClusterMapPtr& map) {
   }
 }
 
-/// A crash can undo a drop, and bring back a complete copy from the time before the first put.
+void RoomWatch::note_exclusions() {
+  const Instant now = world_.timeline().now();
+  std::erase_if(excluded_at_, [&](const auto& item) { return now - item.second > plan_.lease(); });
+  for (const std::size_t place : world_.running()) {
+    for (const Symptom& symptom : world_.cluster().node(place).status().symptoms) {
+      if (symptom.kind == Symptom::Kind::excluded) excluded_at_[symptom.node] = now;
+    }
+  }
+}
+
+/// A crash can undo a drop, and bring back an old copy. That may even be from the time before the first put.
 void RoomWatch::on_start(std::size_t place) {
+  std::erase_if(dropped_, [&](const auto& copy) { return copy.first == place; });
   std::erase_if(begun_empty_, [&](const auto& copy) {
     return copy.first == place && storage_watch_.of(place, world_.home(), copy.second).empty();
   });
@@ -70,6 +86,8 @@ void RoomWatch::check_whole(std::size_t place, PartitionId partition, const Clus
 
 void RoomWatch::on_growth(std::size_t place, const StoredPartitionId& name, std::span<const StorageChange> changes,
                           std::uint64_t bytes) {
+  if (name.cluster == world_.home() && dropped_.erase({place, name.partition}) != 0)
+    begun_empty_.emplace(place, name.partition);
   const FiniteStore& store = plan_.stores[place];
   if (store.is_overfilled())
     findings_.add("copies fit", fmt::format("the disk of {} has no space left", world_.name(place)));
@@ -78,7 +96,7 @@ void RoomWatch::on_growth(std::size_t place, const StoredPartitionId& name, std:
   if (name.cluster != world_.home() || std::ranges::none_of(changes, is_copied)) return;
   std::uint64_t level = 0;
   for (const ClusterMapPtr& map : recent_maps(place))
-    level = std::max(level, allowed_level(store, *map, name.partition, world_.id(place)));
+    level = std::max(level, allowed_level(store, *map, name.partition, world_.id(place), excluded_at_));
   // A node cannot know what a chunk will cost beyond its footprint, or which chunk will fill an opaque disk.
   const std::uint64_t used_before = (store.footprint - bytes) * store.cost_percent / 100;
   const std::uint64_t foreseen = used_before + (store.kind == FiniteStore::Kind::opaque_disk ? 0 : bytes);
@@ -89,7 +107,7 @@ void RoomWatch::on_growth(std::size_t place, const StoredPartitionId& name, std:
 
 void RoomWatch::on_drop(std::size_t place, const StoredPartitionId& name, std::string_view state) {
   if (name.cluster != world_.home() || !world_.is_running(place) || !world_.is_at_home(place)) return;
-  begun_empty_.emplace(place, name.partition);
+  dropped_.emplace(place, name.partition);
   if (!has_begun_to_catch_up(state)) return;
   const auto needs_copy = [&](const ClusterMapPtr& map) {
     const NodeRecord* const node = map->find(world_.id(place));

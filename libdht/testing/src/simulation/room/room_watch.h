@@ -5,6 +5,7 @@
 
 #include <cstddef>
 #include <deque>
+#include <map>
 #include <set>
 #include <span>
 #include <string_view>
@@ -23,6 +24,8 @@ class RoomWatch {
       : world_(world), plan_(plan), storage_watch_(storage_watch), ballast_(ballast), findings_(findings) {}
 
   void on_new_map(const ClusterMapPtr& map);
+  /// Call this at least twice in a lease. Broken connections can make the leader exclude a member.
+  void note_exclusions();
   void on_start(std::size_t place);
   // See StoreListeners.
   void on_growth(std::size_t place, const StoredPartitionId& name, std::span<const StorageChange> changes,
@@ -40,7 +43,9 @@ class RoomWatch {
   const RoomClients::Ballast& ballast_;
   Findings& findings_;
   std::deque<std::pair<Instant, ClusterMapPtr>> maps_;
-  std::set<std::pair<std::size_t, PartitionId>> begun_empty_;  ///< by place; each full copy begins with a drop
+  std::map<NodeId, Instant> excluded_at_;  ///< the members that a status has named as excluded within a lease
+  std::set<std::pair<std::size_t, PartitionId>> dropped_;      ///< by place; each full copy begins with a drop
+  std::set<std::pair<std::size_t, PartitionId>> begun_empty_;  ///< the copies that have grown after a drop
 };
 
 }  // namespace dht::testing::simulation
