@@ -137,12 +137,12 @@ std::string ClusterWatch::describe_other_origin(const FoundMember& other, bool h
       count_members(*peer->map), to_string(address));
   if (has_left && !member_.store().has_left()) {
     return found +
-           " That node has left its cluster, and serves an old copy. Stop it, or send POST /dht/join to it. Do not let "
-           "this node join it, because deleted keys would return.";
+           " That node has left its cluster, and serves an old copy. Stop it, or send POST /dht/join to it, with this "
+           "node's address as the body. Do not let this node join it, because deleted keys would return.";
   }
   return fmt::format(
       "{} Choose the cluster that goes on, usually the larger one.{} Send POST /dht/join to each node of the other "
-      "cluster. Of two values of a key, the newer one is kept.",
+      "cluster, with a member's address as the body. Of two values of a key, the newer one is kept.",
       found, is_recovered(*own, member_.id()) ? kKeepRecovered : "");
 }
 
