@@ -23,7 +23,7 @@ class OpenError final : public std::system_error {
   OpenError(std::error_code code, std::string sentence, std::string damage = {})
       : std::system_error(code), sentence_(std::move(sentence)), damage_(std::move(damage)) {}
   const char* what() const noexcept override { return sentence_.c_str(); }
-  /// What is damaged in RocksDB's files. Empty for any other error.
+  /// The damage that RocksDB has found in its files. Empty for any other error.
   const std::string& damage() const noexcept { return damage_; }
 
  private:

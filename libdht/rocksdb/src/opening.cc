@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include <fcntl.h>
@@ -29,12 +30,13 @@ OpenError in_use(const std::string& directory) {
                       directory)};
 }
 
-OpenError damaged(const std::string& directory, std::string_view how, FileChanges kept) {
+/// Give `in_file` only if a lenient opening may succeed.
+OpenError damaged(const std::string& directory, std::string_view how, FileChanges kept, std::string in_file = {}) {
   const std::string_view what_is_kept =
       kept == FileChanges::as_they_were ? "Nothing was changed." : "All that could be read is kept.";
   return {Errc::corrupt,
           fmt::format("The data in {} is damaged: {}. {} {}", directory, how, what_is_kept, kDamageAdvice),
-          std::string(how)};
+          std::move(in_file)};
 }
 
 /// Holds RocksDB's own lock on the directory. RocksDB takes this lock only when it opens a database for writing.
@@ -76,10 +78,18 @@ std::unique_ptr<rocksdb::DB> open_for_reading(const std::string& directory, rock
   return open_with(open, directory, FileChanges::as_they_were);
 }
 
-/// The opening is lenient, so that it also finds the batches behind damage.
+/// The opening is lenient, so that it also finds the batches behind damage. But RocksDB 7.8 fails at the second record
+/// that spans blocks if it has skipped a part of the first, as after a power cut. The batches found so far still count.
 LogFindings read_logs(const std::string& directory, const rocksdb::Options& options) {
   LogHistory history;
-  const std::unique_ptr<rocksdb::DB> database = open_for_reading(directory, options, Opening::lenient, history);
+  LogHistory up_to_damage;
+  std::unique_ptr<rocksdb::DB> database;
+  try {
+    database = open_for_reading(directory, options, Opening::lenient, history);
+  } catch (const OpenError& error) {
+    if (error.code() != Errc::corrupt) throw;
+    database = open_for_reading(directory, options, Opening::strict, up_to_damage);
+  }
   // Release 0.4.0 and earlier neither order their logs nor create the marker.
   return history.findings(database->GetLatestSequenceNumber(), has_unsynced_marker(directory));
 }
@@ -116,7 +126,7 @@ OpenError cannot_open(const std::string& directory, const rocksdb::Status& statu
   if (text.find("While lock file") != std::string::npos ||
       text.find("lock hold by current process") != std::string::npos)
     return in_use(directory);
-  if (status.IsCorruption()) return damaged(directory, text, kept);
+  if (status.IsCorruption()) return damaged(directory, text, kept, text);
   if (status.IsNoSpace()) {
     return {
         code_of(status),
@@ -157,8 +167,7 @@ CheckedFiles check_whole(const std::string& directory, std::uint64_t synced, con
   const LogFindings found = read_logs(directory, options);
   ReplayLimit limit(found.flushed);
   const std::unique_ptr<rocksdb::DB> database = open_for_reading(directory, options, opening, limit);
-  // The error names no damaged file, because a lenient opening cannot help.
-  if (found.damage) throw OpenError(Errc::corrupt, damaged(directory, *found.damage, FileChanges::as_they_were).what());
+  if (found.damage) throw damaged(directory, *found.damage, FileChanges::as_they_were);
   if (opening == Opening::lenient) check_tables_exist(*database, directory);
   check_mark(mark_in(*database, directory, FileChanges::as_they_were), std::max(synced, found.synced), directory,
              FileChanges::as_they_were);

@@ -18,11 +18,11 @@ class RecordWriter {
  public:
   explicit RecordWriter(Trial& trial) : trial_(trial), database_(std::in_place, trial.options, trial.tuning) {}
 
-  void write(int records, rocks::SyncNumber number = rocks::SyncNumber::omit) {
+  void write(int records, rocks::SyncNumber number = rocks::SyncNumber::omit, std::size_t bytes = kRecordBytes) {
     constexpr std::size_t kOverheadBytes = 26;
     for (int i = 0; i < records; ++i) {
       rocksdb::WriteBatch batch;
-      batch.Put(fmt::format("k{:02}", written_++), std::string(kRecordBytes - kOverheadBytes, 'v'));
+      batch.Put(fmt::format("k{:02}", written_++), std::string(bytes - kOverheadBytes, 'v'));
       REQUIRE(database_->write(batch, number).ok());
     }
     REQUIRE(database_->rocks().FlushWAL(false).ok());
@@ -134,6 +134,29 @@ TEST_CASE("log history: a zeroed sector among unsynced writes ends the history, 
       writer.kill();
       zero_sector(trial.largest(".log"), static_cast<std::size_t>(kept) * kRecordBytes);
       check_opens_with_first(trial, 3 + kept);
+    }
+  }
+}
+
+TEST_CASE("log history: a zeroed sector in a record that spans blocks is refused only if the record was synced") {
+  constexpr std::size_t kLongBytes = 20 * kRecordBytes;
+  for (const bool is_synced : {false, true}) {
+    for (std::size_t at = 3 * kRecordBytes; at < kLongBytes; at += 7 * kRecordBytes) {  // in each of its blocks
+      CAPTURE(is_synced);
+      CAPTURE(at);
+      Trial trial;
+      RecordWriter writer(trial);
+      writer.write(2);
+      writer.sync();
+      writer.write(3, rocks::SyncNumber::omit, kLongBytes);
+      if (is_synced) writer.sync();
+      writer.kill();
+      zero_sector(trial.largest(".log"), at);
+      if (is_synced) {
+        check_refused_for(trial, "writes that were confirmed cannot be read");
+      } else {
+        check_opens_with_first(trial, 2);
+      }
     }
   }
 }
