@@ -367,11 +367,14 @@ wire::Answer ClusterMembership::greet(const wire::Call& hello) {
   greeting.recovers = recovery_.is_running() || roll_call_.announces_recovery();
   greeting.try_later = !join_handlers_.empty();
   greeting.holds_lease = heartbeats_.holds_lease();
-  greeting.use = heartbeats_.table_use();
   greeting.has_left = member_.store().has_left();
-  // The entries of a node that refuses clients after its leave are no rival to its former cluster.
-  greeting.has_entries =
-      heartbeats_.cluster_has_entries() && !(member_.options().refuses_after_leave && greeting.has_left);
+  if (!greeting.has_left) {
+    greeting.has_entries = heartbeats_.cluster_has_entries();
+    greeting.use = heartbeats_.table_use();
+  } else if (heartbeats_.cluster_has_entries() && !member_.options().refuses_after_leave) {
+    // This node serves an old copy. With `has_entries`, an empty member of release 0.5.0 would follow it.
+    greeting.use = TableUse::used;
+  }
   // Send this voter's accepted map, too: a forced recovery needs it, and perhaps no other node has it.
   const ClusterMapPtr& accepted = voter_.accepted_map();
   if (accepted && is_newer(*accepted, *greeting.map)) greeting.reply.emplace().map = accepted;

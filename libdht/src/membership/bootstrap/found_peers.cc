@@ -16,7 +16,7 @@ std::optional<FoundPeer> to_found_peer(const wire::Answer& answer, Instant asked
                    .map = answer.map,
                    .accepted = answer.reply ? answer.reply->map : nullptr,
                    .holds_lease = answer.map && answer.holds_lease,
-                   .has_entries = answer.has_entries,
+                   .has_entries = answer.has_entries || (answer.has_left && answer.use == TableUse::used),
                    .recovers = answer.recovers,
                    .is_joining = answer.try_later,
                    .has_left = answer.has_left,
