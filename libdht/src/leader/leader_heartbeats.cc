@@ -28,15 +28,19 @@ void Leader::on_heartbeat(Ticket ticket, const wire::Call& call, Instant now, Le
   // It seldom changes, so most answers go without it.
   constexpr std::uint64_t kRemindedEach = 16;
   const bool is_due = call.lease_ask && (!call.lease_ask->holds_lease || call.lease_ask->number % kRemindedEach == 0);
-  if (is_due || now < common_protocol_news_until_) answer.common_protocol = common_protocol_;
+  const bool reminds = is_due || now < common_protocol_news_until_;
+  if (reminds) answer.common_protocol = common_protocol_;
+  // So does the use. `unknown` is not written, so `lacks_reports` tells it from an answer without news.
+  if (reminds || use_ != call.report.use || (use_ == TableUse::unused && lacks_reports_)) {
+    answer.use = use_;
+    answer.lacks_reports = lacks_reports_ || use_ == TableUse::unknown;
+  }
   answer.write_pressure = exclusions_.write_pressure();
   if (const NodeRecord* node = map_->find(call.node.id)) note_condition(*node, now);
   answer.conditions = conditions_.changes_since(call.conditions_version);
   answer.eviction_ppm = members_.evicting_backups(call.node.id, *map_);
   answer.entries_elsewhere = members_.entries_besides(call.node.id);
   answer.expiring_elsewhere = members_.expiring_besides(call.node.id);
-  answer.use = use_;
-  answer.lacks_reports = lacks_reports_;
   answer.warnings = moves_.warnings();
   answer.warnings.insert(answer.warnings.end(), outlook_.warnings().begin(), outlook_.warnings().end());
   answer.warnings.insert(answer.warnings.end(), wrong_clocks_.begin(), wrong_clocks_.end());

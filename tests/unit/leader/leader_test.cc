@@ -162,9 +162,10 @@ TEST_CASE("the answer to a heartbeat has the other members' number of entries, a
 TEST_CASE("the answer to a heartbeat calls the table unused only if each member has always reported that") {
   LeaderBench bench(even_map(2, 8));
   Leader leader(NodeId{1}, bench.leader.map(), {.lease = std::chrono::seconds(2)}, bench.now, {});
-  const auto answer_for = [&](std::uint64_t node, TableUse use) {
+  const auto answer_for = [&](std::uint64_t node, TableUse use, bool holds_lease = false) {
     auto call = heartbeat_call(node, bench.map().revision);
     call.report.use = use;
+    call.lease_ask = {.number = 1, .holds_lease = holds_lease};
     LeaderActions effects;
     leader.on_heartbeat(1, call, bench.now, effects, true);
     leader.on_tick(bench.now, effects);
@@ -176,7 +177,8 @@ TEST_CASE("the answer to a heartbeat calls the table unused only if each member 
   CHECK((of_all.use == TableUse::unused && !of_all.lacks_reports));
   for (const TableUse use : {TableUse::unknown, TableUse::used}) {  // release 0.5.0 reports `unknown`
     CHECK(answer_for(2, use).use == use);
-    CHECK(answer_for(2, TableUse::unused).use == use);
+    const wire::Answer news = answer_for(2, TableUse::unused, true);
+    CHECK((news.use == use && news.lacks_reports == (use == TableUse::unknown)));
   }
 }
 

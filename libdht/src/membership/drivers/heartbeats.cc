@@ -259,7 +259,9 @@ void Heartbeats::on_own_answer(const wire::Answer& answer) {
   if (!answer.error) {
     for (const auto& [node, claims] : answer.member_claims)
       member_.rollbacks().remember(node, claims);
-    use_.on_answer(member_.map()->table(), answer.use, answer.lacks_reports);
+    // A leader tells the use whenever it tells the protocol, unless it runs release 0.5.0 or an older one.
+    if (answer.use != TableUse::unknown || answer.lacks_reports || answer.common_protocol != 0)
+      use_.on_answer(member_.map()->table(), answer.use, answer.lacks_reports);
     update_view(answer);
   }
   if (!answer.grant || has_given_lease_back_) return;
