@@ -184,7 +184,8 @@ void MoveDriver::finish_stopped(const PartitionStatus& at, const MoveInputs& inp
   // A hand-over must not leave the partition short, so holders that should go stay for now. Only `trim` removes
   // a damaged holder. Living holders come first, because the next write removes a holder that is down.
   std::vector<NodeId> holders = everybody({at.record.primary, at.record.backups});
-  std::ranges::stable_partition(holders, [&](NodeId node) { return is_alive(change.map(), node, inputs); });
+  std::stable_partition(holders.begin(), holders.end(),
+                        [&](NodeId node) { return is_alive(change.map(), node, inputs); });
   for (const NodeId holder : holders) {
     const bool is_needed = staying.size() + 1 < change.map().copies.wanted_minimum ||
                            (inputs.members.of(holder).is_damaged() && is_alive(change.map(), holder, inputs));
