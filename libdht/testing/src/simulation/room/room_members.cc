@@ -61,9 +61,17 @@ void RoomMembers::advance() {
   }
 }
 
+void RoomMembers::retire(std::size_t place, std::string_view cause) {
+  trace_.line("{} {}, and ends", world_.name(place), cause);
+  world_.stop(place);
+  if (plan_.setting.durable) world_.cluster().disk(place).wipe();
+}
+
 void RoomMembers::advance_join(std::size_t place) {
   requests_.erase(place);
   if (world_.is_at_home(place)) return world_.set_standing(place, Standing::member);
+  // The host has left meanwhile, and its process ends. The node could not leave that cluster any more.
+  if (world_.cluster().node(place).map()->nodes.size() > 1) return retire(place, "has joined a node that has left");
   trace_.line("{} joins, with a limit of {} bytes", world_.name(place), plan_.stores[place].limit_bytes);
   world_.set_standing(place, Standing::joining);
   requests_.emplace(place, world_.cluster().join(place, dice_.pick(world_.all(Standing::member))));
@@ -71,12 +79,7 @@ void RoomMembers::advance_join(std::size_t place) {
 
 void RoomMembers::advance_leave(std::size_t place) {
   const auto answered = requests_.extract(place);
-  if (!world_.is_at_home(place)) {
-    trace_.line("{} has left, and ends", world_.name(place));
-    world_.stop(place);
-    if (plan_.setting.durable) world_.cluster().disk(place).wipe();
-    return;
-  }
+  if (!world_.is_at_home(place)) return retire(place, "has left");
   if (answered) {
     const Status& status = answered.mapped().status();
     trace_.line("{} has not left: {}", world_.name(place), status.message);

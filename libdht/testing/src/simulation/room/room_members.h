@@ -7,6 +7,7 @@
 #include <map>
 #include <optional>
 #include <string>
+#include <string_view>
 
 #include "../operation_recorder.h"
 #include "../trace.h"
@@ -31,6 +32,7 @@ class RoomMembers {
 
  private:
   bool can_spare(std::size_t place);
+  void retire(std::size_t place, std::string_view cause);
   void advance_join(std::size_t place);
   void advance_leave(std::size_t place);
 
