@@ -92,7 +92,7 @@ FACADE_HEADERS = ("libdht/include/dht/node.h", "libdht/include/dht/cluster_membe
 # The layers of `membership`, lowest first. A file may include its own layer and lower ones. "core" and "top" are the
 # files directly in the folder; MEMBERSHIP_TOP names the latter.
 MEMBERSHIP_LAYERS = ("core", "probes", "drivers", "join", "bootstrap", "recovery", "top")
-MEMBERSHIP_TOP = ("cluster_membership", "membership_requests")
+MEMBERSHIP_TOP = ("cluster_membership", "membership_calls", "membership_requests")
 
 # The subfolders that a subfolder may include besides itself. "" stands for the files directly in the part's folder.
 SUBFOLDERS = {

@@ -7,7 +7,7 @@
 
 #include <dht/membership.h>
 
-#include "membership/local_member.h"
+#include "membership/member_context.h"
 
 namespace dht::cluster {
 

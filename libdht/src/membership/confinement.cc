@@ -19,8 +19,8 @@ std::set<Address> listed_addresses(const ClusterMapPtr& map) {
 
 }  // namespace
 
-Confinement::Confinement(LocalMember& member, bool has_moved)
-    : member_(member), fenced_(member.restart_record().content().fenced) {
+Confinement::Confinement(LocalMember& member, RestartRecord& record, bool has_moved)
+    : member_(member), record_(record), fenced_(record.content().fenced) {
   const MemberOptions& options = member.options();
   const std::set<Address> before = std::exchange(fenced_, {});
   if (!options.past) return;
@@ -43,7 +43,7 @@ Confinement::Confinement(LocalMember& member, bool has_moved)
 }
 
 void Confinement::start() {
-  if (is_changed_) member_.restart_record().note_change();
+  if (is_changed_) record_.note_change();
   if (fenced_.empty()) return;
   for (const Address& seed : seeds_)
     resolve(seed, seeds_);
@@ -115,8 +115,7 @@ void Confinement::on_tick() {
     return node.state != NodeState::down && is_fenced(node.address);
   };
   if (map->leader == member_.id() || std::ranges::none_of(map->nodes, is_missed)) return;
-  member_.calls().call(member_.peer_of(*map, map->leader), member_.make_call(wire::CallKind::hello), member_.lease(),
-                       [](std::error_code, const wire::Answer&) {});
+  member_.calls().call(*map, map->leader, member_.make_call(wire::CallKind::hello), member_.lease());
 }
 
 void Confinement::apply() {
@@ -125,7 +124,7 @@ void Confinement::apply() {
 
 void Confinement::apply_and_store() {
   apply();
-  member_.restart_record().note_change();
+  record_.note_change();
 }
 
 }  // namespace dht::cluster

@@ -19,11 +19,12 @@
 namespace dht::cluster {
 
 class LocalMember;
+class RestartRecord;
 
 class Confinement {
  public:
   /// Sets the fence at once, before any name is resolved. `has_moved`: the last process had another address.
-  Confinement(LocalMember& member, bool has_moved);
+  Confinement(LocalMember& member, RestartRecord& record, bool has_moved);
 
   /// Stores the fence. Removes it again if the names of the seeds turn out to lead to the stored map.
   void start();
@@ -52,6 +53,7 @@ class Confinement {
   void apply_and_store();
 
   LocalMember& member_;
+  RestartRecord& record_;
   std::set<Address>& fenced_;  ///< in the RestartRecord
   std::set<Address> seeds_;    ///< names and resolved addresses
   Group inherited_;            ///< from the last process

@@ -9,12 +9,12 @@
 
 namespace dht::cluster {
 
-ControlClient::ControlClient(Scheduler& scheduler, Transport& transport, PeerFilter& filter,
-                             Function<void(const Peer&)> on_silence, Function<MapHistory&(const Peer&)> history_for)
+ControlClient::ControlClient(Scheduler& scheduler, Transport& transport, PeerFilter& filter, AddressBook& addresses,
+                             Function<MapHistory&(const Peer&)> history_for)
     : scheduler_(scheduler),
       transport_(transport),
       filter_(filter),
-      on_silence_(std::move(on_silence)),
+      addresses_(addresses),
       history_for_(std::move(history_for)) {}
 
 ControlClient::~ControlClient() = default;
@@ -93,8 +93,8 @@ void ControlClient::end(std::uint64_t id, std::error_code error, wire::Answer an
   // Erase the entry first: its handler may make another call, or call `stop`.
   Pending pending = std::move(found->second);
   pending_.erase(found);
-  if (error && error != Errc::stopped) on_silence_(pending.peer);
-  pending.handler(error, std::move(answer));
+  if (error && error != Errc::stopped) addresses_.on_silence(pending.peer);
+  if (pending.handler) pending.handler(error, std::move(answer));
 }
 
 }  // namespace dht::cluster

@@ -14,6 +14,7 @@
 #include <dht/scheduler.h>
 #include <dht/transport.h>
 
+#include "membership/address_book.h"
 #include "membership/map_history.h"
 #include "membership/peer_filter.h"
 #include "wire/control.h"
@@ -27,15 +28,19 @@ class ControlClient {
   /// PeerFilter rejects the answer, the error is conflict, and only the answer to a `hello` is passed on with it.
   using Handler = Function<void(std::error_code, wire::Answer)>;
 
-  /// `on_silence` gets the peer when a call fails (except by `stop`). `history_for` returns this node's history of the
+  /// `addresses` gets the peer when a call fails (except by `stop`). `history_for` returns this node's history of the
   /// peer's cluster. If this node has no such history, `history_for` returns the history of this node's own cluster.
-  ControlClient(Scheduler& scheduler, Transport& transport, PeerFilter& filter, Function<void(const Peer&)> on_silence,
+  ControlClient(Scheduler& scheduler, Transport& transport, PeerFilter& filter, AddressBook& addresses,
                 Function<MapHistory&(const Peer&)> history_for);
   ~ControlClient();
 
   /// Sends `call`. Calls `handler` exactly once, after this function has returned, unless this object is destroyed
-  /// first.
-  void call(const Peer& peer, wire::Call call, Duration timeout, Handler handler);
+  /// first. Without a handler, the answer is ignored.
+  void call(const Peer& peer, wire::Call call, Duration timeout, Handler handler = nullptr);
+  /// Like `call`, to the node `node` of `map`.
+  void call(const ClusterMap& map, NodeId node, wire::Call sent, Duration timeout, Handler handler = nullptr) {
+    call(addresses_.peer_of(map, node), std::move(sent), timeout, std::move(handler));
+  }
   /// Like `call`, for `push_map` and `accept` to a member of this node's cluster. Sends only the last difference.
   /// If the peer cannot apply it, sends all differences from the peer's map. If that fails, too, sends the whole map.
   void send_map(const Peer& peer, wire::Call call, Duration timeout, Handler handler) {
@@ -63,7 +68,7 @@ class ControlClient {
   Scheduler& scheduler_;
   Transport& transport_;
   PeerFilter& filter_;
-  Function<void(const Peer&)> on_silence_;
+  AddressBook& addresses_;
   Function<MapHistory&(const Peer&)> history_for_;
   std::uint64_t last_id_ = 0;
   std::map<std::uint64_t, Pending> pending_;

@@ -1,6 +1,7 @@
 // Carries out the requests of a node's user: join, leave, step aside, forget a member, recover.
 
 #include <algorithm>
+#include <array>
 #include <mutex>
 #include <utility>
 
@@ -8,7 +9,6 @@
 
 #include <dht/error.h>
 
-#include "leader/protocol_gate.h"
 #include "map/node_roles.h"
 #include "membership/cluster_membership_impl.h"
 #include "membership/drivers/membership_parts.h"
@@ -17,25 +17,6 @@ namespace dht::cluster {
 namespace {
 
 constexpr Duration kForgetAgain = std::chrono::seconds(1);
-
-std::string describe_loss(const wire::Answer& forgotten, const MembershipView& view) {
-  const std::uint32_t lost = forgotten.reopened + forgotten.begun_empty;
-  if (lost == 0 && forgotten.map && !forgotten.map->former.empty()) {
-    return "other members have copies of all partitions, but these may lack writes from before the cluster's recovery.";
-  }
-  if (lost == 0 && std::ranges::count(view.copy_faults, CopyFault::Kind::damaged, &CopyFault::kind) != 0)
-    return "other members have copies of all partitions, but some may be damaged. Keep the removed data directories.";
-  if (lost == 0) return "nothing is lost: other members have copies of all partitions.";
-  if (const std::uint32_t minimum = forgotten.map ? forgotten.map->copies.minimum : 1; minimum > 1) {
-    return fmt::format(
-        "{} partitions go on with the newest copy that another member has kept, and {} begin empty. Acknowledged "
-        "writes are lost only if {} members have lost their data.",
-        forgotten.reopened, forgotten.begun_empty, minimum);
-  }
-  return fmt::format(
-      "the only current copy of {} partitions is lost. {} of them go on with an older copy, {} begin empty.", lost,
-      forgotten.reopened, forgotten.begun_empty);
-}
 
 }  // namespace
 
@@ -58,18 +39,13 @@ void ClusterMembership::begin_requests() {
 }
 
 void ClusterMembership::end_requests(const Status& status) {
-  std::vector<Request> requests;
   {
     std::lock_guard lock(requests_mutex_);
     takes_requests_ = false;
-    requests.swap(requests_);
   }
-  for (auto* handlers : {&join_handlers_, &leave_handlers_, &aside_handlers_, &recovery_handlers_, &protocol_handlers_})
-    finish(*handlers, status);
-  copies_.end_all(status);
-  for (Forget& forget : std::exchange(forgets_, {}))
-    finish(forget.handlers, status);
-  for (Request& request : requests)
+  answer_running(status);
+  changes_.end_all(status);
+  for (Request& request : take_requests())
     request.handler(status);
 }
 
@@ -79,243 +55,92 @@ std::vector<ClusterMembership::Request> ClusterMembership::take_requests() {
 }
 
 void ClusterMembership::begin(Request request) {
+  using enum Lifecycle::Decision::Kind;
   for (const NamedAddress& peer : request.peers)
-    member_.confinement().release(peer.address);
-  const bool has_nothing_yet = check_.is_running() || rejoin_.is_running();
-  if (has_nothing_yet && request.kind == Request::Kind::step_aside) return request.handler({});
-  if (is_unsettled() && request.kind != Request::Kind::recover) {
-    if (request.kind == Request::Kind::join) {
-      check_.ask_also(request.peers);
-      rejoin_.ask_also(request.peers);
-    }
+    member_.identity().confinement.release(peer.address);
+  const bool differs = !running_.empty() && (request.peers != running_[0].peers || request.goal != running_[0].goal);
+  const Lifecycle::Decision decision =
+      lifecycle_.request(request.kind, {.sees_split_brain = search_.cluster_watch().refuses_requests(),
+                                        .names_other_peers = differs,
+                                        .has_other_leader = heartbeats_.holds_lease() && !leader_.is_leading()});
+  // A request that waits may need the search, which the announcement stops.
+  if (request.is_for_good && decision.kind != wait) {
+    step(MemberEvent::stop_announced);
+    if (member_.options().forwards_after_last_leave) leave_.forgo_own_cluster();
+  }
+  if (decision.kind == answer) return request.handler(decision.answer);
+  if (decision.kind == wait) {
+    // The node may wait for just these peers.
+    for (const NamedAddress& peer : request.peers)
+      member_.addresses().add_seed(peer.address);
     std::lock_guard lock(requests_mutex_);
     return requests_.push_back(std::move(request));
   }
-  switch (request.kind) {
-    case Request::Kind::join:
-      return begin_join(std::move(request));
-    case Request::Kind::leave:
-    case Request::Kind::leave_if_it_fits:
-    case Request::Kind::leave_for_good:
-      return begin_leave(std::move(request));
-    case Request::Kind::step_aside:
-      return begin_stepping_aside(std::move(request));
-    case Request::Kind::forget:
-      return begin_forget(std::move(request));
-    case Request::Kind::recover:
-      return begin_recovery(std::move(request));
-    case Request::Kind::raise_protocol:
-      return begin_raising_protocol(std::move(request));
-    case Request::Kind::set_copies:
-      if (search_.is_seeking()) return request.handler({Errc::no_cluster, "this node has no cluster yet"});
-      return copies_.start(request.counts, std::move(request.handler));
+  if (request.kind == MemberRequest::change) {
+    if (search_.is_seeking() && !std::holds_alternative<ForgetMembers>(request.change))
+      return request.handler({Errc::no_cluster, "this node has no cluster yet"});
+    return changes_.start(request.change, std::move(request.handler));
   }
+  running_.push_back(std::move(request));
+  // A leave without the check overrides one that is in flight.
+  leave_.set_checks_room(std::ranges::all_of(running_, &Request::checks_room));
+  for (const MemberAction action : decision.actions)
+    execute(action, {});
+  if (decision.kind == run) start_procedure(running_.front());
 }
 
-void ClusterMembership::begin_join(Request request) {
-  if (leaves_for_good_) {
-    return request.handler({Errc::stopped, "this node is stopping and joins no cluster any more"});
+void ClusterMembership::start_procedure(const Request& request) {
+  const auto done = [this, from = member_.map()->cluster](const Status& status) { on_finished(from, status); };
+  if (request.kind == MemberRequest::join) return join_.start(request.peers, request.goal, request.found_table, done);
+  if (request.kind == MemberRequest::step_aside) return leave_.start_stepping_aside(done);
+  if (request.kind == MemberRequest::leave) {
+    search_.cluster_watch().forbid_automatic_join();
+    return leave_.start(done);
   }
-  if (search_.cluster_watch().refuses_requests()) {
-    return request.handler({Errc::conflict, "a join cannot merge two clusters of one origin; nothing was changed"});
-  }
-  if (is_leaving()) {
-    return request.handler({Errc::conflict, "this node is leaving its cluster; wait until that is done, then join"});
-  }
-  if (!join_handlers_.empty()) {
-    if (request.peers != joining_peers_ || request.goal != joining_goal_) {
-      return request.handler({Errc::conflict, "this node is joining a cluster already; wait until that is done"});
-    }
-    join_handlers_.push_back(std::move(request.handler));
-    return;
-  }
-  joining_peers_ = request.peers;
-  joining_goal_ = request.goal;
-  join_handlers_.push_back(std::move(request.handler));
-  const bool is_automatic = static_cast<bool>(request.found_table);
-  auto done = [this, is_automatic, from = member_.map()->cluster](const Status& status) {
-    if (status.code == Errc::stopped && stopped_) return;
+  if (search_.is_seeking()) return search_.bootstrap().found_alone(done);
+  request.base ? recovery_.recover_from(*request.base, done) : recovery_.start(done);
+}
+
+void ClusterMembership::on_finished(ClusterId from, const Status& status) {
+  if (has_ended()) return;
+  const Request& request = running_.front();
+  const bool has_moved = member_.map()->cluster != from;
+  if (request.kind == MemberRequest::join && has_moved) {
     // Even after a failure the node may be in the other cluster, or alone. Only an automatic join goes on from there.
-    const bool has_moved = member_.map()->cluster != from;
     const bool is_between = member_.store().has_left();
-    if (has_moved && !(is_between && is_automatic)) search_.cluster_watch().forbid_automatic_join();
-    if (has_moved && !is_between) search_.watch();
-    if (status) {
-      log_failure("join", status);
-    } else if (has_moved) {
-      log_success(fmt::format("joined: {} members", member_.map()->nodes.size()));
-    }
-    finish(join_handlers_, status);
-  };
-  join_.start(std::move(request.peers), request.goal, request.found_table, std::move(done));
-}
-
-void ClusterMembership::close_for_good() {
-  leaves_for_good_ = true;
-  search_.stop();
-  leader_.close_for_good();
-}
-
-void ClusterMembership::begin_stepping_aside(Request request) {
-  if (!join_handlers_.empty() || !leave_handlers_.empty()) {
-    return request.handler({Errc::conflict, "a join or leave of this node is under way; wait until that is done"});
+    if (!is_between || !request.found_table) search_.cluster_watch().forbid_automatic_join();
+    if (!is_between) search_.watch();
   }
-  aside_handlers_.push_back(std::move(request.handler));
-  if (aside_handlers_.size() > 1) return;
-  leader_.set_closed(true);
-  leave_.start_stepping_aside([this](const Status& status) {
-    if (stopped_) return;
-    // After a failure the program may keep the node running, as an ordinary member.
-    if (!status) close_for_good();
-    leader_.set_closed(false);
-    if (status) {
-      log_failure("handing over", status);
-    } else if (!status.message.empty()) {
-      member_.log(LogLevel::warning, status.message);
-    } else {
-      log_success("handed over: other members serve the partitions that they have copies of");
-    }
-    finish(aside_handlers_, status);
-  });
+  if (request.kind == MemberRequest::leave && has_moved && !status) search_.stop();
+  log_result(request, status, has_moved);
+  if (request.kind == MemberRequest::recover) possible_loss_.update(false);
+  step(status ? MemberEvent::request_failed : MemberEvent::request_succeeded, {.result = status});
 }
 
-void ClusterMembership::begin_leave(Request request) {
-  if (request.kind == Request::Kind::leave_for_good) {
-    close_for_good();
-    if (member_.options().forwards_after_last_leave) leave_.forgo_own_cluster();
-  }
-  if (!join_handlers_.empty()) {
-    return request.handler({Errc::conflict, "this node is joining a cluster; wait until that is done, then leave"});
-  }
-  if (!aside_handlers_.empty()) {
-    return request.handler({Errc::conflict, "this node is handing over, to be restarted; wait until that is done"});
-  }
-  // A request without the check overrides one that is in flight.
-  const bool checks_room = request.kind == Request::Kind::leave_if_it_fits;
-  if (leave_handlers_.empty() || !checks_room) leave_.set_checks_room(checks_room);
-  leave_handlers_.push_back(std::move(request.handler));
-  if (leave_handlers_.size() > 1) return;
-  search_.cluster_watch().forbid_automatic_join();
-  leader_.set_closed(true);
-  leave_.start([this, from = member_.map()->cluster](const Status& status) {
-    if (stopped_) return;
-    leader_.set_closed(false);
-    if (status) {
-      log_failure("leave", status);
-    } else if (member_.map()->cluster != from) {
-      search_.stop();
-      log_success("left: this node stands alone and keeps a copy of its entries");
-    }
-    finish(leave_handlers_, status);
-  });
+void ClusterMembership::answer_running(const Status& status) {
+  for (Request& request : std::exchange(running_, {}))
+    request.handler(status);
 }
 
-/// Asks the leader to remove members. The leader remembers only one such call of each node, so this node sends its
-/// calls one after the other.
-void ClusterMembership::begin_forget(Request request) {
-  const auto same = std::find_if(forgets_.begin(), forgets_.end(),
-                                 [&](const Forget& forget) { return forget.names == request.names; });
-  if (same != forgets_.end()) return same->handlers.push_back(std::move(request.handler));
-  forgets_.push_back({.names = std::move(request.names)});
-  forgets_.back().handlers.push_back(std::move(request.handler));
-  if (forgets_.size() == 1) forget_next();
-}
-
-void ClusterMembership::forget_next() {
-  wire::Call call = member_.make_call(wire::CallKind::forget);
-  call.name = forgets_.front().names;
-  member_.ask_leader(member_.map(), std::move(call), member_.options().step_timeout,
-                     [this](const wire::Answer& answer) {
-                       if (forgets_.empty()) return;  // `end_requests` has answered all requests
-                       if (answer.map) member_.adopt(answer.map);
-                       Forget forget = std::move(forgets_.front());
-                       forgets_.pop_front();
-                       if (!forgets_.empty()) forget_next();
-                       if (answer.error) return finish(forget.handlers, {*answer.error, answer.message});
-                       const std::string lost = describe_loss(answer, member_.view());
-                       member_.log(LogLevel::warning, fmt::format("removed {}: {}", forget.names, lost));
-                       finish(forget.handlers, {{}, lost});
-                     });
-}
-
-void ClusterMembership::begin_recovery(Request request) {
-  if (!join_handlers_.empty() || is_leaving() || is_forgotten_) {
-    return request.handler(
-        {Errc::conflict, "a join or leave is under way; nothing was changed. Wait until it has ended"});
-  }
-  // A leader may recover the cluster although it holds a lease: if the next voters are gone, it cannot change the map.
-  if (heartbeats_.holds_lease() && !leader_.is_leading() && !search_.is_seeking()) {
-    return request.handler({Errc::conflict,
-                            "nothing was changed: this node holds a lease, so a majority of the voters runs. To remove "
-                            "members that are down, forget them. If that is not answered, recover at the leader"});
-  }
-  recovery_handlers_.push_back(std::move(request.handler));
-  if (recovery_handlers_.size() > 1) return;
-  if (search_.is_seeking()) {
-    return search_.bootstrap().found_alone([this](const Status& status) { finish(recovery_handlers_, status); });
-  }
-  // Stop the directory check: it may wait for ever for a majority of the voters.
-  const bool was_checking = check_.is_running();
-  check_.stop();
-  recovery_.start([this, was_checking](const Status& status) {
-    if (stopped_) return;
-    if (status) {
-      log_failure("recovery", status);
-      if (was_checking) check_past();
-    } else {
-      log_success("recovered by force: this node decides alone now, and the other members that run follow it");
-      if (was_checking) heartbeats_.start();
-    }
-    end_recovery(status);
-  });
-}
-
-void ClusterMembership::end_recovery(const Status& status) {
-  possible_loss_.update(false);
-  finish(recovery_handlers_, status);
-  begin_requests();
-}
-
-void ClusterMembership::begin_raising_protocol(Request request) {
-  if (search_.is_seeking()) return request.handler({Errc::no_cluster, "this node has no cluster yet"});
-  protocol_handlers_.push_back(std::move(request.handler));
-  if (protocol_handlers_.size() > 1) return;
-  wire::Call call = member_.make_call(wire::CallKind::statistics);
-  call.wanted_protocol = kWatchProtocol;
-  member_.ask_leader(member_.map(), std::move(call), 2 * member_.lease(), [this](const wire::Answer& answer) {
-    if (answer.map && !stopped_) member_.adopt(answer.map);
-    const ClusterMapPtr map = member_.map();
-    if (map->least_protocol >= kWatchProtocol) return finish(protocol_handlers_, {});
-    // Only a leader of release 0.2.0 answers without raising the version or refusing.
-    const wire::Answer refused = answer.error ? answer : refusal_by_old_leader(map->find(map->leader)->name);
-    finish(protocol_handlers_, {refused.error.value_or(Errc::incompatible), refused.message});
-  });
-}
-
-bool ClusterMembership::may_call_roll() const {
-  const bool is_moving = !join_handlers_.empty() || is_leaving() || leaves_for_good_ || recovery_.is_following();
-  return !is_silent_ && !is_moving && !is_unsettled() && !search_.is_seeking();
-}
-
-void ClusterMembership::recover_without(const ClusterMap& base, std::vector<NodeId> ended) {
+void ClusterMembership::recover_without(const RollCallVerdict& verdict) {
   std::string names;
-  for (const NodeId node : ended)
-    names += (names.empty() ? "" : ",") + base.find(node)->name;
+  for (const NodeId node : verdict.ended)
+    names += (names.empty() ? "" : ",") + verdict.base->find(node)->name;
   member_.log(LogLevel::warning,
               fmt::format("the majority is lost: {} have been restarted without their entries, or are in another "
                           "cluster. This node recovers the cluster with its own entries",
                           names));
-  recovery_handlers_.emplace_back([this, ended = std::move(ended)](const Status& status) {
+  const auto on_recovered = [this, ended = verdict.ended](const Status& status) {
     if (!status) give_up(ended);
-  });
-  recovery_.recover_from(base, [this](const Status& status) { end_recovery(status); });
+  };
+  begin({.kind = MemberRequest::recover, .base = verdict.base, .handler = on_recovered});
 }
 
 /// Forgets the members in `ended`, and repeats this until the map lists none of them.
 void ClusterMembership::give_up(std::vector<NodeId> ended) {
   const ClusterMapPtr map = member_.map();
   std::erase_if(ended, [&](NodeId node) { return !is_down(*map, node); });
-  if (ended.empty() || stopped_) return;
+  if (ended.empty() || has_ended()) return;
   std::string names;
   for (const NodeId node : ended) {
     // A forget removes all down members of a name. So wait while a successor is down, because it may be alive.
@@ -329,19 +154,28 @@ void ClusterMembership::give_up(std::vector<NodeId> ended) {
     if (status.code != Errc::stopped) member_.later(kForgetAgain, [this, ended] { give_up(ended); });
   };
   if (names.empty()) return again({});
-  request({.kind = Request::Kind::forget, .names = std::move(names), .handler = std::move(again)});
+  request({.change = ForgetMembers{std::move(names)}, .handler = std::move(again)});
 }
 
-void ClusterMembership::log_success(std::string_view line) {
+void ClusterMembership::log_result(const Request& request, const Status& status, bool has_moved) {
+  using enum MemberRequest;
+  if (status) {
+    constexpr std::array kNames{"join", "leave", "handing over", "recovery"};
+    const auto line = fmt::format("{} failed: {}", kNames.at(static_cast<std::size_t>(request.kind)), status.message);
+    // Callers may repeat a request many times.
+    if (std::exchange(logged_failure_, line) != line) member_.log(LogLevel::warning, line);
+    return;
+  }
+  if (!status.message.empty()) return member_.log(LogLevel::warning, status.message);
+  if (!has_moved && request.kind != step_aside) return;
   logged_failure_.clear();
-  member_.log(LogLevel::info, line);
-}
-
-void ClusterMembership::log_failure(std::string_view what, const Status& status) {
-  std::string line = fmt::format("{} failed: {}", what, status.message);
-  if (line == logged_failure_) return;
-  member_.log(LogLevel::warning, line);
-  logged_failure_ = std::move(line);
+  const auto log = [this](std::string_view line) { member_.log(LogLevel::info, line); };
+  if (request.kind == join) log(fmt::format("joined: {} members", member_.map()->nodes.size()));
+  if (request.kind == leave) log("left: this node stands alone and keeps a copy of its entries");
+  if (request.kind == step_aside) log("handed over: other members serve the partitions that they have copies of");
+  // A bootstrap and a roll call have their own lines.
+  if (request.kind == recover && !request.base && !member_.map()->former.empty())
+    log("recovered by force: this node decides alone now, and the other members that run follow it");
 }
 
 }  // namespace dht::cluster

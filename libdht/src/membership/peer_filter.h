@@ -1,5 +1,5 @@
 // PeerFilter: describes this process in each control message (wire::Sender), and rejects the messages of two kinds of
-// peers. A *replaced* process uses a data directory, of which another copy has acted as the member since. A *forked*
+// peers. A *superseded* process uses a data directory, of which another copy has acted as the member since. A *forked*
 // node follows another chain of maps under the same cluster id. Neither may vote, hold a lease or supply a map here.
 //
 // The filter passes the fence and the time in the other messages to the Confinement and to the clock.
@@ -19,14 +19,17 @@
 
 namespace dht::cluster {
 
+class Confinement;
 class LocalMember;
+class RollbackDetector;
 
 class PeerFilter {
  public:
-  explicit PeerFilter(LocalMember& member) : member_(member) {}
+  PeerFilter(LocalMember& member, RollbackDetector& rollbacks, Confinement& confinement)
+      : member_(member), rollbacks_(rollbacks), confinement_(confinement) {}
 
-  /// `handler` is called whenever an answer shows that this process is replaced.
-  void set_replaced_handler(Function<void()> handler) { on_replaced_ = std::move(handler); }
+  /// `handler` is called whenever an answer shows that this process is superseded.
+  void set_superseded_handler(Function<void()> handler) { on_superseded_ = std::move(handler); }
 
   /// False if the address is fenced. A call that names no address of its own is the probe for a twin, and passes.
   bool may_send(const wire::Call& call, const Address& to) const;
@@ -34,7 +37,7 @@ class PeerFilter {
   void describe(wire::Call& call) const;
   void describe(wire::Answer& answer, wire::CallKind kind) const;
 
-  /// Returns the refusal, if the caller is replaced or forked.
+  /// Returns the refusal, if the caller is superseded or forked.
   std::optional<wire::Answer> check_caller(const wire::Call& call);
   /// The same for `call.map`, which must be whole.
   std::optional<wire::Answer> check_map(const wire::Call& call);
@@ -43,14 +46,16 @@ class PeerFilter {
 
  private:
   std::optional<wire::Sender> self(wire::CallKind kind) const;
-  bool is_replaced(const wire::Sender& sender) const;
+  bool is_superseded(const wire::Sender& sender) const;
   bool is_forked(const ClusterMapPtr& map) const;
   /// `is_proven`: the message has shown the fork in another way.
   bool is_forked(const std::optional<wire::Sender>& sender, bool is_proven);
   void note(const wire::Sender& sender, wire::CallKind kind);
 
   LocalMember& member_;
-  Function<void()> on_replaced_;
+  RollbackDetector& rollbacks_;
+  Confinement& confinement_;
+  Function<void()> on_superseded_;
   /// Only the node with the later map can see a fork, and only until it restarts. So both nodes remember it. The number
   /// is the end of the gap, which tells the copies of a directory apart.
   std::set<std::tuple<ClusterId, NodeId, std::uint64_t>> forked_;

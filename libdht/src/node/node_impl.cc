@@ -76,13 +76,10 @@ Node::Impl::Impl(NodeOptions options, NodeParts given)
           strand_, [this] { return current()->copies().give_chunk(options_.move_bytes_per_s); },
           options_.move_bytes_per_s),
       own_membership_(make_membership()),
-      membership_(own_membership_ ? own_membership_.get() : parts_.membership),
-      has_cluster_(membership_->origin().has_cluster) {
+      membership_(own_membership_ ? own_membership_.get() : parts_.membership) {
   const ClusterMapPtr map = membership_->map();
   check_partitioner(*parts_.partitioner, *map);
   check_minimum(options_, *map);
-  is_removed_ = membership_->origin().has_left;
-  has_left_ = options_.refuse_after_leave && is_removed_;
   try {
     open_table(map);
   } catch (...) {
@@ -97,7 +94,7 @@ Node::Impl::Impl(NodeOptions options, NodeParts given)
   membership_->start(*this);
   strand_.post([this] { run_housekeeping(); });
   parts_.storage->on_failure([this](std::string sentence) {
-    has_failed_ = true;
+    standing_.on_end(End::failed);
     strand_.post([this, sentence = std::move(sentence)] { on_storage_failed(sentence); });
   });
   own_.start();
@@ -121,10 +118,9 @@ void Node::Impl::open_table(const ClusterMapPtr& map) {
 /// A node without a cluster, and a removed one, has a cluster of one with a lease. The second check is for a leave
 /// between the first check and the load.
 std::shared_ptr<const node::PartitionTable> Node::Impl::placed_table() const {
-  const auto is_member = [this] { return has_cluster_ && !is_removed_ && !has_failed_; };
-  if (!is_member()) return nullptr;
+  if (!standing_.may_own_partitions()) return nullptr;
   const SessionPtr session = current();
-  if (!is_member()) return nullptr;
+  if (!standing_.may_own_partitions()) return nullptr;
   return {session, &session->table()};
 }
 
@@ -229,7 +225,7 @@ void Node::Impl::step_aside(StatusHandler handler) {
       broker_->expect_stop(false);
       strand_.post([this] { current()->retained().expect_stop(false); });
     }
-    if (!status) has_stepped_aside_ = true;
+    if (!status) standing_.on_end(End::stepped_aside);
     handler(std::move(status));
   });
 }
@@ -244,8 +240,7 @@ void Node::Impl::on_map(ClusterMapPtr map) {
   if (map->is_or_was(session->cluster())) {
     if (map->leader != session->map()->leader) ++metrics_.leader_changes;
     session->follower().adopt(map);
-    if (map->nodes.size() > 1) has_left_ = false;
-    if (is_removed_ && cluster::count_members(*map) > 1) is_removed_ = false;
+    standing_.on_map(*map);
     announce_map();
     watches_.on_map(*map);
   }
@@ -308,8 +303,7 @@ void Node::Impl::switch_to(ClusterMapPtr map) {
     own = replace_session(std::exchange(joining_, nullptr));
     if (former_ && former_->cluster() == current()->cluster()) earlier = std::exchange(former_, nullptr);
   }
-  has_cluster_ = true;
-  is_removed_ = has_left_ = false;
+  standing_.on_entered();
   announce_map();
   own->retire();
   if (earlier) earlier->retire();
@@ -335,7 +329,7 @@ void Node::Impl::abandon_join(Function<void()> done) {
 }
 
 void Node::Impl::stand_alone(ClusterMapPtr alone, StatusHandler done) {
-  is_removed_ = has_left_ = true;
+  standing_.on_left();
   placement_.wake();
   founding_ = make_session(std::move(alone));
   current()->drain([this, done = std::move(done)]() mutable { found_kept(std::move(done)); });
@@ -368,7 +362,7 @@ void Node::Impl::enter(ClusterMapPtr map) {
     unused = replace_session(session);
   }
   session->follower().begin_empty_table();
-  has_cluster_ = true;
+  standing_.on_entered();
   announce_map();
   unused->retire();
   wake_housekeeping();
@@ -394,8 +388,7 @@ void Node::Impl::on_storage_failed(const std::string& sentence) {
 }
 
 void Node::Impl::on_unusable(std::string sentence, bool may_start_again) {
-  has_failed_ = true;
-  may_start_again_ = may_start_again;
+  standing_.on_end(may_start_again ? End::may_start_again : End::failed);
   fail_all(sentence);
 }
 

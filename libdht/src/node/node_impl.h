@@ -33,6 +33,7 @@
 #include "node/placement/placement_service.h"
 #include "node/runtime/default_parts.h"
 #include "node/runtime/memory_limit.h"
+#include "node/runtime/standing.h"
 #include "node/scrub/scrubber.h"
 #include "node/session/founding_copy.h"
 #include "node/session/operation_table.h"
@@ -81,23 +82,23 @@ class Node::Impl final : private MembershipCallbacks, private TransportReceiver,
   ClusterMapPtr map() const { return current()->map(); }
   /// See Node::is_ready. `map` must be the current map.
   bool is_ready(const ClusterMap& map) const;
-  bool may_start_again() const noexcept { return may_start_again_; }
-  bool has_failed() const noexcept { return has_failed_; }
+  bool may_start_again() const noexcept { return standing_.end() == End::may_start_again; }
+  bool has_failed() const noexcept { return standing_.has_failed(); }
   /// True if the other members would see this node's end as a crash, and a leave could avoid that.
   bool is_needed() const {
-    return !has_failed_ && !has_stepped_aside_ && has_cluster_ && map()->nodes.size() > 1 &&
-           !membership_->origin().is_static;
+    return standing_.end() == End::none && has_cluster() && map()->nodes.size() > 1 && !membership_->origin().is_static;
   }
   bool is_inherited() const noexcept { return fork_.is_inherited(); }
   /// True if the housekeeping, which enforces the deadlines, is overdue.
   bool is_stalled() const;
   Scheduler& scheduler() noexcept { return strand_; }
-  bool has_cluster() const noexcept { return has_cluster_; }
-  bool has_left() const noexcept { return has_left_; }
-  bool takes_clients() const noexcept { return has_cluster_ && !(options_.refuse_after_leave && has_left_); }
+  bool has_cluster() const noexcept { return standing_.has_cluster(); }
+  bool has_left() const noexcept { return standing_.has_left(); }
+  bool takes_clients() const noexcept { return has_cluster() && !(options_.refuse_after_leave && has_left()); }
   const NodeMetrics& metrics() const noexcept { return metrics_; }
 
  private:
+  using End = node::Standing::End;
   using SessionPtr = std::shared_ptr<node::ClusterSession>;  // shared: other threads may still use a replaced session
 
   // MembershipCallbacks
@@ -230,12 +231,7 @@ class Node::Impl final : private MembershipCallbacks, private TransportReceiver,
   std::unique_ptr<node::FoundingCopy> founding_copy_;
   std::unique_ptr<Scheduler::Timer> house_timer_;
   std::unique_ptr<Scheduler::Timer> eviction_timer_;
-  std::atomic<bool> has_failed_ = false;  ///< the storage cannot be used, so this node refuses all requests
-  std::atomic<bool> may_start_again_ = false;
-  std::atomic<bool> has_cluster_;
-  std::atomic<bool> has_left_ = false;
-  std::atomic<bool> is_removed_ = false;  ///< like `has_left_`, but with durable storage it always outlasts a restart
-  std::atomic<bool> has_stepped_aside_ = false;
+  node::Standing standing_{membership_->origin(), options_.refuse_after_leave};
   std::atomic<bool> is_excluded_ = false;
   std::atomic<bool> housekeeping_sleeps_ = false;  ///< `run_housekeeping` runs after 1 s, or earlier if it is woken
   std::atomic<bool> is_evicting_ = false;          ///< `evict` will run

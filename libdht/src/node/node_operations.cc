@@ -24,7 +24,7 @@ constexpr Duration kEvictionInterval = std::chrono::milliseconds(10);
 
 /// The state of the node counts before `own`, the fault of the request.
 std::error_code Node::Impl::check_node(std::error_code own) const {
-  if (has_failed_) return Errc::stopped;
+  if (has_failed()) return Errc::stopped;
   if (!takes_clients()) return Errc::no_cluster;
   if (operations_.has_at_least(options_.max_requests_in_flight)) return Errc::overloaded;
   return own;
@@ -137,7 +137,7 @@ void Node::Impl::run_housekeeping() {
   }
   const SessionPtr session = current();
   if (joining_) joining_->retry();
-  if (!has_cluster_ && !joining_) checked_.check_waiting_node(session->cluster());
+  if (!has_cluster() && !joining_) checked_.check_waiting_node(session->cluster());
   if (former_) {
     former_->retry();
     const auto is_former = [this](const node::Operation& one) { return one.in_cluster == former_->cluster(); };

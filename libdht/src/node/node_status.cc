@@ -44,7 +44,7 @@ bool Node::Impl::is_ready(const ClusterMap& map) const {
 }
 
 void Node::Impl::set_copies(CopyCounts counts, StatusHandler handler) {
-  if (!has_cluster_ || takes_clients()) return membership_->set_copies(counts, std::move(handler));
+  if (!has_cluster() || takes_clients()) return membership_->set_copies(counts, std::move(handler));
   operations_.post(strand_, [handler = std::move(handler)](std::error_code) mutable {
     handler({Errc::no_cluster, kHasLeft});
   });
@@ -57,7 +57,7 @@ NodeStatus Node::Impl::status() const {
   status.id = id_;
   status.address = address_;
   status.space = memory_.space();
-  if (!has_cluster_) {
+  if (!has_cluster()) {
     status.search = view.search;
     return status;
   }

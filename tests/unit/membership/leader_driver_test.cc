@@ -65,7 +65,7 @@ class Seat final : TransportReceiver, MembershipCallbacks {
                 scheduler, *transport_),
         voter_(member_, [](const ClusterMapPtr&, Duration) {}),
         leader_(member_, voter_) {
-    member_.set_client(*this);
+    member_.data().attach(*this);
     member_.set_map_handlers(
         [this] {
           voter_.learn(member_.map());

@@ -9,6 +9,7 @@
 #include <dht/testing/memory_network.h>
 
 #include "../map/maps.h"
+#include "membership/survey.h"
 
 namespace dht::testing {
 namespace {
@@ -41,11 +42,11 @@ TEST_CASE("a node that leaves forgets which addresses the former members have to
   cluster::LocalMember member({.id = self.id, .name = self.name, .address = self.address, .past = past}, scheduler,
                               *transport);
 
-  member.note_address(other, told);
-  CHECK(member.peer_of(map, other).address == told);
+  member.addresses().note_address(other, told);
+  CHECK(member.addresses().peer_of(map, other).address == told);
   member.become(
       std::make_shared<const ClusterMap>(found_cluster(ClusterId{99}, map.settings, self.id, self.name, self.address)));
-  CHECK(member.peer_of(map, other).address == listed);
+  CHECK(member.addresses().peer_of(map, other).address == listed);
 }
 
 TEST_CASE("the told address of a node counts for every map, and alternates with the map's address if it is silent") {
@@ -61,12 +62,12 @@ TEST_CASE("the told address of a node counts for every map, and alternates with 
                               *transport);
   Receiver receiver(member);
   transport->start({self.id, map.cluster, self.address}, receiver);
-  member.note_address(other, {"told", 9876});
+  member.addresses().note_address(other, {"told", 9876});
   // A proposed map has the address at which the node was before its last move.
   ClusterMap proposed = map;
   proposed.nodes.edit(proposed.index_of(other)).address = {"between", 9876};
   for (const char* expected : {"told", "between", "told"}) {
-    const Peer peer = member.peer_of(proposed, other);
+    const Peer peer = member.addresses().peer_of(proposed, other);
     CHECK(peer.address.host == expected);
     bool is_silent = false;
     member.calls().call(peer, member.make_call(wire::CallKind::hello), std::chrono::seconds(1),
@@ -74,6 +75,36 @@ TEST_CASE("the told address of a node counts for every map, and alternates with 
     scheduler.timeline().run_for(std::chrono::seconds(2));
     CHECK(is_silent);
   }
+  transport->stop();
+}
+
+TEST_CASE("a survey ends once after its last answer, and tells nothing after a cancel or a stop") {
+  ManualScheduler scheduler;
+  MemoryNetwork network(scheduler.timeline());
+  const NodeRecord self = node_record(1);
+  const auto transport = network.make_transport(self.address);
+  cluster::LocalMember member({.id = self.id, .name = self.name, .address = self.address}, scheduler, *transport);
+  Receiver receiver(member);
+  transport->start({self.id, member.map()->cluster, self.address}, receiver);
+  cluster::Survey survey(member);
+  const Address absent{"absent", 9876};
+  std::string seen;
+  const auto ask_twice = [&] {
+    for (int i = 0; i < 2; ++i)
+      survey.greet(absent, std::chrono::seconds(1), [&](const auto& greeting) { seen += greeting.error ? "-" : "+"; });
+    survey.when_done([&] { seen += "."; });
+  };
+  ask_twice();
+  CHECK(survey.is_greeting(absent));
+  survey.cancel();
+  CHECK(survey.is_done());
+  ask_twice();
+  scheduler.timeline().run_for(std::chrono::seconds(2));
+  CHECK(seen == "--.");
+  ask_twice();
+  member.stop();
+  scheduler.timeline().run_for(std::chrono::seconds(2));
+  CHECK(seen == "--.");
   transport->stop();
 }
 

@@ -35,14 +35,12 @@ ClusterMapPtr make_first_map(LocalMember& member, NodeId leader, std::vector<Nod
 
 }  // namespace
 
-Bootstrap::Bootstrap(MembershipParts parts, FoundPeers& peers, Function<bool()> may_go_on, Function<void()> on_entered)
+Bootstrap::Bootstrap(MembershipParts parts, FoundPeers& peers, Function<void()> on_entered)
     : parts_(parts),
       member_(parts.member),
       peers_(peers),
-      may_go_on_(std::move(may_go_on)),
       on_entered_(std::move(on_entered)),
-      voter_(member_.options().founding),
-      alone_(member_.begins_seeking() ? member_.map()->cluster : ClusterId{}) {}
+      voter_(member_.options().founding) {}
 
 void Bootstrap::start() {
   began_ = member_.scheduler().now();
@@ -123,7 +121,7 @@ void Bootstrap::ask_voters() {
 void Bootstrap::on_reply(const wire::Ballot& ballot, NodeId voter, FoundingRound::State asked_in,
                          const wire::VoterReply* reply) {
   if (!round_ || round_->ballot() != ballot) return;
-  if (!is_seeking() || !may_go_on_()) return round_.reset();
+  if (!parts_.lifecycle.is_only_in(MemberState::bootstrapping)) return round_.reset();
   const FoundingRound::State before = round_->state();
   round_->on_reply(voter, asked_in, reply);
   if (round_->state() == before) return;
@@ -140,9 +138,7 @@ void Bootstrap::announce(const ClusterMapPtr& map) {
   wire::Call call = member_.make_call(CallKind::push_map);
   call.map = map;
   for (const auto& [node, seeker] : asked_) {
-    if (node != member_.id())
-      member_.calls().call(Peer{.address = seeker.found_at}, call, kAnswerTime,
-                           [](std::error_code, const wire::Answer&) {});
+    if (node != member_.id()) member_.calls().call(Peer{.address = seeker.found_at}, call, kAnswerTime);
   }
   if (has_joined(*map, member_.id())) enter(map, [] {});
 }
@@ -223,7 +219,7 @@ void Bootstrap::vote(const wire::Call& call, Answerer answer) {
 }
 
 void Bootstrap::on_call(const wire::Call& call, Answerer answer) {
-  if (is_entering_ || !may_go_on_()) {
+  if (is_entering_ || !parts_.lifecycle.is_only_in(MemberState::bootstrapping)) {
     return answer(refusal_for_now(Errc::conflict, "this node has just found a cluster, or is about to end"));
   }
   const bool may_be_founder = !peers_.has_met(call.node.id) && peers_.is_behind_list(call.node);
@@ -235,7 +231,7 @@ void Bootstrap::on_call(const wire::Call& call, Answerer answer) {
 
 void Bootstrap::meet(const wire::Call& call, Answerer answer) {
   const NodeRecord proposer = call.node;
-  member_.check_address(proposer, kAnswerTime,
+  survey_.check_address(proposer, kAnswerTime,
                         [this, call, answer = std::move(answer)](std::optional<wire::Answer> refused) mutable {
                           if (refused) return answer(*std::move(refused));
                           peers_.meet(call.node);

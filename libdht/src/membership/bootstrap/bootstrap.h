@@ -25,12 +25,9 @@ inline constexpr Duration kFoundersPatience = std::chrono::seconds(10);
 
 class Bootstrap {
  public:
-  /// `may_go_on` returns false while this node must begin or answer no founding.
-  Bootstrap(MembershipParts parts, FoundPeers& peers, Function<bool()> may_go_on, Function<void()> on_entered);
+  Bootstrap(MembershipParts parts, FoundPeers& peers, Function<void()> on_entered);
 
   void start();
-  /// True while this node has no cluster.
-  bool is_seeking() const { return alone_ && member_.map()->cluster == alone_; }
   /// True while this node proposes a first map, or enters a cluster.
   bool is_running() const noexcept { return is_entering_ || round_; }
   bool waits_for_silent() const { return member_.scheduler().now() - began_ < kFoundersPatience; }
@@ -69,10 +66,9 @@ class Bootstrap {
   MembershipParts parts_;
   LocalMember& member_;
   FoundPeers& peers_;
-  Function<bool()> may_go_on_;
   Function<void()> on_entered_;
   agreement::FoundingVoter voter_;
-  const ClusterId alone_;  ///< a seeker's own cluster, which nobody uses; zero if this node did not start as a seeker
+  Survey survey_{member_};
   bool is_entering_ = false;
   std::string refusal_;
   std::string refused_now_;  ///< why a node refuses the present attempt, or empty

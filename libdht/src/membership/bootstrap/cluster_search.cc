@@ -24,17 +24,15 @@ constexpr const char* kJustStarted = "This node has just started, and looks for 
 
 }  // namespace
 
-ClusterSearch::ClusterSearch(MembershipParts parts, Join join, Function<bool()> is_busy)
+ClusterSearch::ClusterSearch(MembershipParts parts, Join join)
     : parts_(parts),
       member_(parts.member),
       join_(std::move(join)),
-      is_busy_(std::move(is_busy)),
       peers_(member_.make_call(CallKind::hello).node, member_.options().join, member_.options().expect),
       watch_(parts),
-      bootstrap_(
-          parts, peers_, [this] { return !is_stopped_ && !is_busy_(); }, [this] { publish({}, {}); }),
+      bootstrap_(parts, peers_, [this] { publish({}, {}); }),
       looked_in_(member_.map()->cluster) {
-  if (member_.begins_seeking()) view_ = SearchView{.summary = kJustStarted};
+  if (is_seeking()) view_ = SearchView{.summary = kJustStarted};
 }
 
 void ClusterSearch::add_to(MembershipView& view) const {
@@ -102,77 +100,51 @@ void ClusterSearch::greet_sample(const std::vector<Address>& addresses) {
   const std::size_t listed = peers_.address_count();
   for (const Address& address : addresses) {
     const std::uint64_t hash = base::sip_hash(member_.id().value, address.port, address.host);
-    if (greets_all_ || listed <= kSmallCluster || hash % listed < kSmallCluster) {
-      greet(address);
-    } else {
+    if (!greets_all_ && listed > kSmallCluster && hash % listed >= kSmallCluster) {
       peers_.on_silence(address, "not in this node's sample of the list");
+    } else if (!survey_.is_greeting(address)) {
+      member_.identity().confinement.release(address);
+      survey_.greet(address, kAnswerTime, [this](const Greeting& greeting) { on_greeted(greeting); });
     }
   }
 }
 
 void ClusterSearch::resolve(const Address& name) {
-  if (!resolving_.insert(name).second) return;
-  member_.transport().resolve(name, [this, name](std::error_code error, std::vector<Address> addresses) {
-    member_.scheduler().post([this, name, error, addresses = std::move(addresses)]() mutable {
-      resolving_.erase(name);
-      if (is_stopped_) return;
-      peers_.on_resolved(name, error ? std::vector<Address>{} : addresses, error ? "the name does not resolve" : "");
-      if (!error) member_.note_resolved_seed(name, addresses);
-      greet_sample(addresses);
-      if (greeting_.empty()) consider();
-    });
+  survey_.resolve(name, [this, name](std::error_code error, const std::vector<Address>& addresses) {
+    if (is_stopped_) return;
+    peers_.on_resolved(name, addresses, error ? "the name does not resolve" : "");
+    if (!error) member_.addresses().note_resolved_seed(name, addresses);
+    greet_sample(addresses);
+    if (!survey_.is_greeting()) consider();
   });
 }
 
-void ClusterSearch::greet(const Address& address) {
-  if (!greeting_.insert(address).second) return;
-  member_.confinement().release(address);
-  member_.calls().call(
-      Peer{.address = address}, member_.make_call(CallKind::hello), kAnswerTime,
-      [this, address, asked_at = member_.scheduler().now()](std::error_code error, const wire::Answer& answer) {
-        if (error != Errc::stopped) on_greeted(address, asked_at, error, answer);
-      });
-}
-
-void ClusterSearch::on_greeted(const Address& address, Instant asked_at, std::error_code error,
-                               const wire::Answer& answer) {
-  std::optional<FoundPeer> peer = error ? std::nullopt : to_found_peer(answer, asked_at);
+void ClusterSearch::on_greeted(const Greeting& greeting) {
+  const Address& address = greeting.address;
+  const std::optional<FoundPeer> peer =
+      greeting.error ? std::nullopt : to_found_peer(greeting.answer, greeting.asked_at);
   if (!peer) {
-    peers_.on_silence(address, error ? why_silent(error) : answer.message);
-    return end_greeting(address);
-  }
-  if (peer->has_left && is_seeking()) {
+    peers_.on_silence(address, greeting.fault());
+  } else if (peer->has_left && is_seeking()) {
     peers_.on_silence(address, "the node has left its cluster, and has only an old copy");
-    return end_greeting(address);
+  } else if (peer->seeker && peer->node != member_.id() && peer->seeker->address != address) {
+    greet_where_advertised(address, *peer);
+  } else {
+    peers_.on_answer(address, *peer);
   }
-  FoundPeer& found = *peer;
-  const bool is_confirmed = !found.seeker || found.node == member_.id() || found.seeker->address == address;
-  if (!is_confirmed) return greet_where_advertised(address, std::move(found));
-  peers_.on_answer(address, std::move(found));
-  end_greeting(address);
+  if (survey_.is_done()) consider();
 }
 
-void ClusterSearch::greet_where_advertised(const Address& found_at, FoundPeer seeker) {
-  const NodeRecord record = *seeker.seeker;
-  member_.check_address(record, kAnswerTime,
-                        [this, found_at, seeker = std::move(seeker)](std::optional<wire::Answer> refused) mutable {
-                          if (refused && refused->error == Errc::stopped) return;
-                          if (refused) {
-                            peers_.on_silence(found_at, std::move(refused->message));
-                          } else {
-                            peers_.on_answer(found_at, std::move(seeker));
-                          }
-                          end_greeting(found_at);
-                        });
-}
-
-void ClusterSearch::end_greeting(const Address& address) {
-  greeting_.erase(address);
-  if (!is_stopped_ && greeting_.empty() && resolving_.empty()) consider();
+void ClusterSearch::greet_where_advertised(const Address& found_at, const FoundPeer& seeker) {
+  const auto on_checked = [this, found_at, seeker](const std::optional<wire::Answer>& refused) {
+    refused ? peers_.on_silence(found_at, refused->message) : peers_.on_answer(found_at, seeker);
+    if (survey_.is_done()) consider();
+  };
+  survey_.check_address(*seeker.seeker, kAnswerTime, on_checked, found_at);
 }
 
 void ClusterSearch::consider() {
-  if (is_joining_ || bootstrap_.is_running() || is_busy_()) return;
+  if (is_stopped_ || is_joining_ || bootstrap_.is_running() || parts_.lifecycle.runs_request()) return;
   if (!is_seeking()) {
     if (const std::optional<FoundMember> other = watch_.consider(peers_)) join(*other);
     return;

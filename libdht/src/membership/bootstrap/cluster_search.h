@@ -20,7 +20,6 @@
 #include <memory>
 #include <mutex>
 #include <optional>
-#include <set>
 #include <string>
 
 #include <dht/membership.h>
@@ -37,8 +36,8 @@ class ClusterSearch {
   /// Lets this node join the cluster of the node at address `peer`, unless that cluster no longer has `table`.
   using Join = Function<void(const Address& peer, ClusterId table, StatusHandler done)>;
 
-  /// `is_busy` returns true while this node joins, leaves, steps aside or recovers. Then the search changes nothing.
-  ClusterSearch(MembershipParts parts, Join join, Function<bool()> is_busy);
+  /// The search changes nothing while this node joins, leaves, steps aside or recovers.
+  ClusterSearch(MembershipParts parts, Join join);
 
   /// Begins to look for this node's cluster. Call this only if the node has none, so that it is a seeker.
   void start();
@@ -47,7 +46,7 @@ class ClusterSearch {
   /// Ends the search. From now on it begins no join and no founding.
   void stop();
   /// True while this node has no cluster.
-  bool is_seeking() const { return bootstrap_.is_seeking(); }
+  bool is_seeking() const { return parts_.lifecycle.is_in(MemberState::bootstrapping); }
   /// Sets `view.search`, `view.other_cluster` and `view.outage`.
   void add_to(MembershipView& view) const;
   const ClusterWatch& cluster_watch() const noexcept { return watch_; }
@@ -61,11 +60,9 @@ class ClusterSearch {
   void resolve(const Address& name);
   bool needs_all_answers() const;
   void greet_sample(const std::vector<Address>& addresses);
-  void greet(const Address& address);
+  void on_greeted(const Greeting& greeting);
   /// Says hello to the found seeker again, at the address that the seeker advertises.
-  void greet_where_advertised(const Address& found_at, FoundPeer seeker);
-  void on_greeted(const Address& address, Instant asked_at, std::error_code error, const wire::Answer& answer);
-  void end_greeting(const Address& address);
+  void greet_where_advertised(const Address& found_at, const FoundPeer& seeker);
   /// Decides from all answers whether to join, enter or found a cluster.
   void consider();
   void join(const FoundMember& host);
@@ -78,7 +75,7 @@ class ClusterSearch {
   MembershipParts parts_;
   LocalMember& member_;
   Join join_;
-  Function<bool()> is_busy_;
+  Survey survey_{member_};
   FoundPeers peers_;
   ClusterWatch watch_;
   Bootstrap bootstrap_;
@@ -89,8 +86,6 @@ class ClusterSearch {
   ClusterId looked_in_;         ///< this node's cluster at the last call of `look`
   Instant next_join_{};         ///< the earliest time for another join, after a refused one
   Instant next_member_look_{};  ///< when a member with a lease asks the addresses again
-  std::set<Address> resolving_;
-  std::set<Address> greeting_;
 
   Instant logged_at_{};
   std::string logged_;

@@ -7,7 +7,6 @@
 #include <fmt/format.h>
 
 #include "map/node_roles.h"
-#include "membership/join/peer_search.h"
 
 namespace dht::cluster {
 namespace {
@@ -18,9 +17,6 @@ constexpr Duration kBringingTime = std::chrono::minutes(1);
 constexpr Duration kMergePatience = std::chrono::seconds(15);
 constexpr const char* kKeepRecovered =
     " But if this cluster has force-removed the other nodes, keep this one, because deleted keys would return.";
-
-/// After a forced recovery, the list names the lost members. A join to one of them would bring deleted entries back.
-bool is_recovered(const ClusterMap& own, NodeId self) { return !own.former.empty() && own.is_durable(self); }
 
 }  // namespace
 
@@ -47,10 +43,7 @@ void ClusterWatch::add_to(MembershipView& view) const {
 void ClusterWatch::look_for_split_brain(const FoundPeers& peers, bool holds_lease) {
   const ClusterMapPtr own = member_.map();
   auto rivals = peers.members();
-  std::erase_if(rivals, [&](const auto& item) {
-    const FoundPeer& peer = *item.second;
-    return !peer.holds_lease || peer.map->table() != own->table() || peer.map->cluster == own->cluster;
-  });
+  std::erase_if(rivals, [&](const auto& item) { return judge(*item.second) != ClusterVerdict::split_brain; });
   if (rivals.empty()) return end_split_brain();
   if (refuses_requests()) return;
   if (!holds_lease) return split_seen_at_.reset();
@@ -83,50 +76,37 @@ void ClusterWatch::end_split_brain() {
   member_.data().notify([](MembershipCallbacks& node) { node.on_lease(); });
 }
 
-/// The `join` list tells to which cluster a restarted node belongs. So if the node is alone, it joins that cluster even
-/// if both have entries.
-bool ClusterWatch::is_restarted_alone(const ClusterMap& own) const {
-  const ClusterMapPtr stored = member_.has_past() ? member_.options().past->map : nullptr;
-  return stored && (stored->cluster != own.cluster || is_alone(*stored, member_.id())) && is_alone(own, member_.id()) &&
-         member_.scheduler().now() < brings_entries_until_;
-}
-
-bool ClusterWatch::yields_to(const FoundPeer& peer, const ClusterMap& own) const {
-  if (parts_.heartbeats.table_use() != TableUse::unused) return false;
-  // Nobody follows a node that has left, so such a node must finish its move, whatever the sizes are.
-  if (member_.store().has_left()) return is_moving_;
-  return peer.use == TableUse::used || is_preferred(*peer.map, own);
+ClusterVerdict ClusterWatch::judge(const FoundPeer& peer) const {
+  const bool is_restarted = member_.has_past() && member_.scheduler().now() < brings_entries_until_;
+  const OwnCluster own{.self = member_.id(),
+                       .map = member_.map(),
+                       .use = parts_.heartbeats.table_use(),
+                       .has_left = member_.store().has_left(),
+                       .is_moving = is_moving_,
+                       .restarted_with = is_restarted ? member_.options().past->map : nullptr};
+  return judge_cluster(own, peer, member_.former_members());
 }
 
 std::optional<FoundMember> ClusterWatch::look_for_other_origin(const FoundPeers& peers) {
-  const ClusterMapPtr own = member_.map();
-  const TableUse use = parts_.heartbeats.table_use();
   sees_others_move_ = false;
   std::string warning;
   Instant seen_at{};
   for (const FoundMember& other : peers.members()) {
-    const FoundPeer& peer = *other.second;
-    if (peer.map->table() == own->table() || !peer.holds_lease) continue;
-    const bool is_former = member_.former_members().contains(peer.node);
-    const bool may_follow = !is_recovered(*own, member_.id()) && !is_former && !peer.has_left;
-    if (may_follow && (is_restarted_alone(*own) || yields_to(peer, *own))) {
+    const ClusterVerdict verdict = judge(*other.second);
+    if (verdict == ClusterVerdict::ignore || verdict == ClusterVerdict::split_brain) continue;
+    if (verdict == ClusterVerdict::join) {
       is_moving_ = true;
       return other;
     }
-    const bool is_lone = is_alone(*peer.map, peer.node);
-    if (is_former && !is_lone && use == TableUse::unused) sees_others_move_ = true;
-    // A node that has left is a second cluster only if it serves entries. Release 0.5.0 does not tell that it has left.
-    const bool has_left = peer.has_left || (is_former && is_lone);
-    const bool may_have_left = is_lone && peer.use == TableUse::unknown && use == TableUse::used;
-    if ((has_left || may_have_left) && !peer.has_entries) continue;
-    warning = describe_other_origin(other, has_left);
-    seen_at = peer.asked_at;
+    if (verdict == ClusterVerdict::ask_others) sees_others_move_ = true;
+    warning = describe_other_origin(other, verdict == ClusterVerdict::report_leaver);
+    seen_at = other.second->asked_at;
   }
   warn_of_other_origin(warning, seen_at);
   return std::nullopt;
 }
 
-std::string ClusterWatch::describe_other_origin(const FoundMember& other, bool has_left) const {
+std::string ClusterWatch::describe_other_origin(const FoundMember& other, bool is_leaver) const {
   const ClusterMapPtr own = member_.map();
   const auto& [address, peer] = other;
   const bool have_entries = peer->has_entries && parts_.heartbeats.cluster_has_entries();
@@ -135,7 +115,7 @@ std::string ClusterWatch::describe_other_origin(const FoundMember& other, bool h
       "size {} at {}.",
       have_entries ? " with entries" : "", to_string(own->cluster), count_members(*own), to_string(peer->map->cluster),
       count_members(*peer->map), to_string(address));
-  if (has_left && !member_.store().has_left()) {
+  if (is_leaver) {
     return found +
            " That node has left its cluster, and serves an old copy. Stop it, or send POST /dht/join to it, with this "
            "node's address as the body. Do not let this node join it, because deleted keys would return.";

@@ -19,7 +19,7 @@
 
 #include <dht/membership.h>
 
-#include "membership/bootstrap/found_peers.h"
+#include "membership/bootstrap/cluster_verdict.h"
 #include "membership/drivers/membership_parts.h"
 
 namespace dht::cluster {
@@ -53,17 +53,16 @@ class ClusterWatch {
   void look_for_split_brain(const FoundPeers& peers, bool holds_lease);
   void end_split_brain();
   std::optional<FoundMember> look_for_other_origin(const FoundPeers& peers);
-  bool is_restarted_alone(const ClusterMap& own) const;
-  bool yields_to(const FoundPeer& peer, const ClusterMap& own) const;
-  std::string describe_other_origin(const FoundMember& other, bool has_left) const;
+  ClusterVerdict judge(const FoundPeer& peer) const;
+  std::string describe_other_origin(const FoundMember& other, bool is_leaver) const;
   void warn_of_other_origin(const std::string& warning, Instant seen_at);
 
   MembershipParts parts_;
   LocalMember& member_;
-  Instant brings_entries_until_;  ///< see `is_restarted_alone`
+  Instant brings_entries_until_;  ///< see `OwnCluster::restarted_with`
   std::optional<Instant> split_seen_at_;
   std::optional<Instant> other_seen_at_;  ///< when a cluster of another origin was first seen
-  bool is_moving_ = false;                ///< this node has decided to yield, and may have left its cluster for that
+  bool is_moving_ = false;                ///< see OwnCluster
   bool sees_others_move_ = false;
   std::atomic<bool> refuses_requests_{false};
   std::atomic<std::int64_t> resumed_at_ns_{Duration::min().count()};  ///< written before `refuses_requests_`

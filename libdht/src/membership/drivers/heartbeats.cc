@@ -27,10 +27,9 @@ Heartbeats::Heartbeats(LocalMember& member, LeaderDriver& leader, Function<void(
       learn_(std::move(learn)),
       on_beat_(std::move(on_beat)),
       on_superseded_(std::move(on_superseded)),
-      lease_(member.store().is_durable()
-                 ? lease::NodeLease()
-                 : lease::NodeLease(lease::end_at_holder(member.scheduler().now(), member.lease()))),
-      sent_claims_(member.rollbacks().stored_claims()),
+      lease_(member.is_durable() ? lease::NodeLease()
+                                 : lease::NodeLease(lease::end_at_holder(member.scheduler().now(), member.lease()))),
+      sent_claims_(rollbacks_.stored_claims()),
       lease_until_ns_(lease_.until().since_start.count()),
       lease_since_ns_(member.scheduler().now().since_start.count()) {}
 
@@ -80,7 +79,7 @@ void Heartbeats::keep_pace() {
 void Heartbeats::beat() {
   on_beat_();
   log_loss();
-  member_.keep_time();
+  member_.clock().keep_time();
   if (!member_.is_stalled()) leader_.renew();
   send();
   last_beat_ = member_.scheduler().now();
@@ -181,14 +180,13 @@ void Heartbeats::send_own() {
   call.lease_ask = ask_with(lease_);
   call.lease_ask->holds_lease = holds_lease();
   // Make no more claims while the disk hangs. Otherwise this process could outbid one that has replaced it.
-  if (member_.rollbacks().claims() - member_.rollbacks().stored_claims() < kMostClaimsInFlight)
-    member_.rollbacks().claim();
-  member_.rollbacks().when_durable_or_after(
+  if (rollbacks_.claims() - rollbacks_.stored_claims() < kMostClaimsInFlight) rollbacks_.claim();
+  rollbacks_.when_durable_or_after(
       lease::claim_patience(member_.lease()), [this, map, call = std::move(call)]() mutable {
         if (call.lease_ask->number < last_sent_ask_) return;  // a newer report has overtaken this one
         last_sent_ask_ = call.lease_ask->number;
         // Send each count only once: the leader takes a repeated count for that of another process.
-        const std::uint64_t stored = member_.rollbacks().stored_claims();
+        const std::uint64_t stored = rollbacks_.stored_claims();
         const std::uint64_t claims = std::exchange(sent_claims_, stored) != stored ? stored : 0;
         call.lease_ask->claims = claims;
         send_call(map, std::move(call), claims);
@@ -200,11 +198,11 @@ void Heartbeats::send_call(const ClusterMapPtr& map, wire::Call call, std::uint6
   auto on_word = [this, map, claims, asked](std::error_code error, wire::Answer answer) {
     // If the leader remembers exactly `claims`, or more claims than this process has made, another process of this node
     // runs. Otherwise a later heartbeat of this process arrived first.
-    const bool is_from_another = answer.remembered == claims || answer.remembered > member_.rollbacks().claims();
+    const bool is_from_another = answer.remembered == claims || answer.remembered > rollbacks_.claims();
     if (!error && answer.error && answer.remembered != 0) return is_from_another ? on_superseded_() : void();
     // A leader of release 0.2.0 takes a heartbeat without a claim for that of a node without a disk, and checks
     // nothing.
-    const bool is_unchecked = claims == 0 && member_.store().is_durable() && !answer.checks_process;
+    const bool is_unchecked = claims == 0 && member_.is_durable() && !answer.checks_process;
     if (answer.grant && is_unchecked) answer.grant->length_ms = 0;
     on_answer(map, asked, error, answer);
   };
@@ -213,7 +211,7 @@ void Heartbeats::send_call(const ClusterMapPtr& map, wire::Call call, std::uint6
     if (!leader_.holds_lease()) on_word(Errc::not_applied, {});
     return leader_.on_call(std::move(call), [on_word](wire::Answer answer) { on_word({}, std::move(answer)); });
   }
-  member_.calls().call(member_.peer_of(*map, map->leader), std::move(call), member_.lease(), std::move(on_word));
+  member_.calls().call(*map, map->leader, std::move(call), member_.lease(), std::move(on_word));
 }
 
 void Heartbeats::send_to_target(const ClusterMapPtr& target) {
@@ -226,7 +224,7 @@ void Heartbeats::send_to_target(const ClusterMapPtr& target) {
   call.report.use = TableUse::unused;  // the leader may have made this node a member already
   call.lease_ask = ask_with(target_lease_);
   member_.calls().call(
-      member_.peer_of(*target, target->leader), std::move(call), member_.lease(),
+      *target, target->leader, std::move(call), member_.lease(),
       [this, target, asked = member_.scheduler().now()](std::error_code error, const wire::Answer& answer) {
         if (!error && answer.grant && target->cluster == target_) target_lease_.on_grant(*answer.grant);
         on_answer(target, asked, error, answer);
@@ -242,7 +240,7 @@ void Heartbeats::on_answer(const ClusterMapPtr& map, Instant asked, std::error_c
         [trip = member_.scheduler().now() - asked](MembershipCallbacks& node) { node.on_leader_answer(trip); });
   }
   // Take the time before the lease: a node must not serve by a wrong time.
-  if (!error) member_.note_time(map->cluster, answer, asked);
+  if (!error) member_.clock().note_time(map->cluster, answer, asked);
   // Take the map before the lease: a node that was down must not serve by its old map.
   if (!error && answer.map) learn_(answer.map);
   if (!error && is_own) on_own_answer(answer);
@@ -250,15 +248,15 @@ void Heartbeats::on_answer(const ClusterMapPtr& map, Instant asked, std::error_c
   // The leader may have changed: ask another member for the newest map.
   const ClusterMapPtr newest = is_own ? member_.map() : member_.target();
   if (!newest || newest->cluster != map->cluster) return;
-  member_.ask_other_node(*newest, [this](const ClusterMapPtr& newer) {
-    if (newer) learn_(newer);
+  survey_.greet_any(*newest, [this](const Greeting& greeting) {
+    if (greeting.map()) learn_(greeting.map());
   });
 }
 
 void Heartbeats::on_own_answer(const wire::Answer& answer) {
   if (!answer.error) {
     for (const auto& [node, claims] : answer.member_claims)
-      member_.rollbacks().remember(node, claims);
+      rollbacks_.remember(node, claims);
     // A leader tells the use whenever it tells the protocol, unless it runs release 0.5.0 or an older one.
     if (answer.use != TableUse::unknown || answer.lacks_reports || answer.common_protocol != 0)
       use_.on_answer(member_.map()->table(), answer.use, answer.lacks_reports);

@@ -20,8 +20,8 @@
 #include "lease/node_lease.h"
 #include "membership/drivers/leader_driver.h"
 #include "membership/known_use.h"
-#include "membership/local_member.h"
 #include "membership/probes/symptom_monitor.h"
+#include "membership/survey.h"
 
 namespace dht::cluster {
 
@@ -100,6 +100,7 @@ class Heartbeats {
   void publish(Instant until);
 
   LocalMember& member_;
+  RollbackDetector& rollbacks_ = member_.identity().rollbacks;
   LeaderDriver& leader_;
   Function<void(const ClusterMapPtr&)> learn_;
   Function<void()> on_beat_;
@@ -118,6 +119,7 @@ class Heartbeats {
   bool is_asking_ = false;         ///< for a report
   bool asks_again_ = false;        ///< the report that is on its way may lack the latest news
   std::uint64_t drops_ = 0;  ///< counts the calls of `drop_lease`, which void the renewals that requests do not see yet
+  Survey survey_{member_};
   KnownConditions conditions_;
   SymptomMonitor symptoms_{member_, [this] { send_soon(); }};
   KnownUse use_{member_.has_past() ? member_.map()->table() : ClusterId{}};

@@ -35,7 +35,7 @@ bool LeaderDriver::holds_lease() const { return lease_ && member_.scheduler().no
 void LeaderDriver::begin_leading(ClusterMapPtr map, Duration wait, bool is_elected) {
   DHT_ASSERT(map->leader == member_.id());
   ++times_led_;
-  member_.trust_clock();
+  member_.clock().trust();
   const Instant now = member_.scheduler().now();
   const LeaderOptions options{.lease = member_.lease(),
                               .max_moves_per_node = member_.options().max_moves_per_node,
@@ -92,13 +92,8 @@ void LeaderDriver::learn(ClusterMapPtr map) {
 }
 
 void LeaderDriver::set_closed(bool closed) {
-  closed_ = closed || closed_for_good_;
+  closed_ = closed;
   if (leader_) leader_->set_closed(closed_);
-}
-
-void LeaderDriver::close_for_good() {
-  closed_for_good_ = true;
-  set_closed(true);
 }
 
 void LeaderDriver::on_call(wire::Call call, Answerer answer) {
@@ -174,8 +169,7 @@ void LeaderDriver::dispatch(const wire::Call& call, Ticket ticket, LeaderActions
 /// heartbeat comes from an older process, or a later heartbeat has arrived before it.
 bool LeaderDriver::is_superseded(const wire::Call& heartbeat) {
   const std::uint64_t claims = heartbeat.lease_ask->claims;
-  return claims != 0 && heartbeat.node.id != member_.id() &&
-         claims <= member_.rollbacks().remembered(heartbeat.node.id);
+  return claims != 0 && heartbeat.node.id != member_.id() && claims <= rollbacks_.remembered(heartbeat.node.id);
 }
 
 /// Remembers the caller's number of claims, and adds the claims of other members to the answer. The first lease of a
@@ -183,15 +177,14 @@ bool LeaderDriver::is_superseded(const wire::Call& heartbeat) {
 /// Renewals wait for no disk.
 void LeaderDriver::on_heartbeat(wire::Call heartbeat, Answerer answer) {
   const NodeId caller = heartbeat.node.id;
-  RollbackDetector& rollbacks = member_.rollbacks();
   if (is_superseded(heartbeat)) {
     wire::Answer superseded = refusal(Errc::conflict, "another process of this node was started later");
-    superseded.remembered = rollbacks.remembered(caller);
+    superseded.remembered = rollbacks_.remembered(caller);
     return answer(std::move(superseded));
   }
   const std::uint64_t claims = heartbeat.lease_ask->claims;
   const std::uint64_t boot = heartbeat.lease_ask->boot;
-  if (caller != member_.id()) rollbacks.remember(caller, claims);
+  if (caller != member_.id()) rollbacks_.remember(caller, claims);
   // After an early election, another process with a copy of the directory may still hold a lease of the former leader.
   const bool must_wait = heartbeat.node.is_durable && !heartbeat.lease_ask->holds_lease &&
                          member_.scheduler().now() < voter_.former_leases_end();
@@ -213,14 +206,14 @@ void LeaderDriver::on_heartbeat(wire::Call heartbeat, Answerer answer) {
   if (claimants_.size() > 2 * leader_->map()->nodes.size())
     std::erase_if(claimants_, [this](const auto& item) { return leader_->map()->find(item.first) == nullptr; });
   claimants_[caller] = {.boot = boot};
-  rollbacks.when_durable([this, caller, boot] {
+  rollbacks_.when_durable([this, caller, boot] {
     const auto still = claimants_.find(caller);
     if (still != claimants_.end() && still->second.boot == boot) still->second.is_stored = true;
   });
-  rollbacks.when_durable_or_after(lease::claim_patience(member_.lease()),
-                                  [this, heartbeat = std::move(heartbeat), answer = std::move(answer)]() mutable {
-                                    pass_to_leader(heartbeat, std::move(answer));
-                                  });
+  rollbacks_.when_durable_or_after(lease::claim_patience(member_.lease()),
+                                   [this, heartbeat = std::move(heartbeat), answer = std::move(answer)]() mutable {
+                                     pass_to_leader(heartbeat, std::move(answer));
+                                   });
 }
 
 bool LeaderDriver::is_verified(const wire::Call& heartbeat) const {
@@ -233,13 +226,12 @@ bool LeaderDriver::is_verified(const wire::Call& heartbeat) const {
 /// a restarted node needs only their answers. The other members store only the leader's count.
 wire::NodeNumbers LeaderDriver::claims_to_store(NodeId caller) {
   wire::NodeNumbers counts;
-  const RollbackDetector& rollbacks = member_.rollbacks();
   const ClusterMapPtr map = member_.map();
   if (caller == member_.id()) return counts;
-  if (rollbacks.stored_claims() != 0) counts.emplace_back(member_.id(), rollbacks.stored_claims());
+  if (rollbacks_.stored_claims() != 0) counts.emplace_back(member_.id(), rollbacks_.stored_claims());
   if (map->nodes.size() > kSmallCluster && !map->is_voter(caller)) return counts;
   for (const NodeRecord& node : map->nodes) {
-    const std::uint64_t claims = rollbacks.remembered(node.id);
+    const std::uint64_t claims = rollbacks_.remembered(node.id);
     if (claims != 0 && node.id != caller) counts.emplace_back(node.id, claims);
   }
   return counts;
@@ -330,7 +322,7 @@ void LeaderDriver::push(const ClusterMapPtr& map, const std::vector<NodeId>& nod
   for (const NodeId node : nodes) {
     wire::Call call = member_.make_call(wire::CallKind::push_map);
     call.map = map;
-    member_.calls().send_map(member_.peer_of(*map, node), std::move(call), member_.options().step_timeout,
+    member_.calls().send_map(member_.addresses().peer_of(*map, node), std::move(call), member_.options().step_timeout,
                              [this, node, revision = map->revision, times_led = times_led_](
                                  std::error_code error, const wire::Answer& answer) {
                                if (!error && !answer.error && leader_ && times_led == times_led_)
@@ -344,8 +336,7 @@ void LeaderDriver::order(const LeaderActions::Order& order) {
   wire::Call call = member_.make_call(wire::CallKind::hand_over);
   call.hand_overs = order.hand_overs;
   // Ignore the answer: the leader's logic repeats the order until the primary has reported that it stopped.
-  member_.calls().call(member_.peer_of(*leader_->map(), order.primary), std::move(call), member_.options().step_timeout,
-                       [](std::error_code, const wire::Answer&) {});
+  member_.calls().call(*leader_->map(), order.primary, std::move(call), member_.options().step_timeout);
 }
 
 void LeaderDriver::reply(LeaderActions::Reply reply) {

@@ -38,10 +38,8 @@ class LeaderDriver {
   /// Answers a call that is meant for the leader, perhaps later. If this node does not lead, answers "try later" with
   /// its newest map.
   void on_call(wire::Call call, Answerer answer);
-  /// While closed, answers "try later" to joins, because this node itself is joining or leaving a cluster.
+  /// While closed, answers "try later" to joins. `Lifecycle::admits_joins` decides.
   void set_closed(bool closed);
-  /// Like `set_closed(true)`, but cannot be undone.
-  void close_for_good();
 
   /// Makes another live member leader, so that this node can leave. Calls `done` when the map names that member. After
   /// an error this node still leads: Errc::conflict if no other member can lead, or if other members leave first;
@@ -86,6 +84,7 @@ class LeaderDriver {
   void arm();
 
   LocalMember& member_;
+  RollbackDetector& rollbacks_ = member_.identity().rollbacks;
   VoterDriver& voter_;
   std::optional<Leader> leader_;
   std::optional<lease::LeaderLease> lease_;  ///< set while this node leads
@@ -96,7 +95,6 @@ class LeaderDriver {
   std::uint64_t times_led_ = 0;  ///< grows with each `begin_leading`; answers from before the last one are ignored
   bool is_looking_ = false;      ///< `look_for_newest` is reading a map from the voters
   bool closed_ = false;
-  bool closed_for_good_ = false;
   bool is_handing_over_ = false;  ///< by `hand_over_if_excluded`
   /// The process of a durable node that has made the newest claim to this leader.
   struct Claimant {

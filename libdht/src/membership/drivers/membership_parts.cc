@@ -8,16 +8,20 @@
 
 namespace dht::cluster {
 
+void enter_cluster(MembershipParts parts, const ClusterMapPtr& map, agreement::AcceptorState vote) {
+  parts.leader.stop_leading();
+  parts.member.become(map);
+  parts.lifecycle.end_bootstrap();
+  parts.voter.enter(map, std::move(vote));
+  parts.heartbeats.begin();
+  parts.member.transport().set_identity({parts.member.id(), map->cluster, parts.member.options().address});
+}
+
 void go_on_in(MembershipParts parts, const StoredMembership& as, Function<void()> then, bool has_no_copies) {
   parts.leader.stop_leading();
   parts.member.store().keep(as);
   auto enter = [parts, as, then = std::move(then)]() mutable {
-    LocalMember& member = parts.member;
-    parts.leader.stop_leading();
-    member.become(as.map);
-    parts.voter.enter(as.map, as.voter);
-    parts.heartbeats.begin();
-    member.transport().set_identity({as.id, as.map->cluster, member.options().address});
+    enter_cluster(parts, as.map, as.voter);
     then();
   };
   parts.member.store().when_durable([parts, map = as.map, has_no_copies, enter = std::move(enter)]() mutable {
@@ -36,15 +40,11 @@ void stand_alone(MembershipParts parts, StatusHandler done) {
   const ClusterMapPtr left = member.map();
   const auto cluster = base::random_id<ClusterId>(member.scheduler());
   ClusterMap own = found_cluster(cluster, left->settings, member.id(), member.options().name, member.options().address,
-                                 member.store().is_durable());
+                                 member.is_durable());
   own.least_protocol = left->least_protocol;  // as the format of its data directory
   own.copies = left->copies;
   const auto alone = std::make_shared<const ClusterMap>(std::move(own));
-  parts.leader.stop_leading();
-  member.become(alone);
-  parts.voter.enter(alone, agreement::founder_of(alone));
-  parts.heartbeats.begin();
-  member.transport().set_identity({member.id(), cluster, member.options().address});
+  enter_cluster(parts, alone, agreement::founder_of(alone));
   auto on_founded = member.data().on_control([parts, alone, done = std::move(done)](Status status) mutable {
     parts.heartbeats.forget_report();
     // `on_standing_alone` drops the copies of the former cluster, so the new membership must be on disk first.

@@ -6,9 +6,9 @@
 #include <dht/membership.h>
 
 #include "membership/drivers/heartbeats.h"
-#include "membership/drivers/leader_driver.h"
+#include "membership/drivers/leader_calls.h"
 #include "membership/drivers/voter_driver.h"
-#include "membership/local_member.h"
+#include "membership/lifecycle.h"
 
 namespace dht::cluster {
 
@@ -16,8 +16,13 @@ struct MembershipParts {
   LocalMember& member;
   VoterDriver& voter;
   LeaderDriver& leader;
+  LeaderCalls& leader_calls;
   Heartbeats& heartbeats;
+  Lifecycle& lifecycle;
 };
+
+/// Switches all parts to the cluster of `map` at once. The caller stores the membership, and tells the node.
+void enter_cluster(MembershipParts parts, const ClusterMapPtr& map, agreement::AcceptorState vote);
 
 /// Moves this node, with its copies, into the cluster of `as.map`. First stores `as` on disk, then moves the node, then
 /// calls `then`. `has_no_copies`: see `MembershipCallbacks::enter`.

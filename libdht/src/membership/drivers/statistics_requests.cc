@@ -45,7 +45,7 @@ void StatisticsRequests::ask() {
   wire::Call call = member_.make_call(wire::CallKind::statistics);
   if (map->leader == member_.id())
     return leader_.on_call(std::move(call), [on_answer](const wire::Answer& given) { on_answer({}, given); });
-  member_.calls().call(member_.peer_of(*map, map->leader), std::move(call), kStatisticsTimeout, on_answer);
+  member_.calls().call(*map, map->leader, std::move(call), kStatisticsTimeout, on_answer);
 }
 
 void StatisticsRequests::answer(std::size_t count, const ClusterStatisticsPtr& statistics) {

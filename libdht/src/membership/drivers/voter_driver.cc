@@ -73,7 +73,7 @@ void VoterDriver::begin(const ClusterMap& map) {
 void VoterDriver::ask(const ClusterMap& map, NodeId voter, wire::Call call, AnswerHandler handler) {
   call.node = member_.make_call(call.kind).node;
   if (call.map) member_.exclude_older_peers(*call.map);
-  const Peer peer = voter == member_.id() ? Peer{.node = voter} : member_.peer_of(map, voter);
+  const Peer peer = voter == member_.id() ? Peer{.node = voter} : member_.addresses().peer_of(map, voter);
   if (call.kind != CallKind::prepare || !call.voter->election) return send(peer, std::move(call), std::move(handler));
   ask_patiently(peer, std::move(call), kRetriesPerLease, std::move(handler));
 }
@@ -128,10 +128,11 @@ void VoterDriver::on_call(const wire::Call& call, bool leads, Answerer answer) {
   if (call.kind == CallKind::confirm) return answer(confirm(call));
   wire::Answer given = judge(call, leads);
   member_.store().keep_voter(register_.acceptor().state());
-  member_.rollbacks().claim([this, given = std::move(given), answer = std::move(answer)](std::uint64_t) mutable {
-    member_.store().when_durable(
-        [given = std::move(given), answer = std::move(answer)]() mutable { answer(std::move(given)); });
-  });
+  member_.identity().rollbacks.claim(
+      [this, given = std::move(given), answer = std::move(answer)](std::uint64_t) mutable {
+        member_.store().when_durable(
+            [given = std::move(given), answer = std::move(answer)]() mutable { answer(std::move(given)); });
+      });
 }
 
 /// A vote protects the winner from candidates that know of its election. Other candidates must go on, because the vote

@@ -23,7 +23,7 @@ constexpr Duration kHelloPatience = std::chrono::seconds(1);
 }  // namespace
 
 JoinProcedure::JoinProcedure(MembershipParts parts)
-    : parts_(parts), member_(parts.member), leader_(parts.leader), leave_(parts), search_(parts.member) {}
+    : parts_(parts), member_(parts.member), leader_(parts.leader), leave_(parts) {}
 
 void JoinProcedure::start(std::vector<NamedAddress> peers, JoinGoal goal, ClusterId only_table, StatusHandler done) {
   peers_ = std::move(peers);
@@ -38,13 +38,25 @@ void JoinProcedure::start(std::vector<NamedAddress> peers, JoinGoal goal, Cluste
 }
 
 void JoinProcedure::say_hello() {
-  search_.start(peers_, goal_, [this](std::error_code error, const PeerSearch::Result& found) {
-    if (error) return end({error, "the node is being stopped"});
-    on_found(found);
+  greetings_.clear();
+  greet_next_peer();
+  while (goal_ != JoinGoal::one_peer && greetings_.size() < peers_.size())
+    greet_next_peer();
+  survey_.when_done([this] { on_found(find_cluster(std::exchange(greetings_, {}), member_.map(), member_.id())); });
+}
+
+void JoinProcedure::greet_next_peer() {
+  const std::size_t index = greetings_.size();
+  greetings_.emplace_back();
+  survey_.greet(peers_[index].address, member_.options().step_timeout, [this, index](const Greeting& greeting) {
+    if (greeting.map()) member_.addresses().note_address(greeting.answer.who, greeting.address);
+    greetings_[index] = greeting;
+    // If one peer is enough, ask the peers one after the other: the first that answers decides.
+    if (greetings_.size() < peers_.size() && !shows_cluster(greeting, *member_.map(), member_.id())) greet_next_peer();
   });
 }
 
-void JoinProcedure::on_found(const PeerSearch::Result& found) {
+void JoinProcedure::on_found(const FoundCluster& found) {
   if (!found.cluster && !found.home && !found.unreached.empty()) return nobody_answered(found.unreached);
   if (found.home && is_newer(*found.home, *member_.map())) {
     // Take the newer map: perhaps all members in this node's map have left, or the cluster has removed this node.
@@ -77,35 +89,27 @@ void JoinProcedure::on_found(const PeerSearch::Result& found) {
 }
 
 void JoinProcedure::check_members(const ClusterMap& target, NodeId peer, Function<void()> then) {
-  struct Check {
-    Function<void()> then;
-    std::size_t outstanding = 1;
-    std::optional<wire::Answer> refused{};
-  };
-  const auto check = std::make_shared<Check>(Check{.then = std::move(then)});
-  const auto on_checked = [this, check](std::optional<wire::Answer> refused) {
-    if (refused) check->refused = std::move(refused);
-    if (--check->outstanding != 0) return;
-    if (!check->refused) return check->then();
-    if (check->refused->error == Errc::stopped) return end({Errc::stopped, "the node is being stopped"});
-    try_again(*check->refused);
-  };
+  const auto last_refusal = std::make_shared<std::optional<wire::Answer>>();
   for (NodeRecord node : target.nodes) {
     if (!is_member(&node) || node.state == NodeState::down || node.id == member_.id()) continue;
-    node.address = member_.peer_of(target, node.id).address;
+    node.address = member_.addresses().peer_of(target, node.id).address;
     if (node.address == member_.options().address && node.id == peer) {
+      survey_.cancel();
       return end(
           {Errc::conflict,
            fmt::format("{} and this node both advertise {}. {} Start each node with its own --advertise HOST:PORT",
                        node.name, to_string(node.address), kept())});
     }
-    ++check->outstanding;
-    member_.check_address(node, member_.options().step_timeout / 4, on_checked);
+    survey_.check_address(node, member_.options().step_timeout / 4,
+                          [last_refusal](std::optional<wire::Answer> refused) {
+                            if (refused) *last_refusal = std::move(refused);
+                          });
   }
-  on_checked({});
+  survey_.when_done(
+      [this, last_refusal, then = std::move(then)]() mutable { *last_refusal ? try_again(**last_refusal) : then(); });
 }
 
-void JoinProcedure::on_members_reached(const PeerSearch::Result& found, bool is_table_whole) {
+void JoinProcedure::on_members_reached(const FoundCluster& found, bool is_table_whole) {
   const ClusterMapPtr own = member_.map();
   const bool hosting = std::any_of(own->nodes.begin(), own->nodes.end(),
                                    [](const NodeRecord& node) { return node.state == NodeState::joining; });
@@ -115,7 +119,7 @@ void JoinProcedure::on_members_reached(const PeerSearch::Result& found, bool is_
   // A busy peer is itself joining a cluster, perhaps this node's cluster. Wait for the result before this node leaves.
   if (hosting || is_founding || (!stands_alone && found.is_busy)) return try_again({});
   if (stands_alone) {
-    leader_.set_closed(true);
+    set_registering(true);
     return ask_to_join(*found.cluster, false, [this](const wire::Answer& answer) { on_registered(answer); });
   }
   // Leave the present cluster only if the other cluster would take this node.
@@ -127,7 +131,7 @@ void JoinProcedure::on_members_reached(const PeerSearch::Result& found, bool is_
 
 /// True if this restarted node has other members in its cluster, but all peers are in another cluster. Then the `join`
 /// list does not belong to this data directory.
-bool JoinProcedure::is_elsewhere(const ClusterMap& own, const PeerSearch::Result& found) const {
+bool JoinProcedure::is_elsewhere(const ClusterMap& own, const FoundCluster& found) const {
   const bool was_told_at_start = goal_ != JoinGoal::one_peer;
   const bool is_restarted = member_.has_past() && member_.options().past->map->cluster == own.cluster;
   return was_told_at_start && is_restarted && own.nodes.size() > 1 && !found.home && found.unreached.empty();
@@ -143,6 +147,11 @@ void JoinProcedure::nobody_answered(const std::string& unreached) {
   }
   end({Errc::unreachable, fmt::format("no peer can be joined ({}). {} Check the addresses, and that a dhtd runs there.",
                                       unreached, kept())});
+}
+
+void JoinProcedure::set_registering(bool is_registering) {
+  parts_.lifecycle.set_registering(is_registering);
+  leader_.set_closed(!parts_.lifecycle.admits_joins());
 }
 
 void JoinProcedure::leave_first() {
@@ -167,10 +176,9 @@ void JoinProcedure::ask_to_join(const ClusterMap& target, bool is_trial, Functio
   asked_to_join_ = member_.scheduler().now();
   // The call names the leader and its cluster. So no other node at that address can take this node into another
   // cluster.
-  member_.calls().call(member_.peer_of(target, target.leader), std::move(call), member_.options().step_timeout,
-                       [this, then = std::move(then)](std::error_code error, const wire::Answer& answer) mutable {
-                         if (error == Errc::stopped) return end({error, "the node is being stopped"});
-                         then(error ? leader_unreachable(error) : answer);
+  member_.calls().call(target, target.leader, std::move(call), member_.options().step_timeout,
+                       [then = std::move(then)](std::error_code error, const wire::Answer& answer) mutable {
+                         if (error != Errc::stopped) then(error ? leader_unreachable(error) : answer);
                        });
 }
 
@@ -180,7 +188,7 @@ void JoinProcedure::on_registered(const wire::Answer& answer) {
     return end({answer.error.value_or(Errc::not_applied), fmt::format("{}. {}", answer.message, kept())});
   }
   member_.set_target(answer.map);
-  member_.note_time(answer.map->cluster, answer, asked_to_join_);
+  member_.clock().note_time(answer.map->cluster, answer, asked_to_join_);
   member_.note_leader_heard(answer.map->cluster);
   if (member_.map()->nodes.size() > 1) return step_back();
   copy(answer.drop_copies);
@@ -194,9 +202,8 @@ void JoinProcedure::step_back() {
 }
 
 void JoinProcedure::abandon() {
-  member_.calls().call(member_.peer_of(*member_.target(), member_.target()->leader),
-                       member_.make_call(wire::CallKind::abandon), member_.options().step_timeout,
-                       [](std::error_code, const wire::Answer&) {});
+  member_.calls().call(*member_.target(), member_.target()->leader, member_.make_call(wire::CallKind::abandon),
+                       member_.options().step_timeout);
 }
 
 void JoinProcedure::try_again(const wire::Answer& answer) {
@@ -205,13 +212,13 @@ void JoinProcedure::try_again(const wire::Answer& answer) {
                 fmt::format("the cluster could not take this node in time ({}). {} Try again later.",
                             answer.message.empty() ? "another node is joining this one" : answer.message, kept())});
   }
-  leader_.set_closed(false);
+  set_registering(false);
   // Pause for a random time, so that two nodes do not block each other for ever.
   member_.later(member_.jittered(kBackOff), [this] { say_hello(); });
 }
 
 void JoinProcedure::copy(bool drop_copies) {
-  const JoinCopyOptions options{.drop_copies = drop_copies, .time_ahead = member_.target_time_ahead()};
+  const JoinCopyOptions options{.drop_copies = drop_copies, .time_ahead = member_.clock().target_time_ahead()};
   StatusHandler done =
       member_.data().on_control([this](Status status) { status ? give_up(std::move(status)) : activate(); });
   member_.data().notify(
@@ -236,12 +243,11 @@ bool JoinProcedure::may_host(ClusterId from) const {
 }
 
 void JoinProcedure::activate() {
-  member_.ask_leader(member_.target(), member_.make_call(wire::CallKind::activate), member_.options().step_timeout,
-                     [this](const wire::Answer& answer) { on_activated(answer); });
+  parts_.leader_calls.ask(member_.target(), member_.make_call(wire::CallKind::activate), member_.options().step_timeout,
+                          [this](const wire::Answer& answer) { on_activated(answer); });
 }
 
 void JoinProcedure::on_activated(const wire::Answer& answer) {
-  if (answer.error == Errc::stopped) return end({Errc::stopped, "the node is being stopped"});
   if (answer.error || !answer.map) {
     return give_up({answer.error.value_or(Errc::not_applied),
                     fmt::format("the cluster did not make this node a full member ({})", answer.message)});
@@ -256,16 +262,13 @@ void JoinProcedure::on_activated(const wire::Answer& answer) {
 void JoinProcedure::become_member(const ClusterMapPtr& map) {
   member_.set_target(nullptr);
   has_moved_ = true;
-  member_.become(map);
-  parts_.voter.enter(map, agreement::newcomer_to(*map));
-  parts_.heartbeats.begin();
-  member_.transport().set_identity({member_.id(), map->cluster, member_.options().address});
+  enter_cluster(parts_, map, agreement::newcomer_to(*map));
   member_.data().apply([map](MembershipCallbacks& node) { node.switch_to(map); });
   member_.data().when_applied([this] { settle(); });
 }
 
 void JoinProcedure::settle() {
-  member_.ask_leader(
+  parts_.leader_calls.ask(
       member_.map(), member_.make_call(wire::CallKind::settle), member_.options().step_timeout,
       [this](const wire::Answer& answer) {
         if (!answer.error) return goal_ == JoinGoal::one_peer ? end({}) : say_hello();
@@ -293,9 +296,6 @@ std::string_view JoinProcedure::kept() const {
                    : "Nothing is lost: this node goes on as before.";
 }
 
-void JoinProcedure::end(Status status) {
-  leader_.set_closed(false);
-  std::exchange(done_, nullptr)(std::move(status));
-}
+void JoinProcedure::end(Status status) { std::exchange(done_, nullptr)(std::move(status)); }
 
 }  // namespace dht::cluster

@@ -1,6 +1,6 @@
 // JoinProcedure: the steps by which a node joins another cluster:
 //
-//   hello     finds a peer that answers (PeerSearch); the join is done if the peer is in the node's own cluster
+//   hello     finds a peer that answers (peer_search.h); the join is done if the peer is in the node's own cluster
 //   leave     the node leaves its present cluster, unless it is alone there
 //   register  the new cluster's map lists the node as joining; the node still serves its own table
 //   copy      the node's entries are copied into the new cluster; the node's clients need not wait
@@ -28,7 +28,7 @@ class JoinProcedure {
  public:
   explicit JoinProcedure(MembershipParts parts);
 
-  /// Begins a join. Calls `done` once, when the join has ended. An automatic join sets `only_table`. It fails if the
+  /// Begins a join. Calls `done` once, unless the node ends first. An automatic join sets `only_table`. It fails if the
   /// peers' cluster has another table, or if this node would have to leave a cluster that may be in use.
   void start(std::vector<NamedAddress> peers, JoinGoal goal, ClusterId only_table, StatusHandler done);
 
@@ -40,17 +40,19 @@ class JoinProcedure {
 
  private:
   void say_hello();
-  void on_found(const PeerSearch::Result& found);
+  void greet_next_peer();
+  void on_found(const FoundCluster& found);
   void nobody_answered(const std::string& unreached);
-  bool is_elsewhere(const ClusterMap& own, const PeerSearch::Result& found) const;
+  bool is_elsewhere(const ClusterMap& own, const FoundCluster& found) const;
   /// True if this node stays in the cluster `own`, and waits until the nodes of `other` join `own`, too.
   bool stays_with(const ClusterMap& own, const ClusterMap& other) const;
   /// Calls `then` if each living member of the cluster `target` answers at the address that it advertises. Otherwise
   /// this node could not pass requests on to that member. `peer` is the member that has just answered.
   void check_members(const ClusterMap& target, NodeId peer, Function<void()> then);
-  void on_members_reached(const PeerSearch::Result& found, bool is_table_whole);
+  void on_members_reached(const FoundCluster& found, bool is_table_whole);
   /// `is_trial`: see wire::Call.
   void ask_to_join(const ClusterMap& target, bool is_trial, Function<void(const wire::Answer&)> then);
+  void set_registering(bool is_registering);
   void leave_first();
   void on_registered(const wire::Answer& answer);
   void step_back();
@@ -71,7 +73,8 @@ class JoinProcedure {
   LocalMember& member_;
   LeaderDriver& leader_;
   LeaveProcedure leave_;
-  PeerSearch search_;
+  Survey survey_{member_};
+  std::vector<Greeting> greetings_;  ///< in the order of `peers_`
   std::vector<NamedAddress> peers_;
   JoinGoal goal_ = JoinGoal::one_peer;
   ClusterId only_table_{};

@@ -96,12 +96,11 @@ void LeaveProcedure::ask_to_go() {
   wire::Call call = member_.make_call(kind);
   call.boot = member_.boot();
   call.checks_room = checks_room_ && !comes_back_;
-  member_.ask_leader(member_.map(), std::move(call), member_.options().step_timeout,
-                     [this](const wire::Answer& answer) { on_answer(answer); });
+  parts_.leader_calls.ask(member_.map(), std::move(call), member_.options().step_timeout,
+                          [this](const wire::Answer& answer) { on_answer(answer); });
 }
 
 void LeaveProcedure::on_answer(const wire::Answer& answer) {
-  if (answer.error == Errc::stopped) return end({Errc::stopped, answer.message});
   if (answer.map) member_.adopt(answer.map);
   if (comes_back_ && !answer.error) return await_takeovers();
   // Even after an error the node may have left, if only the answer was lost. Then the map lacks this node.
@@ -116,7 +115,7 @@ void LeaveProcedure::on_answer(const wire::Answer& answer) {
 
 void LeaveProcedure::on_removed() {
   // A data directory must not keep the copies of a cluster that the node has left.
-  if (founds_cluster_ || member_.store().is_durable())
+  if (founds_cluster_ || member_.is_durable())
     return stand_alone(parts_, [this](Status status) { end(std::move(status)); });
   parts_.heartbeats.give_lease_back();
   std::exchange(done_, nullptr)({});
@@ -147,7 +146,7 @@ void LeaveProcedure::await_takeovers() {
 void LeaveProcedure::say_goodbye() {
   wire::Call call = member_.make_call(wire::CallKind::goodbye);
   call.boot = member_.boot();
-  member_.ask_leader(member_.map(), std::move(call), member_.lease(), [this](const wire::Answer& answer) {
+  parts_.leader_calls.ask(member_.map(), std::move(call), member_.lease(), [this](const wire::Answer& answer) {
     if (answer.map) member_.adopt(answer.map);
     end({{}, shortage_});
   });

@@ -4,8 +4,6 @@
 
 #include <fmt/format.h>
 
-#include <dht/error.h>
-
 #include "map/node_roles.h"
 
 namespace dht::cluster {
@@ -19,14 +17,11 @@ constexpr int kLeaderPatience = 3;
 
 void RejoinProcedure::start(Function<void()> done) {
   done_ = std::move(done);
+  member_.log(LogLevel::warning,
+              "this node joins its cluster again as a new member, with its copies; requests are refused until then");
   // Take maps that lack this node: it is not a member yet, so such a map does not mean that the cluster has removed it.
   member_.expect_removal(true);
   ask_to_join();
-}
-
-void RejoinProcedure::ask_also(const std::vector<NamedAddress>& peers) {
-  for (const NamedAddress& peer : peers)
-    also_.push_back(peer.address);
 }
 
 void RejoinProcedure::ask_to_join() {
@@ -34,22 +29,20 @@ void RejoinProcedure::ask_to_join() {
   if (has_joined(*member_.map(), member_.id())) return become_member(member_.map());
   wire::Call call = member_.make_call(wire::CallKind::join);
   call.requested = member_.options().requested;
-  member_.ask_leader(member_.map(), std::move(call), kLeaderPatience * member_.lease(),
-                     [this](const wire::Answer& answer) {
-                       if (answer.error == Errc::stopped) return;
-                       if (answer.error || !answer.map) return try_again(answer);
-                       member_.adopt(answer.map);
-                       activate();
-                     });
+  parts_.leader_calls.ask(member_.map(), std::move(call), kLeaderPatience * member_.lease(),
+                          [this](const wire::Answer& answer) {
+                            if (answer.error || !answer.map) return try_again(answer);
+                            member_.adopt(answer.map);
+                            activate();
+                          });
 }
 
 void RejoinProcedure::activate() {
-  member_.ask_leader(member_.map(), member_.make_call(wire::CallKind::activate), member_.options().step_timeout,
-                     [this](const wire::Answer& answer) {
-                       if (answer.error == Errc::stopped) return;
-                       if (answer.error || !answer.map) return try_again(answer);
-                       become_member(answer.map);
-                     });
+  parts_.leader_calls.ask(member_.map(), member_.make_call(wire::CallKind::activate), member_.options().step_timeout,
+                          [this](const wire::Answer& answer) {
+                            if (answer.error || !answer.map) return try_again(answer);
+                            become_member(answer.map);
+                          });
 }
 
 void RejoinProcedure::become_member(const ClusterMapPtr& map) {
@@ -64,16 +57,12 @@ void RejoinProcedure::become_member(const ClusterMapPtr& map) {
 void RejoinProcedure::try_again(const wire::Answer& answer) {
   if (std::exchange(logged_, answer.message) != answer.message)
     member_.log(LogLevel::warning, fmt::format("this node cannot come back into its cluster yet: {}", answer.message));
-  const auto on_map = [this](const ClusterMapPtr& newest) {
-    if (newest && is_running()) learn(newest);
+  const auto on_greeted = [this](const Greeting& greeting) {
+    if (greeting.map() && done_) learn(greeting.map());
   };
-  member_.ask_other_node(*member_.map(), on_map);
-  for (const Address& address : member_.seeds_and(also_)) {
-    member_.calls().call(Peer{.address = address}, member_.make_call(wire::CallKind::hello), member_.lease(),
-                         [on_map](std::error_code error, const wire::Answer& greeting) {
-                           if (!error) on_map(greeting.map);
-                         });
-  }
+  survey_.greet_any(*member_.map(), on_greeted);
+  for (const Address& address : member_.addresses().seeds())
+    survey_.greet(address, member_.lease(), on_greeted);
   member_.later(member_.jittered(kPause), [this] { ask_to_join(); });
 }
 
@@ -82,7 +71,7 @@ void RejoinProcedure::learn(const ClusterMapPtr& map) {
   if (map->cluster == own) {
     member_.adopt(map);
   } else if (map->is_or_was(own)) {
-    member_.rollbacks().forget_others();
+    member_.identity().rollbacks.forget_others();
     go_on_in(parts_, {.id = member_.id(), .map = map, .voter = agreement::newcomer_to(*map), .is_renewed = true},
              [] {});
   }

@@ -6,7 +6,6 @@
 #pragma once
 
 #include <string>
-#include <vector>
 
 #include <dht/function.h>
 
@@ -20,9 +19,6 @@ class RejoinProcedure {
 
   /// Tries to join until the node is a member, then calls `done`.
   void start(Function<void()> done);
-  bool is_running() const noexcept { return static_cast<bool>(done_); }
-  /// Also asks at these addresses for the newest map. An operator has named them.
-  void ask_also(const std::vector<NamedAddress>& peers);
 
  private:
   void ask_to_join();
@@ -36,7 +32,7 @@ class RejoinProcedure {
   MembershipParts parts_;
   LocalMember& member_;
   Function<void()> done_;
-  std::vector<Address> also_;
+  Survey survey_{member_};
   std::string logged_;  ///< the last logged reason of a failure
 };
 

@@ -91,7 +91,7 @@ void LinkProbes::probe(NodeId peer, Link& link) {
   link.probe = ++last_probe_;
   link.is_in_flight = link.is_unanswered = true;
   link.has_small_answer = false;
-  const Peer as_member = member_.peer_of(*member_.map(), peer);
+  const Peer as_member = member_.addresses().peer_of(*member_.map(), peer);
   wire::Call hello = member_.make_call(wire::CallKind::hello);
   hello.wants_no_map = true;
   member_.calls().call(as_member, hello, member_.lease(),

@@ -35,7 +35,7 @@ void SymptomMonitor::on_tick() {
   const Duration elapsed = std::min(now - std::exchange(last_tick_, now), lease / 4);
 
   const bool was_pending = disk_.pending() >= lease;
-  disk_.sample(member_.rollbacks().writing_since(), elapsed, now, lease);
+  disk_.sample(member_.identity().rollbacks.writing_since(), elapsed, now, lease);
   if (disk_.pending() >= lease && !was_pending) report_soon_();
 
   // A node that does not reach the leader either is cut off itself, and must not blame its peers after its return.

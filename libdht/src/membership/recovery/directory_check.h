@@ -19,84 +19,45 @@
 // Thread rule: the membership's strand.
 #pragma once
 
-#include <cstdint>
 #include <map>
 #include <memory>
-#include <optional>
-#include <set>
-#include <vector>
-
-#include <dht/cluster_map.h>
-#include <dht/function.h>
-#include <dht/scheduler.h>
-#include <dht/types.h>
+#include <utility>
 
 #include "membership/drivers/voter_driver.h"
-#include "membership/local_member.h"
+#include "membership/recovery/directory_verdict.h"
 
 namespace dht::cluster {
 
 class DirectoryCheck {
  public:
-  enum class Verdict {
-    current,              ///< no member remembers more claims than the directory has
-    outdated,             ///< a member remembers claims that the directory does not have
-    other_process_lives,  ///< another process uses a copy of the directory
-    ahead,                ///< the cluster was restored to an earlier state than the directory knows
-  };
-  struct Result {
-    Verdict verdict = Verdict::current;
-    ClusterMapPtr newest{};  ///< the cluster's newest map, perhaps under a new id or without this node
-    Address other{};         ///< for other_process_lives: the address of the other process
-  };
+  using Done = Function<void(DirectoryVerdict, const DirectoryEvidence&)>;
 
-  DirectoryCheck(LocalMember& member, const VoterDriver& voter) : member_(member), voter_(voter) {}
+  DirectoryCheck(LocalMember& member, const VoterDriver& voter, Done done)
+      : member_(member), voter_(voter), done_(std::move(done)) {}
 
-  /// Begins a check. Calls `done` once, unless `stop` is called before.
-  void start(Function<void(Result)> done);
+  /// Begins a check. Calls `done` once, when the check is decided, unless `stop` is called before.
+  void start();
   void stop();
-  bool is_running() const noexcept { return static_cast<bool>(done_); }
-  /// Also asks at these addresses. An operator has named them.
-  void ask_also(const std::vector<NamedAddress>& peers);
 
  private:
-  struct AddressStatus {
-    bool is_settled = false;  ///< a call to the address has ended, with or without an answer
-    bool is_asked = false;    ///< a call is under way
-  };
-
+  OwnDirectory own() const;
   void ask_all();
   void ask(const Address& address);
-  void on_word(const Address& address, std::error_code error, const wire::Answer& answer);
-  /// True if the answering member serves with a directory that lacks claims which this node remembers.
-  bool is_restored(const wire::Answer& answer) const;
-  void compare(const wire::Answer& answer);
+  void on_greeted(const Greeting& greeting);
   /// Ends the check if enough is known.
   void look();
-  bool has_quorum() const;
   /// Logs that there are two clusters, because other nodes still run under the former cluster id.
   void log_divided(const Address& address);
   /// Logs once which voters are missing.
   void log_waiting();
-  Duration running_for() const { return member_.scheduler().now() - began_; }
-  void end(Verdict verdict, const Address& other = {});
 
   LocalMember& member_;
   const VoterDriver& voter_;
-  Function<void(Result)> done_;
-  std::uint64_t round_ = 0;  ///< counts the checks, to ignore late answers to an earlier check
+  Done done_;
+  Survey survey_{member_};
   Instant began_{};
-  ClusterMapPtr newest_;
-  /// When a member last said that it holds a lease under this node's cluster id. This proves that a majority runs.
-  std::optional<Instant> majority_seen_;
-  std::vector<Address> also_;
-  std::map<Address, AddressStatus> addresses_;
-  std::set<NodeId> compared_;  ///< the members that have told how many claims of this node they remember
-  /// How many claims of this node the leader remembered half a lease after the start. If this number grows, another
-  /// process of this node runs.
-  std::optional<std::uint64_t> baseline_;
-  std::optional<Address> other_cluster_;  ///< where a node of another cluster answers
-  bool is_outdated_ = false;
+  DirectoryEvidence evidence_;
+  std::map<Address, bool> is_tried_;  ///< for each asked address: a call has ended, with or without an answer
   bool has_logged_ = false;
   std::unique_ptr<Scheduler::Timer> timer_;
 };

@@ -17,13 +17,13 @@
 
 #include <dht/cluster_map.h>
 
-#include "membership/local_member.h"
+#include "membership/member_context.h"
 
 namespace dht::cluster {
 
 class PossibleLoss {
  public:
-  explicit PossibleLoss(LocalMember& member) : member_(member), seen_(member.map()) {}
+  explicit PossibleLoss(const MemberContext& member) : member_(member), seen_(member.map()) {}
 
   /// Looks at the node's map. Call this several times in each lease.
   void update(bool holds_lease);
@@ -37,7 +37,7 @@ class PossibleLoss {
   std::string describe(std::size_t most_partitions) const;
   void publish();
 
-  LocalMember& member_;
+  const MemberContext& member_;
   ClusterMapPtr seen_;
   /// By the wall clock: this node knows all maps that were chosen before this time. Unknown until its first lease.
   std::optional<std::uint64_t> informed_until_ms_;

@@ -4,10 +4,7 @@
 #include <chrono>
 #include <utility>
 
-#include <dht/error.h>
-
 #include "map/node_roles.h"
-#include "membership/join/peer_search.h"
 
 namespace dht::cluster {
 namespace {
@@ -23,12 +20,8 @@ constexpr std::size_t kPassesPerRank = 3;
 
 }  // namespace
 
-RollCall::RollCall(MembershipParts parts, Function<bool()> may_run, Learn learn, Recover recover)
-    : parts_(parts),
-      member_(parts.member),
-      may_run_(std::move(may_run)),
-      learn_(std::move(learn)),
-      recover_(std::move(recover)) {}
+RollCall::RollCall(MembershipParts parts, Learn learn, Recover recover)
+    : parts_(parts), member_(parts.member), learn_(std::move(learn)), recover_(std::move(recover)) {}
 
 std::string RollCall::outage() const {
   const std::lock_guard lock(mutex_);
@@ -36,7 +29,7 @@ std::string RollCall::outage() const {
 }
 
 void RollCall::on_tick() {
-  if (member_.store().is_durable() || member_.options().join.empty()) return;
+  if (member_.is_durable() || member_.options().join.empty()) return;
   if (!is_needed()) {
     first_.reset();
     passes_yielded_ = 0;
@@ -48,33 +41,25 @@ void RollCall::on_tick() {
 bool RollCall::is_needed() {
   const Instant now = member_.scheduler().now();
   const Instant long_ago = now - (kLeasesBeforeRollCall * member_.lease());
-  return may_run_() && !parts_.heartbeats.holds_lease() && member_.leader_heard(member_.map()->cluster) <= long_ago;
+  return may_run() && !parts_.heartbeats.holds_lease() && member_.leader_heard(member_.map()->cluster) <= long_ago;
 }
 
 void RollCall::begin_pass() {
   const MemberOptions& options = member_.options();
   seeds_.emplace(member_.make_call(wire::CallKind::hello).node, options.join, options.expect);
   answers_ = {};
-  next_step_ = &RollCall::greet_seeds;
-  const std::vector<Address> names = seeds_->names();
-  calls_in_flight_ = names.size();
-  for (const Address& name : names) {
-    member_.transport().resolve(name, [this, name](std::error_code error, std::vector<Address> addresses) {
-      if (error) addresses.clear();
-      member_.scheduler().post([this, name, addresses = std::move(addresses)]() mutable {
-        seeds_->on_resolved(name, std::move(addresses), "the name does not resolve");
-        end_call();
-      });
+  for (const Address& name : seeds_->names()) {
+    survey_.resolve(name, [this, name](std::error_code, const std::vector<Address>& addresses) {
+      seeds_->on_resolved(name, addresses, "the name does not resolve");
     });
   }
+  survey_.when_done([this] { greet_seeds(); });
 }
 
 void RollCall::greet_seeds() {
-  next_step_ = &RollCall::greet_unlisted_members;
-  ++calls_in_flight_;
   for (const Address& address : seeds_->addresses())
     greet(address);
-  end_call();
+  survey_.when_done([this] { greet_unlisted_members(); });
 }
 
 void RollCall::greet_unlisted_members() {
@@ -83,37 +68,24 @@ void RollCall::greet_unlisted_members() {
     std::erase_if(answers_.silent, [](const SearchedAddress& address) { return address.fault.empty(); });
     return end_pass();
   }
-  next_step_ = &RollCall::end_pass;
-  ++calls_in_flight_;
   const ClusterMapPtr own = member_.map();
   for (const NodeRecord& node : own->nodes) {
-    const bool may_run = own->is_voter(node.id) || is_member(&node);
-    if (may_run && node.id != member_.id() && !is_accounted_for(node, answers_)) greet(node.address);
+    const bool is_asked = own->is_voter(node.id) || is_member(&node);
+    if (is_asked && node.id != member_.id() && !is_accounted_for(node, answers_)) greet(node.address);
   }
-  end_call();
+  survey_.when_done([this] { end_pass(); });
 }
 
 void RollCall::greet(const Address& address) {
-  ++calls_in_flight_;
-  auto on_answer = [this, address, asked = member_.scheduler().now()](std::error_code error,
-                                                                      const wire::Answer& answer) {
-    if (error == Errc::stopped) return;
-    if (const std::optional<FoundPeer> peer = error ? std::nullopt : to_found_peer(answer, asked)) {
-      seeds_->on_answer(address, *peer);
-      answers_.answering.insert(address);
-      answers_.nodes[peer->node] = *peer;
-      if (peer->map && may_run_()) learn_(peer->map);
-    } else {
-      seeds_->on_silence(address, error ? why_silent(error) : "it refuses the greeting: " + answer.message);
-    }
-    end_call();
-  };
-  member_.calls().call(Peer{.address = address}, member_.make_call(wire::CallKind::hello), kRollCallTimeout,
-                       std::move(on_answer));
-}
-
-void RollCall::end_call() {
-  if (--calls_in_flight_ == 0) (this->*next_step_)();
+  survey_.greet(address, kRollCallTimeout, [this, address](const Greeting& greeting) {
+    if (greeting.error) return seeds_->on_silence(address, greeting.fault());
+    const std::optional<FoundPeer> peer = to_found_peer(greeting.answer, greeting.asked_at);
+    if (!peer) return seeds_->on_silence(address, "it refuses the greeting: " + greeting.fault());
+    seeds_->on_answer(address, *peer);
+    answers_.answering.insert(address);
+    answers_.nodes[peer->node] = *peer;
+    if (peer->map && may_run()) learn_(peer->map);
+  });
 }
 
 void RollCall::end_pass() {
@@ -128,7 +100,7 @@ void RollCall::end_pass() {
     passes_yielded_ = 0;
     return set_outage(std::move(verdict.obstacle));
   }
-  if (first && is_unchanged(*first, answers_)) return recover_(verdict.base, std::move(verdict.ended));
+  if (first && is_unchanged(*first, answers_)) return recover_(verdict);
   set_outage("The cluster has lost a majority of its voters, and is about to recover by itself.");
   if (passes_yielded_++ < verdict.rank * kPassesPerRank) return;
   first_ = std::move(answers_);

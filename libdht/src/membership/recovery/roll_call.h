@@ -30,11 +30,9 @@ class RollCall {
  public:
   /// Takes a chosen map from an answer.
   using Learn = Function<void(const ClusterMapPtr& map)>;
-  /// Recovers the cluster from `base`, and removes the members in `ended`.
-  using Recover = Function<void(const ClusterMapPtr& base, std::vector<NodeId> ended)>;
+  using Recover = Function<void(const RollCallVerdict& verdict)>;
 
-  /// `may_run` returns false while this node has no cluster, or joins, leaves or recovers one.
-  RollCall(MembershipParts parts, Function<bool()> may_run, Learn learn, Recover recover);
+  RollCall(MembershipParts parts, Learn learn, Recover recover);
 
   /// Begins a pass if one is due. Call this several times in each lease.
   void on_tick();
@@ -44,19 +42,17 @@ class RollCall {
   std::string outage() const;
 
  private:
+  bool may_run() const { return parts_.lifecycle.is_only_in(MemberState::member); }
   bool is_needed();
   void begin_pass();
   void greet_seeds();
   void greet_unlisted_members();
   void greet(const Address& address);
-  /// Calls `next_step_` after the last look-up or greeting of a step.
-  void end_call();
   void end_pass();
   void set_outage(std::string outage);
 
   MembershipParts parts_;
   LocalMember& member_;
-  Function<bool()> may_run_;
   Learn learn_;
   Recover recover_;
 
@@ -66,8 +62,7 @@ class RollCall {
 
   std::optional<FoundPeers> seeds_;  ///< set during a pass
   RollCallAnswers answers_;
-  std::size_t calls_in_flight_ = 0;
-  void (RollCall::*next_step_)() = nullptr;
+  Survey survey_{member_};
 
   Instant next_log_{Duration::min()};
   mutable std::mutex mutex_;

@@ -1,0 +1,153 @@
+#include "membership/drivers/change_requests.h"
+
+#include <algorithm>
+#include <utility>
+
+#include <fmt/format.h>
+
+#include "leader/protocol_gate.h"
+
+namespace dht::cluster {
+namespace {
+
+std::string describe_loss(const wire::Answer& forgotten, const MembershipView& view) {
+  const std::uint32_t lost = forgotten.reopened + forgotten.begun_empty;
+  if (lost == 0 && forgotten.map && !forgotten.map->former.empty()) {
+    return "other members have copies of all partitions, but these may lack writes from before the cluster's recovery.";
+  }
+  if (lost == 0 && std::ranges::count(view.copy_faults, CopyFault::Kind::damaged, &CopyFault::kind) != 0)
+    return "other members have copies of all partitions, but some may be damaged. Keep the removed data directories.";
+  if (lost == 0) return "nothing is lost: other members have copies of all partitions.";
+  if (const std::uint32_t minimum = forgotten.map ? forgotten.map->copies.minimum : 1; minimum > 1) {
+    return fmt::format(
+        "{} partitions go on with the newest copy that another member has kept, and {} begin empty. Acknowledged "
+        "writes are lost only if {} members have lost their data.",
+        forgotten.reopened, forgotten.begun_empty, minimum);
+  }
+  return fmt::format(
+      "the only current copy of {} partitions is lost. {} of them go on with an older copy, {} begin empty.", lost,
+      forgotten.reopened, forgotten.begun_empty);
+}
+
+}  // namespace
+
+void ChangeRequests::start(const ClusterChange& change, StatusHandler handler) {
+  const bool is_first_of_kind =
+      std::ranges::none_of(requests_, [&](const auto& item) { return item.second.change.index() == change.index(); });
+  const std::uint64_t id = ++last_id_;
+  requests_[id] = {.change = change, .table = member_.map()->table(), .handler = std::move(handler)};
+  if (const auto* counts = std::get_if<CopyCounts>(&change)) return set_copies(id, *counts);
+  if (is_first_of_kind) std::holds_alternative<ForgetMembers>(change) ? forget_next() : raise_protocol();
+}
+
+/// The leader remembers only one such call of each node, so this node sends its calls one after the other.
+void ChangeRequests::forget_next() {
+  const auto next = std::ranges::find_if(
+      requests_, [](const auto& item) { return std::holds_alternative<ForgetMembers>(item.second.change); });
+  if (next == requests_.end()) return;
+  wire::Call call = member_.make_call(wire::CallKind::forget);
+  call.name = std::get<ForgetMembers>(next->second.change).names;
+  auto on_forgotten = [this, names = call.name](const wire::Answer& answer) {
+    if (answer.map) member_.adopt(answer.map);
+    const Status status =
+        answer.error ? Status{*answer.error, answer.message} : Status{{}, describe_loss(answer, member_.view())};
+    if (!status) member_.log(LogLevel::warning, fmt::format("removed {}: {}", names, status.message));
+    const auto is_same = [&](const ClusterChange& change) {
+      return std::holds_alternative<ForgetMembers>(change) && std::get<ForgetMembers>(change).names == names;
+    };
+    end_if(is_same, status);
+    forget_next();
+  };
+  leader_calls_.ask(member_.map(), std::move(call), member_.options().step_timeout, std::move(on_forgotten));
+}
+
+void ChangeRequests::raise_protocol() {
+  wire::Call call = member_.make_call(wire::CallKind::statistics);
+  call.wanted_protocol = kWatchProtocol;
+  leader_calls_.ask(member_.map(), std::move(call), 2 * member_.lease(), [this](const wire::Answer& answer) {
+    if (answer.map) member_.adopt(answer.map);
+    const ClusterMapPtr map = member_.map();
+    const auto is_same = [](const ClusterChange& change) { return std::holds_alternative<RaiseProtocol>(change); };
+    if (map->least_protocol >= kWatchProtocol) return end_if(is_same, {});
+    // Only a leader of release 0.2.0 answers without raising the version or refusing.
+    const wire::Answer refused = answer.error ? answer : refusal_by_old_leader(map->find(map->leader)->name);
+    end_if(is_same, {refused.error.value_or(Errc::incompatible), refused.message});
+  });
+}
+
+void ChangeRequests::set_copies(std::uint64_t id, CopyCounts counts) {
+  if (counts.replicas == 0U || counts.min_copies == 0U)
+    return end(id, {Errc::invalid_argument, "Nothing was changed: both numbers must be at least 1."});
+  wire::Call call = member_.make_call(wire::CallKind::statistics);
+  // Zero keeps the leader's number, because this node's map may be old.
+  call.requested = {.replicas = counts.replicas.value_or(0), .min_copies = counts.min_copies.value_or(0)};
+  leader_calls_.ask(member_.map(), std::move(call), 3 * member_.lease(),
+                    [this, id](const wire::Answer& answer) { on_answer(id, answer); });
+}
+
+void ChangeRequests::on_answer(std::uint64_t id, const wire::Answer& answer) {
+  if (!requests_.contains(id)) return;
+  if (answer.error && answer.try_later) {
+    return end(id, {Errc::not_applied,
+                    fmt::format("No leader has confirmed the change ({}). Repeat the request.", answer.message)});
+  }
+  if (answer.error) return end(id, {*answer.error, answer.message});
+  // An older leader takes the call for a question about statistics.
+  if (!answer.map) {
+    return end(id, {Errc::incompatible,
+                    "Nothing was changed: the leader runs release 0.3.0 or an older one, which cannot change the "
+                    "copies. Upgrade all members."});
+  }
+  member_.adopt(answer.map);
+  if (const auto found = requests_.find(id); found != requests_.end())
+    found->second.minimum = answer.map->copies.wanted_minimum;
+  on_map();
+}
+
+void ChangeRequests::on_map() {
+  const ClusterMapPtr map = member_.map();
+  warn_of_options(*map);
+  const auto is_replaced = [&](const Request& request) {
+    return request.table != map->table() || request.minimum != map->copies.wanted_minimum;
+  };
+  const auto is_decided = [&](const auto& item) {
+    return item.second.minimum != 0 && (is_replaced(item.second) || item.second.minimum == map->copies.minimum);
+  };
+  for (auto at = std::ranges::find_if(requests_, is_decided); at != requests_.end();
+       at = std::ranges::find_if(requests_, is_decided)) {
+    end(at->first, is_replaced(at->second)
+                       ? Status{Errc::conflict,
+                                "The minimum is not confirmed: a later request has changed it, or this "
+                                "node has left the cluster. See the cluster's status."}
+                       : Status{});
+  }
+}
+
+void ChangeRequests::end_all(const Status& status) {
+  while (!requests_.empty())
+    end(requests_.begin()->first, status);
+}
+
+void ChangeRequests::end_if(Function<bool(const ClusterChange&)> is_answered, const Status& status) {
+  for (auto at = requests_.begin(); at != requests_.end();) {
+    const std::uint64_t id = at->first;
+    if (is_answered(at->second.change)) end(id, status);
+    at = requests_.upper_bound(id);
+  }
+}
+
+void ChangeRequests::end(std::uint64_t id, const Status& status) { requests_.extract(id).mapped().handler(status); }
+
+void ChangeRequests::warn_of_options(const ClusterMap& map) {
+  const CopySettings before = std::exchange(checked_, map.copies);
+  if (before.replicas == map.copies.replicas && before.wanted_minimum == map.copies.wanted_minimum) return;
+  const wire::RequestedSettings& own = member_.options().requested;
+  const std::uint32_t minimum = map.copies.wanted_minimum;
+  if (own.replicas.value_or(map.replicas()) == map.replicas() && own.min_copies.value_or(minimum) == minimum) return;
+  member_.log(LogLevel::warning,
+              fmt::format("this node follows the cluster, and not its own options, which are out of date. Change them "
+                          "to --replicas {} --min-copies {}",
+                          map.replicas(), minimum));
+}
+
+}  // namespace dht::cluster

@@ -1,0 +1,79 @@
+#include "membership/recovery/directory_verdict.h"
+
+#include "agreement/quorum.h"
+#include "lease/rules.h"
+
+namespace dht::cluster {
+namespace {
+
+/// The last claims of this node's former process may take up to `lease / kSettling` to reach the leader.
+constexpr int kSettling = 2;
+
+/// True if the answering member serves with a directory that lacks claims which this node remembers.
+bool is_restored(const wire::Answer& answer, const ClusterMap& own, std::uint64_t remembered) {
+  if (!answer.map || answer.map->cluster != own.cluster || !answer.holds_lease) return false;
+  return answer.claims < remembered || (answer.sender && answer.sender->gap.contains(remembered));
+}
+
+void compare_claims(DirectoryEvidence& evidence, const OwnDirectory& own, const wire::Answer& answer, bool lacks_own) {
+  const ClusterMap& map = *answer.map;
+  if (map.former.size() > evidence.newest->former.size() || is_newer(map, *evidence.newest))
+    evidence.newest = answer.map;
+  if (answer.holds_lease && map.cluster == own.map->cluster) evidence.majority_seen = own.elapsed;
+  evidence.compared.insert(answer.who);
+  if (lacks_own) evidence.is_outdated = true;
+  const bool is_leader = map.leader == answer.who && answer.holds_lease;
+  if (!is_leader || own.elapsed < lease::length_of(own.map->settings) / kSettling) return;
+  if (!evidence.baseline) evidence.baseline = answer.remembered;
+  if (answer.remembered <= *evidence.baseline || !lacks_own) return;
+  const NodeRecord* self = map.find(own.self);
+  evidence.other_process = self != nullptr ? self->address : Address{};
+}
+
+}  // namespace
+
+bool add_evidence(DirectoryEvidence& evidence, const OwnDirectory& own, const Greeting& greeting, StoredClaims stored) {
+  const wire::Answer& answer = greeting.answer;
+  // The PeerFilter also rejects the answers that show this process to be superseded.
+  const bool counts = answer.map && (!greeting.error || (!answer.is_forked && stored.lacks_own));
+  if (answer.who == own.self) {
+    if (answer.boot != own.boot) evidence.other_process = greeting.address;
+  } else if (is_restored(answer, *own.map, stored.of_peer)) {
+    evidence.is_ahead = true;
+  } else if (counts && answer.map->is_or_was(own.map->cluster)) {
+    compare_claims(evidence, own, answer, stored.lacks_own);
+    return true;
+  } else if (counts && answer.holds_lease) {
+    (own.map->is_or_was(answer.map->cluster) ? evidence.former_cluster : evidence.other_cluster) = greeting.address;
+  }
+  return false;
+}
+
+bool has_compared_majority(const DirectoryEvidence& evidence, const OwnDirectory& own) {
+  if (agreement::is_quorum(*evidence.newest, evidence.compared)) return true;
+  // The accepted map may be chosen without this node's knowledge, so a majority of its voters is enough, too.
+  return own.accepted && is_newer(*own.accepted, *evidence.newest) &&
+         agreement::is_quorum(*own.accepted, evidence.compared);
+}
+
+DirectoryVerdict judge_directory(DirectoryEvidence& evidence, const OwnDirectory& own, bool has_tried_all) {
+  if (evidence.other_process) return DirectoryVerdict::superseded;
+  if (evidence.is_ahead) return DirectoryVerdict::ahead;
+  const Duration lease = lease::length_of(own.map->settings);
+  // If the directory seems old, wait half a lease more. If another process of this node runs, it requests its lease
+  // twice in that time, and the number that the leader remembers grows.
+  const bool has_waited = own.elapsed >= lease + (evidence.is_outdated ? lease / kSettling : Duration{});
+  const NodeRecord* self = evidence.newest->find(own.self);
+  // True if no former process of this node can hold a lease.
+  const bool is_free = self == nullptr || self->state == NodeState::down || evidence.newest->nodes.size() == 1;
+  if (!has_waited && (evidence.is_outdated || !is_free || !has_tried_all)) return DirectoryVerdict::undecided;
+  // If a majority still runs under the old cluster id, keep this id: the forced recovery was a mistake.
+  const bool has_majority = evidence.majority_seen && own.elapsed - *evidence.majority_seen < lease;
+  if (evidence.newest->cluster != own.map->cluster && has_majority) evidence.newest = own.map;
+  const bool was_recovered = evidence.newest->cluster != own.map->cluster;
+  if (!was_recovered && !has_compared_majority(evidence, own)) return DirectoryVerdict::no_majority;
+  if (evidence.is_outdated) return DirectoryVerdict::outdated;
+  return was_recovered ? DirectoryVerdict::recovered : DirectoryVerdict::current;
+}
+
+}  // namespace dht::cluster

@@ -1,0 +1,90 @@
+#include "membership/survey.h"
+
+#include <utility>
+
+#include <dht/error.h>
+
+#include "leader/admission.h"
+
+namespace dht::cluster {
+
+std::string Greeting::fault() const {
+  if (!error) return answer.seeker ? "the node has no cluster yet" : answer.message;
+  if (error == Errc::unreachable) return "no dht node answers there";
+  if (error == Errc::outcome_unknown) return "it has not answered in time";
+  if (error == Errc::incompatible) return "the node uses another version of the protocol";
+  if (error == Errc::access_denied) return "the cluster secret or TLS does not fit, as this node's log explains";
+  return error.message();
+}
+
+void Survey::resolve(const Address& name, Function<void(std::error_code, const std::vector<Address>&)> handler) {
+  if (!names_.insert(name).second) return;
+  member_.transport().resolve(name, [this, name, round = round_, handler = std::move(handler)](
+                                        std::error_code error, std::vector<Address> addresses) mutable {
+    if (error) addresses.clear();
+    member_.scheduler().post([this, name, round, error, addresses, handler = std::move(handler)]() mutable {
+      if (round != round_) return;
+      names_.erase(name);
+      handler(error, addresses);
+      finish_if_done();
+    });
+  });
+}
+
+void Survey::greet(const Address& address, Duration timeout, Handler handler, std::optional<wire::Call> hello) {
+  if (!hello) hello = member_.make_call(wire::CallKind::hello);
+  send(address, address, *std::move(hello), timeout, std::move(handler));
+}
+
+void Survey::greet_any(const ClusterMap& map, Handler handler) {
+  std::vector<Address> others;
+  for (const NodeRecord& node : map.nodes) {
+    // Ask joining nodes, too: they may be members now, and the others may have new addresses or be gone.
+    if (node.id != member_.id()) others.push_back(member_.addresses().peer_of(map, node.id).address);
+  }
+  if (!others.empty()) greet(others[member_.scheduler().random() % others.size()], member_.lease(), std::move(handler));
+}
+
+void Survey::check_address(const NodeRecord& node, Duration timeout, CheckHandler handler, const Address& found_at) {
+  wire::Call hello = member_.make_call(wire::CallKind::hello);
+  hello.wants_no_map = true;
+  auto judge = [this, node, handler = std::move(handler)](const Greeting& greeting) mutable {
+    auto refused = judge_address(node, greeting.error ? NodeId{} : greeting.answer.who);
+    // Disconnect after a refusal, so that the next check resolves the name again: the name may lead to the right node
+    // later. Otherwise stay connected, because a call on a closing connection would fail.
+    if (refused) member_.transport().disconnect({.address = node.address});
+    handler(std::move(refused));
+  };
+  send(node.address, found_at, std::move(hello), timeout, std::move(judge));
+}
+
+void Survey::send(const Address& address, const Address& counted_as, wire::Call hello, Duration timeout,
+                  Handler handler) {
+  auto on_answer = [this, address, entry = greeted_.insert(counted_as), round = round_,
+                    asked_at = member_.scheduler().now(),
+                    handler = std::move(handler)](std::error_code error, wire::Answer answer) mutable {
+    if (round != round_ || error == Errc::stopped) return;
+    greeted_.erase(entry);
+    handler({address, asked_at, error, std::move(answer)});
+    finish_if_done();
+  };
+  member_.calls().call(Peer{.address = address}, std::move(hello), timeout, std::move(on_answer));
+}
+
+void Survey::when_done(Function<void()> then) {
+  then_ = std::move(then);
+  finish_if_done();
+}
+
+void Survey::finish_if_done() {
+  if (is_done() && then_) std::exchange(then_, nullptr)();
+}
+
+void Survey::cancel() {
+  ++round_;
+  greeted_.clear();
+  names_.clear();
+  then_ = nullptr;
+}
+
+}  // namespace dht::cluster
