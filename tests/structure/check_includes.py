@@ -97,6 +97,13 @@ MEMBERSHIP_TOP = ("cluster_membership", "membership_calls", "membership_requests
 # The subfolders that a subfolder may include besides itself. "" stands for the files directly in the part's folder.
 SUBFOLDERS = {
     "base": {"": set(), "accounting": {""}, "model": {""}, "table": {"", "model"}},
+    "node": {
+        "session/table": {"join"},
+        "session/operations": {"session/table"},
+        "session/routing": {"", "runtime", "session/table", "session/operations"},
+        "session/replication": {"join", "runtime", "session/table"},
+        "session/sweeps": {"runtime", "session/table"},
+    },
     "redis": {"protocol": set(), "topology": {"protocol"}, "transactions": {"", "protocol", "scripts"}},
 }
 

@@ -1,7 +1,8 @@
 // RoomSurvey: the leader's estimate of the size of each partition, and of the room that each member has when the copies
 // in flight have arrived. Both count entries without compression (`footprint_bytes`).
 //
-// Reports are old, so the receiver has the last word (node/session/copy_gate.h), and RoomDoubt corrects the estimate.
+// Reports are old, so the receiver has the last word (node/session/replication/copy_gate.h), and RoomDoubt corrects the
+// estimate.
 //
 // Thread rule: a plain value.
 #pragma once

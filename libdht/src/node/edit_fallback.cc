@@ -4,7 +4,7 @@
 #include <utility>
 #include <vector>
 
-#include "node/session/request_operation.h"
+#include "node/session/routing/request_operation.h"
 
 namespace dht::node {
 namespace {

@@ -15,7 +15,7 @@
 
 #include <dht/table.h>
 
-#include "node/session/operation_table.h"
+#include "node/session/operations/operation_table.h"
 
 namespace dht::node {
 

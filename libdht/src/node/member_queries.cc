@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "node/session/forwarder.h"
+#include "node/session/routing/forwarder.h"
 #include "wire/message_type.h"
 #include "wire/query.h"
 

@@ -1,5 +1,5 @@
 // CopyQueue and CopyWatchdog: which copy goes on next, and when copies count as stalled.
-#include "node/session/copy_queue.h"
+#include "node/session/replication/copy_queue.h"
 
 #include <chrono>
 #include <cstddef>
@@ -9,7 +9,7 @@
 
 #include <doctest/doctest.h>
 
-#include "node/session/copy_watchdog.h"
+#include "node/session/replication/copy_watchdog.h"
 
 namespace dht::node {
 namespace {

@@ -1,4 +1,4 @@
-#include "node/session/operation_table.h"
+#include "node/session/operations/operation_table.h"
 
 #include <algorithm>
 #include <chrono>
@@ -11,7 +11,7 @@
 
 #include <dht/error.h>
 
-#include "node/session/request_operation.h"
+#include "node/session/routing/request_operation.h"
 
 namespace dht::node {
 namespace {

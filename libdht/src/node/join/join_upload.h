@@ -25,7 +25,7 @@
 #include <dht/membership.h>
 #include <dht/scheduler.h>
 
-#include "node/session/operation_table.h"
+#include "node/session/operations/operation_table.h"
 #include "node/session/session.h"
 
 namespace dht::node {

@@ -11,7 +11,7 @@
 #include "base/assert.h"
 #include "base/handler_scope.h"
 #include "map/node_roles.h"
-#include "node/session/partition_table.h"
+#include "node/session/table/partition_table.h"
 
 namespace dht::detail {
 namespace {

@@ -10,7 +10,7 @@
 
 #include "node/runtime/default_parts.h"
 #include "node/runtime/option_rules.h"
-#include "node/session/operation.h"
+#include "node/session/operations/operation.h"
 #include "wire/requested_settings.h"
 
 namespace dht::node {

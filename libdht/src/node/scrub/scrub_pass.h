@@ -9,7 +9,7 @@
 #include <memory>
 #include <vector>
 
-#include "node/session/partition_table.h"
+#include "node/session/table/partition_table.h"
 #include "wire/scrub_record.h"
 
 namespace dht::node {

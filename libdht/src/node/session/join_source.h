@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "node/session/extra_entry_origins.h"
-#include "node/session/partition_table.h"
+#include "node/session/table/partition_table.h"
 
 namespace dht::node {
 

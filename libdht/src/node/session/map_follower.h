@@ -7,9 +7,9 @@
 #include <set>
 #include <string_view>
 
-#include "node/session/copy_sender.h"
-#include "node/session/forwarder.h"
-#include "node/session/retained_copies.h"
+#include "node/session/replication/copy_sender.h"
+#include "node/session/replication/retained_copies.h"
+#include "node/session/routing/forwarder.h"
 
 namespace dht::node {
 

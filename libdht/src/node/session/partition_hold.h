@@ -10,8 +10,8 @@
 #include <memory>
 #include <vector>
 
-#include "node/session/expiry_sweep.h"
-#include "node/session/partition_table.h"
+#include "node/session/sweeps/expiry_sweep.h"
+#include "node/session/table/partition_table.h"
 
 namespace dht::node {
 

@@ -8,20 +8,20 @@
 #include <memory>
 #include <set>
 
-#include "node/session/copy_gate.h"
-#include "node/session/copy_sender.h"
-#include "node/session/evictor.h"
-#include "node/session/expiry_sweep.h"
-#include "node/session/index_sweep.h"
 #include "node/session/join_source.h"
-#include "node/session/journal_sweep.h"
 #include "node/session/map_follower.h"
+#include "node/session/operations/woken_reads.h"
 #include "node/session/partition_hold.h"
-#include "node/session/peer_server.h"
-#include "node/session/request_router.h"
-#include "node/session/slot_reporter.h"
-#include "node/session/suspect_copies.h"
-#include "node/session/woken_reads.h"
+#include "node/session/replication/copy_gate.h"
+#include "node/session/replication/copy_sender.h"
+#include "node/session/replication/slot_reporter.h"
+#include "node/session/replication/suspect_copies.h"
+#include "node/session/routing/peer_server.h"
+#include "node/session/routing/request_router.h"
+#include "node/session/sweeps/evictor.h"
+#include "node/session/sweeps/expiry_sweep.h"
+#include "node/session/sweeps/index_sweep.h"
+#include "node/session/sweeps/journal_sweep.h"
 
 namespace dht::node {
 

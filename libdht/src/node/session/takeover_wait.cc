@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "node/session/request_operation.h"
+#include "node/session/routing/request_operation.h"
 #include "request/list.h"
 
 namespace dht::node {

@@ -1,0 +1,46 @@
+#include "node/session/replication/copy_queue.h"
+
+#include <algorithm>
+
+namespace dht::node {
+
+void CopyQueue::add(const Request& request) {
+  const bool is_running = std::ranges::any_of(running_, [&request](const Request& running) {
+    return running.learner == request.learner && running.stream == request.stream;
+  });
+  (is_running ? next_ : first_).push_back(request);
+}
+
+std::optional<CopyQueue::Turn> CopyQueue::take(std::size_t most_bytes) {
+  std::map<NodeId, std::size_t> in_flight;
+  std::erase_if(running_, [&](const Request& running) {
+    const std::optional<std::size_t> bytes = bytes_in_flight_(running);
+    in_flight[running.learner] += bytes.value_or(0);
+    return !bytes;
+  });
+  if (const auto next = take_from(next_, in_flight, most_bytes)) return Turn{.request = next};
+  const bool may_begin = running_.size() < kMostRunning;
+  if (const auto first = may_begin ? take_from(first_, in_flight, most_bytes) : std::nullopt) {
+    running_.push_back(*first);
+    return Turn{.request = first, .is_first = true};
+  }
+  const bool is_held_back = !next_.empty() || (may_begin && !first_.empty());
+  return is_held_back ? std::optional(Turn{}) : std::nullopt;
+}
+
+std::optional<CopyQueue::Request> CopyQueue::take_from(std::deque<Request>& requests,
+                                                       std::map<NodeId, std::size_t>& in_flight,
+                                                       std::size_t most_bytes) {
+  for (auto place = requests.begin(); place != requests.end();) {
+    const Request request = *place;
+    if (in_flight[request.learner] >= most_bytes) {
+      ++place;
+      continue;
+    }
+    place = requests.erase(place);
+    if (bytes_in_flight_(request)) return request;
+  }
+  return std::nullopt;
+}
+
+}  // namespace dht::node

@@ -1,0 +1,112 @@
+// Forwarder: sends operations of this node's clients to their primaries, and ends them with the replies. It knows which
+// peers are out of reach.
+//
+// Thread rule: all methods may be called from any thread, except those marked "on the strand".
+#pragma once
+
+#include <array>
+#include <atomic>
+#include <map>
+#include <optional>
+#include <set>
+
+#include <dht/log.h>
+#include <dht/metrics.h>
+
+#include "node/session/operations/retry_list.h"
+
+namespace dht::node {
+
+/// For the reason of a broken connection. Such a connection has delivered nothing.
+inline bool was_never_established(std::error_code reason) noexcept {
+  return reason == Errc::unreachable || reason == Errc::incompatible || reason == Errc::access_denied;
+}
+
+class Forwarder {
+ public:
+  struct Parts {
+    OperationTable& operations;
+    Transport& transport;
+    Membership& membership;
+    SessionHost& host;
+    NodeMetrics& metrics;
+    const LogSink& log;
+  };
+  struct Destination {
+    Peer peer{};
+    Revision revision = 0;
+    Instant now{};
+    std::uint16_t least_protocol = kBaseProtocol;
+  };
+
+  Forwarder(PartitionTable& table, RetryList& retries, const Parts& parts)
+      : table_(table), parts_(parts), retries_(retries) {}
+
+  /// Returns nullopt if the map does not list `primary`, or a send to it has failed since `forget_failed_sends`.
+  std::optional<Destination> destination_of(NodeId primary, Instant now) const;
+  void send(const Destination& way, OperationId id);
+  /// Returns false if the node's table of operations is closed; the caller then keeps the operation.
+  bool add_and_send(const Destination& way, OperationPtr& operation);
+  /// Returns an operation that must be routed again at once, or zero.
+  OperationId on_reply(const Peer& peer, Frame frame);
+  void on_broken(ConnectionId connection, std::error_code reason);
+
+  void note_failed_connection(NodeId node);
+  void forget_failed_sends();
+  /// Operations for these primaries fail at once with Errc::not_applied, and do not wait for their deadline.
+  void set_cut_off_peers(const std::set<NodeId>& peers);
+  /// Adds the peers that owe a reply for long, or to which a connection has just failed.
+  void add_unresponsive_peers(Instant now, std::set<NodeId>& peers);
+
+  /// Notes the members that are down in `after`, or removed. On the strand.
+  void note_changed_members(const ClusterMap& before, const ClusterMap& after);
+  /// Routes the reads again that were sent to a former primary. It may be dead, and would not see later changes.
+  void release_reads(const ClusterMap& map);
+  /// Ends the writes that were sent to a member that has been down for a quarter of a lease. A dead machine resets no
+  /// connection, but a member that still runs has refused them by then. If their connection has never answered, they
+  /// get one more lease, unless the member is in `excluded`: an attempt to connect that fails proves that they were not
+  /// delivered, and they go to the new primary. Called often, on the strand.
+  void end_writes_to_down_members(Instant now, const std::set<NodeId>& excluded);
+  /// Disconnects the removed members that have answered their last operation.
+  void disconnect_former_members();
+  bool has_former_members() const;
+
+ private:
+  struct PeerRecord {
+    bool is_out_of_reach = false;
+    bool is_cut_off = false;
+    std::optional<Instant> failed_at{};   ///< kept for a lease
+    std::optional<Instant> down_since{};  ///< while writes may still wait for this member
+    std::optional<Peer> former{};         ///< set from its removal until it is disconnected
+
+    bool operator==(const PeerRecord&) const = default;
+  };
+
+  /// Call this under the operation table's lock: `on_broken` must find every operation that was sent over a connection.
+  std::error_code send_under_lock(const Destination& way, Operation& operation);
+  void end_unsent(const Destination& way, OperationId id, std::error_code error);
+  /// For an edit or a GroupPoll. If the primary's protocol is not known, opens the connection with a read, and routes
+  /// the operation again. Otherwise passes an edit to the EditFallback. Returns false if the operation must fail.
+  bool probe_or_fall_back(const Destination& way, OperationId id);
+  /// Release 0.3.0 closes the connection at a GroupPoll. So if the peer's version is not known, a read opens the
+  /// connection first. Only a transport that never tells versions relies on the leader's word.
+  bool may_send_group_poll(const Destination& way, bool has_probed);
+  OperationId on_wrong_node(const wire::ReplyHeader& header);
+  /// True if the peer's record has this mark.
+  bool is_barred(NodeId node, bool PeerRecord::*mark) const;
+  /// Calls `change(node, record)` for each record, and drops those that are then empty.
+  void update_peers(auto change);
+
+  PartitionTable& table_;
+  const Parts parts_;
+  RetryList& retries_;
+  /// Connections that have brought a reply, by their id modulo the size.
+  std::array<std::atomic<ConnectionId>, 64> answering_{};
+  std::atomic<bool> is_protocol_untold_ = false;  ///< by the transport, even after a probe
+  std::atomic<bool> has_told_protocol_ = false;
+  std::atomic<bool> has_barred_peers_ = false;
+  mutable base::Mutex mutex_;  ///< no other lock is taken under it
+  std::map<NodeId, PeerRecord> peers_ DHT_GUARDED_BY(mutex_);
+};
+
+}  // namespace dht::node

@@ -1,0 +1,116 @@
+// Primary: a replica that serves at this moment. `with_primary` is the only way from a request to a replica, whether
+// the request comes straight from a client, has waited, or comes from a peer.
+//
+// Thread rule: a Primary exists only under the lock of its slot.
+#pragma once
+
+#include <optional>
+#include <span>
+#include <string_view>
+#include <type_traits>
+
+#include "node/runtime/memory_limit.h"
+#include "node/session/table/copy_origins.h"
+#include "node/session/table/partition_table.h"
+#include "node/session/table/session_host.h"
+#include "request/kinds.h"
+
+namespace dht::node {
+
+using PageHandler = request::Handler<request::ListPartition>;
+
+class Primary {
+ public:
+  struct Parts {
+    PartitionTable& table;
+    Scheduler& scheduler;
+    MemoryLimit& memory;
+    CopyOrigins& origins;
+    SessionHost& host;
+    RequestMemory& waiting_memory;  ///< for the requests that wait for a replica's storage
+  };
+
+  Primary(const Parts& parts, PartitionSlot& slot, Instant now, ReplicaActions& effects)
+      : parts_(parts), slot_(slot), role_(*slot.replica->primary()), now_(now), effects_(effects) {}
+
+  Instant now() const noexcept { return now_; }
+  /// The bytes of values that the requests on this object have read and written so far.
+  std::int64_t touched_bytes() const noexcept { return static_cast<std::int64_t>(effects_.touched_bytes); }
+  MemberMask followers() const noexcept { return slot_.followers; }
+  Revision revision() const noexcept { return slot_.revision; }
+  void set_operation(OperationId id) noexcept { operation_ = id; }
+
+  // These three return the outcome, and leave `handler` untouched. Or they return nullopt, and call `handler` later.
+  std::optional<replica::ReadOutcome> get(std::string_view key, std::optional<Version> changed_from, Duration wait,
+                                          GetHandler& handler);
+  std::optional<replica::WriteOutcome> write(const WriteRequest& request, const WriteOptions& options,
+                                             WriteHandler& handler);
+  std::optional<replica::TransactionOutcome> transact(std::span<const TransactionStep> steps,
+                                                      TransactionHandler& handler);
+
+  // These call their handlers after the unlock.
+  /// A read may `wait` so long for a change.
+  template <typename Kind>
+  void run(Kind& request, Duration wait, request::Handler<Kind> handler) {
+    if constexpr (std::is_void_v<decltype(request.run(*this, wait, handler))>) {
+      request.run(*this, wait, handler);
+    } else {
+      effects_.answer(handler, request.run(*this, wait, handler));
+    }
+  }
+  void list(const request::ListPartition& request, PageHandler handler);
+  void poll(const wire::PollRequest& request, request::Handler<request::Poll> handler);
+  void poll(const wire::GroupPoll& request, request::Handler<request::Poll> handler);
+  void merge(wire::MergeBatch batch, request::Handler<request::Merge> handler);
+  void drop_copies(ClusterId cluster, request::Handler<request::DropCopies> handler);
+
+ private:
+  /// A request that waits for the storage stays in the replica beyond its deadline, for as long as a disk hangs. So its
+  /// handler gets a reservation, which ends with the handler. Returns false if there is no memory left for that.
+  template <typename Handler>
+  bool reserve_for_wait(std::size_t bytes, Handler& handler);
+  /// True if this node and the backups have memory for a client's write.
+  bool has_room(std::uint64_t added_bytes) const;
+  /// `rewrites` is true if the write stores entries again, even if it adds nothing.
+  replica::Shortage shortage_for(std::uint64_t added_bytes, bool rewrites) const;
+  /// Returns `write()`, and sets `ReplicaActions::grown_bytes`. `added_bytes` ignores the entries that are replaced.
+  template <typename Write>
+  auto measure_growth(std::uint64_t added_bytes, Write write);
+  /// `read` has the entries from `request.from` up to `read.next`, where the scan begins.
+  void scan_for_page(const request::ListPartition& request, ScanChunk read, std::size_t scan_bytes,
+                     PageHandler handler);
+
+  const Parts& parts_;
+  PartitionTable& table_ = parts_.table;
+  PartitionSlot& slot_;
+  PrimaryRole& role_;
+  const Instant now_;
+  ReplicaActions& effects_;
+  OperationId operation_ = 0;  ///< zero for the request of a peer
+};
+
+/// If this node serves the partition, calls `serve(primary)`, carries out the effects and returns true. Otherwise calls
+/// `otherwise(slot)`. Both run under the slot's lock.
+template <typename Serve, typename Otherwise>
+bool with_primary(const Primary::Parts& parts, PartitionId partition, const Serve& serve, const Otherwise& otherwise,
+                  bool is_for_join = false) {
+  PartitionTable& table = parts.table;
+  ReplicaActions effects;
+  const bool is_served = table.with_slot(partition, [&](PartitionSlot& slot) {
+    // A request that is forwarded reads neither the clock nor the replica.
+    const bool is_primary = (!slot.primary || slot.primary == table.self()) && slot.replica;
+    const Instant now = is_primary ? table.now() : Instant{};
+    if (!is_primary || table.is_retired() || !(is_for_join ? table.takes_joins(slot, now) : table.serves(slot, now))) {
+      otherwise(slot);
+      return false;
+    }
+    Primary primary(parts, slot, now, effects);
+    serve(primary);
+    table.before_unlock(slot, effects);
+    return true;
+  });
+  if (is_served) table.after_unlock(partition, effects);
+  return is_served;
+}
+
+}  // namespace dht::node

@@ -1,0 +1,122 @@
+#include "node/session/routing/request_router.h"
+
+#include <optional>
+#include <utility>
+
+namespace dht::node {
+
+using request::Traits;
+
+bool RequestRouter::add(OperationPtr& operation) {
+  if (!operations_.add(operation)) return false;
+  parts_.host.wake_housekeeping();
+  return true;
+}
+
+bool RequestRouter::reserve_memory(Operation& operation) {
+  operation.memory = request_memory_.take(operation.request_bytes());
+  return static_cast<bool>(operation.memory);
+}
+
+/// Makes the operation one of this session.
+void RequestRouter::assign(Operation& operation) const {
+  operation.in_cluster = table_.cluster();
+  if (!operation.facts.key.empty()) operation.partition = table_.partition_of(operation.facts.key);
+}
+
+void RequestRouter::begin(OperationPtr operation, NodeId primary) {
+  assign(*operation);
+  operation->timing.began = table_.now();
+  dispatch(std::move(operation), primary);
+}
+
+void RequestRouter::dispatch(OperationPtr operation, NodeId primary) {
+  const bool is_of_client = operation->traits.origin == Traits::Origin::client;
+  if (is_of_client && !reserve_memory(*operation)) return operation->fail(Errc::overloaded);
+  const OperationId id = operation->id;
+  const std::optional<Forwarder::Destination> way =
+      primary ? forwarder_.destination_of(primary, operation->timing.began) : std::nullopt;
+  if (!(way ? forwarder_.add_and_send(*way, operation) : operations_.add(operation)))
+    return operation->fail(Errc::stopped);
+  if (!way) route(id);
+  if (is_of_client) parts_.host.wake_housekeeping();
+}
+
+void RequestRouter::admit(OperationPtr operation, base::Flow& flow, Admission::Claim claim) {
+  if (!claim.primary) {
+    table_.with_slot(operation->partition, [&](const PartitionSlot& slot) {
+      claim.primary = remote_primary(slot);
+      claim.followers = slot.followers;
+    });
+  }
+  operation->ticket = admission_.try_take(flow, claim);
+  if (operation->ticket) return dispatch(std::move(operation), claim.primary);
+  if (!reserve_memory(*operation)) return operation->fail(Errc::overloaded);
+  const OperationId id = operation->id;
+  operation->timing.admitted = {Duration::max()};
+  add(operation) ? admission_.wait(flow, claim, id) : operation->fail(Errc::stopped);
+}
+
+void RequestRouter::begin_later(OperationPtr operation, std::error_code error) {
+  const OperationId id = operation->id;
+  if (!error && !reserve_memory(*operation)) error = Errc::overloaded;
+  if (!add(operation)) {
+    // The strand runs no more tasks: the node is being destroyed.
+    return base::HandlerScope::give([refused = std::move(operation)] { refused->fail(Errc::stopped); });
+  }
+  parts_.scheduler.post([&host = parts_.host, &operations = operations_, id, error] {
+    if (!error) return host.route_in_current_session(id);
+    if (const auto refused = operations.take(id)) refused->fail(error);
+  });
+}
+
+void RequestRouter::route(OperationId id) {
+  PartitionId partition = 0;
+  bool is_lost = false;
+  const bool under_way = operations_.visit(id, [&](Operation& operation) {
+    const Traits::Target target = operation.traits.target;
+    is_lost = target == Traits::Target::node ||
+              (target == Traits::Target::fixed_partition && !table_.map()->is_or_was(operation.in_cluster));
+    if (is_lost) return;
+    assign(operation);
+    partition = operation.partition;
+  });
+  if (!under_way) return;
+  if (is_lost) {
+    if (const auto lost = operations_.take(id)) lost->fail(Errc::not_applied);
+    return;
+  }
+  const auto serve = [&](Primary& primary) {
+    operations_.visit(id, [&](Operation& operation) {
+      operation.state = Operation::State::in_replica;
+      operation.timing.run_at = primary.now();
+      primary.set_operation(id);
+      operation.run(primary, retries_);
+    });
+  };
+  NodeId remote;
+  bool is_parked = false;
+  const auto find_primary = [&](PartitionSlot& slot) {
+    remote = remote_primary(slot);
+    is_parked = !remote && !table_.is_retired() && !table_.is_detached();
+    if (is_parked) table_.park(slot, id);
+  };
+  if (with_primary(parts_, partition, serve, find_primary)) return;
+  if (is_parked) {
+    Admission::Ticket unused;  // operations for other partitions need its place
+    operations_.visit(id, [&unused](Operation& operation) { unused = std::move(operation.ticket); });
+    return;
+  }
+  const std::optional<Forwarder::Destination> way =
+      remote ? forwarder_.destination_of(remote, table_.now()) : std::nullopt;
+  way ? forwarder_.send(*way, id) : retries_.add(id);
+}
+
+void RequestRouter::retry() {
+  forwarder_.forget_failed_sends();
+  for (const OperationId id : retries_.take())
+    route(id);
+  forwarder_.disconnect_former_members();
+}
+
+}  // namespace dht::node

@@ -1,0 +1,49 @@
+#include "node/session/sweeps/journal_sweep.h"
+
+#include <algorithm>
+#include <chrono>
+#include <optional>
+
+namespace dht::node {
+namespace {
+
+/// A bit less than the second for which an idle node sleeps.
+constexpr Duration kJournalSweepInterval = std::chrono::milliseconds(900);
+
+}  // namespace
+
+void JournalSweep::run(Instant now) {
+  if (table_.journal_budget().journals_with_feeds == 0) return;
+  const std::uint64_t now_ms = table_.cluster_time(now).now_ms;
+  make_room(now_ms);
+  if (now < next_run_) return;
+  next_run_ = now + kJournalSweepInterval;
+  const std::uint64_t oldest_ms = now_ms - std::min<std::uint64_t>(now_ms, replica::kJournalRetention.count());
+  for (PartitionId partition = 0; partition < table_.size(); ++partition) {
+    ReplicaActions effects;
+    table_.with_slot(partition, [&](PartitionSlot& slot) {
+      if (!slot.replica || !slot.replica->journal().has_feeds()) return;
+      slot.replica->journal().drop_before(oldest_ms, false);
+      if (table_.serves(slot, now)) slot.as_primary()->polls().end_polls({slot.revision, now_ms, now}, effects);
+    });
+    if (!effects.done.empty()) table_.after_unlock(partition, effects);
+  }
+}
+
+/// Drops the oldest quarter of the time that the journals cover, until the budget has room again.
+void JournalSweep::make_room(std::uint64_t now_ms) {
+  while (table_.journal_budget().is_tight()) {
+    std::optional<std::uint64_t> oldest_ms;
+    table_.for_each_slot([&](PartitionId, PartitionSlot& slot) {
+      const auto own_ms = slot.replica ? slot.replica->journal().oldest_surplus_ms() : std::nullopt;
+      if (own_ms) oldest_ms = std::min(oldest_ms.value_or(*own_ms), *own_ms);
+    });
+    if (!oldest_ms) return;
+    const std::uint64_t before_ms = *oldest_ms + (now_ms - std::min(now_ms, *oldest_ms)) / 4 + 1;
+    table_.for_each_slot([&](PartitionId, PartitionSlot& slot) {
+      if (slot.replica) slot.replica->journal().drop_before(before_ms, true);
+    });
+  }
+}
+
+}  // namespace dht::node
