@@ -38,16 +38,76 @@ class RequestRouter {
   void retry();
 
  private:
+  /// What the steps of one `submit` share.
+  template <typename Kind>
+  struct Call {
+    Kind& request;
+    request::Handler<Kind>& handler;
+    OperationId id;
+    PartitionId partition;
+    bool writes;
+    std::chrono::milliseconds until_deadline;
+    base::Flow* flow;  ///< null if the operation does not pass the Admission
+  };
+
   template <typename Kind>
   static constexpr bool kIsCostExact = !requires(const typename Kind::Result& result) {
     Kind::touched_bytes(result);
   };
   template <typename Kind>
-  static Admission::Claim claim_of(const Kind& request, bool writes, MemberMask followers, NodeId primary = {}) {
+  static Admission::Claim claim_of(const Call<Kind>& call, MemberMask followers, NodeId primary = {}) {
     wire::EncodedSize counter;
-    request.put(counter);
-    return {primary, followers, writes, kIsCostExact<Kind>, static_cast<std::int64_t>(counter.size())};
+    call.request.put(counter);
+    return {primary, followers, call.writes, kIsCostExact<Kind>, static_cast<std::int64_t>(counter.size())};
   }
+
+  template <typename Kind>
+  static void note_keys(const Call<Kind>& call) {
+    if constexpr (std::is_same_v<Kind, request::Transact>) {
+      for (const TransactionStep& step : call.request.steps())
+        call.flow->note_key(step.key, step.may_write());
+    } else {
+      call.flow->note_key(call.request.facts().key, call.writes);
+    }
+  }
+
+  template <typename Kind>
+  void note_cost(const Call<Kind>& call, std::int64_t touched_bytes, bool has_ended) {
+    call.flow->turn_bytes += touched_bytes;
+    if (!kIsCostExact<Kind> && (has_ended || touched_bytes != 0)) admission_.learn(*call.flow, touched_bytes);
+  }
+
+  /// Returns a parked operation, which takes the call's handler.
+  template <typename Kind>
+  OperationPtr operation_of(const Call<Kind>& call, Instant now, bool may_run_again = true) const {
+    auto operation = std::make_unique<RequestOperation<Kind>>(call.request, std::move(call.handler), may_run_again);
+    operation->id = call.id;
+    operation->timing = {call.flow != nullptr ? call.flow->shared_from_this() : nullptr, &parts_.scheduler, now};
+    operation->deadline = now + call.until_deadline;
+    operation->in_cluster = table_.cluster();
+    operation->partition = call.partition;
+    return operation;
+  }
+
+  /// Adds the operation for a call that this node's replica answers later. Returns it if the node is stopping.
+  template <typename Kind>
+  OperationPtr await_replica(const Call<Kind>& call, const Primary& primary) {
+    // Until the replica has applied a write, the write may meet damage. It can then run again from a copy, which
+    // must leave most of the memory to the requests for other members.
+    const Admission::Claim claim = claim_of(call, primary.followers());
+    RequestMemory::Reservation memory;
+    if (call.writes && primary.touched_bytes() == 0 && request_memory_.used_bytes() < request_memory_.limit_bytes() / 4)
+      memory = request_memory_.take(static_cast<std::uint64_t>(claim.bytes));
+    OperationPtr operation = operation_of(call, primary.now(), !call.writes || memory);
+    operation->state = Operation::State::in_replica;
+    operation->memory = std::move(memory);
+    if (call.flow != nullptr) operation->ticket = admission_.take(*call.flow, claim);
+    return add(operation) ? nullptr : std::move(operation);
+  }
+
+  /// Runs the call on this node's replica. If that is not possible now, admits or dispatches it.
+  template <typename Kind>
+  OperationId run_or_dispatch(const Call<Kind>& call, std::chrono::milliseconds time);
 
   /// The primary on another node, if an operation may be sent there now.
   NodeId remote_primary(const PartitionSlot& slot) const {
@@ -85,72 +145,50 @@ OperationId RequestRouter::submit(Kind request, std::chrono::milliseconds time, 
   time = std::min(time, kLongestTime);
   const OperationId id = operations_.next_id();
   const request::Facts facts = request.facts();
-  const bool writes = facts.effect == request::Effect::writes;
-  const PartitionId partition = refusal ? 0 : table_.partition_of(facts.key);
-  base::Flow* const flow = facts.waits_for_change || must_defer ? nullptr : base::Flow::current();
-  const auto make = [&](Operation::State state, Instant now, bool may_run_again = true) -> OperationPtr {
-    auto operation = std::make_unique<RequestOperation<Kind>>(request, std::move(handler), !refusal && may_run_again);
-    operation->id = id;
-    operation->state = state;
-    operation->timing = {flow != nullptr ? flow->shared_from_this() : nullptr, &parts_.scheduler, now};
-    operation->deadline = now + (facts.waits_for_change ? time + kWaitMargin : time);
-    operation->in_cluster = table_.cluster();
-    operation->partition = partition;
-    return operation;
-  };
+  const Call<Kind> call{.request = request,
+                        .handler = handler,
+                        .id = id,
+                        .partition = refusal ? 0 : table_.partition_of(facts.key),
+                        .writes = facts.effect == request::Effect::writes,
+                        .until_deadline = facts.waits_for_change ? time + kWaitMargin : time,
+                        .flow = facts.waits_for_change || must_defer ? nullptr : base::Flow::current()};
   if (must_defer) {
-    begin_later(make(Operation::State::parked, table_.now()), refusal);
+    begin_later(operation_of(call, table_.now(), !refusal), refusal);
     return id;
   }
-  if (flow != nullptr) {
-    if constexpr (std::is_same_v<Kind, request::Transact>) {
-      for (const TransactionStep& step : request.steps())
-        flow->note_key(step.key, step.may_write());
-    } else {
-      flow->note_key(facts.key, writes);
-    }
-  }
-  auto later = RequestOperation<Kind>::ender(retries_, id);
-  decltype(request.run(std::declval<Primary&>(), time, later)) outcome;
+  if (call.flow != nullptr) note_keys(call);
+  return run_or_dispatch(call, time);
+}
+
+template <typename Kind>
+OperationId RequestRouter::run_or_dispatch(const Call<Kind>& call, std::chrono::milliseconds time) {
+  auto later = RequestOperation<Kind>::ender(retries_, call.id);
+  decltype(call.request.run(std::declval<Primary&>(), time, later)) outcome;
   OperationPtr refused;
+  const auto serve = [&](Primary& primary) {
+    primary.set_operation(call.id);
+    outcome = call.request.run(primary, time, later);
+    if (call.flow != nullptr) note_cost(call, primary.touched_bytes(), outcome.has_value());
+    if (!outcome) refused = await_replica(call, primary);
+  };
   NodeId remote;
   MemberMask followers = 0;
   const auto find_holders = [&](const PartitionSlot& slot) {
     remote = remote_primary(slot);
     followers = slot.followers;
   };
-  const auto serve = [&](Primary& primary) {
-    primary.set_operation(id);
-    outcome = request.run(primary, time, later);
-    if (flow != nullptr) {
-      flow->turn_bytes += primary.touched_bytes();
-      if (!kIsCostExact<Kind> && (outcome || primary.touched_bytes() != 0))
-        admission_.learn(*flow, primary.touched_bytes());
-    }
-    if (outcome) return;
-    // Until the replica has applied a write, the write may meet damage. It can then run again from a copy, which
-    // must leave most of the memory to the requests for other members.
-    const Admission::Claim claim = claim_of(request, writes, primary.followers());
-    RequestMemory::Reservation memory;
-    if (writes && primary.touched_bytes() == 0 && request_memory_.used_bytes() < request_memory_.limit_bytes() / 4)
-      memory = request_memory_.take(static_cast<std::uint64_t>(claim.bytes));
-    OperationPtr operation = make(Operation::State::in_replica, primary.now(), !writes || memory);
-    operation->memory = std::move(memory);
-    if (flow != nullptr) operation->ticket = admission_.take(*flow, claim);
-    if (!add(operation)) refused = std::move(operation);
-  };
-  const bool is_open = flow == nullptr || admission_.is_open_here(*flow, writes);
-  if (!is_open || !with_primary(parts_, partition, serve, find_holders) ||
-      (outcome && outcome->error && table_.awaits_hand_over(partition, outcome->error, time))) {
-    OperationPtr operation = make(Operation::State::parked, table_.now());
-    flow != nullptr ? admit(std::move(operation), *flow, claim_of(request, writes, followers, remote))
-                    : dispatch(std::move(operation), remote);
-    return id;
+  const bool is_open = call.flow == nullptr || admission_.is_open_here(*call.flow, call.writes);
+  const bool has_run = is_open && with_primary(parts_, call.partition, serve, find_holders);
+  if (!has_run || (outcome && outcome->error && table_.awaits_hand_over(call.partition, outcome->error, time))) {
+    OperationPtr operation = operation_of(call, table_.now());
+    call.flow != nullptr ? admit(std::move(operation), *call.flow, claim_of(call, followers, remote))
+                         : dispatch(std::move(operation), remote);
+    return call.id;
   }
   if (refused) refused->fail(refused->given_up(Errc::stopped));
-  if (!outcome) return id;
+  if (!outcome) return call.id;
   auto& [error, result] = *outcome;
-  handler(error, std::move(result));
+  call.handler(error, std::move(result));
   return 0;
 }
 
