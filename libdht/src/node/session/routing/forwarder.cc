@@ -109,24 +109,32 @@ void Forwarder::end_unsent(const Destination& way, OperationId id, std::error_co
   retries_.add(id);
 }
 
+OperationPtr Forwarder::make_probe(Operation& waiting, std::uint16_t protocol) {
+  if (waiting.has_probed) return nullptr;
+  const auto make = [&](auto read) {
+    const auto go_on = [&host = parts_.host, id = waiting.id](auto...) { host.route_in_current_session(id); };
+    OperationPtr probe =
+        make_operation(std::move(read), go_on, parts_.operations.next_id(), waiting.deadline, waiting.partition);
+    probe->in_cluster = waiting.in_cluster;
+    waiting.has_probed = true;
+    return probe;
+  };
+  if (waiting.facts.protocol > kBaseProtocol) {
+    if (is_protocol_untold_ || (protocol != 0 && protocol < waiting.facts.protocol)) return nullptr;
+    const TransactionStep look{.key = waiting.facts.key};
+    return make(request::Transact{{&look, 1}});
+  }
+  if (waiting.traits.type != wire::MessageType::group_poll || protocol == kWatchProtocol) return nullptr;
+  return make(request::ListPartition{.page_bytes = 1, .page_entries = 1, .only_counts = true});
+}
+
 bool Forwarder::probe_or_fall_back(const Destination& way, OperationId id) {
   const std::uint16_t protocol = parts_.transport.protocol_of(way.peer, Lane::request);
   bool is_edit = false;
   OperationPtr probe;
   parts_.operations.visit(id, [&](Operation& waiting) {
     is_edit = waiting.facts.protocol > kBaseProtocol;
-    const bool may_be_new = is_edit
-                                ? !is_protocol_untold_ && (protocol == 0 || protocol >= waiting.facts.protocol)
-                                : waiting.traits.type == wire::MessageType::group_poll && protocol != kWatchProtocol;
-    if (!may_be_new || std::exchange(waiting.has_probed, true)) return;
-    const auto go_on = [&host = parts_.host, id](auto...) { host.route_in_current_session(id); };
-    const auto make = [&](auto read) {
-      return make_operation(std::move(read), go_on, parts_.operations.next_id(), waiting.deadline, waiting.partition);
-    };
-    const TransactionStep look{.key = waiting.facts.key};
-    probe = is_edit ? make(request::Transact{{&look, 1}})
-                    : make(request::ListPartition{.page_bytes = 1, .page_entries = 1, .only_counts = true});
-    probe->in_cluster = waiting.in_cluster;
+    probe = make_probe(waiting, protocol);
   });
   if (probe) {
     parts_.host.wake_housekeeping();

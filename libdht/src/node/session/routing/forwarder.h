@@ -88,6 +88,8 @@ class Forwarder {
   /// For an edit or a GroupPoll. If the primary's protocol is not known, opens the connection with a read, and routes
   /// the operation again. Otherwise passes an edit to the EditFallback. Returns false if the operation must fail.
   bool probe_or_fall_back(const Destination& way, OperationId id);
+  /// Returns the read that opens the connection for `waiting`, or null if that cannot help. `protocol` is the peer's.
+  OperationPtr make_probe(Operation& waiting, std::uint16_t protocol);
   /// Release 0.3.0 closes the connection at a GroupPoll. So if the peer's version is not known, a read opens the
   /// connection first. Only a transport that never tells versions relies on the leader's word.
   bool may_send_group_poll(const Destination& way, bool has_probed);
