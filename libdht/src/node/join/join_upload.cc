@@ -51,17 +51,11 @@ void JoinUpload::scan_on() {
   const PartitionId source = next_source_;
   if (cursor_ == 0) sources_[source].at_start = own_.join_source().last_version(source);
   scan_under_way_ = true;
-  scan_own(source, cursor_, [alive = std::weak_ptr(alive_), source](StorageScanResult scanned) {
-    if (const auto copy = alive.lock()) (*copy)->on_scanned(source, scanned.error, std::move(scanned.chunk));
-  });
-}
-
-void JoinUpload::scan_own(PartitionId source, ScanCursor from, StorageScanHandler handler) {
-  auto scanned = own_.join_source().scan(source, from, kChunkBytes, handler);
-  if (!scanned) return;
-  // Post the result: with many small partitions, direct calls would overflow the stack.
-  scheduler_.post(
-      [handler = std::move(handler), scanned = std::move(*scanned)]() mutable { handler(std::move(scanned)); });
+  own_.join_source().scan(source, cursor_, kChunkBytes,
+                          [alive = std::weak_ptr(alive_), source](StorageScanResult scanned) {
+                            if (const auto copy = alive.lock())
+                              (*copy)->on_scanned(source, scanned.error, std::move(scanned.chunk));
+                          });
 }
 
 void JoinUpload::on_scanned(PartitionId source, std::error_code error, ScanChunk chunk) {
@@ -77,7 +71,7 @@ void JoinUpload::on_scanned(PartitionId source, std::error_code error, ScanChunk
   std::map<PartitionId, Batch> batches;
   for (ScannedEntry& scanned : chunk.entries) {
     if (target_.map()->is_or_was(scanned.entry.copy_of)) continue;
-    if (own_.join_source().further_copies().contains(target_.cluster(), scanned.key, scanned.entry.version)) continue;
+    if (own_.join_source().has_second_mark(scanned.key, scanned.entry.version, target_.cluster())) continue;
     if (scanned.entry.version > sources_[source].at_beginning) sent_writes_[scanned.key] = scanned.entry.version;
     Batch& batch = batches[target_.table().partition_of(scanned.key)];
     batch.source = source;
@@ -91,7 +85,6 @@ void JoinUpload::on_scanned(PartitionId source, std::error_code error, ScanChunk
                              .expires_at_ms = in_target_time(scanned.entry.expires_at_ms)});
   }
   sources_[source].unacknowledged += batches.size();
-  sources_[source].complete = sources_[source].scanned && sources_[source].unacknowledged == 0;
   for (auto& [target, batch] : batches)
     add(target, std::move(batch));
   scan_on();
@@ -259,8 +252,7 @@ void JoinUpload::note_acknowledged(const Batch& batch) {
     if (change.version > source.at_beginning) acknowledged_writes_[change.key] = change.version;
   }
   --source.unacknowledged;
-  if (source.scanned && source.unacknowledged == 0) {
-    source.complete = true;
+  if (source.is_complete()) {
     source.acknowledged = {};
     return;
   }
@@ -285,38 +277,31 @@ void JoinUpload::undo(Function<void()> done) {
   undone_ = std::move(done);
   own_.origins().add(target_.cluster());
   for (const auto& [key, version] : acknowledged_writes_)
-    mark(key, version, {});
+    own_.join_source().mark_copy(key, version, {}, target_.cluster());
   for (const Source& source : sources_) {
     for (const Acknowledged& entry : source.acknowledged)
-      mark(entry.key, entry.version, entry.copy_of);
+      own_.join_source().mark_copy(entry.key, entry.version, entry.copy_of, target_.cluster());
   }
   mark_next(0, 0);
 }
 
-void JoinUpload::mark(const std::string& key, Version version, ClusterId marked) {
-  if (marked && marked != target_.cluster()) {
-    own_.join_source().further_copies().add(target_.cluster(), key, version);
-  } else {
-    own_.join_source().mark_copy(key, version, target_.cluster());
-  }
-}
-
 void JoinUpload::mark_next(PartitionId source, ScanCursor from) {
-  while (source < sources_.size() && !sources_[source].complete)
+  while (source < sources_.size() && !sources_[source].is_complete())
     ++source;
   if (source == sources_.size()) {
     scheduler_.post(std::move(undone_));
     return;
   }
-  scan_own(source, from, [alive = std::weak_ptr(alive_), source](const StorageScanResult& scanned) {
+  auto on_chunk = [alive = std::weak_ptr(alive_), source](const StorageScanResult& scanned) {
     if (const auto copy = alive.lock()) (*copy)->mark_scanned(source, scanned);
-  });
+  };
+  own_.join_source().scan(source, from, kChunkBytes, std::move(on_chunk));
 }
 
 void JoinUpload::mark_scanned(PartitionId source, const StorageScanResult& scanned) {
   for (const ScannedEntry& entry : scanned.chunk.entries) {
     if (entry.entry.version > sources_[source].at_start) continue;
-    mark(entry.key, entry.entry.version, entry.entry.copy_of);
+    own_.join_source().mark_copy(entry.key, entry.entry.version, entry.entry.copy_of, target_.cluster());
   }
   const bool at_end = scanned.error || scanned.chunk.next == kScanEnd;
   mark_next(at_end ? source + 1 : source, at_end ? 0 : scanned.chunk.next);

@@ -70,14 +70,14 @@ class JoinUpload {
     Version at_start = 0;      ///< the partition's last version when its scan began
     std::size_t unacknowledged = 0;
     bool scanned = false;
-    bool complete = false;                     ///< every entry up to version `at_start` has been acknowledged
-    std::vector<Acknowledged> acknowledged{};  ///< needed only until `complete` is true
+    std::vector<Acknowledged> acknowledged{};  ///< needed only until `is_complete`
+
+    /// True if every entry up to version `at_start` has been acknowledged.
+    bool is_complete() const noexcept { return scanned && unacknowledged == 0; }
   };
   enum class Phase { scanning, rounds, finishing, dropping, done };
 
   void scan_on();
-  /// Reads a chunk of this node's own table. Calls `handler` later, on the strand, and never inside this call.
-  void scan_own(PartitionId source, ScanCursor from, StorageScanHandler handler);
   void on_scanned(PartitionId source, std::error_code error, ScanChunk chunk);
   void begin_round();
   void read_written(const std::string& key, Version before);
@@ -92,7 +92,6 @@ class JoinUpload {
   void drop_copies();
   template <typename Kind>
   void submit(Kind request, PartitionId target, std::function<void(std::error_code)> done);
-  void mark(const std::string& key, Version version, ClusterId marked);
   void mark_next(PartitionId source, ScanCursor from);
   void mark_scanned(PartitionId source, const StorageScanResult& scanned);
   void fail(std::error_code error);

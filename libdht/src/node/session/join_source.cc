@@ -6,31 +6,16 @@
 
 namespace dht::node {
 
-std::optional<StorageScanResult> JoinSource::scan(PartitionId partition, ScanCursor from, std::size_t max_bytes,
-                                                  StorageScanHandler& handler) {
+void JoinSource::scan(PartitionId partition, ScanCursor from, std::size_t max_bytes, StorageScanHandler handler) {
+  // Also an immediate result is posted: with many small partitions, direct calls would overflow the stack.
+  StorageScanHandler post = [&strand = strand_, handler = std::move(handler)](StorageScanResult result) mutable {
+    strand.post([handler = std::move(handler), result = std::move(result)]() mutable { handler(std::move(result)); });
+  };
   std::optional<StorageScanResult> scanned = StorageScanResult{};
   table_.step_primary(partition, [&](PrimaryRole& primary, ReplicaActions& effects) {
-    const ScanId id = ++last_scan_;
-    StorageScanHandler later = [this, id](StorageScanResult late) { end_scan(id, std::move(late)); };
-    scanned = primary.keys().scan(from, max_bytes, later, effects);
-    const base::Lock lock(mutex_);
-    if (!scanned) scans_.emplace(id, std::move(handler));
+    scanned = primary.keys().scan(from, max_bytes, post, effects);
   });
-  return scanned;
-}
-
-void JoinSource::end_scan(ScanId id, StorageScanResult scanned) {
-  const base::Lock lock(mutex_);
-  auto found = scans_.extract(id);
-  if (found.empty()) return;
-  strand_.post(
-      [handler = std::move(found.mapped()), scanned = std::move(scanned)]() mutable { handler(std::move(scanned)); });
-}
-
-void JoinSource::end_scans() {
-  const base::Lock lock(mutex_);
-  for (auto& scan : std::exchange(scans_, {}))
-    strand_.post([handler = std::move(scan.second)]() mutable { handler({}); });
+  if (scanned) post(std::move(*scanned));
 }
 
 Version JoinSource::last_version(PartitionId partition) const {
@@ -54,7 +39,16 @@ void JoinSource::peek(std::string_view key, Function<void(std::error_code, std::
   });
 }
 
-void JoinSource::mark_copy(std::string_view key, Version version, ClusterId cluster) {
+bool JoinSource::has_second_mark(const std::string& key, Version version, ClusterId cluster) const {
+  const auto found = second_marks_.find({cluster, key});
+  return found != second_marks_.end() && found->second == version;
+}
+
+void JoinSource::mark_copy(const std::string& key, Version version, ClusterId marked, ClusterId cluster) {
+  if (marked && marked != cluster) {
+    second_marks_[{cluster, key}] = version;
+    return;
+  }
   table_.step_primary(table_.partition_of(key), [&](PrimaryRole& primary, ReplicaActions& effects) {
     if (primary.takes_joins()) primary.joins().mark_copy(key, version, cluster, effects);
   });

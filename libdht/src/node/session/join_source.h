@@ -10,7 +10,6 @@
 #include <string_view>
 #include <vector>
 
-#include "node/session/extra_entry_origins.h"
 #include "node/session/table/partition_table.h"
 
 namespace dht::node {
@@ -22,17 +21,15 @@ class JoinSource {
 
   JoinSource(PartitionTable& table, Scheduler& strand) : table_(table), strand_(strand) {}
 
-  /// Like KeyOperations::scan. Returns no entries unless this node is primary. If the scan completes later, calls
-  /// `handler` on the strand.
-  std::optional<StorageScanResult> scan(PartitionId partition, ScanCursor from, std::size_t max_bytes,
-                                        StorageScanHandler& handler);
-  /// Ends the pending scans without entries. Call this when the storages are closed.
-  void end_scans();
+  /// Like KeyOperations::scan. Returns no entries unless this node is primary. Calls `handler` in a later task
+  /// on the strand, unless the replica is closed first.
+  void scan(PartitionId partition, ScanCursor from, std::size_t max_bytes, StorageScanHandler handler);
   Version last_version(PartitionId partition) const;
   /// Reads one key, even while the table is paused. This node must be the key's primary.
   void peek(std::string_view key, Function<void(std::error_code, std::optional<StoredEntry>)> handler);
-  void mark_copy(std::string_view key, Version version, ClusterId cluster);
-  ExtraEntryOrigins& further_copies() noexcept { return further_copies_; }
+  /// Marks this version of the entry as a copy from `cluster`. `marked` is the entry's present mark.
+  void mark_copy(const std::string& key, Version version, ClusterId marked, ClusterId cluster);
+  bool has_second_mark(const std::string& key, Version version, ClusterId cluster) const;
 
   void note_written_keys(bool note);
   void add_written_keys(const std::vector<ReplicaActions::WrittenKey>& keys);
@@ -41,16 +38,13 @@ class JoinSource {
   std::size_t written_keys() const;
 
  private:
-  using ScanId = std::uint64_t;
-  void end_scan(ScanId id, StorageScanResult scanned);
-
   PartitionTable& table_;
   Scheduler& strand_;
-  ExtraEntryOrigins further_copies_;
-  ScanId last_scan_ = 0;
+  /// For entries that are copies from two clusters. An entry stores only one mark. If a failed join to a second cluster
+  /// replaced that mark, a later join to the first cluster would bring back entries that were deleted there.
+  std::map<std::pair<ClusterId, std::string>, Version> second_marks_;
   mutable base::Mutex mutex_;
   WrittenKeys written_keys_ DHT_GUARDED_BY(mutex_);
-  std::map<ScanId, StorageScanHandler> scans_ DHT_GUARDED_BY(mutex_);  ///< the storage completes these later
 };
 
 }  // namespace dht::node

@@ -263,7 +263,6 @@ void ClusterSession::retire() {
   // Drop the data last, because no client waits for this.
   for (auto& [partition, replica] : dropped)
     table_.close_and_drop(partition, std::move(replica));
-  join_source_.end_scans();
 }
 
 }  // namespace dht::node
