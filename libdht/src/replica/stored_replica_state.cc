@@ -9,12 +9,11 @@ namespace {
 
 /// The number of the format on disk. If you change the format, change this number.
 constexpr std::uint8_t kForm = 2;
-constexpr std::size_t kStartBytes = 16;
-constexpr std::size_t kMarkBytes = 24;
 
-/// True if the rest of the input is too short for `count` items of `each` bytes.
-bool is_too_many(std::uint32_t count, std::size_t each, const wire::FixedReader& in) {
-  return count > in.left() / each;
+wire::TermHistoryEntry get_stored_start(wire::FixedReader& in) { return {in.get<Epoch>(), in.get<Seq>()}; }
+
+wire::LastMergedBatch get_stored_merge(wire::FixedReader& in) {
+  return {NodeId{in.get<std::uint64_t>()}, in.get<std::uint64_t>(), in.get<Revision>()};
 }
 
 }  // namespace
@@ -58,19 +57,8 @@ std::optional<StoredReplicaState> decode_replica_state(std::string_view bytes) {
   state.since = in.get<Revision>();
   state.seq = in.get<Seq>();
   state.clock = in.get<Version>();
-  const auto starts = in.get<std::uint32_t>();
-  if (is_too_many(starts, kStartBytes, in)) return std::nullopt;
-  for (std::uint32_t i = 0; i < starts; ++i) {
-    const auto epoch = in.get<Epoch>();
-    state.starts.push_back({epoch, in.get<Seq>()});
-  }
-  const auto merges = in.get<std::uint32_t>();
-  if (is_too_many(merges, kMarkBytes, in)) return std::nullopt;
-  for (std::uint32_t i = 0; i < merges; ++i) {
-    const NodeId joiner{in.get<std::uint64_t>()};
-    const auto number = in.get<std::uint64_t>();
-    state.merges.push_back({joiner, number, in.get<Revision>()});
-  }
+  state.starts = wire::read_list(in, get_stored_start);
+  state.merges = wire::read_list(in, get_stored_merge);
   if (!in.complete()) return std::nullopt;
   return state;
 }

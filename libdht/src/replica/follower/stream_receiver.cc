@@ -8,14 +8,17 @@
 namespace dht::replica {
 
 void StreamReceiver::begin(const wire::StreamId& stream) {
-  end_following();
   id_ = stream;
+  received_ = durable_ = 0;
+  failed_ = false;
+  abandoned_ = applying_;
+  waiting_.clear();
 }
 
 void StreamReceiver::resume(const wire::StreamId& stream) {
   DHT_ASSERT(is_idle());
   begin(stream);
-  received_ = applied_ = durable_ = 1;
+  received_ = durable_ = 1;
 }
 
 void StreamReceiver::stop_taking() {
@@ -23,14 +26,6 @@ void StreamReceiver::stop_taking() {
   const std::size_t begun = applying_ && !abandoned_ ? 1 : 0;
   while (waiting_.size() > begun)
     waiting_.pop_back();
-}
-
-void StreamReceiver::end_following() {
-  id_.reset();
-  received_ = applied_ = durable_ = 0;
-  failed_ = false;
-  abandoned_ = applying_;
-  waiting_.clear();
 }
 
 bool StreamReceiver::note_durable(const wire::StreamId& stream, std::uint64_t index) noexcept {
@@ -63,7 +58,6 @@ std::optional<wire::StreamPiece> StreamReceiver::end_piece(bool applied) {
     waiting_.clear();
     return piece;
   }
-  ++applied_;
   piece.emplace(std::move(waiting_.front()));
   waiting_.pop_front();
   return piece;

@@ -27,8 +27,6 @@ class StreamReceiver {
   /// Refuses all further pieces and drops the waiting pieces. If a piece is being applied, `end_piece` still returns
   /// it.
   void stop_taking();
-  /// Refuses all further pieces and drops the waiting pieces. If a piece is being applied, its result is ignored.
-  void end_following();
 
   /// Adds `piece` to the waiting pieces. A piece that came before is `repeated`. A piece is `refused` if it belongs to
   /// another stream, or if an earlier piece is missing or has failed.
@@ -53,8 +51,7 @@ class StreamReceiver {
  private:
   std::optional<wire::StreamId> id_;
   std::uint64_t received_ = 0;
-  std::uint64_t applied_ = 0;  ///< applied_ + waiting_.size() == received_, unless failed_
-  std::uint64_t durable_ = 0;  ///< <= applied_
+  std::uint64_t durable_ = 0;  ///< <= received_
   bool failed_ = false;
   bool applying_ = false;   ///< a piece is being applied: waiting_.front(), unless abandoned_
   bool abandoned_ = false;  ///< the piece that is being applied belongs to a former stream
