@@ -16,6 +16,8 @@
 
 #include <rocksdb/listener.h>
 
+#include "base/accounting/pacer.h"
+
 namespace dht::rocks {
 
 class CompactionWrites final : public rocksdb::EventListener {
@@ -48,7 +50,7 @@ class CompactionWrites final : public rocksdb::EventListener {
   std::condition_variable lifted_;
   std::set<std::string> announced_;
   std::uint64_t bytes_per_s_ = 0;
-  Clock::time_point next_write_at_;
+  base::Pacer<Clock::time_point> pacer_;
 };
 
 }  // namespace dht::rocks

@@ -198,11 +198,11 @@ rocksdb::Status Database::write_with_sync_number(rocksdb::WriteBatch& batch) {
 
 rocksdb::Status Database::write(rocksdb::WriteBatch& batch, SyncNumber number) {
   const std::uint64_t rate = write_rate();
-  if (rate != 0 && !throttle_.admits(WriteThrottle::Clock::now())) return rocksdb::Status::Incomplete();
+  if (rate != 0 && std::chrono::steady_clock::now() < throttle_.next_at) return rocksdb::Status::Incomplete();
   const bool is_marked = number == SyncNumber::append;
   rocksdb::Status status = is_marked ? write_with_sync_number(batch) : write_without_waiting(*rocks_, batch);
   if (status.ok()) {
-    if (rate != 0) throttle_.note_write(batch.GetDataSize(), rate, WriteThrottle::Clock::now());
+    if (rate != 0) throttle_.charge(batch.GetDataSize(), rate, std::chrono::steady_clock::now());
     progress_.note_write();
     if (is_marked) marked_write_ = written();
   } else if (!status.IsIncomplete()) {

@@ -18,6 +18,7 @@
 #include <dht/log.h>
 #include <dht/rocksdb.h>
 
+#include "base/accounting/pacer.h"
 #include "compaction_writes.h"
 #include "descriptor_file_system.h"
 #include "directory.h"
@@ -33,7 +34,6 @@
 #include "table_damage.h"
 #include "tuning.h"
 #include "unsynced_marker.h"
-#include "write_throttle.h"
 
 namespace dht::rocks {
 
@@ -125,7 +125,9 @@ class Database {
   storage::LogProgress progress_;
   std::atomic<std::uint64_t> write_rate_ = 0;
   std::atomic<bool> limits_writes_ = true;
-  WriteThrottle throttle_;
+  /// The debt is short, because votes share the log, and a long delay would look like a hanging disk.
+  base::Pacer<std::chrono::steady_clock::time_point> throttle_{.credit = std::chrono::milliseconds(50),
+                                                               .longest_debt = std::chrono::milliseconds(250)};
 };
 
 }  // namespace dht::rocks

@@ -76,12 +76,8 @@ bool FileScrubber::scrub_remaining(Pass& pass) {
 bool FileScrubber::scrub(Pass& pass, const rocksdb::LiveFileMetaData& file) {
   const std::uint64_t most_done_bytes = pass.progress.done_bytes + file.size;
   const auto pace = [&](std::size_t bytes) {
-    // A pause lasts whole milliseconds, so a pass may catch up that much. More would be a burst.
-    constexpr std::chrono::milliseconds kMostLag{2};
-    const std::chrono::nanoseconds time(bytes * std::uint64_t{std::nano::den} / pass.bytes_per_s);
-    pass.next_read_at = std::max(pass.next_read_at, Clock::now() - kMostLag) + time;
     pass.progress.done_bytes = std::min(pass.progress.done_bytes + bytes, most_done_bytes);
-    return publish_and_wait(pass, pass.next_read_at);
+    return publish_and_wait(pass, pass.reads.charge(bytes, pass.bytes_per_s, Clock::now()));
   };
   const auto verify = [&] { return verify_table(files_, file.db_path + file.name, file.size, pace); };
   // A compaction may have replaced the file meanwhile.

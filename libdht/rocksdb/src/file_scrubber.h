@@ -18,6 +18,7 @@
 
 #include <dht/storage.h>
 
+#include "base/accounting/pacer.h"
 #include "database.h"
 #include "thread_pool.h"
 
@@ -36,7 +37,8 @@ class FileScrubber {
     std::uint64_t number = 0;
     std::uint64_t bytes_per_s = 0;
     FileScrub progress{};
-    Clock::time_point next_read_at{};
+    /// A pause lasts whole milliseconds, so a pass may catch up that much. More would be a burst.
+    base::Pacer<Clock::time_point> reads{.credit = std::chrono::milliseconds(2)};
   };
 
   void run(Pass& pass);

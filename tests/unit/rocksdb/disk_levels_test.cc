@@ -7,7 +7,6 @@
 #include <doctest/doctest.h>
 
 #include "disk_reserve.h"
-#include "write_throttle.h"
 
 namespace dht::rocks {
 namespace {
@@ -42,20 +41,6 @@ TEST_CASE("writes slow down only above the last level, and never stop") {
   CHECK(levels.write_rate(levels.most_bytes()) == 0);
   CHECK(levels.write_rate(levels.most_bytes() + 1) > levels.write_rate(levels.most_bytes() + mib(50)));
   CHECK(levels.write_rate(levels.capacity_bytes) > 0);
-}
-
-TEST_CASE("throttled writes keep their rate, and a long write delays the next one only briefly") {
-  WriteThrottle throttle;
-  WriteThrottle::Clock::time_point now{std::chrono::hours(1)};
-  int writes = 0;
-  for (int ms = 0; ms < 10'000; ++ms, now += std::chrono::milliseconds(1)) {
-    if (!throttle.admits(now)) continue;
-    throttle.note_write(100, 1000, now);
-    ++writes;
-  }
-  CHECK(writes == 101);
-  throttle.note_write(mib(1), 1000, now);
-  CHECK(throttle.admits(now + std::chrono::milliseconds(300)));
 }
 
 }  // namespace

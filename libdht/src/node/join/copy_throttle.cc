@@ -20,17 +20,10 @@ constexpr Duration kQuietPausePerPartition = std::chrono::milliseconds(8);
 /// If a chunk seems to take longer, the process was paused.
 constexpr Duration kLongestWork = std::chrono::milliseconds(500);
 constexpr Duration kHeldBackPause = std::chrono::milliseconds(1);
-/// With a fixed rate, later chunks make up for this much delay. Otherwise late timers would lower the rate.
-constexpr Duration kLongestCatchUp = std::chrono::milliseconds(50);
-
-Duration time_to_send(std::uint64_t bytes, std::uint64_t bytes_per_s) {
-  const std::chrono::duration<double> time(static_cast<double>(bytes) / static_cast<double>(bytes_per_s));
-  return std::chrono::duration_cast<Duration>(time);
-}
 
 Duration pause_for_load(Duration work, std::uint64_t bytes, const CopyThrottle::Chunk& chunk) {
   Duration quiet =
-      std::min(std::max(kQuietPaceFactor * work, time_to_send(bytes, kQuietBytesPerS)), kLongestQuietPause);
+      std::min(std::max(kQuietPaceFactor * work, base::time_at_rate(bytes, kQuietBytesPerS)), kLongestQuietPause);
   if (chunk.is_first) quiet += kQuietPausePerPartition;
   const Duration full = kFullPaceFactor * work;
   return full + std::chrono::duration_cast<Duration>(std::max(quiet - full, Duration{0}) * chunk.load);
@@ -62,16 +55,13 @@ void CopyThrottle::go_on() {
   const Instant now = strand_.now();
   const std::uint64_t bytes = chunk->total_bytes - std::exchange(total_bytes_, chunk->total_bytes);
   const Duration work = std::min(now - begun, kLongestWork);
-  Duration pause = bytes_per_s_ == 0 ? pause_for_load(work, bytes, *chunk)
-                                     : std::max(kFullPaceFactor * work, pause_for_rate(bytes, now));
-  if (pace_bytes_per_s_ != 0) pause = std::max(pause, std::min(time_to_send(bytes, pace_bytes_per_s_), kLongestWork));
+  Duration pause = bytes_per_s_ == 0
+                       ? pause_for_load(work, bytes, *chunk)
+                       : std::max(kFullPaceFactor * work, fixed_rate_.charge(bytes, bytes_per_s_, now) - now);
+  if (pace_bytes_per_s_ != 0)
+    pause = std::max(pause, std::min(base::time_at_rate(bytes, pace_bytes_per_s_), kLongestWork));
   if (chunk->is_held_back) pause = std::max(pause, kHeldBackPause);
   timer_ = strand_.call_later(pause, [this] { go_on(); });
-}
-
-Duration CopyThrottle::pause_for_rate(std::uint64_t bytes, Instant now) {
-  next_chunk_at_ = std::max(next_chunk_at_, now - kLongestCatchUp) + time_to_send(bytes, bytes_per_s_);
-  return next_chunk_at_ - now;
 }
 
 }  // namespace dht::node

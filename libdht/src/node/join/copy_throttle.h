@@ -13,6 +13,8 @@
 #include <dht/function.h>
 #include <dht/scheduler.h>
 
+#include "base/accounting/pacer.h"
+
 namespace dht::node {
 
 /// Limits quiet copies from a disk, whose work is done on other threads and is not measured.
@@ -44,19 +46,18 @@ class CopyThrottle {
   /// Limits the rate for the sake of the members' disks; zero lifts the limit. On the strand.
   void set_pace(std::uint64_t bytes_per_s) noexcept { pace_bytes_per_s_ = bytes_per_s; }
   /// True while the fixed rate allows no chunk. On the strand.
-  bool is_at_rate_limit(Instant now) const noexcept { return now < next_chunk_at_; }
+  bool is_at_rate_limit(Instant now) const noexcept { return now < fixed_rate_.next_at; }
 
  private:
   void go_on();
-  Duration pause_for_rate(std::uint64_t bytes, Instant now);
 
   Scheduler& strand_;
   Function<std::optional<Chunk>()> give_chunk_;
   const std::uint64_t bytes_per_s_;
   std::uint64_t pace_bytes_per_s_ = 0;
   std::uint64_t total_bytes_ = 0;
-  Instant next_chunk_at_{Duration::min()};  ///< by `bytes_per_s_`
-  std::atomic<bool> is_awake_ = false;      ///< a call of `go_on` is planned or running
+  base::Pacer<Instant> fixed_rate_{.credit = std::chrono::milliseconds(50)};
+  std::atomic<bool> is_awake_ = false;  ///< a call of `go_on` is planned or running
   std::unique_ptr<Scheduler::Timer> timer_;
 };
 

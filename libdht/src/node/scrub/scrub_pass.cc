@@ -4,6 +4,8 @@
 #include <chrono>
 #include <utility>
 
+#include "base/accounting/pacer.h"
+
 namespace dht::node {
 namespace {
 
@@ -78,10 +80,9 @@ void ScrubPass::compare() {
 
 void ScrubPass::on_compared(const replica::ComparedChunk& chunk) {
   awaited_.reset();
-  const std::chrono::duration<double> time_at_rate(
-      static_cast<double>(footprint_bytes(chunk.size) + kChunkOverheadBytes) / static_cast<double>(pace_.bytes_per_s));
+  const Duration at_rate = base::time_at_rate(footprint_bytes(chunk.size) + kChunkOverheadBytes, pace_.bytes_per_s);
   const Duration took = std::min(strand_.now() - chunk_began_, table_.lease());
-  Duration pause = std::max(std::chrono::duration_cast<Duration>(time_at_rate) - took, pace_.pause_factor * took);
+  Duration pause = std::max(at_rate - took, pace_.pause_factor * took);
   if (chunk.error) {
     is_done_[partition()] = chunk.error == Errc::corrupt;
     const bool has_moved = table_.map()->partitions[partition()].primary != table_.self();

@@ -17,10 +17,6 @@ constexpr std::int64_t kLeastFirstGuessBytes = std::int64_t{32} << 10U;
 constexpr std::size_t kStartsInTask = 64;
 /// Idle windows of former members are dropped above this number.
 constexpr std::size_t kKeptWindows = 256;
-/// Later writes make up for this much delay. Otherwise late timers would lower the rate.
-constexpr Duration kPaceCredit = std::chrono::milliseconds(20);
-/// One very large write holds the others back no longer than this.
-constexpr Duration kLongestPaceDebt = std::chrono::seconds(1);
 /// Light writes may be this far ahead of their rate before they wait, too.
 constexpr Duration kLightPaceLead = std::chrono::milliseconds(250);
 
@@ -63,9 +59,10 @@ Admission::Ticket Admission::try_take(base::Flow& flow, const Claim& claim) {
   const base::Lock lock(mutex_);
   Window& window = window_for(claim);
   const bool is_light = bytes <= kLightBytes && flow.in_flight == 0 &&
-                        (!is_paced(claim.writes) || next_light_write_at_ < strand_.now() + kLightPaceLead);
+                        (!is_paced(claim.writes) || light_writes_.next_at < strand_.now() + kLightPaceLead);
   if (!is_light && (!window.room()(claim.followers) || window.can_start() || is_held_by_pace(window))) return {};
-  if (is_paced(claim.writes)) advance(is_light ? next_light_write_at_ : next_write_at_, bytes);
+  if (is_paced(claim.writes))
+    (is_light ? light_writes_ : writes_).charge(static_cast<std::uint64_t>(bytes), write_bytes_per_s_, strand_.now());
   return charge(window, flow, claim.followers, bytes);
 }
 
@@ -120,19 +117,12 @@ void Admission::release(Ticket& ticket) {
 }
 
 bool Admission::is_held_by_pace(const Window& window) const {
-  return is_paced(window.writes) && strand_.now() < next_write_at_;
-}
-
-void Admission::advance(Instant& next_at, std::int64_t bytes) const {
-  const std::chrono::duration<double> time(static_cast<double>(bytes) / static_cast<double>(write_bytes_per_s_));
-  const Instant now = strand_.now();
-  next_at = std::min(std::max(next_at, now - kPaceCredit) + std::chrono::duration_cast<Duration>(time),
-                     now + kLongestPaceDebt);
+  return is_paced(window.writes) && strand_.now() < writes_.next_at;
 }
 
 void Admission::pace(const Claim& claim, std::int64_t bytes) {
   const base::Lock lock(mutex_);
-  if (is_paced(claim.writes)) advance(next_write_at_, bytes);
+  if (is_paced(claim.writes)) writes_.charge(static_cast<std::uint64_t>(bytes), write_bytes_per_s_, strand_.now());
 }
 
 void Admission::enqueue(Backlog& backlog) {
@@ -175,7 +165,7 @@ std::optional<Admission::Admitted> Admission::admit_next() {
   is_starting_ = false;
   if (waits_for_pace) {
     pace_timer_ =
-        strand_.call_later(std::max(next_write_at_ - strand_.now(), Duration{0}), [this] { start_waiting(); });
+        strand_.call_later(std::max(writes_.next_at - strand_.now(), Duration{0}), [this] { start_waiting(); });
   }
   return std::nullopt;
 }

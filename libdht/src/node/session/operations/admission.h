@@ -26,6 +26,7 @@
 #include <dht/table.h>
 
 #include "base/accounting/flow.h"
+#include "base/accounting/pacer.h"
 #include "base/mutex.h"
 #include "node/session/table/member_mask.h"
 
@@ -111,6 +112,8 @@ class Admission {
 
  private:
   static constexpr std::int64_t kFirstGuessBytes = std::int64_t{256} << 10U;
+  static constexpr base::Pacer<Instant> kWritePacer{
+      .credit = std::chrono::milliseconds(20), .longest_debt = std::chrono::seconds(1), .next_at = {}};
 
   struct Waiting {
     OperationId id = 0;
@@ -155,8 +158,6 @@ class Admission {
   Ticket charge(Window& window, base::Flow& flow, MemberMask followers, std::int64_t bytes) DHT_REQUIRES(mutex_);
   bool is_held_by_pace(const Window& window) const DHT_REQUIRES(mutex_);
   bool is_paced(bool writes) const noexcept DHT_REQUIRES(mutex_) { return writes && write_bytes_per_s_ != 0; }
-  /// Moves `next_at` by the time that these bytes take at the present rate.
-  void advance(Instant& next_at, std::int64_t bytes) const DHT_REQUIRES(mutex_);
   void enqueue(Backlog& backlog) DHT_REQUIRES(mutex_);
   /// Call this after each change of a window.
   void update(const Window& window) DHT_REQUIRES(mutex_);
@@ -173,8 +174,8 @@ class Admission {
   std::pair<NodeId, bool> last_served_ DHT_GUARDED_BY(mutex_);
   std::unordered_map<const base::Flow*, Backlog> backlogs_ DHT_GUARDED_BY(mutex_);
   std::uint64_t write_bytes_per_s_ DHT_GUARDED_BY(mutex_) = 0;
-  Instant next_write_at_ DHT_GUARDED_BY(mutex_);
-  Instant next_light_write_at_ DHT_GUARDED_BY(mutex_);
+  base::Pacer<Instant> writes_ DHT_GUARDED_BY(mutex_) = kWritePacer;
+  base::Pacer<Instant> light_writes_ DHT_GUARDED_BY(mutex_) = kWritePacer;
   bool is_starting_ DHT_GUARDED_BY(mutex_) = false;  ///< `start_waiting` runs or will run
 };
 
