@@ -96,6 +96,32 @@ TEST_CASE("a regular pass keeps its rate, and continues after a restart") {
   CHECK(cluster.node(0).status().scrub.age_ms < 60'000);
 }
 
+TEST_CASE("a pass that could compare nothing keeps the age, and is repeated") {
+  ClusterOptions options = durable(3);
+  options.node.replicas = 3;
+  options.node.partitions = 1;
+  options.node.scrub_interval = 40s;
+  Cluster cluster(std::move(options));
+  REQUIRE(cluster.node(0).status().serving.size() == 1);
+  const auto scrub = [&] { return cluster.node(0).status().scrub; };
+  cluster.crash(2);
+  cluster.run_for(50s);
+  REQUIRE(scrub().compared_partitions == 0);
+  CHECK(cluster.node(1).status().scrub.age_ms < 20'000);  // it is no primary, and has nothing to compare
+  CHECK_FALSE(scrub().is_running);
+  CHECK(scrub().age_ms > 45'000);
+
+  const ScrubRequest request = cluster.node(0).verify();
+  cluster.run_for(2s);
+  CHECK(scrub().completed == request);
+  CHECK(scrub().age_ms > 45'000);
+
+  cluster.restart(2);
+  cluster.run_for(15s);
+  CHECK(scrub().compared_partitions > 0);
+  CHECK(scrub().age_ms < 15'000);
+}
+
 TEST_CASE("a damaged member hands over, keeps its vote and its copies, and may then be replaced") {
   ClusterOptions options = durable(3);
   options.node.scrub_interval = 20s;

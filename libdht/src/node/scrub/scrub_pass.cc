@@ -47,6 +47,14 @@ void ScrubPass::add_progress(ScrubStatus& status) const {
   status.total_bytes = std::max(files_.total_bytes + total_bytes_, status.done_bytes);
 }
 
+bool ScrubPass::has_skipped_all() const {
+  const ClusterMapPtr map = table_.map();
+  for (PartitionId at = 0; compared_ == 0 && at < table_.size(); ++at) {
+    if (!is_done_[at] && map->partitions[at].primary == table_.self()) return true;
+  }
+  return false;
+}
+
 void ScrubPass::await_files() {
   files_ = storage_.file_scrub();
   if (!files_.is_running) return seek();

@@ -32,6 +32,8 @@ class ScrubPass {
   ScrubCursor cursor() const;
   void add_progress(ScrubStatus& status) const;
   std::uint32_t compared_partitions() const noexcept { return compared_; }
+  /// True if this node has partitions to compare, but has compared none, for example because a backup replica is down.
+  bool has_skipped_all() const;
 
  private:
   void await_files();

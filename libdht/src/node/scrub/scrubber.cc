@@ -79,6 +79,7 @@ void Scrubber::run(ScrubRequest told) {
 void Scrubber::leave_table() {
   pass_.reset();
   running_ = completed_ = for_damage_ = 0;
+  skipped_at_ms_ = 0;
   const base::Lock lock(mutex_);
   newest_ = 0;
   status_ = {};
@@ -104,8 +105,8 @@ void Scrubber::note_damage() {
 /// A requested pass replaces a regular one. It waits for another requested one, or frequent requests would end none.
 void Scrubber::begin_due_pass(ScrubRequest newest) {
   const bool is_requested = newest > completed_ && running_ == 0;
-  const bool is_due =
-      record_.cursor.phase != ScrubCursor::Phase::idle || cluster_ms() >= record_.ended_at_ms + interval_ms_;
+  const std::uint64_t due_at_ms = std::max(record_.ended_at_ms + interval_ms_, skipped_at_ms_ + interval_ms_ / 4);
+  const bool is_due = record_.cursor.phase != ScrubCursor::Phase::idle || cluster_ms() >= due_at_ms;
   if (!is_requested && (pass_ || interval_ms_ == 0 || !is_due)) return;
   if (is_requested) running_ = newest;
   pass_.emplace(parts_.table(), parts_.storage, parts_.strand,
@@ -116,13 +117,13 @@ void Scrubber::begin_due_pass(ScrubRequest newest) {
 void Scrubber::end_pass() {
   if (!pass_) return;
   // The new primary of a partition finds its difference again, unless only this node has repeated its pass.
-  if (running_ == 0 || running_ > record_.ended_at_ms) {
+  if (running_ == 0 || running_ > std::max(record_.ended_at_ms, skipped_at_ms_)) {
     const PartitionTable& table = parts_.table();
     std::erase_if(record_.differences, [&](const auto& known) {
       return known.second >= table.size() || table.map()->partitions[known.second].primary != table.self();
     });
   }
-  record_.ended_at_ms = cluster_ms();
+  (pass_->has_skipped_all() ? skipped_at_ms_ : record_.ended_at_ms) = cluster_ms();
   record_.cursor = {};
   compared_partitions_ = pass_->compared_partitions();
   completed_ = std::max(completed_, std::exchange(running_, 0));

@@ -56,6 +56,7 @@ class Scrubber {
   ScrubRequest completed_ = 0;
   ScrubRequest for_damage_ = 0;
   std::uint32_t compared_partitions_ = 0;
+  std::uint64_t skipped_at_ms_ = 0;  ///< the end of the last pass that could compare nothing, and so has kept the age
 
   mutable base::Mutex mutex_;
   ScrubRequest newest_ DHT_GUARDED_BY(mutex_) = 0;
