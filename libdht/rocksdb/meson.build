@@ -43,7 +43,6 @@ if rocksdb_dep.found()
     'src/tuning.cc',
     'src/unpartitioned_files.cc',
     'src/file_scrubber.cc',
-    'src/lenient_opening.cc',
     'src/log_history.cc',
     'src/log_order.cc',
     'src/table_checks.cc',

@@ -1,6 +1,5 @@
 #include "database.h"
 
-#include <algorithm>
 #include <chrono>
 #include <cstdio>
 #include <cstdlib>
@@ -17,7 +16,6 @@
 #include "base/threads.h"
 #include "deletion_guard.h"
 #include "directory.h"
-#include "lenient_opening.h"
 #include "opening.h"
 #include "reserve_file_system.h"
 #include "table_checks.h"
@@ -105,7 +103,7 @@ void Database::open_rocks_as(Opening opening, DirectoryState state, const Rocksd
                              const Tuning& tuning) {
   const std::uint64_t synced = read_sync_file(directory_).value_or(0);
   const CheckedFiles checked =
-      state == DirectoryState::used ? check_whole(directory_, synced, tuning, opening) : CheckedFiles{};
+      state == DirectoryState::used ? inspect_files(directory_, synced, tuning, opening) : CheckedFiles{};
   block_cache_ = make_block_cache(options.cache_bytes);
   rocksdb::Options made = writing_options(options, tuning, failure_, damage_, block_cache_, checked.old_files);
   made.env = files_.get();

@@ -1,6 +1,5 @@
 #include "entry_cache.h"
 
-#include <algorithm>
 #include <new>
 #include <utility>
 #include <vector>

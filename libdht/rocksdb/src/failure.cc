@@ -17,13 +17,11 @@ std::error_code code_of(const rocksdb::Status& status) noexcept {
   return std::make_error_code(status.IsNoSpace() ? std::errc::no_space_on_device : std::errc::io_error);
 }
 
-bool lacks_descriptors(const rocksdb::Status& status) {
-  if (!status.IsIOError()) return false;
-  // Search the text for the error, because RocksDB does not keep the number of the system's error.
-  const std::string text = status.ToString();
-  return text.find(std::generic_category().message(EMFILE)) != std::string::npos ||
-         text.find(std::generic_category().message(ENFILE)) != std::string::npos;
+bool has_errno(const rocksdb::Status& status, int error) {
+  return status.IsIOError() && status.ToString().ends_with(system_code(error).message());
 }
+
+bool lacks_descriptors(const rocksdb::Status& status) { return has_errno(status, EMFILE) || has_errno(status, ENFILE); }
 
 StorageFailure::~StorageFailure() {
   std::thread teller;

@@ -14,7 +14,6 @@
 #include "deletion_guard.h"
 #include "failure.h"
 #include "layout.h"
-#include "lenient_opening.h"
 #include "log_history.h"
 #include "rocksdb_version.h"
 #include "table_checks.h"
@@ -97,11 +96,11 @@ LogFindings read_logs(const std::string& directory, const rocksdb::Options& opti
 /// A truncated MANIFEST also names missing files. An opening for writing would delete the newer files with their data.
 /// So a file may be missing only if a running storage has found that.
 void check_tables_exist(rocksdb::DB& database, const std::string& directory) {
-  const std::string known = TableDamage(directory).text();
+  const std::uint64_t known = TableDamage(directory).file_number();
   std::vector<rocksdb::LiveFileMetaData> files;
   database.GetLiveFilesMetaData(&files);
   for (const rocksdb::LiveFileMetaData& file : files) {
-    if (!known.starts_with(file.relative_filename) && !database.GetEnv()->FileExists(directory + file.name).ok())
+    if (file.file_number != known && !database.GetEnv()->FileExists(directory + file.name).ok())
       throw damaged(directory, fmt::format("the file {} is missing", file.relative_filename),
                     FileChanges::as_they_were);
   }
@@ -158,16 +157,16 @@ void check_mark(std::uint64_t mark, std::uint64_t synced, const std::string& dir
       kept);
 }
 
-CheckedFiles check_whole(const std::string& directory, std::uint64_t synced, const Tuning& tuning, Opening opening) {
+CheckedFiles inspect_files(const std::string& directory, std::uint64_t synced, const Tuning& tuning, Opening opening) {
   const DirectoryLock lock(directory, *tuning.env);
   const auto files =
       rocksdb::NewCompositeEnv(with_deletion_guard(with_table_checks(tuning.env->GetFileSystem()), KeptFiles::all));
   rocksdb::Options options = looking_options(tuning);
   options.env = files.get();
   const LogFindings found = read_logs(directory, options);
+  if (found.damage) throw damaged(directory, *found.damage, FileChanges::as_they_were);
   ReplayLimit limit(found.flushed);
   const std::unique_ptr<rocksdb::DB> database = open_for_reading(directory, options, opening, limit);
-  if (found.damage) throw damaged(directory, *found.damage, FileChanges::as_they_were);
   if (opening == Opening::lenient) check_tables_exist(*database, directory);
   check_mark(mark_in(*database, directory, FileChanges::as_they_were), std::max(synced, found.synced), directory,
              FileChanges::as_they_were);

@@ -1,4 +1,4 @@
-// check_whole, open_rocks: check that RocksDB's files are whole, and open them.
+// inspect_files, open_rocks: check and measure RocksDB's files, and open them.
 //
 // Thread rule: plain functions.
 #pragma once
@@ -21,7 +21,7 @@ namespace dht::rocks {
 /// database for writing changes its files, because RocksDB moves the contents of the log into other files.
 enum class FileChanges : unsigned char { as_they_were, all_that_is_readable };
 
-/// See lenient_opening.h.
+/// See `make_lenient`.
 enum class Opening : unsigned char { strict, lenient };
 
 /// Keeps every other storage out of a directory. RocksDB's own lock does not, because within one process it compares
@@ -54,7 +54,7 @@ struct CheckedFiles {
 
 /// Checks the database. Throws OpenError if synced writes are missing or other damage is found. Opens the files only
 /// for reading: opening them for writing would delete everything after the damage.
-CheckedFiles check_whole(const std::string& directory, std::uint64_t synced, const Tuning& tuning, Opening opening);
+CheckedFiles inspect_files(const std::string& directory, std::uint64_t synced, const Tuning& tuning, Opening opening);
 
 /// Opens the database for writing. Throws OpenError.
 std::unique_ptr<rocksdb::DB> open_rocks(const std::string& directory, const rocksdb::Options& options);

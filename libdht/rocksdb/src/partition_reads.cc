@@ -1,6 +1,5 @@
 // DurablePartition: reads and scans.
 #include <algorithm>
-#include <cstdlib>
 #include <new>
 #include <utility>
 
@@ -193,7 +192,7 @@ StorageScanResult DurablePartition::scan_now(ScanCursor from, std::size_t max_by
     const std::string gap = last != nullptr ? entry_key(name_, last->at, last->key) + '\0' : entries_from(name_, from);
     chunk.next = readable_after(last != nullptr ? last->at : from);
     // One block of a small file spans many entries of other files.
-    const std::uint64_t damaged = std::strtoull(engine_.database.damage().text().c_str(), nullptr, 10);
+    const std::uint64_t damaged = engine_.database.damage().file_number();
     scan_beside_file(engine_.database.rocks(), damaged, gap, entries_from(name_, chunk.next), take);
   }
   if (failed()) return {failure(), {}};

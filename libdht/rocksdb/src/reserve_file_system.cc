@@ -3,12 +3,12 @@
 #include <atomic>
 #include <cerrno>
 #include <cstdint>
-#include <cstring>
 #include <string>
 #include <utility>
 
 #include <rocksdb/file_system.h>
 
+#include "failure.h"
 #include "log_order.h"
 
 namespace dht::rocks {
@@ -19,18 +19,13 @@ using rocksdb::IOOptions;
 using rocksdb::IOStatus;
 using rocksdb::Slice;
 
-/// True if the disk quota is used up. Only the text says so, because RocksDB has no status for this error.
-bool is_over_quota(const IOStatus& status) {
-  return status.IsIOError() && status.ToString().find(std::strerror(EDQUOT)) != std::string::npos;
-}
-
 /// Calls `write`, and repeats it as long as it finds no space and `make_space` can free some. It must be safe to repeat
 /// `write`.
 template <typename Write, typename MakeSpace>
 IOStatus write_with(Write write, MakeSpace make_space) {
   for (;;) {
     IOStatus status = write();
-    if (is_over_quota(status)) status = IOStatus::NoSpace(status.ToString());
+    if (has_errno(status, EDQUOT)) status = IOStatus::NoSpace(status.ToString());
     if (!status.IsNoSpace() || !make_space()) return status;
   }
 }

@@ -11,7 +11,7 @@
 
 #include <rocksdb/table.h>
 
-#include "open_error.h"
+#include "failure.h"
 
 namespace dht::rocks {
 namespace {
@@ -48,9 +48,8 @@ bool is_plausible_footer(std::string_view footer, std::uint64_t file_bytes) noex
 
 /// A lack of memory, descriptors or permissions is no damage, and neither is an outage of a network file system.
 rocksdb::IOStatus as_damage_if_lasting(const rocksdb::IOStatus& status, const std::string& path) {
-  const std::string text = status.ToString();
   for (const int error : {EIO, EBADMSG, EUCLEAN, ENODATA, EILSEQ}) {
-    if (text.ends_with(system_code(error).message())) return rocksdb::IOStatus::Corruption(path, text);
+    if (has_errno(status, error)) return rocksdb::IOStatus::Corruption(path, status.ToString());
   }
   return status;
 }

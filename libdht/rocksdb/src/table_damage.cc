@@ -1,18 +1,19 @@
 #include "table_damage.h"
 
 #include <cstddef>
+#include <string_view>
 #include <utility>
 
 #include <fcntl.h>
+#include <fmt/format.h>
 #include <unistd.h>
 
+#include "base/integer_text.h"
 #include "base/read_file.h"
 #include "file_handle.h"
 
 namespace dht::rocks {
 namespace {
-
-constexpr std::string_view kTableEnding = ".sst";
 
 std::string damage_path(const std::string& directory) { return directory + "/damaged"; }
 std::string recount_path(const std::string& directory) { return directory + "/recount"; }
@@ -38,16 +39,20 @@ std::string printable_clause(std::string text) {
   return text.empty() ? "a table file cannot be read" : text;
 }
 
-/// Puts the file's name first, and leaves out the directory and the checksums.
-std::string describe_damage(std::string cause, const std::string& directory) {
-  erase_each(cause, directory + "/");
+/// The number of the first table file that `text` names, or zero. A status of RocksDB has the file only in its text.
+std::uint64_t table_number_in(std::string_view text) noexcept {
+  const std::size_t end = text.find(".sst");
+  if (end == std::string_view::npos) return 0;
+  text = text.substr(0, end);
+  return base::parse_decimal<std::uint64_t>(text.substr(text.find_last_not_of("0123456789") + 1)).value_or(0);
+}
+
+/// Puts the file's name first, where release 0.5.0 expects it. Shortens the wordings that it knows.
+std::string describe_damage(std::string cause, std::uint64_t file_number) {
   erase_each(cause, "Corruption: ");
   // RocksDB blames the MANIFEST for each table file that a start cannot open.
   cause = cause.substr(0, cause.find(" The file ")).substr(0, cause.find(" in file MANIFEST"));
-  const std::size_t ending = cause.find(kTableEnding);
-  if (ending == std::string::npos) return "a table file: " + cause;
-  const std::size_t begin = cause.find_last_not_of("0123456789", ending - 1) + 1;
-  const std::string name = cause.substr(begin, ending + kTableEnding.size() - begin);
+  const std::string name = file_number == 0 ? "a table file" : fmt::format("{:06}.sst", file_number);
   const std::size_t offset = cause.rfind(" offset ");
   if (cause.find("block checksum mismatch") != std::string::npos && offset != std::string::npos)
     cause = "block checksum mismatch at" + cause.substr(offset, cause.find(" size", offset) - offset);
@@ -61,15 +66,18 @@ TableDamage::TableDamage(std::string directory) : directory_(std::move(directory
   if (::access(damage_path(directory_).c_str(), F_OK) != 0) return;
   text_ = printable_clause(base::read_file(damage_path(directory_)));
   saved_ = text_;
+  file_number_ = table_number_in(text_);
   is_found_ = true;
 }
 
-void TableDamage::note(std::string_view cause) {
+void TableDamage::note(std::string cause) {
+  erase_each(cause, directory_ + "/");
+  const std::uint64_t number = table_number_in(cause);
   {
     const std::lock_guard lock(text_mutex_);
-    if (text_.find(kTableEnding) != std::string::npos) return;
-    if (is_found_ && cause.find(kTableEnding) == std::string_view::npos) return;
-    text_ = printable_clause(describe_damage(std::string(cause), directory_));
+    if (file_number_ != 0 || (is_found_ && number == 0)) return;
+    text_ = printable_clause(describe_damage(std::move(cause), number));
+    file_number_ = number;
     is_found_ = true;
   }
   save();

@@ -1,13 +1,13 @@
 // TableDamage: the first damage that was found in a table file. The file `damaged` keeps it for later processes.
 // The empty file `recount` comes with it, and stays when the operator deletes `damaged`: see recount.h.
 //
-// Thread rule: may be used from any thread. Only `is_found` and `text` never wait for the disk.
+// Thread rule: may be used from any thread. Only `is_found`, `file_number` and `text` never wait for the disk.
 #pragma once
 
 #include <atomic>
+#include <cstdint>
 #include <mutex>
 #include <string>
-#include <string_view>
 
 namespace dht::rocks {
 
@@ -17,10 +17,12 @@ class TableDamage {
   explicit TableDamage(std::string directory);
 
   /// `cause` is the text of RocksDB's error. It replaces an earlier cause only if that names no file.
-  void note(std::string_view cause);
+  void note(std::string cause);
   /// Writes the files if that is due. Call this regularly, because the disk may have been full.
   void save();
   bool is_found() const noexcept { return is_found_; }
+  /// Zero if no cause has named a file.
+  std::uint64_t file_number() const noexcept { return file_number_; }
   /// See `Storage::damage`.
   std::string text() const;
   /// True if there was damage, and is none now.
@@ -31,6 +33,7 @@ class TableDamage {
  private:
   const std::string directory_;
   std::atomic<bool> is_found_ = false;
+  std::atomic<std::uint64_t> file_number_ = 0;
   mutable std::mutex text_mutex_;
   std::string text_;
   std::mutex saving_mutex_;

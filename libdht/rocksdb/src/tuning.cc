@@ -143,18 +143,10 @@ void set_stops(rocksdb::Options& made) {
 void set_log(rocksdb::Options& made, bool sync_answers) {
   // True: a write stays in memory until the next sync. False: each write goes to the operating system at once.
   made.manual_wal_flush = sync_answers;
-  made.wal_recovery_mode = rocksdb::WALRecoveryMode::kPointInTimeRecovery;
-  made.track_and_verify_wals_in_manifest = true;
 #if DHT_ROCKSDB_BEFORE(7, 10)
   // A sync during the switch to a new MANIFEST can make the next start miss a log. Each start begins a new one anyway.
   made.max_manifest_file_size = std::numeric_limits<std::uint64_t>::max();
 #endif
-}
-
-void set_quiet(rocksdb::Options& made) {
-  made.info_log = std::make_shared<NullLogger>();
-  made.stats_dump_period_sec = 0;
-  made.stats_persist_period_sec = 0;
 }
 
 }  // namespace
@@ -180,12 +172,22 @@ void fit_to_reserve(rocksdb::Options& options, std::uint64_t reserve_bytes) {
 #endif
 }
 
+void make_lenient(rocksdb::Options& options) {
+  options.paranoid_checks = false;
+  options.disable_auto_compactions = true;
+  auto table = *options.table_factory->GetOptions<rocksdb::BlockBasedTableOptions>();
+  table.filter_policy = nullptr;
+  options.table_factory.reset(rocksdb::NewBlockBasedTableFactory(table));
+}
+
 rocksdb::Options looking_options(const Tuning& tuning) {
   rocksdb::Options made;
   made.env = tuning.env;
   made.wal_recovery_mode = rocksdb::WALRecoveryMode::kPointInTimeRecovery;
   made.track_and_verify_wals_in_manifest = true;
-  set_quiet(made);
+  made.info_log = std::make_shared<NullLogger>();
+  made.stats_dump_period_sec = 0;
+  made.stats_persist_period_sec = 0;
   made.max_open_files = 16;
   made.max_file_opening_threads = kFileOpeningThreads;
   made.skip_stats_update_on_db_open = true;
@@ -195,8 +197,7 @@ rocksdb::Options looking_options(const Tuning& tuning) {
 rocksdb::Options writing_options(const RocksdbOptions& options, const Tuning& tuning, StorageFailure& failure,
                                  TableDamage& damage, std::shared_ptr<rocksdb::Cache> block_cache,
                                  const UnpartitionedFiles& old_files) {
-  rocksdb::Options made;
-  made.env = tuning.env;
+  rocksdb::Options made = looking_options(tuning);
   made.write_buffer_size = tuning.write_buffer_bytes;
   made.target_file_size_base = tuning.table_file_bytes;
   made.max_bytes_for_level_base = 4 * tuning.table_file_bytes;
@@ -208,7 +209,6 @@ rocksdb::Options writing_options(const RocksdbOptions& options, const Tuning& tu
   made.allow_concurrent_memtable_write = false;  // `true` is faster only with more cores than nodes usually have
   set_stops(made);
   set_log(made, options.sync_answers);
-  set_quiet(made);
   made.paranoid_checks = true;
   made.disable_auto_compactions = damage.is_found();
   made.level_compaction_dynamic_level_bytes = true;
@@ -218,8 +218,6 @@ rocksdb::Options writing_options(const RocksdbOptions& options, const Tuning& tu
   made.strict_bytes_per_sync = true;
   made.max_open_files = open_table_files(options, tuning, old_files);
   made.table_cache_numshardbits = shard_bits(static_cast<std::uint64_t>(made.max_open_files), kLeastFilesOfShard);
-  made.max_file_opening_threads = kFileOpeningThreads;
-  made.skip_stats_update_on_db_open = true;
   made.avoid_unnecessary_blocking_io = true;
   made.max_bgerror_resume_count = 0;  // after a background error RocksDB must not try again
   made.listeners.push_back(std::make_shared<BackgroundErrorListener>(failure, damage));

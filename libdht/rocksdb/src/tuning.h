@@ -57,4 +57,9 @@ void fit_to_reserve(rocksdb::Options& options, std::uint64_t reserve_bytes);
 /// Returns options to open a database for reading. No file is changed.
 rocksdb::Options looking_options(const Tuning& tuning);
 
+/// Lets RocksDB open a database with a table file that cannot be opened. Reads of that file then fail. Filters are off,
+/// so a file whose only damage is in its filter can be read completely. RocksDB also reads its logs beyond damage then,
+/// so a replay needs a ReplayLimit (log_history.h).
+void make_lenient(rocksdb::Options& options);
+
 }  // namespace dht::rocks

@@ -1,6 +1,5 @@
 #include "write_batch_builder.h"
 
-#include <algorithm>
 #include <unordered_map>
 
 namespace dht::rocks {

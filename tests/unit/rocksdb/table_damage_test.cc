@@ -53,6 +53,59 @@ TEST_CASE("table damage: a scan returns the entries that were written into the r
         2);
 }
 
+TEST_CASE("unknown wording: a start accepts a missing file only if the damage has named it") {
+  Trial trial;
+  const auto files = fill_tables(trial);
+  const std::string name = files[1].filename();
+  std::string cause = "new words 12";
+  SUBCASE("no file") {}
+  SUBCASE("no number") { cause = "new words about an .sst file"; }
+  SUBCASE("another file") { cause = "new words about " + files[2].string(); }
+  SUBCASE("this file") { cause = "7 new words. The file <" + files[1].string() + "> is bad"; }
+  rocks::TableDamage(trial.path()).note(cause);
+  REQUIRE(std::filesystem::remove(files[1]));
+  if (cause.find(name) == std::string::npos) {
+    CHECK(trial.require_refused().says(name));
+  } else {
+    CHECK(trial.open().damage().starts_with(name));
+  }
+}
+
+TEST_CASE("unknown wording: damage without a file's name is reported by reads and scans") {
+  Trial trial;
+  const auto files = fill_tables(trial);
+  const Storage& storage = trial.open();
+  trial.files().fail(FaultFileSystem::Action::read, files[1].filename(), rocksdb::IOStatus::Corruption("new words"));
+  CHECK_FALSE(unreadable_keys(*trial.partition()).empty());
+  CHECK(storage.damage().find("new words") != std::string::npos);
+}
+
+TEST_CASE("unknown wording: an I/O error ends the storage, and all entries are kept") {
+  Trial trial;
+  const auto files = fill_tables(trial);
+  for (const int error : {EIO, EMFILE, EDQUOT}) {
+    CAPTURE(error);
+    trial.open();
+    const auto status = rocksdb::IOStatus::IOError(std::generic_category().message(error), "new words");
+    if (error == EIO) {
+      trial.files().fail(FaultFileSystem::Action::read, files[1].filename(), status);
+      CHECK(scan(*trial.partition()).error == std::errc::io_error);
+    } else {
+      REQUIRE_FALSE(put(*trial.partition(1), "k", "v"));
+      REQUIRE_FALSE(sync(*trial.partition(1)));
+      const auto action = error == EMFILE ? FaultFileSystem::Action::open_for_reading : FaultFileSystem::Action::write;
+      trial.files().fail(action, ".sst", status);
+      CHECK(trial.rocks().Flush({}).IsIOError());
+    }
+    require_eventually([&] { return get(*trial.partition(), "0").error == std::errc::io_error; });
+    trial.close();
+    trial.files().fail_nothing();
+    CHECK(trial.open().damage().empty());
+    CHECK(unreadable_keys(*trial.partition()).empty());
+    trial.close();
+  }
+}
+
 TEST_CASE("table damage: the storage opens with a flipped bit in any region of a file of entries") {
   Trial trial;
   const auto files = fill_tables(trial);
