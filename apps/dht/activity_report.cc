@@ -14,7 +14,7 @@ Json fetch_report(HttpClient& client, const NodeRequest& request) try {
   if (!report.contains("members")) throw to_command_error(answer.status, "");
   return report;
 } catch (const CommandError& error) {
-  if (!std::string_view(error.what()).starts_with("There is nothing at this path")) throw;
+  if (!error.lacks_route()) throw;
   throw CommandError(ExitCode::refused,
                      "The node at --server runs release 0.3.0 or an older one, which has no such report.");
 }

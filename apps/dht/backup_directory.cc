@@ -1,7 +1,6 @@
 #include "backup_directory.h"
 
 #include <algorithm>
-#include <chrono>
 #include <ctime>
 #include <fstream>
 #include <functional>

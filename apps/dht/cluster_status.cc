@@ -106,17 +106,10 @@ std::string ClusterStatus::describe_copies() const {
                      wanted == min_copies() ? "" : fmt::format(" ({} when the copies are made)", wanted));
 }
 
-std::vector<std::string> ClusterStatus::symptoms() const {
+std::vector<std::string> ClusterStatus::messages_in(const char* list, std::string_view kind) const {
   std::vector<std::string> messages;
-  for (const Json& symptom : json_.value("symptoms", Json::array()))
-    messages.push_back(symptom.at("message"));
-  return messages;
-}
-
-std::vector<std::string> ClusterStatus::warnings(std::string_view kind) const {
-  std::vector<std::string> messages;
-  for (const Json& warning : json_.value("warnings", Json::array())) {
-    if (kind.empty() || warning.at("kind").get<std::string>() == kind) messages.push_back(warning.at("message"));
+  for (const Json& item : json_.value(list, Json::array())) {
+    if (kind.empty() || item.at("kind").get<std::string>() == kind) messages.push_back(item.at("message"));
   }
   return messages;
 }

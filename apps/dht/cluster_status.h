@@ -85,11 +85,12 @@ class ClusterStatus {
   /// False if the node has no contact with a majority of the voters. Then its view of the members may be old.
   bool has_majority() const;
   /// The messages of the symptoms, the most important first. A server of version 0.2.0 reports none.
-  std::vector<std::string> symptoms() const;
+  std::vector<std::string> symptoms() const { return messages_in("symptoms"); }
   /// The messages of the warnings of one kind, or of all. A server of version 0.4.0 reports none.
-  std::vector<std::string> warnings(std::string_view kind = {}) const;
+  std::vector<std::string> warnings(std::string_view kind = {}) const { return messages_in("warnings", kind); }
   /// Those of one kind, or all. A server of version 0.4.0 reports none.
   std::vector<CopyFaultRow> copy_faults(std::string_view kind = {}) const;
+  std::vector<std::string> copy_fault_messages() const { return messages_in("copy_faults"); }
   bool is_damaged(const std::string& member) const;
   /// The cause and the cure if partitions lack a copy for which no member has room. Otherwise empty.
   std::string why_copies_wait() const;
@@ -102,6 +103,7 @@ class ClusterStatus {
 
  private:
   explicit ClusterStatus(Json json);
+  std::vector<std::string> messages_in(const char* list, std::string_view kind = {}) const;
   std::string worst_fault(std::size_t least_members) const;
 
   Json json_;

@@ -23,16 +23,19 @@ enum class ExitCode {
 
 class CommandError : public std::runtime_error {
  public:
-  CommandError(ExitCode code, const std::string& sentence, long http_status = 0)
-      : std::runtime_error(sentence), code_(code), http_status_(http_status) {}
+  CommandError(ExitCode code, const std::string& sentence, long http_status = 0, bool lacks_route = false)
+      : std::runtime_error(sentence), code_(code), http_status_(http_status), lacks_route_(lacks_route) {}
   ExitCode code() const noexcept { return code_; }
   /// Zero if the error is not a node's answer.
   long http_status() const noexcept { return http_status_; }
+  /// True if the node does not know the path of the request.
+  bool lacks_route() const noexcept { return lacks_route_; }
   bool is_temporary() const noexcept { return code_ == ExitCode::unavailable || code_ == ExitCode::outcome_unknown; }
 
  private:
   ExitCode code_;
   long http_status_;
+  bool lacks_route_;
 };
 
 }  // namespace dht_tool

@@ -500,7 +500,7 @@ void ToolParser::finish_server_options() {
 }
 
 CommandFunction ToolParser::parse(int argc, const char* const* argv) {
-  refuse_ambiguous_arguments(app_, {argv, argv + argc});
+  refuse_ambiguous_arguments(app_, {argv + std::min(argc, 1), argv + argc});
   try {
     app_.parse(argc, argv);
   } catch (const CLI::Success& text) {

@@ -22,7 +22,7 @@
 namespace dht_tool {
 namespace {
 
-/// With several batches under way, the cluster works while this process reads, and syncs of disks overlap.
+/// With several batches in flight, the cluster works while this process reads, and syncs of disks overlap.
 constexpr std::size_t kBatchesInFlight = 8;
 constexpr std::size_t kBatchEntries = 2048;
 constexpr std::size_t kBatchBytes = 256 * 1024;

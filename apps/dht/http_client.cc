@@ -349,7 +349,7 @@ CommandError to_command_error(long status, std::string_view json) {
   const std::string error = text_field(failure, "error");
   if (status == 401) message += " dht takes the token from DHT_TOKEN or --token-file.";
   if (error == "tls_required") message += " dht also uses TLS with --tls-authority.";
-  return {exit_code_of(status, error), message, status};
+  return {exit_code_of(status, error), message, status, error == "no_such_route"};
 }
 
 std::string percent_encode(std::string_view bytes) {

@@ -60,32 +60,42 @@ bool would_be_misread(std::string_view argument) {
   return argument == "++" || (begins_as_option && argument.size() > 2);
 }
 
-/// True if the option `name` takes a value in `command`, or in a subcommand that the arguments name.
-bool takes_value(const CLI::App& command, const std::string& name, std::span<const char* const> arguments) {
-  if (const CLI::Option* option = command.get_option_no_throw(name)) return option->get_expected_max() > 0;
-  return std::ranges::any_of(command.get_subcommands({}), [&](const CLI::App* subcommand) {
-    const auto names_it = [subcommand](const char* argument) { return subcommand->check_name(argument); };
-    return std::ranges::any_of(arguments, names_it) && takes_value(*subcommand, name, arguments);
-  });
+/// Returns the option of `command` or of a parent that `argument` names, or null.
+const CLI::Option* find_option(const CLI::App* command, const std::string& argument) {
+  if (command == nullptr || !argument.starts_with('-')) return nullptr;
+  const CLI::Option* const own = command->get_option_no_throw(argument.substr(0, argument.find('=')));
+  return own != nullptr ? own : find_option(command->get_parent(), argument);
+}
+
+CommandError missing_value(const std::string& option) {
+  return {ExitCode::bad_usage,
+          fmt::format("Nothing was done, because '{}' has no value. Give one, or leave it out.", option)};
 }
 
 }  // namespace
 
+/// CLI11 would take the next argument as the value of --prefix=$UNSET or --prefix $UNSET, even if that is an option.
+/// And --force=$UNSET would turn a check off.
 void refuse_ambiguous_arguments(const CLI::App& program, std::span<const char* const> arguments) {
+  const CLI::App* command = &program;
+  std::string awaits_value;
   for (const std::string argument : arguments) {
-    if (argument == "--") return;
     if (would_be_misread(argument)) {
       throw CommandError(
           ExitCode::bad_usage,
           fmt::format("'{}' is ambiguous. Write -- before such a key or value, or use --OPTION=VALUE.", argument));
     }
-    if (!argument.starts_with("--") || !argument.ends_with('=')) continue;
-    // CLI11 would take the next argument as the value of --prefix=$UNSET, and --force=$UNSET would turn a check off.
-    const std::string name = argument.substr(0, argument.size() - 1);
-    if (name == "--force" || name == "--no-checksum" || takes_value(program, name, arguments)) {
-      throw CommandError(
-          ExitCode::bad_usage,
-          fmt::format("Nothing was done, because '{}' has no value. Give one, or leave it out.", argument));
+    const CLI::Option* const option = find_option(command, argument);
+    if (option != nullptr && !awaits_value.empty()) throw missing_value(awaits_value);
+    if (!std::exchange(awaits_value, {}).empty()) continue;
+    if (argument == "--") return;
+    if (argument == "--force=" || argument == "--no-checksum=") throw missing_value(argument);
+    if (option != nullptr && option->get_expected_max() > 0) {
+      if (argument.find('=') == argument.size() - 1) throw missing_value(argument);
+      if (argument.find('=') == std::string::npos) awaits_value = argument;
+    }
+    for (const CLI::App* subcommand : command->get_subcommands({})) {
+      if (subcommand->check_name(argument)) command = subcommand;
     }
   }
 }

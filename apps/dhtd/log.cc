@@ -1,7 +1,6 @@
 #include "log.h"
 
 #include <algorithm>
-#include <utility>
 
 #include <fmt/chrono.h>
 #include <fmt/format.h>

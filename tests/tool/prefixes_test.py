@@ -55,6 +55,15 @@ class PrefixesTest(ToolTest):
         self.assertEqual(self.json(node, "del", "--prefix=a="), {"deleted": 2})
         self.dht(node, "top", "--sort=", "--once", code=BAD_USAGE, says="has no value")
 
+    def test_a_value_may_be_the_name_of_a_command_or_option(self):
+        node = self.node()
+        for key in ("top", "--db=2"):
+            self.dht(node, "put", "--", key, "")
+        self.assertEqual(self.dht(node, "ls", "--sort=", "top"), b"top\n")
+        for option in ("--db=2", "--json", "-q"):
+            self.dht(node, "del", "--prefix", option, code=BAD_USAGE, says="'--prefix' has no value")
+        self.assertEqual(self.json(node, "del", "--prefix=--db=2"), {"deleted": 1})
+
     def test_an_empty_value_does_not_turn_a_check_off(self):
         for arguments in (["backup", "backups", "--force="], ["import", "file", "--no-checksum="]):
             self.dht(NOWHERE, *arguments, code=BAD_USAGE, says="has no value")

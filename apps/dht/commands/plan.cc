@@ -74,7 +74,7 @@ class MovePlan {
 
   const ClusterStatus& status() const noexcept { return status_; }
   void add(dht::NodeId id, PlannedMember member) { members_.emplace(id, std::move(member)); }
-  void remove(const std::string& name) { members_.at(id_of(name)).leaves = true; }
+  void remove(const MemberRow& member) { members_.at(to_id(member.id)).leaves = true; }
 
   /// Call this once.
   PlanResult compute() {
@@ -222,9 +222,9 @@ void run_plan_join(const Invocation& call) {
 
 void run_plan_leave(const Invocation& call) {
   MovePlan plan(call.server);
-  if (call.names.empty()) plan.remove(plan.status().name());
+  if (call.names.empty()) plan.remove(plan.status().own_member());
   for (const std::string& name : call.names)
-    plan.remove(name);
+    plan.remove(plan.status().only_member(name));
   print_plan(plan.compute(), call.json);
 }
 

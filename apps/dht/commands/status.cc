@@ -68,13 +68,6 @@ void print_section(const char* title, const std::vector<std::string>& messages) 
     print_line("  " + message);
 }
 
-std::vector<std::string> copy_fault_messages(const ClusterStatus& status) {
-  std::vector<std::string> messages;
-  for (const CopyFaultRow& fault : status.copy_faults())
-    messages.push_back(fault.message);
-  return messages;
-}
-
 /// A loss that does not fit has a warning.
 void print_room_for_loss(const ClusterStatus& status) {
   const Json fits = status.json().value("room_for_loss", Json::object());
@@ -194,7 +187,7 @@ void run_status(const Invocation& call) {
                          status.json().at("leader").dump(),
                          counted(status.partitions("total"), "partition", "partitions"), status.describe_copies()));
   print_members(status);
-  print_section("Faults of copies", copy_fault_messages(status));
+  print_section("Faults of copies", status.copy_fault_messages());
   print_section("Symptoms", status.symptoms());
   print_section("Warnings", status.warnings());
   if (fault.empty()) print_room_for_loss(status);
@@ -257,7 +250,7 @@ void run_stop_next(const Invocation& call) {
   if (!awaits_restart(member, call))
     throw CommandError(ExitCode::negative_answer,
                        "No member is left to stop: all have started after the time of --started-before.");
-  print_warnings(copy_fault_messages(status));
+  print_warnings(status.copy_fault_messages());
   print_warnings(status.warnings());
   print_line(call.json ? Json{{"name", member.name}, {"address", member.address}, {"zone", member.zone}}.dump()
                        : member.name);
