@@ -1,5 +1,6 @@
 #include <algorithm>
 #include <cstdlib>
+#include <map>
 #include <sstream>
 #include <stdexcept>
 #include <utility>
@@ -66,24 +67,13 @@ constexpr const char* kFooter =
     "Without --tokens and --cluster-secret-file a node serves only clients and members on its own machine.\n"
     "Changed token, secret and certificate files take effect within a second. These commands write them:\n";
 
-dht::LogLevel to_level(std::string_view name) noexcept {
-  if (name == "debug") return dht::LogLevel::debug;
-  if (name == "warning") return dht::LogLevel::warning;
-  return name == "error" ? dht::LogLevel::error : dht::LogLevel::info;
-}
-
-dht::TlsMode to_tls_mode(std::string_view name) noexcept {
-  if (name == "off") return dht::TlsMode::off;
-  return name == "optional" ? dht::TlsMode::optional : dht::TlsMode::required;
-}
-
 /// Accepts a number from `least` to `most`. The check has no description, because the help texts name the range.
 template <typename Number, typename Most>
 CLI::Validator in_range(Number least, Most most) {
   return CLI::Range(static_cast<Most>(least), most).description("");
 }
 
-/// The CLI11 parser, and the variables that it sets. `collect` turns these variables into ServerOptions.
+/// The CLI11 parser, and the variables that it sets.
 class CommandLineParser {
  public:
   CommandLineParser();
@@ -102,48 +92,54 @@ class CommandLineParser {
   void add_log();
   /// The options that are added from now on stand below this heading in --help.
   void begin_group(const std::string& heading) { app_.option_defaults()->group(heading); }
+  CLI::Option* with_type(CLI::Option* option, const std::string& type) {
+    const auto normalize = [this, option, type](std::string& text) {
+      return values_.normalize(option->get_name(), type, text);
+    };
+    option->type_name(type)->transform(CLI::Validator(normalize, ""));
+    if (type == "PORT") option->check(in_range(0, 65535));
+    return type == "HOST:PORT" ? option->check(check_advertised) : option;
+  }
   /// `description` has a {} for each of `defaults`.
   template <typename Value, typename... Defaults>
   CLI::Option* add(const std::string& names, Value& value, const std::string& type, std::string_view description,
                    const Defaults&... defaults) {
-    CLI::Option* option = app_.add_option(names, value, fmt::format(fmt::runtime(description), defaults...));
-    const auto normalize = [this, option, type](std::string& text) {
-      return values_.normalize(option->get_name(), type, text);
+    return with_type(app_.add_option(names, value, fmt::format(fmt::runtime(description), defaults...)), type);
+  }
+  CLI::Option* add_seconds(const char* name, auto& time, std::string_view description, const auto&... defaults) {
+    const auto set = [&time](double seconds) {
+      time = std::chrono::round<std::chrono::milliseconds>(std::chrono::duration<double>(seconds));
     };
-    return option->type_name(type)->transform(CLI::Validator(normalize, ""));
+    const std::string text = fmt::format(fmt::runtime(description), defaults...);
+    return with_type(app_.add_option_function<double>(name, set, text), "SECONDS");
+  }
+  template <typename Value>
+  void add_choice(const char* name, Value& value, const char* type, std::vector<std::pair<std::string, Value>> choices,
+                  const char* description) {
+    const auto set = [&value, by_word = std::map(choices.begin(), choices.end())](const std::string& word) {
+      value = by_word.at(word);
+    };
+    with_type(app_.add_option_function<std::string>(name, set, description), type)
+        ->check(CLI::IsMember(std::move(choices)).description(""));
   }
   /// Adds a list with commas. The option may be repeated.
-  template <typename Value>
-  CLI::Option* add_list(const std::string& names, Value& value, std::string_view description) {
-    return add(names, value, "LIST", description)->delimiter(',')->multi_option_policy(CLI::MultiOptionPolicy::Join);
+  CLI::Option* add_list(const char* name, std::vector<std::string>& list, const char* description) {
+    const auto set = [&list](const std::string& text) {
+      if (!text.empty()) list = CLI::detail::split(text, ',');
+    };
+    return with_type(app_.add_option_function<std::string>(name, set, description), "LIST")->join(',');
   }
-  dht::ServerOptions collect() const;
   dht::CommandLineHelp help() const;
 
   CLI::App app_{kDescription, "dhtd"};
   dht::ServerOptions options_;  ///< has the default values while the help texts are made
   OptionValues values_;
   std::string config_;
-  std::string tls_;
   std::string slow_;
-  std::string redis_exec_;
-  std::string full_collection_error_;
-  std::string query_plus_;
-  std::string sync_;
-  std::string index_prefixes_;
-  std::string audit_prefixes_;
-  std::string sentinel_names_;
-  std::string flush_role_;
-  std::string when_full_;
-  std::string log_level_;
-  std::string log_format_;
   std::optional<std::uint32_t> lease_ms_;
   std::optional<std::uint32_t> batching_delay_us_;
-  std::optional<double> return_seconds_;
-  std::optional<double> scrub_seconds_;
-  std::optional<double> idle_seconds_;
-  std::optional<double> header_seconds_;
-  std::optional<double> stop_seconds_;
+  dht::LogLevel log_level_ = dht::LogLevel::info;
+  dht::LogFormat log_format_ = dht::LogFormat::text;
   bool wants_manual_ = false;
 };
 
@@ -173,12 +169,11 @@ void CommandLineParser::add_identity() {
   add("-n,--name", options_.name, "NAME", "Name of this node, unique in its cluster (default: host:port)")
       ->check(check_name);
   add("-k,--host", options_.host, "HOST", "Listen on every address that HOST resolves to (default: {})", options_.host);
-  add("-p,--port", options_.port, "PORT", "Port for clients and members; 0: any free port (default: {})", options_.port)
-      ->check(in_range(0, 65535));
+  add("-p,--port", options_.port, "PORT", "Port for clients and members; 0: any free port (default: {})",
+      options_.port);
   add("--advertise", options_.advertise, "HOST:PORT",
       "Address at which other members reach this node. Needed in containers,\n"
-      "behind NAT and with a wildcard as --host (default: host:port)")
-      ->check(check_advertised);
+      "behind NAT and with a wildcard as --host (default: host:port)");
   add("--zone", options_.zone, "NAME",
       "Failure domain of this node: its machine, rack or data centre. Copies\n"
       "and voters are spread over the zones (default: the advertised host)")
@@ -235,9 +230,9 @@ void CommandLineParser::add_cluster() {
                 "Keep the option of going back to an older release: while this node is a\n"
                 "member, refuse the cluster's first watch, consistent export or\n"
                 "change of the copies");
-  add("--stop-timeout", stop_seconds_, "SECONDS",
-      "Time limit for the hand-over after SIGTERM (default: none while it makes\n"
-      "progress, and 60 s without progress)")
+  add_seconds("--stop-timeout", options_.stop_timeout,
+              "Time limit for the hand-over after SIGTERM (default: none while it makes\n"
+              "progress, and 60 s without progress)")
       ->check(check_seconds);
   add("--move-rate", options_.move_bytes_per_s, "BYTES",
       "Fixed rate for rebalancing and repair, in bytes that this node sends per\n"
@@ -252,10 +247,9 @@ void CommandLineParser::add_security() {
       "Require a token from this file of every client, also of local ones\n"
       "(default: no tokens, and only local clients are served)")
       ->check(check_file_name);
-  add("--flush-role", flush_role_, "ROLE",
-      "The role that FLUSHALL, FLUSHDB and deleting a prefix need: write or\noperate. Give all nodes the same "
-      "(default: write)")
-      ->check(CLI::IsMember({"write", "operate"}).description(""));
+  add_choice("--flush-role", options_.flush_needs_operate, "ROLE", {{"write", false}, {"operate", true}},
+             "The role that FLUSHALL, FLUSHDB and deleting a prefix need: write or\noperate. Give all nodes the same "
+             "(default: write)");
   add("--cluster-secret-file", options_.cluster_secret_file, "FILE",
       "File with one or two secrets. Other nodes must know one of them\n"
       "(default: no secret, and only nodes on this machine may connect)")
@@ -263,10 +257,11 @@ void CommandLineParser::add_security() {
   app_.add_flag(
       "--insecure", options_.insecure,
       "Without --tokens, let every client do everything. Without\n--cluster-secret-file, let every node join");
-  add("--tls", tls_, "MODE",
+  add_choice(
+      "--tls", options_.tls, "MODE",
+      {{"off", dht::TlsMode::off}, {"optional", dht::TlsMode::optional}, {"required", dht::TlsMode::required}},
       "off, optional or required: for clients and nodes, on all ports\n(default: required with --tls-certificate, "
-      "otherwise off)")
-      ->check(CLI::IsMember({"off", "optional", "required"}).description(""));
+      "otherwise off)");
   add("--tls-certificate", options_.tls_certificate_file, "FILE",
       "This node's certificate chain, as PEM. It must be valid for the host of\n"
       "--advertise, and for this node's host in --join")
@@ -287,15 +282,14 @@ void CommandLineParser::add_http() {
       "all names below NAME. *: every name")
       ->check(check_hosts)
       ->join(',');
-  add("--query-plus", query_plus_, "MODE",
-      "What + means in the query of a URL: plus or blank. Most HTTP libraries\n"
-      "send a blank as +. Give all nodes the same (default: plus)")
-      ->check(CLI::IsMember({"plus", "blank"}).description(""));
-  add("--idle-timeout", idle_seconds_, "SECONDS", "Time until an idle HTTP connection is closed (default: {})",
-      options_.idle_timeout / kSecond)
+  add_choice("--query-plus", options_.query_plus_is_blank, "MODE", {{"plus", false}, {"blank", true}},
+             "What + means in the query of a URL: plus or blank. Most HTTP libraries\n"
+             "send a blank as +. Give all nodes the same (default: plus)");
+  add_seconds("--idle-timeout", options_.idle_timeout, "Time until an idle HTTP connection is closed (default: {})",
+              options_.idle_timeout / kSecond)
       ->check(check_seconds);
-  add("--header-timeout", header_seconds_, "SECONDS", "Time limit for receiving the headers of a request (default: {})",
-      options_.header_timeout / kSecond)
+  add_seconds("--header-timeout", options_.header_timeout,
+              "Time limit for receiving the headers of a request (default: {})", options_.header_timeout / kSecond)
       ->check(check_seconds);
 }
 
@@ -303,37 +297,31 @@ void CommandLineParser::add_redis() {
   begin_group("Redis clients");
   add("--redis-port", options_.redis_port, "PORT",
       "An extra port only for Redis clients, such as 6379. Unlike --port, it\n"
-      "also accepts inline commands (default: none)")
-      ->check(in_range(0, 65535));
+      "also accepts inline commands (default: none)");
   add("--redis-cluster-port", options_.redis_cluster_port, "PORT",
-      "A port for Redis Cluster clients. Give every node one (default: none)")
-      ->check(in_range(0, 65535));
+      "A port for Redis Cluster clients. Give every node one (default: none)");
   add("--advertise-redis-cluster", options_.advertise_redis_cluster, "HOST:PORT",
       "Address at which clients reach --redis-cluster-port. Needed behind port\n"
-      "maps (default: the host of --advertise, and --redis-cluster-port)")
-      ->check(check_advertised);
+      "maps (default: the host of --advertise, and --redis-cluster-port)");
   add("--sentinel-port", options_.sentinel_port, "PORT",
-      "A port for Sentinel clients, such as 26379. Give every node one\n(default: none)")
-      ->check(in_range(0, 65535));
+      "A port for Sentinel clients, such as 26379. Give every node one\n(default: none)");
   add("--advertise-sentinel", options_.advertise_sentinel, "HOST:PORT",
       "Address at which clients reach --sentinel-port. Needed behind port maps\n"
-      "(default: the host of --advertise-redis, and --sentinel-port)")
-      ->check(check_advertised);
+      "(default: the host of --advertise-redis, and --sentinel-port)");
   add("--advertise-redis", options_.advertise_redis, "HOST:PORT",
-      "Address of this node that Sentinel clients are given (default: --advertise)")
-      ->check(check_advertised);
-  add_list("--sentinel-names", sentinel_names_,
+      "Address of this node that Sentinel clients are given (default: --advertise)");
+  add_list("--sentinel-names", options_.sentinel_names,
            "Names of masters, with commas, for Sentinel clients that ask for a list,\n"
            "as redis-py does. Other clients may use any name (default: mymaster)");
   app_.add_flag("--lua", options_.lua, "Let clients run Lua scripts. Give it to all nodes");
-  add("--redis-exec", redis_exec_, "MODE",
+  add_choice(
+      "--redis-exec", options_.exec_needs_one_slot, "MODE", {{"by-slot", false}, {"one-slot", true}},
       "What EXEC does with keys of several hash slots. by-slot: one transaction\nfor each slot. one-slot: refuse "
-      "(default: by-slot)")
-      ->check(CLI::IsMember({"by-slot", "one-slot"}).description(""));
-  add("--full-collection-error", full_collection_error_, "WORD",
+      "(default: by-slot)");
+  add_choice(
+      "--full-collection-error", options_.full_collection_is_oom, "WORD", {{"err", false}, {"oom", true}},
       "First word of the Redis error for a full hash, set or sorted set: err or\noom. phpredis throws only for oom. "
-      "Give it to all nodes (default: err)")
-      ->check(CLI::IsMember({"err", "oom"}).description(""));
+      "Give it to all nodes (default: err)");
 }
 
 void CommandLineParser::add_storage() {
@@ -343,11 +331,10 @@ void CommandLineParser::add_storage() {
       "created if it is missing. An eighth of the disk, at most 128M, is\n"
       "reserved in case the disk fills up (default: in memory only)")
       ->check([](const std::string& text) { return text.empty() ? "the name of the directory is empty" : ""; });
-  add("--sync", sync_, "WHEN",
-      "always: acknowledge a write after fsync. none: do not wait; the last\n"
-      "writes are lost if the machine fails, but not if only the process does\n"
-      "(default: always)")
-      ->check(CLI::IsMember({"always", "none"}).description(""));
+  add_choice("--sync", options_.sync_answers, "WHEN", {{"always", true}, {"none", false}},
+             "always: acknowledge a write after fsync. none: do not wait; the last\n"
+             "writes are lost if the machine fails, but not if only the process does\n"
+             "(default: always)");
   add("--cache", options_.cache_bytes, "BYTES", "Cache for entries read from disk (default: {}M)",
       options_.cache_bytes >> 20);
   add("--read-threads", options_.read_threads, "N",
@@ -355,15 +342,15 @@ void CommandLineParser::add_storage() {
       "--threads, and at least {}; maximum: {})",
       dht::kDefaultReadThreads, dht::kMostThreads)
       ->check(in_range(1U, dht::kMostThreads));
-  add("--return-patience", return_seconds_, "SECONDS",
-      "With --data-dir: how long a member may be down before other members\n"
-      "take over its copies and its vote (default: {})",
-      options_.return_patience / kSecond)
+  add_seconds("--return-patience", options_.return_patience,
+              "With --data-dir: how long a member may be down before other members\n"
+              "take over its copies and its vote (default: {})",
+              options_.return_patience / kSecond)
       ->check(check_seconds);
-  add("--scrub-interval", scrub_seconds_, "SECONDS",
-      "With --data-dir: the time between two passes of the scrub, which reads\n"
-      "all files and compares the copies. 0: no regular passes (default: {}d)",
-      options_.scrub_interval / std::chrono::days(1))
+  add_seconds("--scrub-interval", options_.scrub_interval,
+              "With --data-dir: the time between two passes of the scrub, which reads\n"
+              "all files and compares the copies. 0: no regular passes (default: {}d)",
+              options_.scrub_interval / std::chrono::days(1))
       ->check(check_scrub_interval);
   add("--scrub-rate", options_.scrub_bytes_per_s, "BYTES",
       "The most bytes that the scrub reads per second: 16K or more. 'dht verify'\n"
@@ -400,15 +387,15 @@ void CommandLineParser::add_limits() {
       "Memory for the recent changes of watched prefixes, from which watches\n"
       "resume (default: {}M; at most a tenth of --max-memory)",
       options_.watch_history_bytes >> 20);
-  add_list("--index-prefix", index_prefixes_,
+  add_list("--index-prefix", options_.index_prefixes,
            "Index the keys with these prefixes in memory, so that their listings and\n"
            "watches read no other entries. For few keys beside many. Separated by\n"
            "commas, at most 16; give all nodes the same");
-  add("--when-full", when_full_, "WHAT",
-      "What members do at --max-memory, fixed at bootstrap. refuse: refuse puts\n"
-      "(507). evict: evict entries not used recently, also locks; not with\n"
-      "--data-dir (default: refuse, or the setting of the joined cluster)")
-      ->check(CLI::IsMember({"refuse", "evict"}).description(""));
+  add_choice("--when-full", options_.when_full, "WHAT",
+             {{"refuse", dht::WhenFull::refuse}, {"evict", dht::WhenFull::evict}},
+             "What members do at --max-memory, fixed at bootstrap. refuse: refuse puts\n"
+             "(507). evict: evict entries not used recently, also locks; not with\n"
+             "--data-dir (default: refuse, or the setting of the joined cluster)");
   add("--max-connections", options_.max_connections, "N",
       "Most client connections; fewer if the open-file limit is low. At the\n"
       "limit, a new connection closes the longest idle one (default: {})",
@@ -429,41 +416,18 @@ void CommandLineParser::add_log() {
   add("--slow", slow_, "TIME", "Log requests that take longer, such as 100ms (default: none)")->check(check_time);
   app_.add_flag("--log-slow-keys", options_.logs_slow_keys,
                 "With --slow, also log the key. Keys can be secrets, such as session ids");
-  add_list("--audit-prefix", audit_prefixes_,
+  add_list("--audit-prefix", options_.audit_prefixes,
            "Log each write and delete of a key with one of these prefixes, with key,\n"
            "token, address and result. Separated by commas; give all nodes the same")
       ->check(check_audit_prefix);
-  add("--log-level", log_level_, "LEVEL", "Lowest level on stderr: debug, info, warning, error (default: info)")
-      ->check(CLI::IsMember({"debug", "info", "warning", "error"}).description(""));
-  add("--log-format", log_format_, "FORMAT", "Format of the log: text or json (default: text)")
-      ->check(CLI::IsMember({"text", "json"}).description(""));
-}
-
-dht::ServerOptions CommandLineParser::collect() const {
-  const auto milliseconds = [](double seconds) {
-    return std::chrono::round<std::chrono::milliseconds>(std::chrono::duration<double>(seconds));
-  };
-  dht::ServerOptions options = options_;
-  options.exec_needs_one_slot = redis_exec_ == "one-slot";
-  options.full_collection_is_oom = full_collection_error_ == "oom";
-  options.query_plus_is_blank = query_plus_ == "blank";
-  if (!index_prefixes_.empty()) options.index_prefixes = CLI::detail::split(index_prefixes_, ',');
-  if (!audit_prefixes_.empty()) options.audit_prefixes = CLI::detail::split(audit_prefixes_, ',');
-  if (!sentinel_names_.empty()) options.sentinel_names = CLI::detail::split(sentinel_names_, ',');
-  options.flush_needs_operate = flush_role_ == "operate";
-  options.sync_answers = sync_ != "none";
-  if (!when_full_.empty()) options.when_full = when_full_ == "evict" ? dht::WhenFull::evict : dht::WhenFull::refuse;
-  if (lease_ms_) options.lease = std::chrono::milliseconds(*lease_ms_);
-  options.adopts_cluster_lease = values_.was_lease_octal();
-  if (batching_delay_us_) options.max_batching_delay = std::chrono::microseconds(*batching_delay_us_);
-  if (return_seconds_) options.return_patience = milliseconds(*return_seconds_);
-  if (scrub_seconds_) options.scrub_interval = milliseconds(*scrub_seconds_);
-  if (idle_seconds_) options.idle_timeout = milliseconds(*idle_seconds_);
-  if (header_seconds_) options.header_timeout = milliseconds(*header_seconds_);
-  if (stop_seconds_) options.stop_timeout = milliseconds(*stop_seconds_);
-  if (!tls_.empty()) options.tls = to_tls_mode(tls_);
-  options.slow = parse_time(slow_);
-  return options;
+  add_choice("--log-level", log_level_, "LEVEL",
+             {{"debug", dht::LogLevel::debug},
+              {"info", dht::LogLevel::info},
+              {"warning", dht::LogLevel::warning},
+              {"error", dht::LogLevel::error}},
+             "Lowest level on stderr: debug, info, warning, error (default: info)");
+  add_choice("--log-format", log_format_, "FORMAT", {{"text", dht::LogFormat::text}, {"json", dht::LogFormat::json}},
+             "Format of the log: text or json (default: text)");
 }
 
 dht::CommandLineHelp CommandLineParser::help() const {
@@ -495,7 +459,11 @@ dht::ParsedCommandLine CommandLineParser::parse(std::vector<std::string> argumen
   warn_of_misspelled_variables(app_, variables, values_);
   if (!config_.empty()) options_.former_zone = take_config_file(app_, config_, sources, values_);
   std::vector<std::string> warnings = values_.take_warnings();
-  dht::ServerOptions options = collect();
+  dht::ServerOptions options = options_;
+  if (batching_delay_us_) options.max_batching_delay = std::chrono::microseconds(*batching_delay_us_);
+  if (lease_ms_) options.lease = std::chrono::milliseconds(*lease_ms_);
+  options.adopts_cluster_lease = values_.was_lease_octal();
+  options.slow = parse_time(slow_);
   for (const char* option : {"--sync", "--cache", "--read-threads", "--return-patience", "--scrub-interval"}) {
     if (!options.data_dir.empty() || app_.get_option(option)->empty()) continue;
     warnings.push_back(source_of(option, sources) +
@@ -513,8 +481,8 @@ dht::ParsedCommandLine CommandLineParser::parse(std::vector<std::string> argumen
   warnings.insert(warnings.end(), ineffective.begin(), ineffective.end());
   return {.options = std::move(options),
           .warnings = std::move(warnings),
-          .log_level = to_level(log_level_),
-          .log_format = log_format_ == "json" ? dht::LogFormat::json : dht::LogFormat::text};
+          .log_level = log_level_,
+          .log_format = log_format_};
 } catch (const CLI::ParseError& error) {
   std::ostringstream out;
   std::ostringstream err;

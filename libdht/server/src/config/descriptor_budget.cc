@@ -1,6 +1,12 @@
 #include "config/descriptor_budget.h"
 
 #include <algorithm>
+#include <stdexcept>
+
+#include <fmt/format.h>
+#include <sys/resource.h>
+
+#include "config/option_checks.h"
 
 namespace dhtd {
 namespace {
@@ -53,6 +59,33 @@ std::optional<DescriptorBudget> divide_descriptors(std::size_t limit, const Desc
   const std::size_t table_files =
       needs.is_durable ? std::min<std::size_t>(rest - clients - peers - kStorageOwn, dht::kMostOpenTableFiles) : 0;
   return DescriptorBudget{.clients = clients, .spare = kSpare, .table_files = table_files, .peers = peers};
+}
+
+DescriptorBudget descriptor_budget(const dht::ServerOptions& options, bool is_durable) {
+  rlimit limit{RLIM_INFINITY, RLIM_INFINITY};
+  getrlimit(RLIMIT_NOFILE, &limit);
+  const bool has_share = options.max_open_files != 0 && options.max_open_files <= limit.rlim_cur;
+  if (has_share) limit.rlim_cur = options.max_open_files;
+  const char* const setting = has_share ? "ServerOptions::max_open_files" : "ulimit -n; LimitNOFILE= for systemd";
+  DescriptorNeeds needs{options.threads, is_durable, options.max_connections};
+  for (const auto& [port, flag] : kExtraPorts)
+    needs.ports += (options.*port).has_value();
+  const auto budget = divide_descriptors(limit.rlim_cur, needs);
+  if (!budget) {
+    throw std::runtime_error(
+        fmt::format("the limit of open files is {}, but this node needs {} with {} threads. Raise the limit ({}), or "
+                    "lower --threads",
+                    limit.rlim_cur, least_descriptors(needs), needs.threads, setting));
+  }
+  if (budget->clients < options.max_connections) {
+    options.log(
+        dht::LogLevel::warning,
+        fmt::format(
+            "at most {} connections of clients, and not {} (option --max-connections), because the limit of open files "
+            "is {}. Raise this limit for more ({})",
+            budget->clients, options.max_connections, limit.rlim_cur, setting));
+  }
+  return *budget;
 }
 
 }  // namespace dhtd

@@ -1,13 +1,14 @@
 // DescriptorBudget: divides the file descriptors that the process may have (ulimit -n). Storage, members and operators
 // get a share of their own, so that clients can never use up all descriptors.
 //
-// Thread rule: plain values and a pure function.
+// Thread rule: plain values and functions.
 #pragma once
 
 #include <cstddef>
 #include <optional>
 
 #include <dht/defaults.h>
+#include <dht/server_options.h>
 
 namespace dhtd {
 
@@ -37,5 +38,8 @@ std::optional<DescriptorBudget> divide_descriptors(std::size_t limit, const Desc
 
 /// Returns the lowest limit of descriptors with which the node works.
 std::size_t least_descriptors(const DescriptorNeeds& needs) noexcept;
+
+/// Divides the limit of this process. Throws std::runtime_error if the limit is too low.
+DescriptorBudget descriptor_budget(const dht::ServerOptions& options, bool is_durable);
 
 }  // namespace dhtd

@@ -28,17 +28,12 @@ std::string check_name(const std::string& name) {
   return dht::is_valid_name(name) ? "" : "a name must not begin or end with a blank or a colon";
 }
 
-std::string check_address(const std::string& text) {
-  if (dht::parse_address(text)) return "";
-  return fmt::format("'{}' is not of the form HOST:PORT", text);
-}
-
 std::string check_advertised(const std::string& text) {
   const auto address = dht::parse_address(text);
   if (address && (address->host == "0.0.0.0" || address->host == "::")) {
     return fmt::format("'{}' is no address that other nodes or clients can connect to", text);
   }
-  return check_address(text);
+  return address ? "" : fmt::format("'{}' is not of the form HOST:PORT", text);
 }
 
 std::string check_peers(const std::string& text) {

@@ -10,7 +10,6 @@
 namespace dhtd {
 
 std::string check_name(const std::string& name);
-std::string check_address(const std::string& text);
 std::string check_advertised(const std::string& text);
 std::string check_peers(const std::string& text);
 std::string check_hosts(const std::string& text);

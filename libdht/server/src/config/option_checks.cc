@@ -169,9 +169,8 @@ std::vector<std::string> check_together(const dht::ServerOptions& options, const
     throw std::invalid_argument(called("--expect") + " needs the option --join, the list of the nodes to expect");
   }
   std::map<std::uint16_t, std::string> ports{{options.port, "--port"}};
-  for (const auto& [port, option] :
-       {std::pair(options.redis_port, "--redis-port"), std::pair(options.redis_cluster_port, "--redis-cluster-port"),
-        std::pair(options.sentinel_port, "--sentinel-port")}) {
+  for (const auto& [field, option] : kExtraPorts) {
+    const std::optional<std::uint16_t> port = options.*field;
     if (port.value_or(0) == 0 || ports.emplace(*port, option).second) continue;
     throw std::invalid_argument(
         fmt::format("{} and {} are both {}; give each a port of its own", called(ports[*port]), called(option), *port));

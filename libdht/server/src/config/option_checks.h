@@ -3,12 +3,14 @@
 // Thread rule: pure functions. They throw std::invalid_argument with a message that names the flag.
 #pragma once
 
+#include <array>
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <map>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include <dht/server_options.h>
@@ -45,5 +47,10 @@ std::vector<std::string> check_together(const dht::ServerOptions& options, const
 /// Checks all options that dht::Node does not check. In the result `tls`, `threads`, `max_request_memory_bytes` and
 /// `log` are set.
 dht::ServerOptions completed(dht::ServerOptions options);
+
+/// The ports that a node may have besides --port, with their flags.
+inline constexpr std::array kExtraPorts{std::pair(&dht::ServerOptions::redis_port, "--redis-port"),
+                                        std::pair(&dht::ServerOptions::redis_cluster_port, "--redis-cluster-port"),
+                                        std::pair(&dht::ServerOptions::sentinel_port, "--sentinel-port")};
 
 }  // namespace dhtd

@@ -9,8 +9,8 @@
 #include <utility>
 
 #include <asio/ip/host_name.hpp>
+#include <asio/steady_timer.hpp>
 #include <fmt/format.h>
-#include <sys/resource.h>
 #include <unistd.h>
 
 #include <dht/rocksdb.h>
@@ -19,6 +19,7 @@
 #include "base/accounting/memory_budgets.h"
 #include "base/handler_scope.h"
 #include "base/threads.h"
+#include "config/option_checks.h"
 #include "http/http_protocol.h"
 #include "lifecycle/own_facts.h"
 #include "lifecycle/start_log.h"
@@ -54,36 +55,6 @@ constexpr std::chrono::milliseconds kMembersInterval{250};
 constexpr std::chrono::seconds kLargeValuesPeriod{30};
 
 constexpr std::chrono::seconds kCollectionFillInterval{1};
-
-/// Throws std::runtime_error if the limit of open files is too low.
-DescriptorBudget descriptor_budget(const dht::ServerOptions& options, bool is_durable) {
-  rlimit limit{RLIM_INFINITY, RLIM_INFINITY};
-  getrlimit(RLIMIT_NOFILE, &limit);
-  const bool has_share = options.max_open_files != 0 && options.max_open_files <= limit.rlim_cur;
-  if (has_share) limit.rlim_cur = options.max_open_files;
-  const char* const setting = has_share ? "ServerOptions::max_open_files" : "ulimit -n; LimitNOFILE= for systemd";
-  const DescriptorNeeds needs{.threads = options.threads,
-                              .is_durable = is_durable,
-                              .max_connections = options.max_connections,
-                              .ports = 1U + options.redis_port.has_value() + options.redis_cluster_port.has_value() +
-                                       options.sentinel_port.has_value()};
-  const auto budget = divide_descriptors(limit.rlim_cur, needs);
-  if (!budget) {
-    throw std::runtime_error(
-        fmt::format("the limit of open files is {}, but this node needs {} with {} threads. Raise the limit ({}), or "
-                    "lower --threads",
-                    limit.rlim_cur, least_descriptors(needs), needs.threads, setting));
-  }
-  if (budget->clients < options.max_connections) {
-    options.log(
-        dht::LogLevel::warning,
-        fmt::format(
-            "at most {} connections of clients, and not {} (option --max-connections), because the limit of open files "
-            "is {}. Raise this limit for more ({})",
-            budget->clients, options.max_connections, limit.rlim_cur, setting));
-  }
-  return *budget;
-}
 
 /// Returns the host without the brackets of an IPv6 address, because dht::Address stores it without them.
 std::string bare_host(const std::string& host) {
@@ -390,12 +361,10 @@ std::string Service::metrics_page() const {
                                 .certificate_warnings = doctor_->certificate_warnings()});
 }
 
-void Service::repeat(asio::steady_timer& timer, std::chrono::milliseconds interval, std::function<void()> task) {
+void Service::repeat(std::chrono::milliseconds interval, std::function<void()> task) {
   task();
-  timer.expires_after(interval);
-  timer.async_wait([this, &timer, interval, task = std::move(task)](std::error_code stopped) {
-    if (!stopped) repeat(timer, interval, task);
-  });
+  const auto timer = std::make_shared<asio::steady_timer>(control_, interval);
+  timer->async_wait([this, timer, interval, task = std::move(task)](std::error_code) { repeat(interval, task); });
 }
 
 /// Sets `port` to the port that is really used.
@@ -409,9 +378,8 @@ listener::ListeningSockets Service::bind(std::uint16_t& port) {
 
 void Service::keep_ports_in(dht::ServerOptions& options) const {
   options.port = options_.port;
-  options.redis_port = options_.redis_port;
-  options.redis_cluster_port = options_.redis_cluster_port;
-  options.sentinel_port = options_.sentinel_port;
+  for (const auto& [port, flag] : kExtraPorts)
+    options.*port = options_.*port;
 }
 
 dht::NodeStorage Service::open_storage(const dht::ServerParts& parts) {
@@ -484,19 +452,18 @@ void Service::start() {
 }
 
 std::optional<dht::Status> Service::run() {
-  if (redis_->cluster_port != 0)
-    repeat(cluster_view_timer_, kClusterViewInterval, [this] { redis_->cluster.current(); });
-  repeat(members_timer_, kMembersInterval, [this] {
+  if (redis_->cluster_port != 0) repeat(kClusterViewInterval, [this] { redis_->cluster.current(); });
+  repeat(kMembersInterval, [this] {
     redis_->sentinel.watch_members();
     if (sentinel_port_) sentinel_port_->tick();
     give_back_scripts();
   });
-  repeat(credentials_timer_, CredentialFiles::kPollInterval, [this] {
+  repeat(CredentialFiles::kPollInterval, [this] {
     credentials_.poll();
     doctor_->tick(node_->name(), own_expiries(credentials_));
   });
-  repeat(large_values_timer_, kLargeValuesPeriod, [this] { node_->inspection().large_values.begin_period(); });
-  repeat(collection_fill_timer_, kCollectionFillInterval,
+  repeat(kLargeValuesPeriod, [this] { node_->inspection().large_values.begin_period(); });
+  repeat(kCollectionFillInterval,
          [this] { collection_fill_.check(node_->inspection().large_values.largest_collection_bytes(), steady_now()); });
   const auto until_the_end = asio::make_work_guard(control_);
   control_.run();

@@ -19,7 +19,6 @@
 #include <asio/executor_work_guard.hpp>
 #include <asio/io_context.hpp>
 #include <asio/post.hpp>
-#include <asio/steady_timer.hpp>
 
 #include <dht/asio.h>
 #include <dht/node.h>
@@ -77,7 +76,7 @@ class Service {
   void answer_member(const std::string& question, dht::Function<void(std::string)> reply);
   metrics::MeterOptions meter_options();
   std::string metrics_page() const;
-  void repeat(asio::steady_timer& timer, std::chrono::milliseconds interval, std::function<void()> task);
+  void repeat(std::chrono::milliseconds interval, std::function<void()> task);
   /// Makes `run` return. May be called from any thread.
   void end(std::optional<dht::Status> result);
 
@@ -104,11 +103,6 @@ class Service {
   asio::io_context control_;  ///< the loop of `run`
   std::list<dht::net::OwnLoop> serving_;
   dht::net::OwnThreads membership_thread_{1};
-  asio::steady_timer cluster_view_timer_{control_};
-  asio::steady_timer members_timer_{control_};
-  asio::steady_timer credentials_timer_{control_};
-  asio::steady_timer large_values_timer_{control_};
-  asio::steady_timer collection_fill_timer_{control_};
   std::unique_ptr<StopSequence> stop_sequence_;
   /// The scheduler runs on the first serving loop. So messages of other nodes that arrive on this loop need no other
   /// thread.

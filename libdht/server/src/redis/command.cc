@@ -1,6 +1,5 @@
 #include "redis/command.h"
 
-#include <algorithm>
 #include <utility>
 
 #include "admin/key_locator.h"

@@ -7,8 +7,6 @@
 #include <system_error>
 #include <utility>
 
-#include <fmt/format.h>
-
 #include "routes/batch_answer.h"
 #include "routes/table_errors.h"
 

@@ -1,6 +1,5 @@
 #include "routes/cluster.h"
 
-#include <algorithm>
 #include <iterator>
 #include <string>
 #include <utility>

@@ -1,7 +1,5 @@
 #include "routes/etag.h"
 
-#include <utility>
-
 #include "base/integer_text.h"
 #include "http/text.h"
 

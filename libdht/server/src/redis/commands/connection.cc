@@ -1,7 +1,6 @@
 // The commands about the connection itself: HELLO, AUTH, SELECT, CLIENT and their relatives.
 
 #include <algorithm>
-#include <optional>
 #include <string>
 
 #include "redis/command_table.h"

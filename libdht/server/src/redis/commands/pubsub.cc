@@ -1,6 +1,5 @@
 // The commands of pub/sub. The sharded forms only have channels of their own: every node takes every channel.
 
-#include <algorithm>
 #include <string>
 #include <utility>
 #include <vector>

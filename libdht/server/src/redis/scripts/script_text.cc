@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <array>
 #include <map>
-#include <vector>
 
 #include <gnutls/crypto.h>
 

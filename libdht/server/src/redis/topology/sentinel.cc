@@ -1,6 +1,5 @@
 #include "redis/topology/sentinel.h"
 
-#include <memory>
 #include <utility>
 
 #include <fmt/format.h>

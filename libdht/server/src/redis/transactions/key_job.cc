@@ -1,6 +1,5 @@
 #include "redis/transactions/key_job.h"
 
-#include <algorithm>
 #include <cstdint>
 #include <deque>
 #include <memory>
