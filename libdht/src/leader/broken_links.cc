@@ -1,7 +1,5 @@
 #include "leader/broken_links.h"
 
-#include <algorithm>
-
 #include "map/node_roles.h"
 
 namespace dht::cluster {

@@ -4,8 +4,6 @@
 #include <chrono>
 #include <utility>
 
-#include <fmt/format.h>
-
 #include "leader/admission.h"
 #include "leader/refusal.h"
 

@@ -56,12 +56,6 @@ bool do_copies_advance(NodeId node, const std::set<NodeId>& fit, const LeaderCon
   return context.now - request.last_progress < std::max(kForLearners, 2 * lease);
 }
 
-void answer_with_map(wire::CallKind kind, NodeId node, const LeaderContext& context) {
-  wire::Answer done;
-  done.map = context.map;
-  context.waiting.answer(kind, node, std::move(done), context.effects);
-}
-
 /// Answers each member that has handed over every partition that another member can take.
 void answer_ready_to_stop(const LeaderContext& context) {
   const std::vector<NodeId> asking = context.waiting.nodes(wire::CallKind::step_aside);
@@ -78,7 +72,7 @@ void answer_ready_to_stop(const LeaderContext& context) {
              (awaits_learners && awaits_minimum(record, node, fit, *context.map));
     };
     if (std::any_of(context.map->partitions.begin(), context.map->partitions.end(), is_to_go)) continue;
-    answer_with_map(wire::CallKind::step_aside, node, context);
+    context.waiting.answer(wire::CallKind::step_aside, node, {.map = context.map}, context.effects);
   }
 }
 
@@ -105,7 +99,8 @@ bool is_stepping_aside(const TrackedMember& member, Instant now) {
 void answer_step_asides(const LeaderContext& context) {
   answer_ready_to_stop(context);
   for (const NodeId node : context.waiting.nodes(wire::CallKind::goodbye)) {
-    if (!is_member(context.map->find(node))) answer_with_map(wire::CallKind::goodbye, node, context);
+    if (!is_member(context.map->find(node)))
+      context.waiting.answer(wire::CallKind::goodbye, node, {.map = context.map}, context.effects);
   }
 }
 

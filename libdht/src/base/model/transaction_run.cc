@@ -51,6 +51,10 @@ bool allows(OnlyIf only_if, std::uint64_t now_at_ms, std::uint64_t next_ms) noex
   return false;
 }
 
+bool repeats_a_key(std::span<const TransactionStep> steps, std::span<const TransactionRun::KeyState> keys) noexcept {
+  return steps.size() > keys.size();
+}
+
 bool is_indexed(const TransactionRun::KeyState& state) noexcept { return state.index && state.index->is_open(); }
 
 /// The entry must exist, and no editor may borrow its value.
@@ -185,7 +189,7 @@ std::error_code TransactionRun::run_step(const TransactionStep& step, KeyState& 
   std::optional<StoredEntry>& entry = state.entry;
   result.existed = entry.has_value();
   // An index pays only if a key has several steps. An edit prepares it later, unless an editor takes the edit.
-  if (entry && steps_.size() > keys().size()) {
+  if (entry && repeats_a_key(steps_, keys())) {
     if (state.index && EntryIndex::needs_stored_form(step)) state.index->close(entry->value);
     if (has_query(step) && !state.editor) prepare_index(step, state);
   }
@@ -298,7 +302,7 @@ EditResult TransactionRun::edit_value(const TransactionStep& step, KeyState& sta
   if (!state.editor && !is_indexed(state) && number + 1 < steps_.size() && number >= state.last_edit)
     open_editor(number);
   if (state.editor) return state.editor->apply(step.value, max_value_bytes_);
-  if (steps_.size() > keys().size()) prepare_index(step, state);
+  if (repeats_a_key(steps_, keys())) prepare_index(step, state);
   return state.index ? state.index->apply(step.value, value, max_value_bytes_)
                      : apply_edit(step.value, value.view(), max_value_bytes_);
 }
