@@ -265,7 +265,8 @@ void LeaderWorld::elect() {
   deposing_ = false;
   std::vector<std::uint64_t> candidates;
   for (const NodeRecord& node : chosen_->nodes) {
-    const bool is_fit = node.state == NodeState::active && cluster::may_lead(*chosen_, node.id);
+    const bool is_fit =
+        (node.state == NodeState::active || node.state == NodeState::leaving) && cluster::may_lead(*chosen_, node.id);
     if (is_fit && node.id != chosen_->leader && !is_silent(node.id.value)) candidates.push_back(node.id.value);
   }
   if (candidates.empty()) return;
@@ -275,6 +276,7 @@ void LeaderWorld::elect() {
 
 void LeaderWorld::install(std::uint64_t successor, Duration wait) {
   MapChange change(*chosen_);
+  if (chosen_->find(NodeId{successor})->state == NodeState::leaving) change.cancel_leave(NodeId{successor});
   change.set_leader(NodeId{successor});
   chosen_ = std::make_shared<const ClusterMap>(std::move(change).finish());
   at_leader([this](Effects& effects) { leader_->stop(effects); });
