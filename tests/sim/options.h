@@ -16,11 +16,12 @@
 namespace sim {
 
 /// The values of `--kind`, in alphabetical order.
-inline constexpr std::array<std::pair<std::string_view, dht::testing::RunKind>, 6> kKinds{{
+inline constexpr std::array<std::pair<std::string_view, dht::testing::RunKind>, 7> kKinds{{
     {"chaos", dht::testing::RunKind::chaos},
     {"damage", dht::testing::RunKind::damage},
     {"leavers", dht::testing::RunKind::leavers},
     {"liveness", dht::testing::RunKind::liveness},
+    {"requests", dht::testing::RunKind::requests},
     {"room", dht::testing::RunKind::room},
     {"twins", dht::testing::RunKind::twins},
 }};

@@ -41,6 +41,7 @@ if not many_threads_only
       'simulation/properties/one_primary_test.cc',
       'simulation/properties/rest_test.cc',
       'simulation/properties/sickness_test.cc',
+      'simulation/request_run_test.cc',
       'simulation/simulation_test.cc',
     ),
     include_directories: dht_testing_src,

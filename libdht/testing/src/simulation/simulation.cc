@@ -15,6 +15,7 @@
 #include "log_watch.h"
 #include "long_outage.h"
 #include "observer.h"
+#include "request_run.h"
 #include "room/room_run.h"
 #include "tcp_backoff.h"
 #include "twins/twin_run.h"
@@ -30,6 +31,7 @@ constexpr unsigned kRoomPercent = 10;
 constexpr unsigned kDamagePercent = 5;
 constexpr unsigned kTwinsPercent = 6;
 constexpr unsigned kLeaversPercent = 5;
+constexpr unsigned kRequestsPercent = 3;
 constexpr unsigned kDefaultSizesPercent = 1;
 /// Of the runs with disks. In the others each partition loses its changes by itself, as dht/storage.h allows.
 constexpr unsigned kGroupCommitPercent = 50;
@@ -144,6 +146,7 @@ SimulationReport simulate_any_kind(const SimulationOptions& options) {
   if (is_of(RunKind::damage, kDamagePercent)) return simulate_damage(options);
   if (is_of(RunKind::twins, kTwinsPercent)) return simulate_twins(options);
   if (is_of(RunKind::leavers, kLeaversPercent)) return simulate_leavers(options);
+  if (is_of(RunKind::requests, kRequestsPercent)) return simulate_requests(options);
   return simulate_chaos(options, has_default_sizes);
 }
 

@@ -96,6 +96,10 @@
 //   members stay         no member leaves its cluster unasked, and no used cluster joins an unused one
 //   leavers stay alone   a node that has left stays alone until it is restarted or told to join
 //
+// In a *request run* joins, leaves, step-asides and recoveries reach nodes in every state, and faults make them fail.
+// Then a new node must be able to join, and members to leave. The properties of leaver runs hold, and for these
+// requests also `answered once` and `lawful answers`.
+//
 // In three runs of ten each node has two event loops, as in dhtd: one for its membership and one for its data. They
 // fall behind independently. A member whose data loop stands still is failed over within four leases, or five if it
 // leads.
@@ -120,13 +124,16 @@
 namespace dht::testing {
 
 enum class RunKind : std::uint8_t {
-  any,  ///< about 20 % liveness, 8 % room, 4 % damage, 4 % twin and 3 % leaver runs, unless `faults` or `nodes` is set
+  /// About 20 % liveness, 8 % room, 4 % damage, 4 % twin, 3 % leaver and 2 % request runs, unless `faults` or `nodes`
+  /// is set.
+  any,
   chaos,
   liveness,
-  room,     ///< always of small sizes; `any` draws no room run if `on_new_process` is set
-  damage,   ///< bits flip on the disks; always of small sizes
-  twins,    ///< copies of data directories start beside the originals, and wall clocks jump; always of small sizes
-  leavers,  ///< former members keep running beside an empty or tiny table; always of small sizes
+  room,      ///< always of small sizes; `any` draws no room run if `on_new_process` is set
+  damage,    ///< bits flip on the disks; always of small sizes
+  twins,     ///< copies of data directories start beside the originals, and wall clocks jump; always of small sizes
+  leavers,   ///< former members keep running beside an empty or tiny table; always of small sizes
+  requests,  ///< joins, leaves and step-asides reach nodes in every state, and fail; always of small sizes
 };
 
 enum class RunSizes : std::uint8_t {
