@@ -36,14 +36,14 @@ namespace dht::base {
 #ifdef DHT_USES_FUTEX
 class PlainMutex {
  public:
-  [[gnu::always_inline]] bool try_lock() noexcept {
+  bool try_lock() noexcept {
     std::uint32_t expected = kFree;
     return state_.compare_exchange_strong(expected, kLocked, std::memory_order_acquire, std::memory_order_relaxed);
   }
-  [[gnu::always_inline]] void lock() noexcept {
+  void lock() noexcept {
     if (!try_lock()) wait_and_lock();
   }
-  [[gnu::always_inline]] void unlock() noexcept {
+  void unlock() noexcept {
     if (state_.exchange(kFree, std::memory_order_release) == kContended) wake_one(&state_);
   }
 
@@ -64,9 +64,9 @@ using PlainMutex = std::mutex;
 
 class DHT_LOCK_RULE(capability("mutex")) Mutex {
  public:
-  [[gnu::always_inline]] void lock() DHT_LOCK_RULE(acquire_capability()) { mutex_.lock(); }
+  void lock() DHT_LOCK_RULE(acquire_capability()) { mutex_.lock(); }
   bool try_lock() DHT_LOCK_RULE(try_acquire_capability(true)) { return mutex_.try_lock(); }
-  [[gnu::always_inline]] void unlock() DHT_LOCK_RULE(release_capability()) { mutex_.unlock(); }
+  void unlock() DHT_LOCK_RULE(release_capability()) { mutex_.unlock(); }
 
  private:
   PlainMutex mutex_;
@@ -74,10 +74,8 @@ class DHT_LOCK_RULE(capability("mutex")) Mutex {
 
 class DHT_LOCK_RULE(scoped_lockable) Lock {
  public:
-  [[gnu::always_inline]] explicit Lock(Mutex& mutex) DHT_LOCK_RULE(acquire_capability(mutex)) : mutex_(mutex) {
-    mutex.lock();
-  }
-  [[gnu::always_inline]] ~Lock() DHT_LOCK_RULE(release_capability()) { mutex_.unlock(); }
+  explicit Lock(Mutex& mutex) DHT_LOCK_RULE(acquire_capability(mutex)) : mutex_(mutex) { mutex.lock(); }
+  ~Lock() DHT_LOCK_RULE(release_capability()) { mutex_.unlock(); }
   Lock(const Lock&) = delete;
   Lock& operator=(const Lock&) = delete;
 

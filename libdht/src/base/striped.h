@@ -56,7 +56,7 @@ class StripedPointer {
  public:
   explicit StripedPointer(std::shared_ptr<T> value = nullptr) noexcept : value_(std::move(value)) {}
 
-  [[gnu::flatten]] std::shared_ptr<T> load() const {
+  std::shared_ptr<T> load() const {
     Stripe& stripe = stripes_[stripe_of_this_thread()];
     const std::lock_guard lock(stripe.mutex);
     if (!stripe.copy && value_) fill(stripe);

@@ -70,8 +70,7 @@ std::optional<StorageReadResult> MemoryPartition::read(const Record* record) noe
   return read(find(key));
 }
 
-[[gnu::flatten]] std::optional<StorageReadResult> MemoryPartition::get_version(std::string_view key,
-                                                                               StorageReadHandler) {
+std::optional<StorageReadResult> MemoryPartition::get_version(std::string_view key, StorageReadHandler) {
   const Record* record = find(key);
   if (record == nullptr) return StorageReadResult{};
   return StorageReadResult{{}, version_of(*record)};

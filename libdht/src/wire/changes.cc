@@ -81,7 +81,7 @@ std::string_view Changes::encoded() const noexcept {
   return block_ == nullptr ? std::string_view(kNone, sizeof kNone) : std::string_view(block_->bytes(), block_->size);
 }
 
-[[gnu::flatten]] Changes::Iterator Changes::begin() const noexcept {
+Changes::Iterator Changes::begin() const noexcept {
   if (block_ == nullptr) return {};
   return {FixedReader({block_->bytes() + sizeof(std::uint32_t), block_->size - sizeof(std::uint32_t)}), block_->count};
 }

@@ -18,14 +18,14 @@ constexpr std::uint8_t kHasCopy = 2;
 constexpr std::uint8_t kHasJournalPart = 0x80;
 
 template <typename Out>
-[[gnu::always_inline]] inline void put(Out& out, const StreamId& stream) {
+inline void put(Out& out, const StreamId& stream) {
   out.put(stream.partition);
   out.put(stream.term);
   out.put(stream.since);
   out.put(stream.attempt);
 }
 
-[[gnu::always_inline]] inline StreamId get_stream(FixedReader& in) {
+inline StreamId get_stream(FixedReader& in) {
   StreamId stream;
   stream.partition = in.get<std::uint32_t>();
   stream.term = in.get<std::uint64_t>();
@@ -153,7 +153,7 @@ EncodedMessage encode_briefly(const StreamPiece& message) {
   return EncodedMessage([&message](auto& out) { put(out, message); });
 }
 
-[[gnu::flatten]] EncodedMessage encode_briefly(const StreamAck& message) {
+EncodedMessage encode_briefly(const StreamAck& message) {
   return EncodedMessage([&message](auto& out) { put(out, message); });
 }
 

@@ -35,7 +35,7 @@ struct Api {
 };
 
 /// Throws std::runtime_error if the library cannot be loaded.
-[[gnu::cold, gnu::noinline]] Api load_api();
+Api load_api();
 /// Loads the library at the first call.
 inline const Api& api() {
   static const Api kApi = load_api();

@@ -47,7 +47,7 @@ std::size_t place_of(std::string_view name, const CommandIndex& index) noexcept 
   }
 }
 
-[[gnu::cold]] CommandIndex make_command_index() {
+CommandIndex make_command_index() {
   CommandIndex made{};
   DHT_ASSERT(all_commands().size() < made.size());
   for (const Command& command : all_commands())

@@ -70,7 +70,7 @@ void CommandReader::drop_commands() {
 }
 
 /// An empty array and an empty line are no commands.
-[[gnu::always_inline]] inline void CommandReader::end_command() {
+inline void CommandReader::end_command() {
   if (words_.size() > first_word_) commands_.push_back({first_word_, words_.size() - first_word_, at_});
   first_word_ = words_.size();
   command_begin_ = at_;
@@ -99,7 +99,7 @@ CommandReader::LengthLine CommandReader::read_unusual_length() {
   return LengthLine{number.value_or(INT64_MAX), line->size() + 1};
 }
 
-[[gnu::always_inline]] inline bool CommandReader::parse_array_head() {
+inline bool CommandReader::parse_array_head() {
   const LengthLine line = read_length();
   if (line.bytes == 0) return false;
   if (line.length > INT32_MAX) return fail("invalid multibulk length");
@@ -110,7 +110,7 @@ CommandReader::LengthLine CommandReader::read_unusual_length() {
   return true;
 }
 
-[[gnu::always_inline]] inline bool CommandReader::parse_bulk_strings() {
+inline bool CommandReader::parse_bulk_strings() {
   for (; missing_words_ > 0 && at_ < input_.size(); --missing_words_) {
     if (input_[at_] != '$') return fail(std::string("expected '$', got '") + input_[at_] + '\'');
     const LengthLine line = read_length();
