@@ -5,6 +5,8 @@
 
 #include <fmt/format.h>
 
+#include "argument_text.h"
+
 namespace dht_tool {
 namespace {
 
@@ -45,7 +47,7 @@ struct CompletionTables {
 };
 
 void add_row(std::string& table, const std::string& key, const std::string& words) {
-  table += fmt::format("\n    ['{}']='{}'", key, CLI::detail::trim_copy(words));
+  table += fmt::format("\n    ['{}']='{}'", key, without_leading_blanks(words));
 }
 
 std::string values_of(const CLI::Option& option) {

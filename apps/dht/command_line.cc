@@ -16,6 +16,7 @@
 #include <dht/types.h>
 #include <dht/units.h>
 
+#include "argument_text.h"
 #include "bash_completion.h"
 #include "command_error.h"
 #include "file.h"
@@ -68,8 +69,8 @@ std::string check_version(const std::string& text) {
 }
 
 std::string check_seconds(const std::string& text) {
-  double seconds = 0;
-  if (CLI::detail::lexical_cast(text, seconds) && seconds >= 0 && seconds < 1e11) return "";
+  const double seconds = std::strtod(text.c_str(), nullptr);
+  if (CLI::Number(text).empty() && seconds >= 0 && seconds < 1e11) return "";
   return fmt::format("'{}' is not a number of seconds", text);
 }
 
@@ -80,7 +81,7 @@ std::string check_time(const std::string& text) {
 
 /// CLI11 reads a negative text into an unsigned number modulo 2^64, so a huge one would pass the check of the range.
 std::string check_not_negative(const std::string& text) {
-  return CLI::detail::trim_copy(text).starts_with('-') ? fmt::format("'{}' must not be negative", text) : "";
+  return without_leading_blanks(text).starts_with('-') ? fmt::format("'{}' must not be negative", text) : "";
 }
 
 CLI::Validator up_to(int most) { return CLI::Range(1, most).description(""); }
@@ -140,7 +141,7 @@ class ToolParser {
   /// `words` are the possible values, with | between them. An enumeration must have the same order.
   template <typename Value>
   void choice(const char* name, Value& value, const char* words, const char* description) {
-    const std::vector<std::string> all = CLI::detail::split(words, '|');
+    const std::vector<std::string> all = split_at('|', words);
     const auto set = [&value, all](const std::string& word) {
       if constexpr (std::is_enum_v<Value>) {
         value = static_cast<Value>(std::ranges::find(all, word) - all.begin());
@@ -474,10 +475,10 @@ void ToolParser::add_file_commands() {
 
 void ToolParser::finish_server_options() {
   ServerOptions& server = call_.server;
-  for (const std::string& address : CLI::detail::split(server.address, ',')) {
+  for (const std::string& address : split_at(',', server.address)) {
     if (const std::string fault = check_address(address); !fault.empty())
       throw CommandError(ExitCode::bad_usage, fault + ". Check --server and DHT_SERVER.");
-    const std::string typed = CLI::detail::to_lower(CLI::detail::trim_copy(address));
+    const std::string typed = in_lower_case(without_leading_blanks(address));
     const bool uses_tls =
         typed.starts_with("https://") || (!typed.starts_with("http://") && !server.tls_authority_file.empty());
     if (std::exchange(server.uses_tls, uses_tls) != uses_tls && !server.nodes.empty())
@@ -494,7 +495,7 @@ void ToolParser::finish_server_options() {
     throw CommandError(ExitCode::bad_usage,
                        "Nothing was changed: this command concerns the node at --server, so name only one.");
   }
-  call_.peer_has_https = CLI::detail::to_lower(call_.peer).starts_with("https://");
+  call_.peer_has_https = in_lower_case(call_.peer).starts_with("https://");
   if (!call_.peer.empty()) call_.peer = to_string(*dht::parse_address(call_.peer));
   server.token = read_token(server.token_file);
 }

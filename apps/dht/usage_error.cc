@@ -7,6 +7,7 @@
 
 #include <fmt/format.h>
 
+#include "argument_text.h"
 #include "command_error.h"
 
 namespace dht_tool {
@@ -45,7 +46,7 @@ std::string suggest_command(const CLI::App& parent, const std::string& path, con
   Likeness best = Likeness::two_typos;
   std::string names;
   for (const CLI::App* command : parent.get_subcommands({})) {
-    const Likeness likeness = likeness_of(CLI::detail::to_lower(typed), command->get_name());
+    const Likeness likeness = likeness_of(in_lower_case(typed), command->get_name());
     if (likeness < best) continue;
     if (std::exchange(best, likeness) < likeness) names.clear();
     names += fmt::format("{}'{} {}'", names.empty() ? "" : " or ", path, command->get_name());

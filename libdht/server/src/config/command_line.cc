@@ -125,7 +125,7 @@ class CommandLineParser {
   /// Adds a list with commas. The option may be repeated.
   CLI::Option* add_list(const char* name, std::vector<std::string>& list, const char* description) {
     const auto set = [&list](const std::string& text) {
-      if (!text.empty()) list = CLI::detail::split(text, ',');
+      if (!text.empty()) list = split_at_commas(text);
     };
     return with_type(app_.add_option_function<std::string>(name, set, description), "LIST")->join(',');
   }

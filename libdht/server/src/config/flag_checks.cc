@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <sstream>
 
 #include <CLI/CLI.hpp>
 #include <fmt/format.h>
@@ -17,6 +18,16 @@ namespace dhtd {
 namespace {
 
 constexpr double kLongestSeconds = std::chrono::duration<double>(kLongestTimeout).count();
+
+/// Converts `text` exactly as CLI11 will convert the flag's value. Returns false if it is no number of this type.
+bool read_as_flag(const std::string& text, auto& number) {
+  try {
+    CLI::App().add_option("number")->add_result(text)->results(number);
+    return !text.empty();
+  } catch (const CLI::ConversionError&) {
+    return false;
+  }
+}
 
 }  // namespace
 
@@ -50,19 +61,19 @@ std::string check_hosts(const std::string& text) {
 
 std::string check_partitions(const std::string& text) {
   std::uint32_t count = 0;
-  if (CLI::detail::lexical_cast(text, count) && dht::is_valid_partition_count(count)) return "";
+  if (read_as_flag(text, count) && dht::is_valid_partition_count(count)) return "";
   return "the number of partitions must be a power of two from 1 to 16384";
 }
 
 std::string check_replicas(const std::string& text) {
   std::uint32_t copies = 0;
-  if (CLI::detail::lexical_cast(text, copies) && copies >= 1 && copies <= dht::kMostReplicas) return "";
+  if (read_as_flag(text, copies) && copies >= 1 && copies <= dht::kMostReplicas) return "";
   return fmt::format("the number of copies must be from 1 to {}, not '{}'", dht::kMostReplicas, text);
 }
 
 std::string check_lease(const std::string& text) {
   std::uint32_t milliseconds = 0;
-  if (CLI::detail::lexical_cast(text, milliseconds) && milliseconds >= dht::kShortestLeaseMs &&
+  if (read_as_flag(text, milliseconds) && milliseconds >= dht::kShortestLeaseMs &&
       milliseconds <= dht::kLongestLeaseMs) {
     return "";
   }
@@ -79,7 +90,7 @@ std::string check_move_rate(const std::string& text) {
 std::string check_scrub_interval(const std::string& text) {
   const double longest = std::chrono::duration<double>(kLongestScrubInterval).count();
   double seconds = 0;
-  if (CLI::detail::lexical_cast(text, seconds) && (seconds == 0 || (seconds >= 0.001 && seconds <= longest))) return "";
+  if (read_as_flag(text, seconds) && (seconds == 0 || (seconds >= 0.001 && seconds <= longest))) return "";
   return fmt::format("'{}' is neither 0 nor a time from 1ms to {}d, such as 12h or 30d", text,
                      kLongestScrubInterval.count());
 }
@@ -92,7 +103,7 @@ std::string check_scrub_rate(const std::string& text) {
 /// Also refuses "nan", because nan >= 0.001 is false.
 std::string check_seconds(const std::string& text) {
   double seconds = 0;
-  if (CLI::detail::lexical_cast(text, seconds) && seconds >= 0.001 && seconds <= kLongestSeconds) return "";
+  if (read_as_flag(text, seconds) && seconds >= 0.001 && seconds <= kLongestSeconds) return "";
   return fmt::format("'{}' is not a number of seconds from 0.001 to {}", text, kLongestSeconds);
 }
 
@@ -115,5 +126,13 @@ std::string check_audit_prefix(const std::string& text) {
 }
 
 std::string check_file_name(const std::string& text) { return text.empty() ? "the name of the file is empty" : ""; }
+
+std::vector<std::string> split_at_commas(const std::string& text) {
+  std::vector<std::string> items;
+  std::istringstream rest(text);
+  for (std::string item; std::getline(rest, item, ',');)
+    items.push_back(item);
+  return items;
+}
 
 }  // namespace dhtd

@@ -6,6 +6,7 @@
 #include <chrono>
 #include <optional>
 #include <string>
+#include <vector>
 
 namespace dhtd {
 
@@ -26,5 +27,7 @@ std::string check_audit_prefix(const std::string& text);
 
 /// Parses a time with its unit, such as "100ms".
 std::optional<std::chrono::microseconds> parse_time(const std::string& text);
+/// Ignores a comma at the end.
+std::vector<std::string> split_at_commas(const std::string& text);
 
 }  // namespace dhtd
