@@ -172,7 +172,6 @@ server_runtime_sources = files(
   'src/listener/socket_handle.cc',
   'src/listener/syn_filter.cc',
   'src/listener/turn_keeper.cc',
-  'src/listener/watched_socket.cc',
   'src/listener/worker.cc',
 )
 # What operators use, and the start and stop. No request for an entry passes here.

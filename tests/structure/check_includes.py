@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Checks that each part of the source includes only the parts that it may, and Asio only through its public headers.
+"""Checks that each part of the source includes only the parts that it may, and uses no internals of a dependency.
 
 Usage: check_includes.py SOURCE_ROOT
 
@@ -108,6 +108,8 @@ SUBFOLDERS = {
 }
 
 INCLUDE = re.compile(r'^\s*#\s*include\s*([<"])([^>"]+)[>"]', re.MULTILINE)
+# spdlog is not listed, because its documented interface for sinks has types in `spdlog::details`.
+INTERNALS = re.compile(r"\b(?:asio|CLI|fmt|nlohmann|simdjson)(?:(?:::|/)\w+)*?(?:::|/)(?:detail|impl|internal)\b")
 
 
 def part_of(path):
@@ -183,7 +185,10 @@ def violations(root):
             if part is None:
                 yield f"{path} is in no known part; name its place in {pathlib.Path(__file__).name}"
                 continue
-            for bracket, name in INCLUDE.findall(file.read_text(encoding="utf-8")):
+            text = file.read_text(encoding="utf-8")
+            for name in INTERNALS.findall(text):
+                yield f"{path} uses {name}: use only the public interface of a dependency"
+            for bracket, name in INCLUDE.findall(text):
                 target = target_of(bracket, name)
                 if target is not None and target not in allowed_for(path, part):
                     yield f"{path} includes {name}: {part} must not know {target}"

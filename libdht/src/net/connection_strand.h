@@ -1,63 +1,56 @@
-// ConnectionStrand: runs the handlers of one connection, one at a time. That takes a strand of Asio only on a program's
-// own io_context, which several threads may run.
+// ConnectionStrand: runs the handlers of one connection, one at a time. That takes a strand of Asio only on a loop
+// without a Poller, such as a program's own io_context, which several threads may run.
 //
-// Thread rule: call `read_some` and `after_poll` in one of these handlers, and the other methods from any thread.
+// Thread rule: any thread.
 #pragma once
 
-#include <cstddef>
-#include <system_error>
 #include <utility>
 
 #include <asio/any_io_executor.hpp>
 #include <asio/bind_executor.hpp>
 #include <asio/defer.hpp>
-#include <asio/ip/tcp.hpp>
 #include <asio/post.hpp>
 #include <asio/strand.hpp>
 
 #include <dht/function.h>
 
-#include "net/own_loop.h"
+#include "net/poller.h"
 
 namespace dht::net {
 
 class ConnectionStrand {
  public:
   explicit ConnectionStrand(const asio::any_io_executor& loop)
-      : turns_(LoopTurns::of(asio::query(loop, asio::execution::context))),
+      : poller_(Poller::of(asio::query(loop, asio::execution::context))),
         strand_(loop),
-        executor_(turns_ != nullptr ? loop : asio::any_io_executor(strand_)) {}
+        executor_(poller_ != nullptr ? loop : asio::any_io_executor(strand_)) {}
 
+  /// Null if the loop has none.
+  Poller* poller() const noexcept { return poller_; }
   /// For timers and other rare handlers.
   const asio::any_io_executor& executor() const noexcept { return executor_; }
 
   /// Runs `task` after the handlers that are ready now.
   template <typename Task>
   void at_end_of_turn(Task task) {
-    if (turns_ != nullptr) return turns_->at_end_of_turn(std::move(task));
+    if (poller_ != nullptr) return poller_->at_end_of_turn(std::move(task));
     asio::defer(strand_, std::move(task));
   }
 
   /// Runs `task` after the handlers that the next poll finds. A task that is posted only once would run before them.
   void after_poll(Function<void()> task) {
-    if (turns_ != nullptr) turns_->poll_next();
     asio::post(strand_.get_inner_executor(),
                [executor = executor_, task = std::move(task)]() mutable { asio::post(executor, std::move(task)); });
   }
 
-  /// Like `async_read_some`, but may report `would_block`. For `is_drained`, see LoopTurns::when_readable.
+  /// For the frequent operations of a socket of Asio. It is cheaper than binding `executor()`.
   template <typename Handler>
-  void read_some(asio::ip::tcp::socket& socket, asio::mutable_buffer buffer, bool is_drained, Handler handler) {
-    if (turns_ == nullptr) return socket.async_read_some(buffer, asio::bind_executor(strand_, std::move(handler)));
-    turns_->when_readable(socket, is_drained, [&socket, buffer, handler = std::move(handler)] {
-      std::error_code error;
-      const std::size_t count = socket.read_some(buffer, error);
-      handler(error, count);
-    });
+  auto bind(Handler handler) const {
+    return asio::bind_executor(strand_, std::move(handler));
   }
 
  private:
-  LoopTurns* const turns_;
+  Poller* const poller_;
   const asio::strand<asio::any_io_executor> strand_;
   const asio::any_io_executor executor_;
 };

@@ -16,6 +16,7 @@ dht_net_sources = files(
   'peer_listener.cc',
   'opened_connections.cc',
   'tcp_transport.cc',
+  'watched_socket.cc',
 )
 dht_net_lib = static_library('dht_net', dht_net_sources,
   include_directories: [dht_include, dht_src], dependencies: [fmt_dep, asio_dep])

@@ -1,142 +1,138 @@
-// The only file of the library that uses Asio's internals. Before you allow a newer version of Asio, compare its
-// `epoll_reactor` and `scheduler` with the comments here, and run unit_net with it.
 #include "net/own_loop.h"
 
-#include <asio/version.hpp>
+#include "net/poller.h"
 
-#if defined(ASIO_HAS_EPOLL) && !defined(ASIO_HAS_IO_URING_AS_DEFAULT) && ASIO_VERSION >= 102200 && ASIO_VERSION < 103700
+#ifdef __linux__
 
+#include <array>
+#include <cerrno>
 #include <cstddef>
 #include <cstdint>
-#include <memory>
-#include <system_error>
 #include <utility>
 #include <vector>
 
-#include <asio/detail/reactor.hpp>
-#include <asio/detail/reactor_op.hpp>
+#include <asio/posix/basic_stream_descriptor.hpp>
 #include <asio/post.hpp>
 #include <sys/epoll.h>
+
+#include "base/assert.h"
 
 namespace dht::net {
 namespace {
 
-using Reactor = asio::detail::reactor;
-using Registration = Reactor::descriptor_state;
-using LoopOperation = asio::detail::scheduler_operation;
-
-Registration*& registration_of(asio::ip::tcp::socket& socket);
-std::uint32_t& wanted_events(Registration& registration);
-std::uint32_t latest_events(Registration& registration);
-
-/// Defines the three functions above. Asio has no interface for EPOLLRDHUP, but an explicit instantiation may name
-/// private members.
-template <auto Implementation, auto Wanted, auto Latest>
-struct ReactorAccess {
-  friend Registration*& registration_of(asio::ip::tcp::socket& socket) {
-    return (socket.*Implementation).get_implementation().reactor_data_;
-  }
-  friend std::uint32_t& wanted_events(Registration& registration) { return registration.*Wanted; }
-  friend std::uint32_t latest_events(Registration& registration) {
-    return ((LoopOperation&)registration).*Latest;  // only this form of cast reaches a private base
-  }
-};
-template struct ReactorAccess<&asio::basic_socket<asio::ip::tcp>::impl_, &Registration::registered_events_,
-                              &LoopOperation::task_result_>;
-
-/// Waits in the reactor, which owns it. The reactor may try an operation at once, and then tries it at each event.
-class InputWait final : public asio::detail::reactor_op {
- public:
-  InputWait(bool refuses_first_try, Function<void()>&& handler)
-      : reactor_op(std::error_code(), &on_try, &on_completion),
-        refuses_try_(refuses_first_try),
-        handler_(std::move(handler)) {}
-
- private:
-  static status on_try(reactor_op* self) {
-    return std::exchange(static_cast<InputWait*>(self)->refuses_try_, false) ? not_done : done;
-  }
-  /// `loop` is null if the loop is being destroyed.
-  static void on_completion(void* loop, LoopOperation* self, const std::error_code& /*error*/, std::size_t /*count*/) {
-    const std::unique_ptr<InputWait> wait(static_cast<InputWait*>(self));
-    if (loop != nullptr) wait->handler_();
-  }
-
-  bool refuses_try_;
-  Function<void()> handler_;
-};
-
-/// Takes the place of Asio's reactor, whose key it inherits.
-class TurnReactor final : public Reactor, public LoopTurns {
- public:
-  explicit TurnReactor(asio::execution_context& loop) : Reactor(loop), loop_(static_cast<asio::io_context&>(loop)) {}
-
-  void at_end_of_turn(Function<void()> task) override {
-    if (!loop_.get_executor().running_in_this_thread()) return asio::post(loop_, std::move(task));
-    waiting_.push_back(std::move(task));
-  }
-
-  void poll_next() noexcept override { is_idle_ = false; }
-
-  /// Events are edge-triggered, and one event may stand for the last bytes and for the end of the connection. So a
-  /// short read proves that nothing is left only if the latest event has reported no more than bytes.
-  void when_readable(asio::ip::tcp::socket& socket, bool is_drained, Function<void()> handler) override {
-    constexpr std::uint32_t kBeyondBytes = EPOLLRDHUP | EPOLLHUP | EPOLLERR;
-    Registration*& registration = registration_of(socket);
-    if (registration == nullptr) return asio::post(loop_, std::move(handler));  // the socket is closed
-    // If the reactor does not try at once, it passes the wanted events to the kernel, which reports the present state.
-    const bool tries_at_once = (wanted_events(*registration) & EPOLLRDHUP) != 0;
-    wanted_events(*registration) |= EPOLLRDHUP;
-    const bool refuses = tries_at_once && is_drained && (latest_events(*registration) & kBeyondBytes) == 0;
-    start_op(read_op, socket.native_handle(), registration,
-             std::make_unique<InputWait>(refuses, std::move(handler)).release(), false, tries_at_once);
-  }
-
- private:
-  /// Called between two turns, without a lock. `timeout_us` is zero if handlers are ready. Handlers that this thread
-  /// posts meanwhile go into `ready`.
-  void run(long timeout_us, asio::detail::op_queue<LoopOperation>& ready) override {
-    running_.swap(waiting_);
-    for (Function<void()>& task : running_)
-      task();
-    running_.clear();
-    const bool is_idle = timeout_us != 0 && ready.empty() && waiting_.empty();
-    const bool was_idle = std::exchange(is_idle_, is_idle);
-    if (is_idle || !was_idle) Reactor::run(is_idle ? timeout_us : 0, ready);
-  }
-
-  void shutdown() override {
-    Reactor::shutdown();
-    waiting_.clear();
-    running_.clear();
-  }
-
-  asio::io_context& loop_;
-  std::vector<Function<void()>> waiting_;
-  std::vector<Function<void()>> running_;
-  bool is_idle_ = false;  ///< no work was ready before the latest poll
-};
-
-/// Only a loop with a TurnReactor has this service.
-class OwnLoopMark final : public asio::execution_context::service {
+class EpollPoller final : public asio::execution_context::service, public Poller {
  public:
   static inline asio::execution_context::id id;
 
-  explicit OwnLoopMark(asio::execution_context& loop) : service(loop) {}
+  explicit EpollPoller(asio::execution_context& loop) : service(loop), epoll_(static_cast<asio::io_context&>(loop)) {
+    const int handle = ::epoll_create1(EPOLL_CLOEXEC);
+    if (handle < 0) throw std::system_error(errno, asio::error::get_system_category(), "epoll");
+    epoll_.assign(handle);
+  }
+
+  void at_end_of_turn(Function<void()> task) override {
+    const auto loop = epoll_.get_executor();
+    if (!loop.running_in_this_thread() || !takes_tasks_) return asio::post(loop, std::move(task));
+    tasks_.push_back(std::move(task));
+  }
+
+  Position add(int handle, Function<void()> on_readable, std::error_code& error) override {
+    const auto watch = watches_.insert(watches_.end(), {handle, false, std::move(on_readable), {}});
+    error = control(EPOLL_CTL_ADD, *watch, kInputEvents);
+    if (error) return watches_.erase(watch);
+    await_events();
+    return watch;
+  }
+
+  /// The kernel then reports the socket's present state, so room that has appeared since the last write is not missed.
+  void wait_writable(Position watch, Function<void()> on_writable) override {
+    watch->on_writable = std::move(on_writable);
+    const std::error_code error = control(EPOLL_CTL_MOD, *watch, kInputEvents | EPOLLOUT);
+    DHT_ASSERT(!error);
+  }
+
+  void remove(Position watch) override {
+    // Closing is not enough, because a forked child may share the socket.
+    ::epoll_ctl(epoll_.native_handle(), EPOLL_CTL_DEL, watch->handle, nullptr);
+    watch->handle = -1;
+    // The watch must outlive this turn: its handler may be running, and a later event may point to it.
+    std::list<Watch> removed;
+    removed.splice(removed.end(), watches_, watch);
+    at_end_of_turn([removed = std::move(removed)] {});
+    if (watches_.empty()) epoll_.cancel();
+  }
 
  private:
-  void shutdown() override {}
+  static constexpr std::uint32_t kInputEvents = EPOLLIN | EPOLLRDHUP | EPOLLET;
+  static constexpr std::uint32_t kFailureEvents = EPOLLHUP | EPOLLERR;
+  /// Further events stay in the kernel until timers and posted tasks have run.
+  static constexpr int kEventsInTurn = 128;
+
+  std::error_code control(int operation, Watch& watch, std::uint32_t events) {
+    epoll_event event{.events = events, .data = {.ptr = &watch}};
+    if (::epoll_ctl(epoll_.native_handle(), operation, watch.handle, &event) == 0) return {};
+    return {errno, asio::error::get_system_category()};
+  }
+
+  void await_events() {
+    if (watches_.empty() || std::exchange(is_active_, true)) return;
+    epoll_.async_wait(asio::posix::descriptor_base::wait_read, [this](std::error_code /*cancelled*/) {
+      run_turn();
+      is_active_ = false;
+      await_events();
+    });
+  }
+
+  /// Tasks run in two passes, because a server's step queues frames. Further tasks are posted, so a turn always ends.
+  void run_turn() {
+    takes_tasks_ = true;
+    const int count = ::epoll_wait(epoll_.native_handle(), events_.data(), kEventsInTurn, 0);
+    for (std::size_t i = 0; std::cmp_less(i, count); ++i)
+      dispatch(*static_cast<Watch*>(events_[i].data.ptr), events_[i].events);
+    run_tasks();
+    takes_tasks_ = false;
+    run_tasks();
+  }
+
+  static void dispatch(Watch& watch, std::uint32_t events) {
+    const auto has = [&](std::uint32_t wanted) {
+      return watch.handle >= 0 && (events & (wanted | kFailureEvents)) != 0;
+    };
+    if (has(EPOLLRDHUP)) watch.has_peer_closed = true;
+    if (has(EPOLLIN)) watch.on_readable();
+    if (has(EPOLLOUT) && watch.on_writable) std::exchange(watch.on_writable, {})();
+  }
+
+  void run_tasks() {
+    running_.swap(tasks_);
+    for (Function<void()>& task : running_)
+      task();
+    running_.clear();
+  }
+
+  /// A handler may own its socket, whose destructor changes `watches_`. So the handlers leave that list first.
+  void shutdown() override {
+    std::vector<Watch> handlers;
+    handlers.reserve(watches_.size());
+    for (Watch& watch : watches_)
+      handlers.push_back({.on_readable = std::move(watch.on_readable), .on_writable = std::move(watch.on_writable)});
+  }
+
+  asio::posix::basic_stream_descriptor<asio::io_context::executor_type> epoll_;
+  std::list<Watch> watches_;
+  std::array<epoll_event, kEventsInTurn> events_{};
+  std::vector<Function<void()>> tasks_;
+  std::vector<Function<void()>> running_;
+  bool is_active_ = false;  ///< a turn runs, or Asio waits for the next one
+  bool takes_tasks_ = false;
 };
 
 }  // namespace
 
-OwnLoop::OwnLoop() : io_context(1) {
-  asio::make_service<TurnReactor>(*this).init_task();
-  asio::make_service<OwnLoopMark>(*this);
-}
+OwnLoop::OwnLoop() : io_context(1) { asio::make_service<EpollPoller>(*this); }
 
-LoopTurns* LoopTurns::of(asio::execution_context& loop) {
-  return asio::has_service<OwnLoopMark>(loop) ? &static_cast<TurnReactor&>(asio::use_service<Reactor>(loop)) : nullptr;
+Poller* Poller::of(asio::execution_context& loop) {
+  return asio::has_service<EpollPoller>(loop) ? &asio::use_service<EpollPoller>(loop) : nullptr;
 }
 
 }  // namespace dht::net
@@ -147,7 +143,7 @@ namespace dht::net {
 
 OwnLoop::OwnLoop() : io_context(1) {}
 
-LoopTurns* LoopTurns::of(asio::execution_context& /*loop*/) { return nullptr; }
+Poller* Poller::of(asio::execution_context& /*loop*/) { return nullptr; }
 
 }  // namespace dht::net
 

@@ -5,7 +5,6 @@
 
 #include <asio/buffer.hpp>
 #include <asio/post.hpp>
-#include <asio/write.hpp>
 #include <sys/socket.h>
 
 #include "net/descriptors.h"
@@ -19,6 +18,8 @@ constexpr std::size_t kQueueParts = 4;
 /// The nodes of a cluster do not get a new secret at the same moment, so one failed check does not end a connection.
 constexpr unsigned kMostFailedSecretChecks = 2;
 constexpr char kTlsAlert = 0x15;
+/// After this much output the other handlers of the loop run.
+constexpr std::size_t kWrittenInOneTask = 64 * 1024;
 
 }  // namespace
 
@@ -82,10 +83,24 @@ void PeerConnection::sever() {
 
 void PeerConnection::connected() {
   set_peer_socket_options(socket_, context_->options().dead_peer_timeout);
+  const int handle = socket_.native_handle();
+  if (Poller* const poller = strand_.poller()) watch_socket(*poller);
   std::error_code ignored;  // a broken socket reports its error at the first read
-  socket_.non_blocking(true, ignored);
+  if (!watched_) socket_.non_blocking(true, ignored);
   std::lock_guard lock(mutex_);
-  severable_handle_ = socket_.native_handle();
+  if (watched_ || socket_.is_open()) severable_handle_ = handle;
+}
+
+/// If the poller cannot watch the socket, the socket goes back to Asio.
+void PeerConnection::watch_socket(Poller& poller) {
+  std::error_code error;
+  watched_.emplace(poller, socket_.release(error));
+  error = watched_->watch([this, self = shared_from_this()] {
+    if (std::exchange(awaits_input_, false)) read_watched();
+  });
+  if (!error) return;
+  socket_ = watched_->release(socket_.get_executor());
+  watched_.reset();
 }
 
 void PeerConnection::take_input(bool is_drained) {
@@ -100,9 +115,22 @@ void PeerConnection::take_input_later() {
 
 void PeerConnection::read(bool is_drained) {
   read_space_ = input_.space();
-  strand_.read_some(
-      socket_, asio::buffer(read_space_.data(), read_space_.size()), is_drained,
-      [self = shared_from_this()](std::error_code error, std::size_t count) { self->on_read(error, count); });
+  if (!watched_) {
+    return socket_.async_read_some(asio::buffer(read_space_.data(), read_space_.size()),
+                                   strand_.bind([self = shared_from_this()](std::error_code error, std::size_t count) {
+                                     self->on_read(error, count);
+                                   }));
+  }
+  // One event may stand for the last bytes and for the end of the input.
+  awaits_input_ = is_drained && !watched_->has_peer_closed();
+  if (!awaits_input_) asio::post(strand(), [self = shared_from_this()] { self->read_watched(); });
+}
+
+void PeerConnection::read_watched() {
+  if (!watched_) return;
+  std::error_code error;
+  const std::size_t count = watched_->read_some(read_space_, error);
+  on_read(error, count);
 }
 
 void PeerConnection::on_read(std::error_code error, std::size_t count) {
@@ -221,26 +249,26 @@ void PeerConnection::flush() {
 
 /// Usually there is one chunk, and the socket takes all of it at once.
 void PeerConnection::write_output() {
-  if (writing_.size() > 1) return write_rest();
-  std::string& chunk = writing_.front();
-  std::error_code error;
-  const std::size_t count = socket_.write_some(asio::buffer(chunk), error);
-  if (error && error != asio::error::would_block) return write_failed(error);
-  if (count == chunk.size()) return on_written();
-  chunk.erase(0, count);
-  write_rest();
-}
-
-void PeerConnection::write_rest() {
-  std::vector<asio::const_buffer> buffers;
-  buffers.reserve(writing_.size());
-  for (const std::string& chunk : writing_)
-    buffers.push_back(asio::buffer(chunk));
-  asio::async_write(socket_, std::move(buffers),
-                    on_strand([this, self = shared_from_this()](std::error_code error, std::size_t) {
-                      if (ended_) return;
-                      error ? write_failed(error) : on_written();
-                    }));
+  const auto resume = [this] {
+    return [self = shared_from_this()](std::error_code /*reported_by_the_write*/ = {}) {
+      if (!self->ended_) self->write_output();
+    };
+  };
+  for (std::size_t total = 0; written_chunks_ < writing_.size(); ++written_chunks_) {
+    if (total >= kWrittenInOneTask) return asio::post(strand(), resume());
+    std::string& chunk = writing_[written_chunks_];
+    std::error_code error;
+    const std::size_t count =
+        watched_ ? watched_->write_some(chunk, error) : socket_.write_some(asio::buffer(chunk), error);
+    if (error && error != asio::error::would_block) return write_failed(error);
+    total += count;
+    if (count == chunk.size()) continue;
+    chunk.erase(0, count);
+    if (watched_) return watched_->wait_writable(resume());
+    return socket_.async_wait(asio::socket_base::wait_write, strand_.bind(resume()));
+  }
+  written_chunks_ = 0;
+  on_written();
 }
 
 void PeerConnection::on_written() {
@@ -301,8 +329,8 @@ void PeerConnection::limit_closing() {
 /// Call this when everything is sent. Ends only the sending direction. The socket stays open until the peer closes the
 /// connection: closing a socket with unread bytes would reset the connection, and the last bytes sent could be lost.
 void PeerConnection::finish_sending() {
-  std::error_code ignored;
-  socket_.shutdown(asio::ip::tcp::socket::shutdown_send, ignored);
+  std::lock_guard lock(mutex_);
+  if (severable_handle_ >= 0) ::shutdown(severable_handle_, SHUT_WR);
 }
 
 void PeerConnection::set_deadline(Milliseconds after, std::error_code reason, LogLevel level, std::string why) {
@@ -332,6 +360,8 @@ void PeerConnection::end(std::error_code reason, LogLevel level, std::string_vie
 std::pair<asio::ip::tcp::socket, std::unique_ptr<TlsSession>> PeerConnection::release() {
   std::lock_guard lock(mutex_);
   severable_handle_ = -1;
+  if (watched_) socket_ = watched_->release(socket_.get_executor());
+  watched_.reset();
   return {std::move(socket_), std::move(tls_)};
 }
 
@@ -340,6 +370,7 @@ void PeerConnection::close_socket() {
     std::lock_guard lock(mutex_);
     severable_handle_ = -1;
   }
+  watched_.reset();
   net::close_socket(socket_);
 }
 

@@ -35,6 +35,7 @@
 #include "net/secret_proof.h"
 #include "net/send_queue.h"
 #include "net/transport_context.h"
+#include "net/watched_socket.h"
 #include "wire/fragment.h"
 #include "wire/frame.h"
 #include "wire/handshake.h"
@@ -113,7 +114,7 @@ class PeerConnection : public std::enable_shared_from_this<PeerConnection> {
   void close_socket();
   /// Gives up the socket and its TLS session. Nothing may be read or written at this moment.
   std::pair<asio::ip::tcp::socket, std::unique_ptr<TlsSession>> release();
-  /// Reads when there is input. For `is_drained`, see LoopTurns::when_readable.
+  /// Reads when there is input. Pass `is_drained` only if this handler has just read less than it asked for.
   void read(bool is_drained = false);
   /// Parses the bytes that were already received, and then reads more.
   void take_input(bool is_drained = false);
@@ -146,18 +147,20 @@ class PeerConnection : public std::enable_shared_from_this<PeerConnection> {
   const TransportContext& context() const noexcept { return *context_; }
   const PeerSecurity& security() const noexcept { return context_->options().security; }
   const asio::any_io_executor& strand() const noexcept { return strand_.executor(); }
+  /// Use this only before `connected`.
   asio::ip::tcp::socket& socket() noexcept { return socket_; }
   ReadBuffer& input() noexcept { return input_; }
 
  private:
   Queued enqueue_long(Frame message, Lane lane);
+  void watch_socket(Poller& poller);
+  void read_watched();
   void on_read(std::error_code error, std::size_t count);
   void take_input_later();
   void request_flush();  // call this under the mutex
   void flush();
   bool collect_output();
   void write_output();
-  void write_rest();
   void on_written();
   void write_failed(std::error_code error);
   void encrypt_output();
@@ -167,6 +170,8 @@ class PeerConnection : public std::enable_shared_from_this<PeerConnection> {
 
   const std::shared_ptr<TransportContext> context_;
   asio::ip::tcp::socket socket_;
+  std::optional<WatchedSocket> watched_;  ///< replaces `socket_` while it is connected, if the loop has a Poller
+  bool awaits_input_ = false;             ///< the next event of `watched_` starts a read
   ConnectionStrand strand_;
   asio::steady_timer deadline_;
   std::uint64_t deadline_number_ = 0;  ///< number of the latest deadline; time-outs of older ones are ignored
@@ -179,6 +184,7 @@ class PeerConnection : public std::enable_shared_from_this<PeerConnection> {
   ReceivedFrames batch_;
   wire::Reassembly reassembly_;
   std::vector<std::string> writing_;
+  std::size_t written_chunks_ = 0;  ///< of `writing_`
   bool ended_ = false;
   std::atomic<bool> closing_ = false;
   std::atomic<std::size_t> queued_bytes_ = 0;  ///< `queue_.size()`, for readers without the mutex

@@ -19,8 +19,8 @@ TEST_CASE("table files get the descriptors that no connection needs") {
   const auto table_files = [](std::size_t limit, std::size_t max_connections) {
     return divide_descriptors(limit, {.is_durable = true, .max_connections = max_connections})->table_files;
   };
-  CHECK(table_files(65'536, 10'000) == 49'454);
-  CHECK(table_files(16'384, 1000) == 9302);
+  CHECK(table_files(65'536, 10'000) == 49'453);
+  CHECK(table_files(16'384, 1000) == 9301);
   CHECK(table_files(1'000'000'000, 10'000) == 65'536);
 }
 

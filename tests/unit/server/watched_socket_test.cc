@@ -1,5 +1,5 @@
 // WatchedSocket on loopback. The loop runs in the test's own thread until the expected event has happened.
-#include "listener/watched_socket.h"
+#include "net/watched_socket.h"
 
 #include <array>
 #include <chrono>
@@ -17,10 +17,14 @@
 
 #include <dht/asio.h>
 
+#include "listener/socket_handle.h"
+#include "net/own_loop.h"
+
 namespace dhtd::listener {
 namespace {
 
 using asio::ip::tcp;
+using dht::net::WatchedSocket;
 using namespace std::chrono_literals;
 
 /// A watched socket, its peer, and the number of times that the handler was called.
@@ -28,7 +32,8 @@ struct Watched {
   Watched() {
     tcp::acceptor acceptor(loop, {asio::ip::address_v4::loopback(), 0});
     peer.connect(acceptor.local_endpoint());
-    socket = std::make_unique<WatchedSocket>(loop, SocketHandle::accept(acceptor, error));
+    socket =
+        std::make_unique<WatchedSocket>(*dht::net::Poller::of(loop), SocketHandle::accept(acceptor, error).release());
     REQUIRE_FALSE(error);
   }
   Watched(const Watched&) = delete;
@@ -63,7 +68,7 @@ struct Watched {
     loop.poll();
   }
 
-  asio::io_context loop;
+  dht::net::OwnLoop loop;
   tcp::socket peer{loop};
   std::unique_ptr<WatchedSocket> socket;
   std::shared_ptr<int> handler_alive = std::make_shared<int>();
@@ -183,7 +188,7 @@ TEST_CASE("a released socket is an ordinary one, and still has the bytes that we
   Watched watched;
   watched.watch();
   watched.send("for the next owner");
-  tcp::socket released = watched.socket->release();
+  tcp::socket released = watched.socket->release(watched.loop.get_executor());
   std::string taken(18, ' ');
   asio::read(released, asio::buffer(taken));
   CHECK(taken == "for the next owner");

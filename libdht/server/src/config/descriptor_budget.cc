@@ -14,7 +14,7 @@ namespace {
 /// Descriptors for standard input and output, signals, the main thread's loop, and name look-ups.
 constexpr std::size_t kProcess = 20;
 /// Descriptors of one thread's event loop.
-constexpr std::size_t kEachLoop = 3;
+constexpr std::size_t kEachLoop = 4;
 /// Listening sockets of one thread on one port: one for each address of `--host`.
 constexpr std::size_t kEachPort = 3;
 /// Connections beyond those of clients. They serve operators and other members even if clients use all their

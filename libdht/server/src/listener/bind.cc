@@ -1,6 +1,7 @@
 #include "listener/bind.h"
 
 #include <algorithm>
+#include <cerrno>
 #include <sstream>
 #include <system_error>
 #include <utility>
@@ -15,7 +16,6 @@ namespace dhtd::listener {
 namespace {
 
 using asio::ip::tcp;
-using ReusePort = asio::detail::socket_option::boolean<SOL_SOCKET, SO_REUSEPORT>;
 
 constexpr int kBacklog = 4096;
 /// How many free ports `bind_all` tries. A port that is free on the first address may be in use on another address.
@@ -52,13 +52,18 @@ tcp::acceptor listen_on(asio::io_context& loop, const tcp::endpoint& endpoint, b
   const auto step = [&error](auto&& action) {
     if (!error) action();
   };
+  const auto reuse_port = [&] {
+    constexpr int kOn = 1;
+    if (::setsockopt(acceptor.native_handle(), SOL_SOCKET, SO_REUSEPORT, &kOn, sizeof kOn) != 0)
+      error = {errno, asio::error::get_system_category()};
+  };
   dht::net::open_socket(acceptor, endpoint.protocol(), error);
   step([&] { acceptor.set_option(tcp::acceptor::reuse_address(true), error); });
   if (endpoint.address().is_v6()) step([&] { acceptor.set_option(asio::ip::v6_only(only_v6), error); });
-  if (shared) step([&] { acceptor.set_option(ReusePort(true), error); });
+  if (shared) step(reuse_port);
   step([&] { acceptor.bind(endpoint, error); });
   step([&] { acceptor.listen(kBacklog, error); });
-  if (!shared) step([&] { acceptor.set_option(ReusePort(true), error); });
+  if (!shared) step(reuse_port);
   return acceptor;
 }
 

@@ -13,14 +13,15 @@
 
 #include <dht/security.h>
 
-#include "listener/watched_socket.h"
+#include "net/watched_socket.h"
 
 namespace dhtd::listener {
 
 class ClientStream {
  public:
   /// `context` is null if the node has no certificate.
-  ClientStream(WatchedSocket& socket, const dht::TlsContext* context) noexcept : socket_(socket), context_(context) {}
+  ClientStream(dht::net::WatchedSocket& socket, const dht::TlsContext* context) noexcept
+      : socket_(socket), context_(context) {}
 
   struct ReadResult {
     std::size_t bytes = 0;    ///< with TLS this may be zero without an error
@@ -48,7 +49,7 @@ class ClientStream {
   ReadResult take_plaintext(std::span<char> into, bool has_socket_more);
   std::error_code send_ciphertext();
 
-  WatchedSocket& socket_;
+  dht::net::WatchedSocket& socket_;
   const dht::TlsContext* context_;  ///< null after the first byte
   std::unique_ptr<dht::TlsSession> tls_;
   std::string plaintext_;

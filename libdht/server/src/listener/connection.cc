@@ -20,7 +20,7 @@ Connection::Connection(SocketHandle socket, Worker& worker, std::span<const std:
       client_(std::make_shared<activity::Client>(worker.recorder(), login_.account(), login_.origin().address,
                                                  socket.remote().port())),
       memory_(worker.memory(), worker.access().audit()),
-      socket_(worker.loop(), std::move(socket)),
+      socket_(worker.poller(), socket.release()),
       stream_(socket_, worker.options().tls.get()),
       protocol_(protocols.front().get()),
       other_protocols_(protocols.subspan(1)),
@@ -144,10 +144,7 @@ void Connection::read_more() {
 /// Notes the end of a TLS handshake, and decides whether the connection must read again.
 void Connection::received(const ClientStream::ReadResult& result) {
   if (stream_.tls() != nullptr && !login_.origin().has_tls && !stream_.may_shake_hands()) login_.note_tls();
-  const bool is_careful = careful_reads_ > 0;
-  if (is_careful) --careful_reads_;
-  readable_ = result.has_more || (!result.error && is_careful);
-  end_may_hide_ = !result.error && !readable_;
+  readable_ = result.has_more || (!result.error && socket_.has_peer_closed());
 }
 
 /// Parses `bytes` and handles the requests immediately.
@@ -313,7 +310,7 @@ void Connection::hand_over() {
   leave_worker();
   std::string input = std::exchange(leftover_, {}).substr(leftover_taken_);
   std::unique_ptr<dht::TlsSession> tls = stream_.release_tls(input);
-  worker_.upgraded(socket_.release(), input, std::move(tls));
+  worker_.upgraded(socket_.release(worker_.loop().get_executor()), input, std::move(tls));
 }
 
 void Connection::leave_worker() {
@@ -415,13 +412,8 @@ void Connection::sweep() {
   client_->use(login_.account());
   client_->report();
   // A connection that takes no input does not see the end of its input.
-  if (session_->has_waiting_read() && !session_->wants_input() && socket_.has_client_closed())
+  if (session_->has_waiting_read() && !session_->wants_input() && socket_.has_peer_closed())
     session_->end_waiting_reads();
-  if (std::exchange(end_may_hide_, false)) {
-    careful_reads_ = 1;
-    readable_ = true;
-    join_round();
-  }
   // A session that took no input for lack of memory is not told when other connections free theirs.
   if ((readable_ || !leftover_.empty()) && !input_ended_ && session_->wants_input()) join_round();
   const Timeouts& timeouts = worker_.options().timeouts;

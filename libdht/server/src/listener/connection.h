@@ -2,9 +2,8 @@
 // takes answers from other threads, and closes the socket without losing an answer.
 //
 // Each connection has a small buffer for input. All connections of a worker share a large buffer for longer input. A
-// read that does not fill its buffer has taken all input, so the connection does not read again. But such a read cannot
-// see that the client has closed its side. To detect this, a new connection reads until no input is left. Later, each
-// `sweep` reads once more.
+// read that does not fill its buffer has taken all input, so the connection does not read again, unless the client has
+// closed its side.
 //
 // If the client has announced its last request, the socket is closed after the answer. Any other connection lingers at
 // its end: it shuts down its sending side, and discards input until the client closes its side. Closing a socket with
@@ -29,8 +28,9 @@
 #include "listener/progress_timeout.h"
 #include "listener/protocol.h"
 #include "listener/round_pacer.h"
+#include "listener/socket_handle.h"
 #include "listener/turn_keeper.h"
-#include "listener/watched_socket.h"
+#include "net/watched_socket.h"
 
 namespace dhtd::listener {
 
@@ -105,9 +105,6 @@ class Connection final : public SessionHost, public TurnAccount, private activit
   static constexpr std::size_t kReadInOneRound = 16 * 1024;
   /// After this much output a connection begins no further request until the others had their turn.
   static constexpr std::size_t kWrittenInOneRound = 256 * 1024;
-  /// How many of a connection's first reads are followed by another read, even if the buffer was not full. The extra
-  /// read detects a client that sends all its requests, closes its side and waits for the answers.
-  static constexpr unsigned kCarefulReads = 8;
 
   std::shared_ptr<Connection> shared() { return {shared_from_this(), this}; }
   State state() const noexcept override { return {stream_.moved_bytes(), total_cpu(), session_->has_subscription()}; }
@@ -146,7 +143,7 @@ class Connection final : public SessionHost, public TurnAccount, private activit
   std::chrono::steady_clock::time_point unauthenticated_since_;
   MemoryShare memory_;
   HoardingDetector hoarding_;
-  WatchedSocket socket_;
+  dht::net::WatchedSocket socket_;
   ClientStream stream_;
   Protocol* protocol_;
   const std::span<const std::unique_ptr<Protocol>> other_protocols_;
@@ -161,10 +158,8 @@ class Connection final : public SessionHost, public TurnAccount, private activit
   std::size_t leftover_taken_ = 0;  ///< bytes at the front of `leftover_` that the session has taken
   bool open_ = true;
   bool is_client_ = false;
-  bool readable_ = false;      ///< there may be unread input, which the socket does not report again
-  bool in_round_ = false;      ///< the worker will call `receive` in its next round
-  bool end_may_hide_ = false;  ///< the last read may have missed the end of the input
-  unsigned careful_reads_ = kCarefulReads;
+  bool readable_ = false;  ///< there may be unread input, which the socket does not report again
+  bool in_round_ = false;  ///< the worker will call `receive` in its next round
   bool awaiting_writable_ = false;
   bool advancing_ = false;
   bool is_in_step_ = false;

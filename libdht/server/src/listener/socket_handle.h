@@ -1,7 +1,7 @@
 // SocketHandle: owns a connected TCP socket that no event loop watches yet. The socket is non-blocking.
 //
 // SocketHandle saves system calls. The socket is non-blocking from the start, and only WatchedSocket registers it with
-// the reactor. An acceptor of Asio needs an extra system call for each of these two steps.
+// the poller. An acceptor of Asio needs an extra system call for each of these two steps.
 //
 // Thread rule: use one object from one thread at a time.
 #pragma once

@@ -13,6 +13,7 @@
 #include <netinet/tcp.h>
 #include <sys/socket.h>
 
+#include "base/assert.h"
 #include "listener/connection.h"
 #include "listener/syn_filter.h"
 #include "net/descriptors.h"
@@ -64,6 +65,7 @@ Worker::Worker(asio::io_context& loop, SharedWorkerState& service)
       read_buffer_(kReadBuffer),
       sweep_timer_(loop),
       farewell_(loop) {
+  DHT_ASSERT(poller_ != nullptr);
   service_.accepting_workers.fetch_add(1, std::memory_order_relaxed);
 }
 
@@ -95,7 +97,7 @@ void Worker::start() {
 
 /// The next step runs after the handlers that are ready now, so that their connections can join it, too.
 void Worker::join_round(Connection& connection) {
-  if (!std::exchange(is_serving_, true)) schedule_step();
+  if (!std::exchange(is_serving_, true)) poller_->at_end_of_turn([this] { run_step(); });
   if (connection.may_shake_hands()) return handshakes_.push_back(&connection);
   const dht::base::Tenant tenant = connection.flow().tenant;
   const std::chrono::nanoseconds cost = connection.has_had_turn() ? connection.expected() : kFirstTurnCost;
@@ -103,14 +105,10 @@ void Worker::join_round(Connection& connection) {
   waiting_.push(&connection, tenant, cost.count(), is_guess);
 }
 
-void Worker::schedule_step() {
-  asio::post(loop_, [this] { run_step(); });
-}
-
 /// The loop polls the sockets before it runs a posted task, but runs the sockets' handlers after that task. So only the
 /// second task finds the connections whose input has arrived until now.
 void Worker::schedule_step_after_poll() {
-  asio::post(loop_, [this] { schedule_step(); });
+  asio::post(loop_, [this] { asio::post(loop_, [this] { run_step(); }); });
 }
 
 void Worker::choose_step() {

@@ -47,7 +47,7 @@
 #include "listener/round_pacer.h"
 #include "listener/socket_handle.h"
 #include "listener/turn_keeper.h"
-#include "listener/watched_socket.h"
+#include "net/poller.h"
 
 namespace dhtd::listener {
 
@@ -99,6 +99,7 @@ class Worker {
  public:
   using Protocols = std::vector<std::unique_ptr<Protocol>>;
 
+  /// `loop` must be a dht::net::OwnLoop.
   Worker(asio::io_context& loop, SharedWorkerState& service);
   ~Worker();
   Worker(const Worker&) = delete;
@@ -115,6 +116,7 @@ class Worker {
   void stop_taking_requests();
 
   asio::io_context& loop() noexcept { return loop_; }
+  dht::net::Poller& poller() noexcept { return *poller_; }
   bool has_connections() const noexcept { return !connections_.empty(); }
   bool runs_here() const noexcept { return loop_.get_executor().running_in_this_thread(); }
   const ListenerOptions& options() const noexcept { return service_.options; }
@@ -156,7 +158,6 @@ class Worker {
     std::optional<SocketHandle> accepted;  ///< an accepted connection that waits because there are too many connections
   };
 
-  void schedule_step();
   void schedule_step_after_poll();
   void run_step();
   void choose_step();
@@ -179,6 +180,7 @@ class Worker {
   void log(dht::base::LogBudget& budget, dht::LogLevel level, std::string line) const;
 
   asio::io_context& loop_;
+  dht::net::Poller* const poller_ = dht::net::Poller::of(loop_);
   SharedWorkerState& service_;
   const std::shared_ptr<activity::Recorder> recorder_ = service_.activity.add_recorder();
   std::list<Protocols> protocols_;  ///< one item for each port

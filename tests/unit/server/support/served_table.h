@@ -18,6 +18,7 @@
 #include "http/http_protocol.h"
 #include "listener/bind.h"
 #include "listener/listener.h"
+#include "net/own_loop.h"
 #include "routes/http_router.h"
 #include "support/held_table.h"
 #include "support/server_double.h"
@@ -69,8 +70,8 @@ struct Served {
   }
 
   activity::Activity activity{{.now = [] { return dht::Instant{}; }, .wall_ms = [] { return std::int64_t{0}; }}};
-  asio::io_context loop;
-  asio::io_context second_loop;
+  dht::net::OwnLoop loop;
+  dht::net::OwnLoop second_loop;
   std::unique_ptr<dhtd::listener::Listener> listener;  // outlives the table, which may still answer
   std::uint16_t port = 0;
   http::Limits limits;
