@@ -33,6 +33,7 @@ constexpr Rule kStopping{Kind::answer, "this node is stopping and joins no clust
 constexpr Rule kJoining{Kind::answer, "this node is joining a cluster; wait until that is done, then leave"};
 constexpr Rule kLeaving{Kind::answer, "this node is leaving its cluster; wait until that is done, then join"};
 constexpr Rule kDraining{Kind::answer, "this node is handing over, to be restarted; wait until that is done"};
+constexpr Rule kDrained{Kind::answer, "this node has handed over, to be restarted; restart it, then leave"};
 constexpr Rule kMoving{Kind::answer, "a join or leave is under way; nothing was changed. Wait until it has ended"};
 constexpr Rule kNoMember{
     Kind::answer, "this node is not a member of its cluster; recover the cluster at another node; nothing was changed"};
@@ -117,6 +118,8 @@ Lifecycle::Decision Lifecycle::request(MemberRequest request, Circumstances circ
   if (rule.kind == Kind::share && circumstances.names_other_peers) rule = kOtherJoin;
   if (rule.kind == Kind::run || rule.kind == Kind::share) {
     if (request == MemberRequest::join && circumstances.sees_split_brain) rule = kSplitBrain;
+    // The leader has marked such a node down, and would never answer.
+    if (request == MemberRequest::leave && circumstances.has_drained) rule = kDrained;
     // A leader may recover although it holds a lease: if the next voters are gone, it cannot change the map.
     if (request == MemberRequest::recover && circumstances.has_other_leader && standing_ == State::member)
       rule = kHasLeader;

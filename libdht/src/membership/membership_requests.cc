@@ -59,10 +59,13 @@ void ClusterMembership::begin(Request request) {
   for (const NamedAddress& peer : request.peers)
     member_.identity().confinement.release(peer.address);
   const bool differs = !running_.empty() && (request.peers != running_[0].peers || request.goal != running_[0].goal);
-  const Lifecycle::Decision decision =
-      lifecycle_.request(request.kind, {.sees_split_brain = search_.cluster_watch().refuses_requests(),
-                                        .names_other_peers = differs,
-                                        .has_other_leader = heartbeats_.holds_lease() && !leader_.is_leading()});
+  const Lifecycle::Circumstances circumstances{.sees_split_brain = search_.cluster_watch().refuses_requests(),
+                                               .names_other_peers = differs,
+                                               .has_other_leader = heartbeats_.holds_lease() && !leader_.is_leading(),
+                                               .has_drained = heartbeats_.has_given_lease_back() &&
+                                                              has_joined(*member_.map(), member_.id()) &&
+                                                              !is_alone(*member_.map(), member_.id())};
+  const Lifecycle::Decision decision = lifecycle_.request(request.kind, circumstances);
   // A request that waits may need the search, which the announcement stops.
   if (request.is_for_good && decision.kind != wait) {
     step(MemberEvent::stop_announced);

@@ -108,6 +108,7 @@ TEST_CASE("the stored membership decides how a process starts") {
 TEST_CASE("circumstances refuse a request that its state allows") {
   Lifecycle life = in(State::member);
   CHECK(ask(life, Request::join, {.sees_split_brain = true}) == "conflict");
+  CHECK(ask(life, Request::leave, {.has_drained = true}) == "conflict");
   CHECK(ask(life, Request::recover, {.has_other_leader = true}) == "conflict");
   CHECK(ask(life, Request::join, {.has_other_leader = true}) == "run");
   CHECK(ask(life, Request::join, {.names_other_peers = true}) == "conflict");
