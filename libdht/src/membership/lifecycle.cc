@@ -52,7 +52,7 @@ std::array<Rule, 5> rules_of(State state) {
     case State::rejoining:     return {kWait,     kWait,     kDone,     kNoMember, kWait};
     case State::member:        return {kRun,      kRun,      kRun,      kRun,      kRun};
     case State::removed:       return {kWait,     kWait,     kWait,     kNoMember, kWait};
-    case State::following:     return {kRun,      kWait,     kWait,     kWait,     kRun};
+    case State::following:     return {kWait,     kWait,     kWait,     kWait,     kWait};
     case State::renewing:      return {kWait,     kWait,     kWait,     kWait,     kWait};
     case State::stopping:      return {kStopping, kRun,      kRun,      kRun,      kRun};
     case State::joining:       return {kShare,    kJoining,  kMoving,   kMoving,   kRun};

@@ -67,7 +67,7 @@ TEST_CASE("each request has its decision in each state, and a failure leads back
       {State::rejoining, "wait wait done conflict wait"},
       {State::member, "run run run run run"},
       {State::removed, "wait wait wait conflict wait"},
-      {State::following, "run wait wait wait run"},
+      {State::following, "wait wait wait wait wait"},
       {State::renewing, "wait wait wait wait wait"},
       {State::ended, "stopped stopped stopped stopped stopped"},
       {State::stopping, "stopped run run run run"},
