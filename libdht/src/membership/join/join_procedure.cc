@@ -260,9 +260,9 @@ void JoinProcedure::on_activated(const wire::Answer& answer) {
 }
 
 void JoinProcedure::become_member(const ClusterMapPtr& map) {
-  member_.set_target(nullptr);
   has_moved_ = true;
   enter_cluster(parts_, map, agreement::newcomer_to(*map));
+  member_.set_target(nullptr);  // only now, because the clock continues from that of the target
   member_.data().apply([map](MembershipCallbacks& node) { node.switch_to(map); });
   member_.data().when_applied([this] { settle(); });
 }
