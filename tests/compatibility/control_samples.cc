@@ -225,7 +225,9 @@ Answer sample_answer_with_integrity() {
 
 Call sample_call_with_use() { return {.node = {.id = kA}, .report = {.use = TableUse::unused}}; }
 
-Answer sample_answer_with_use() { return {.use = TableUse::used, .lacks_reports = true, .has_left = true}; }
+Answer sample_answer_with_use() {
+  return {.use = TableUse::used, .lacks_reports = true, .has_left = true, .serves_old_copy = true};
+}
 
 ClusterMap sample_map_with_copies() {
   ClusterMap map = sample_map();

@@ -30,10 +30,10 @@ void Leader::on_heartbeat(Ticket ticket, const wire::Call& call, Instant now, Le
   const bool is_due = call.lease_ask && (!call.lease_ask->holds_lease || call.lease_ask->number % kRemindedEach == 0);
   const bool reminds = is_due || now < common_protocol_news_until_;
   if (reminds) answer.common_protocol = common_protocol_;
-  // So does the use. `unknown` is not written, so `lacks_reports` tells it from an answer without news.
+  // The table's use travels only as a reminder, or if it is news to the member.
   if (reminds || use_ != call.report.use || (use_ == TableUse::unused && lacks_reports_)) {
     answer.use = use_;
-    answer.lacks_reports = lacks_reports_ || use_ == TableUse::unknown;
+    answer.lacks_reports = lacks_reports_;
   }
   answer.write_pressure = exclusions_.write_pressure();
   if (const NodeRecord* node = map_->find(call.node.id)) note_condition(*node, now);

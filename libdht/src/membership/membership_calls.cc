@@ -130,9 +130,8 @@ wire::Answer ClusterMembership::greet(const wire::Call& hello) {
   if (!greeting.has_left) {
     greeting.has_entries = heartbeats_.cluster_has_entries();
     greeting.use = heartbeats_.table_use();
-  } else if (heartbeats_.cluster_has_entries() && !member_.options().refuses_after_leave) {
-    // This node serves an old copy. With `has_entries`, an empty member of release 0.5.0 would follow it.
-    greeting.use = TableUse::used;
+  } else {
+    greeting.serves_old_copy = heartbeats_.cluster_has_entries() && !member_.options().refuses_after_leave;
   }
   // Send this voter's accepted map, too: a forced recovery needs it, and perhaps no other node has it.
   const ClusterMapPtr& accepted = voter_.accepted_map();

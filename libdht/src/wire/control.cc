@@ -160,6 +160,7 @@ static void visit_fields(FieldVisitor visit, Answer& answer) {
       {45, answer.use, EnumUpTo<TableUse::used>{}},
       {46, answer.lacks_reports},
       {47, answer.has_left},
+      {48, answer.serves_old_copy},
   });
 }
 

@@ -178,7 +178,7 @@ TEST_CASE("the answer to a heartbeat calls the table unused only if each member 
   for (const TableUse use : {TableUse::unknown, TableUse::used}) {  // release 0.5.0 reports `unknown`
     CHECK(answer_for(2, use).use == use);
     const wire::Answer news = answer_for(2, TableUse::unused, true);
-    CHECK((news.use == use && news.lacks_reports == (use == TableUse::unknown)));
+    CHECK((news.use == use && !news.lacks_reports));
   }
 }
 

@@ -51,7 +51,8 @@ bool same(const Answer& a, const Answer& b) {
          a.remembered == b.remembered && a.claims == b.claims && a.recovers == b.recovers &&
          a.holds_lease == b.holds_lease && a.reopened == b.reopened && a.begun_empty == b.begun_empty &&
          a.use == b.use && a.lacks_reports == b.lacks_reports && a.has_left == b.has_left &&
-         a.reply.has_value() == b.reply.has_value() && (!a.reply || same(*a.reply, *b.reply));
+         a.serves_old_copy == b.serves_old_copy && a.reply.has_value() == b.reply.has_value() &&
+         (!a.reply || same(*a.reply, *b.reply));
 }
 
 bool is_for_voter(CallKind kind) {
@@ -125,9 +126,10 @@ class Maker {
     if (coin()) answer.claims = number();
     answer.recovers = coin();
     answer.has_entries = coin();
-    answer.use = static_cast<TableUse>(random_() % 3);
+    if (coin()) answer.use = static_cast<TableUse>(random_() % 3);
     answer.lacks_reports = coin();
     answer.has_left = coin();
+    answer.serves_old_copy = coin();
     if (coin()) answer.seeker = a_map()->nodes.front();
     answer.holds_lease = coin();
     answer.checks_process = coin();

@@ -16,11 +16,11 @@ std::optional<FoundPeer> to_found_peer(const wire::Answer& answer, Instant asked
                    .map = answer.map,
                    .accepted = answer.reply ? answer.reply->map : nullptr,
                    .holds_lease = answer.map && answer.holds_lease,
-                   .has_entries = answer.has_entries || (answer.has_left && answer.use == TableUse::used),
+                   .has_entries = answer.has_entries || answer.serves_old_copy,
                    .recovers = answer.recovers,
                    .is_joining = answer.try_later,
                    .has_left = answer.has_left,
-                   .use = answer.has_entries ? TableUse::used : answer.use,
+                   .use = answer.has_entries ? TableUse::used : answer.use.value_or(TableUse::unknown),
                    .asked_at = asked_at};
 }
 

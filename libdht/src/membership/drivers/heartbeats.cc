@@ -258,8 +258,8 @@ void Heartbeats::on_own_answer(const wire::Answer& answer) {
     for (const auto& [node, claims] : answer.member_claims)
       rollbacks_.remember(node, claims);
     // A leader tells the use whenever it tells the protocol, unless it runs release 0.5.0 or an older one.
-    if (answer.use != TableUse::unknown || answer.lacks_reports || answer.common_protocol != 0)
-      use_.on_answer(member_.map()->table(), answer.use, answer.lacks_reports);
+    if (answer.use || answer.common_protocol != 0)
+      use_.on_answer(member_.map()->table(), answer.use.value_or(TableUse::unknown), answer.lacks_reports);
     update_view(answer);
   }
   if (!answer.grant || has_given_lease_back_) return;
