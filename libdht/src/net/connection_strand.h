@@ -30,7 +30,7 @@ class ConnectionStrand {
   /// For timers and other rare handlers.
   const asio::any_io_executor& executor() const noexcept { return executor_; }
 
-  /// Runs `task` after the handlers that are ready now.
+  /// Runs `task` after the socket events that are ready now.
   template <typename Task>
   void at_end_of_turn(Task task) {
     if (poller_ != nullptr) return poller_->at_end_of_turn(std::move(task));

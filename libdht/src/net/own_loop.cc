@@ -14,6 +14,7 @@
 #include <asio/posix/basic_stream_descriptor.hpp>
 #include <asio/post.hpp>
 #include <sys/epoll.h>
+#include <unistd.h>
 
 #include "base/assert.h"
 
@@ -27,19 +28,23 @@ class EpollPoller final : public asio::execution_context::service, public Poller
   explicit EpollPoller(asio::execution_context& loop) : service(loop), epoll_(static_cast<asio::io_context&>(loop)) {
     const int handle = ::epoll_create1(EPOLL_CLOEXEC);
     if (handle < 0) throw std::system_error(errno, asio::error::get_system_category(), "epoll");
-    epoll_.assign(handle);
+    std::error_code error;
+    epoll_.assign(handle, error);
+    if (!error) return;
+    ::close(handle);
+    throw std::system_error(error, "epoll");
   }
 
-  void at_end_of_turn(Function<void()> task) override {
-    const auto loop = epoll_.get_executor();
-    if (!loop.running_in_this_thread() || !takes_tasks_) return asio::post(loop, std::move(task));
-    tasks_.push_back(std::move(task));
-  }
+  void at_end_of_turn(Function<void()> task) override { queue(tasks_, std::move(task)); }
+  void last_in_turn(Function<void()> task) override { queue(long_tasks_, std::move(task)); }
 
   Position add(int handle, Function<void()> on_readable, std::error_code& error) override {
     const auto watch = watches_.insert(watches_.end(), {handle, false, std::move(on_readable), {}});
     error = control(EPOLL_CTL_ADD, *watch, kInputEvents);
-    if (error) return watches_.erase(watch);
+    if (error) {
+      watches_.erase(watch);
+      return {};
+    }
     await_events();
     return watch;
   }
@@ -74,6 +79,13 @@ class EpollPoller final : public asio::execution_context::service, public Poller
     return {errno, asio::error::get_system_category()};
   }
 
+  void queue(std::vector<Function<void()>>& tasks, Function<void()> task) {
+    const auto loop = epoll_.get_executor();
+    if (!loop.running_in_this_thread() || !takes_tasks_) return asio::post(loop, std::move(task));
+    tasks.push_back(std::move(task));
+  }
+
+  /// The wait also completes if the descriptor is readable already, as it is if the last turn has left events.
   void await_events() {
     if (watches_.empty() || std::exchange(is_active_, true)) return;
     epoll_.async_wait(asio::posix::descriptor_base::wait_read, [this](std::error_code /*cancelled*/) {
@@ -84,7 +96,7 @@ class EpollPoller final : public asio::execution_context::service, public Poller
   }
 
   /// Tasks run in two passes, because a server's step queues frames. Further tasks are posted, so a turn always ends.
-  void run_turn() {
+  void run_turn() noexcept {
     takes_tasks_ = true;
     const int count = ::epoll_wait(epoll_.native_handle(), events_.data(), kEventsInTurn, 0);
     for (std::size_t i = 0; std::cmp_less(i, count); ++i)
@@ -104,13 +116,15 @@ class EpollPoller final : public asio::execution_context::service, public Poller
   }
 
   void run_tasks() {
-    running_.swap(tasks_);
-    for (Function<void()>& task : running_)
-      task();
-    running_.clear();
+    for (auto* const tasks : {&tasks_, &long_tasks_}) {
+      running_.swap(*tasks);
+      for (Function<void()>& task : running_)
+        task();
+      running_.clear();
+    }
   }
 
-  /// A handler may own its socket, whose destructor changes `watches_`. So the handlers leave that list first.
+  /// A handler may own its socket, whose destructor changes `watches_`. So the handlers are destroyed outside of it.
   void shutdown() override {
     std::vector<Watch> handlers;
     handlers.reserve(watches_.size());
@@ -122,6 +136,7 @@ class EpollPoller final : public asio::execution_context::service, public Poller
   std::list<Watch> watches_;
   std::array<epoll_event, kEventsInTurn> events_{};
   std::vector<Function<void()>> tasks_;
+  std::vector<Function<void()>> long_tasks_;
   std::vector<Function<void()>> running_;
   bool is_active_ = false;  ///< a turn runs, or Asio waits for the next one
   bool takes_tasks_ = false;

@@ -4,7 +4,7 @@
 // registers a socket once, and runs tasks at the end of a turn. A turn is one poll, and the handlers of its events. So
 // a message costs a read and a write, and all messages of a turn share three further system calls.
 //
-// Implementations: one for Linux, in own_loop.cc. Use it through WatchedSocket.
+// Implementations: one for Linux, in own_loop.cc. Use it through WatchedSocket. No handler or task may throw.
 //
 // Thread rule: the loop's thread, or any one thread while the loop does not run. `of` and `at_end_of_turn`: any thread.
 #pragma once
@@ -31,8 +31,10 @@ class Poller {
   /// Null unless `loop` is an OwnLoop on Linux.
   static Poller* of(asio::execution_context& loop);
 
-  /// Runs `task` after the other handlers of the present turn. Outside of a turn, this posts the task.
+  /// Runs `task` after the other handlers of the present turn. Posts it if no turn runs, or the turn is ending.
   virtual void at_end_of_turn(Function<void()> task) = 0;
+  /// The same, but after the tasks of `at_end_of_turn` so far, so that a long task delays no reply to a peer.
+  virtual void last_in_turn(Function<void()> task) = 0;
 
   /// The result is valid unless `error` is set. A watch keeps the loop's `run` from returning.
   virtual Position add(int handle, Function<void()> on_readable, std::error_code& error) = 0;

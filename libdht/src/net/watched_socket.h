@@ -1,7 +1,8 @@
 // WatchedSocket: a TCP socket that calls its handler each time there may be input. The handler is registered only once.
 //
 // The kernel reports only new input (edge-triggered), and does not report unread input again. So read until a read
-// would block, or until a read does not fill its buffer and `has_peer_closed` is false.
+// would block, or until a read does not fill its buffer and `has_peer_closed` is false. TCP's urgent data also
+// ends a read early, so the bytes behind it then wait for further input.
 //
 // Thread rule: used from the thread of its loop. Close or destroy the socket before the loop is destroyed, unless only
 // handlers of that loop own the socket.

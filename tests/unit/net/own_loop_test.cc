@@ -119,6 +119,21 @@ struct ReadablePair {
   std::unique_ptr<WatchedSocket> socket;
 };
 
+TEST_CASE_FIXTURE(TurningLoop, "a long task runs between the flushes of its turn") {
+  const ReadablePair pair(loop);
+  std::string order;
+  const auto flush = [&] { order += 'f'; };
+  REQUIRE_FALSE(pair.socket->watch([&] {
+    Poller::of(loop)->last_in_turn([&] {
+      order += 'L';
+      strand.at_end_of_turn(flush);
+    });
+    strand.at_end_of_turn(flush);
+  }));
+  loop.poll();
+  CHECK(order == "fLf");
+}
+
 TEST_CASE_FIXTURE(TurningLoop, "a turn runs its events, then two passes of tasks, and posts further tasks") {
   const ReadablePair first(loop);
   const ReadablePair second(loop);

@@ -97,7 +97,7 @@ void Worker::start() {
 
 /// The next step runs after the handlers that are ready now, so that their connections can join it, too.
 void Worker::join_round(Connection& connection) {
-  if (!std::exchange(is_serving_, true)) poller_->at_end_of_turn([this] { run_step(); });
+  if (!std::exchange(is_serving_, true)) poller_->last_in_turn([this] { run_step(); });
   if (connection.may_shake_hands()) return handshakes_.push_back(&connection);
   const dht::base::Tenant tenant = connection.flow().tenant;
   const std::chrono::nanoseconds cost = connection.has_had_turn() ? connection.expected() : kFirstTurnCost;
