@@ -27,7 +27,7 @@ ScrubPass::ScrubPass(PartitionTable& table, Storage& storage, Scheduler& strand,
       on_end_(std::move(on_end)),
       is_done_(table_.size()) {
   if (from.phase == ScrubCursor::Phase::copies) {
-    step_ = static_cast<std::uint32_t>(std::min<std::uint64_t>(from.next, table_.size()));
+    step_ = first_step_ = static_cast<std::uint32_t>(std::min<std::uint64_t>(from.next, table_.size()));
     std::fill_n(is_done_.begin(), step_, true);
   } else {
     storage_.scrub_files(from.next, pace_.bytes_per_s);
@@ -38,7 +38,8 @@ ScrubPass::ScrubPass(PartitionTable& table, Storage& storage, Scheduler& strand,
 
 ScrubCursor ScrubPass::cursor() const {
   if (files_.is_running) return {ScrubCursor::Phase::files, files_.cursor};
-  return {ScrubCursor::Phase::copies, step_};
+  // A later process takes all steps before the cursor for done.
+  return {ScrubCursor::Phase::copies, compared_ == 0 ? first_step_ : step_};
 }
 
 void ScrubPass::add_progress(ScrubStatus& status) const {

@@ -52,6 +52,7 @@ class ScrubPass {
   Function<void()> on_end_;
   FileScrub files_;
   std::uint32_t step_ = 0;  ///< counts through all partitions twice
+  std::uint32_t first_step_ = 0;
   std::vector<bool> is_done_;
   ScanCursor from_ = 0;
   Instant chunk_began_{};
