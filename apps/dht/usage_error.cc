@@ -69,8 +69,9 @@ const CLI::Option* find_option(const CLI::App* command, const std::string& argum
 }
 
 CommandError missing_value(const std::string& option) {
-  return {ExitCode::bad_usage,
-          fmt::format("Nothing was done, because '{}' has no value. Give one, or leave it out.", option)};
+  return {
+      ExitCode::bad_usage,
+      fmt::format("Nothing was done, because '{}' has no value. Give one as --OPTION=VALUE, or leave it out.", option)};
 }
 
 }  // namespace

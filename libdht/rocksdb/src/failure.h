@@ -22,8 +22,8 @@
 namespace dht::rocks {
 
 std::error_code code_of(const rocksdb::Status& status) noexcept;
-/// RocksDB keeps only the text of the system's error, so this is false for an unknown wording. Use it only to survive
-/// an error that would otherwise end the storage.
+/// RocksDB keeps only the text of the system's error, so this is false for an unknown wording. Use it only where
+/// false is the safe answer.
 bool has_errno(const rocksdb::Status& status, int error);
 /// True if a file could not be opened because the process or the system has too many open files. The disk is not
 /// damaged then, and a later attempt may succeed.

@@ -30,7 +30,7 @@ void Leader::on_heartbeat(Ticket ticket, const wire::Call& call, Instant now, Le
   const bool is_due = call.lease_ask && (!call.lease_ask->holds_lease || call.lease_ask->number % kRemindedEach == 0);
   const bool reminds = is_due || now < common_protocol_news_until_;
   if (reminds) answer.common_protocol = common_protocol_;
-  // The table's use travels only as a reminder, or if it is news to the member.
+  // The table's use travels only as a reminder, if it is news to the member, or while it is in doubt.
   if (reminds || use_ != call.report.use || (use_ == TableUse::unused && lacks_reports_)) {
     answer.use = use_;
     answer.lacks_reports = lacks_reports_;

@@ -14,7 +14,7 @@ namespace dht::node {
 
 class Standing {
  public:
-  /// A later value overrides an earlier one, and never the other way round.
+  /// The end only moves forward in this list.
   enum class End { none, stepped_aside, failed, may_start_again };
 
   Standing(const MembershipOrigin& origin, bool refuses_after_leave) noexcept {

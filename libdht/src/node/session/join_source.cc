@@ -40,6 +40,7 @@ void JoinSource::peek(std::string_view key, Function<void(std::error_code, std::
 }
 
 bool JoinSource::has_second_mark(const std::string& key, Version version, ClusterId cluster) const {
+  if (second_marks_.empty()) return false;  // saves a copy of the key
   const auto found = second_marks_.find({cluster, key});
   return found != second_marks_.end() && found->second == version;
 }
