@@ -139,6 +139,20 @@ TEST_CASE("a member that returns is sent what it missed, also across a change of
   }
 }
 
+TEST_CASE("the repair does not wait for a member that returns and leaves at once") {
+  ClusterOptions options = durable(5);
+  options.node.return_patience = 10min;
+  Cluster cluster(std::move(options));
+  cluster.crash(4);
+  cluster.run_for(5s);
+  put_all(cluster, 0, 20, "missed");
+  const Instant returned = cluster.timeline().now();
+  cluster.restart(4);
+  REQUIRE_FALSE(cluster.leave_and_wait(4));
+  REQUIRE(cluster.run_until([&] { return cluster.node(0).status().under_replicated == 0; }));
+  CHECK(cluster.timeline().now() - returned < 10s);
+}
+
 TEST_CASE("a join keeps the rate that the nodes were given") {
   ClusterOptions options = durable(1);
   options.node.move_bytes_per_s = 100'000;

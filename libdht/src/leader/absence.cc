@@ -6,6 +6,7 @@
 
 #include "leader/leader_context.h"
 #include "map/copy_rules.h"
+#include "map/node_roles.h"
 
 namespace dht::cluster {
 namespace {
@@ -17,11 +18,17 @@ bool is_lost(NodeId backup, PartitionId partition, const ClusterMap& map, const 
   return report != nullptr && contains(report->lost_backups, backup);
 }
 
+/// A member that leaves or is damaged takes no copy back, so the others must not wait for it either.
+bool is_present(NodeId node, const ClusterMap& map, const MoveInputs& inputs) {
+  const bool takes_none = !is_active(map, node) || inputs.members.of(node).is_damaged();
+  return takes_none ? is_alive(map, node, inputs) : is_target(map, node, inputs);
+}
+
 /// True if the absent node is back. A node that a primary can no longer reach may still count as alive for one lease.
 /// So a node that was not marked as down is back only if it is alive after that time.
 bool is_back(NodeId node, const Absence& absence, const ClusterMap& map, const MoveInputs& inputs,
              const AbsenceLimits& limits) {
-  return is_target(map, node, inputs) && (absence.was_down || inputs.now - absence.since > limits.lease);
+  return is_present(node, map, inputs) && (absence.was_down || inputs.now - absence.since > limits.lease);
 }
 
 /// Returns the node's absence. If the node was not absent, its absence begins now.
@@ -108,7 +115,7 @@ AwaitedMembers::AwaitedMembers(const ClusterMap& map, const MoveInputs& inputs, 
     if (is_stepping_aside(member, inputs.now)) by_node_.emplace(node, inputs.now + limits.patience);
     if (!member.absence || map.find(node) == nullptr || replaced.contains(node)) continue;
     if (is_back(node, *member.absence, map, inputs, limits)) continue;
-    const Instant until = member.absence->since + (is_target(map, node, inputs) ? limits.lease : limits.patience);
+    const Instant until = member.absence->since + (is_present(node, map, inputs) ? limits.lease : limits.patience);
     if (until <= inputs.now) continue;
     by_node_.emplace(node, until);
     for (const PartitionId partition : member.absence->partitions)
