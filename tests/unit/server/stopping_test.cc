@@ -384,6 +384,20 @@ TEST_CASE("an excluded node hands over while it has a lease, and then names the 
   CHECK(stop.log.mention("this excluded: its disk is slow"));
 }
 
+TEST_CASE("a durable node that is stopped during its leave goes on with the leave while it has a lease") {
+  Stop stop(true, 60s);
+  dht::NodeStatus& status = stop.admin.node_status;
+  status.ready = false;
+  status.holds_lease = true;
+  status.members[0].state = dht::NodeState::leaving;
+  stop.sequence.begin();
+  stop.scheduler.run_for(20s);
+  CHECK(stop.ends.empty());
+  status.holds_lease = false;
+  stop.scheduler.run_for(6s);
+  CHECK(stop.ends == std::vector{std::error_code()});
+}
+
 TEST_CASE("a node that comes back waits for members that are silent for a moment, but not for those that are gone") {
   Stop stop(true);
   stop.sequence.begin();

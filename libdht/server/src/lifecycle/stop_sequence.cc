@@ -29,8 +29,11 @@ constexpr std::chrono::seconds kProgressInterval{1};
 /// True if this node knows another member that can take over.
 bool has_successor(const ClusterAdmin& admin) {
   const dht::NodeStatus status = admin.status();
-  // An excluded node is not ready, but keeps its lease while it hands over its last copies.
-  if (!status.ready && find_exclusion(status, status.id) == nullptr) return false;
+  // A node that is excluded or leaving is not ready, but keeps its lease while it hands over its last copies.
+  const bool is_leaving = status.holds_lease && std::ranges::any_of(status.members, [&](const auto& member) {
+                            return member.id == status.id && member.state == dht::NodeState::leaving;
+                          });
+  if (!status.ready && !is_leaving && find_exclusion(status, status.id) == nullptr) return false;
   return std::ranges::any_of(status.members, [&](const dht::MemberStatus& member) {
     return member.id != status.id && member.state == dht::NodeState::active && member.lease;
   });
