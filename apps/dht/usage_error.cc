@@ -100,6 +100,7 @@ void refuse_ambiguous_arguments(const CLI::App& program, std::span<const char* c
       if (subcommand->check_name(argument)) command = subcommand;
     }
   }
+  if (!awaits_value.empty()) throw missing_value(awaits_value);
 }
 
 std::string explain_usage_error(const CLI::App& program, const CLI::ParseError& error) {

@@ -49,6 +49,8 @@ class Cluster(ToolTest):
         self.healthy(b)
         self.dht(b, "plan", "leave", code=REFUSED, says="No member would be left")
         self.dht(b, "join", NOWHERE, code=UNAVAILABLE)
+        self.dht(b, "join", address(b), says="itself")
+        self.dht(b, "leave", says="alone in its cluster already")
 
     def test_a_member_leaves_its_cluster_for_another_only_by_force(self):
         a, b = self.cluster(2)

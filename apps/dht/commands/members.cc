@@ -118,8 +118,11 @@ void run_join(const Invocation& call) {
                     name));
   }
   join_or_leave(client, call.server, "/dht/join", call.peer, ProgressBar("Joining", "partitions", call.quiet));
-  if (!call.quiet)
-    print_notice(fmt::format("\"{}\" is a member of the cluster of {}, and has its share.", name, call.peer));
+  if (call.quiet) return;
+  print_notice(call.peer == call.server.address
+                   ? fmt::format("Nothing was changed, because {} is \"{}\" itself. Give another member as PEER.",
+                                 call.peer, name)
+                   : fmt::format("\"{}\" is a member of the cluster of {}, and has its share.", name, call.peer));
 }
 
 void run_leave(const Invocation& call) {
@@ -151,9 +154,10 @@ void run_leave(const Invocation& call) {
                 ProgressBar("Leaving", "partitions", call.quiet));
   if (call.quiet) return;
   if (call.force) print_notice("Copies for which no member had room were dropped, if any: see 'dht status'.");
-  print_notice(status.members().size() == 1
-                   ? fmt::format("\"{}\" is the only member, and keeps all entries.", member.name)
-                   : fmt::format("\"{}\" has handed its data over and left. Its process can be stopped.", member.name));
+  print_notice(
+      status.members().size() == 1
+          ? fmt::format("\"{}\" is alone in its cluster already, and keeps the entries that it has.", member.name)
+          : fmt::format("\"{}\" has handed its data over and left. Its process can be stopped.", member.name));
 }
 
 void run_forget(const Invocation& call) {

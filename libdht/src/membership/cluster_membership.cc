@@ -281,8 +281,8 @@ void ClusterMembership::on_elected(const ClusterMapPtr& map, Duration wait) {
 
 void ClusterMembership::on_forgotten() {
   constexpr const char* kReason =
-      "this node was forgotten: the cluster removed it while it was down. It is a cluster of its own now, with a copy "
-      "of its entries. Keep clients away from it, and let it join the cluster again (POST /dht/join)";
+      "this node was forgotten, or its leave has ended while it was down. It is a cluster of its own now, with a copy "
+      "of some entries. Keep clients away from it. Unless it joins by itself, let it join again (POST /dht/join)";
   step(MemberEvent::removed, {.reason = kReason});
 }
 

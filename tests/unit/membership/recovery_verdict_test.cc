@@ -37,6 +37,13 @@ TEST_CASE("the verdict on a forced recovery") {
   } table[] = {
       {"a minority", "", [](Case&) {}},
       {"a majority", "a majority of the voters answers", [](Case& c) { c.hear(3); }},
+      {"a leader with a majority", "a majority of the voters answers, and this node leads",
+       [](Case& c) { c.is_leading = c.hear(3).holds_lease = true; }},
+      {"alone", "this node is the only member",
+       [](Case& c) {
+         c.own = even_map(1, 4);
+         c.survey = {.self = NodeId{1}, .began_with = ptr(c.own), .newest = ptr(c.own)};
+       }},
       {"a voter has gone elsewhere", "", [](Case& c) { c.hear(3).map = foreign(3); }},
       {"a lease", "n2 holds a lease", [](Case& c) { c.answer().holds_lease = true; }},
       {"a lease from this leader", "", [](Case& c) { c.is_leading = c.answer().holds_lease = true; }},

@@ -145,8 +145,8 @@ void ChangeRequests::warn_of_options(const ClusterMap& map) {
   const std::uint32_t minimum = map.copies.wanted_minimum;
   if (own.replicas.value_or(map.replicas()) == map.replicas() && own.min_copies.value_or(minimum) == minimum) return;
   member_.log(LogLevel::warning,
-              fmt::format("this node follows the cluster, and not its own options, which are out of date. Change them "
-                          "to --replicas {} --min-copies {}",
+              fmt::format("this node follows the cluster, and not its own options, which are out of date. If the "
+                          "cluster's numbers are to stay, change the options to --replicas {} --min-copies {}",
                           map.replicas(), minimum));
 }
 

@@ -35,6 +35,8 @@ RecoveryVerdict judge_recovery(const RecoverySurvey& survey, const ClusterMap& o
     return {"this node is not a member of its cluster; recover the cluster at another node"};
   // During a change of voters, a majority of the old voters and a majority of the new voters are needed.
   if (agreement::is_quorum(*newest, survivors) && agreement::is_quorum(own, survivors)) {
+    if (own.nodes.size() == 1) return {"this node is the only member of its cluster, so no majority is lost"};
+    if (is_leading) return {"a majority of the voters answers, and this node leads them"};
     return {
         "a majority of the voters answers, and elects a leader within seconds. If no leader is elected, tell each node "
         "the addresses of the others (join)"};
