@@ -120,8 +120,10 @@ TEST_CASE("JoinSource: keys are noted from the request on, and handed out once")
   REQUIRE(keys.size() == 1);
   CHECK(keys.at("after").version_before == 0);
   CHECK(source.written_keys() == 0);
-  StorageScanHandler unused = [](const StorageScanResult&) {};
-  CHECK(source.scan(0, 0, 1 << 20, unused).value().chunk.entries.size() == 2);
+  std::size_t scanned = 0;
+  source.scan(0, 0, 1 << 20, [&](const StorageScanResult& result) { scanned = result.chunk.entries.size(); });
+  one.scheduler.run_for(1ms);
+  CHECK(scanned == 2);
 }
 
 }  // namespace dht::testing
