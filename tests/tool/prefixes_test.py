@@ -65,7 +65,8 @@ class PrefixesTest(ToolTest):
         self.assertEqual(self.json(node, "del", "--prefix=--db=2"), {"deleted": 1})
 
     def test_an_empty_value_does_not_turn_a_check_off(self):
-        for arguments in (["backup", "backups", "--force="], ["import", "file", "--no-checksum="], ["status", "--wait"]):
+        for arguments in (["backup", "backups", "--force="], ["import", "file", "--no-checksum="],
+                          ["status", "--wait"]):
             self.dht(NOWHERE, *arguments, code=BAD_USAGE, says="has no value")
 
     def test_a_deletion_is_a_flush_for_roles_and_audit(self):
