@@ -128,6 +128,17 @@ TEST_CASE("a member that stops waits at most a lease for a new primary") {
   CHECK_FALSE(aside.status());
 }
 
+TEST_CASE("step_aside reports the partitions that it has given to a member that fails meanwhile") {
+  Cluster cluster(durable(3));
+  put_all(cluster, 0, 200, "a");
+  const std::size_t leader = scenario::leader_of(cluster, 0);
+  cluster.pause((leader + 1) % 3);
+  const PendingStatus aside = cluster.step_aside((leader + 2) % 3);
+  REQUIRE(cluster.run_until([&] { return aside.is_done(); }, 10s));
+  CHECK_FALSE(aside.status());
+  CHECK(aside.status().message.starts_with("handed over all but"));
+}
+
 TEST_CASE("a member that waits for a new primary is answered when it ends or its disk fails") {
   ClusterOptions options = durable(3);
   options.group_commit = true;

@@ -25,10 +25,9 @@ std::string describe_shortage(const ClusterMap& map, NodeId self) {
   });
   if (count == 0) return {};
   if (map.copies.minimum == 1) {
-    return fmt::format(
-        "handed over all but {} partitions, of which no other running member has a copy. They are served when "
-        "this node runs again",
-        count);
+    return fmt::format("handed over all but {} partitions, of which no other running member has a copy. {}", count,
+                       map.is_durable(self) ? "They are served when this node runs again"
+                                            : "They are lost, because this node has no data directory");
   }
   return fmt::format(
       "gave up waiting for other copies: without this node {} partitions have fewer copies than the minimum of {}, "
@@ -148,7 +147,8 @@ void LeaveProcedure::say_goodbye() {
   call.boot = member_.boot();
   parts_.leader_calls.ask(member_.map(), std::move(call), member_.lease(), [this](const wire::Answer& answer) {
     if (answer.map) member_.adopt(answer.map);
-    end({{}, shortage_});
+    // A partition returns to this node if its new primary has failed meanwhile.
+    end({{}, shortage_.empty() ? describe_shortage(*member_.map(), member_.id()) : shortage_});
   });
 }
 

@@ -359,8 +359,22 @@ class RequestRun : StagedRun {
     const Duties duties = duties_[place];
     if (!duties.is_drained && !duties.leaves_for_good && !cluster_.node(place).may_start_again()) return;
     if (!is_durable_ && !duties.is_drained) repeat("a last leave", [&] { return cluster_.leave_for_good(place); });
+    if (!is_durable_ && duties.is_drained && has_faults_) ended_with_copies_ = cluster_.node(place).id();
     cluster_.stop(place);
     start(place);
+  }
+
+  /// A drained node in memory loses its copies, as in a crash. After another member's fault these may be the last ones.
+  void accept_loss_of_last_copies() {
+    const ClusterMapPtr map = cluster_.node(host_).map();
+    const auto is_lost = [this](const PartitionRecord& record) {
+      return record.primary == ended_with_copies_ && record.backups.empty();
+    };
+    if (std::ranges::none_of(map->partitions, is_lost)) return;
+    const std::string name = map->find(std::exchange(ended_with_copies_, {}))->name;
+    repeat("a forced removal", [&] { return cluster_.forget(host_, name); });
+    acknowledged_.clear();
+    change_table();
   }
 
   /// A node may still leave after its leave has failed, so the operator repeats the joins until all is at rest.
@@ -371,6 +385,7 @@ class RequestRun : StagedRun {
     everyone.insert(everyone.end(), moving.begin(), moving.end());
     await("the cluster does not come to rest with all its nodes", [&] {
       if (!std::ranges::all_of(sent_, &Sent::is_answered)) return false;
+      accept_loss_of_last_copies();
       for (const std::size_t place : moving) {
         if (!is_at_home(place) && cluster_.node(place).has_cluster()) send(place, Kind::join);
       }
@@ -422,6 +437,7 @@ class RequestRun : StagedRun {
   std::size_t subject_ = 0;               ///< the node that gets the requests of this stage
   std::size_t host_ = 0;                  ///< a member that gets no request in this stage; joins and puts go through it
   bool has_faults_ = false;               ///< in this stage
+  NodeId ended_with_copies_;              ///< a node in memory that has drained beside a fault
   std::deque<Sent> sent_;                 ///< handlers refer to the elements
   std::map<std::size_t, Duties> duties_;  ///< by place
   std::vector<std::string> acknowledged_;  ///< keys that were put beside the requests; each is its own value
