@@ -6,6 +6,7 @@
 #include <fmt/format.h>
 
 #include "base/model/hybrid_clock.h"
+#include "base/split.h"
 #include "leader/map_delivery.h"
 #include "leader/refusal.h"
 #include "map/copy_rules.h"
@@ -53,17 +54,6 @@ std::map<NodeId, std::size_t> loads(const LeaderContext& context, const std::set
     if (const auto holder = loads.find(record.primary); holder != loads.end()) ++holder->second;
   }
   return loads;
-}
-
-/// Splits a list of names at the commas. No name contains a comma.
-std::vector<std::string_view> split(std::string_view names) {
-  std::vector<std::string_view> list;
-  for (std::size_t at = 0; at <= names.size();) {
-    const std::size_t end = std::min(names.find(',', at), names.size());
-    list.push_back(names.substr(at, end - at));
-    at = end + 1;
-  }
-  return list;
 }
 
 /// Ends the forgotten node's role in the partition if another node has a copy.
@@ -118,7 +108,7 @@ void ForgetRequests::ForgetRequest::find_orphans(const ClusterMap& map) {
 
 void ForgetRequests::ask(NodeId caller, std::string_view names, std::uint64_t wall_ms, const LeaderContext& context) {
   ForgetRequest forget{.list = std::string(names), .wall_ms = wall_ms, .asked_at = context.map->revision};
-  for (const std::string_view name : split(names)) {
+  for (const std::string& name : base::split_at_commas(names)) {
     const std::vector<NodeId> down = find_down(*context.map, name);
     forget.nodes.insert(forget.nodes.end(), down.begin(), down.end());
     if (!down.empty()) continue;

@@ -210,8 +210,8 @@ class ClusterMembership final : public Membership {
   bool has_advised_ = false;   ///< the log has told the user to start this node with a `join` list
   std::mutex requests_mutex_;  ///< guards the next two fields
   bool takes_requests_ = true;
-  std::vector<Request> requests_;  ///< new ones, and those that wait
-  std::vector<Request> running_;   ///< the running request, and those that share its result
+  std::vector<Request> requests_;  ///< new and waiting requests
+  std::vector<Request> running_;   ///< the running request, and the requests that share its result
   std::string logged_failure_;
   std::unique_ptr<Scheduler::Timer> tick_timer_;
   Instant tick_due_ = member_.scheduler().now();

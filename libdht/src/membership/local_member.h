@@ -86,12 +86,13 @@ class LocalMember : public MemberContext {
   void set_least_protocol(std::uint16_t version) { transport_.set_least_protocol(least_protocol_ = version); }
 
   Transport& transport_;
+  ClusterMapPtr target_;
   MapHistory history_{map()};                 ///< ends with `map()`
   std::optional<MapHistory> target_history_;  ///< ends with `target_`
   AddressBook addresses_{*this};
   MembershipStore store_{options().storage, scheduler()};
   MemberIdentity identity_{*this};
-  MemberClock clock_{*this, store_, identity_.restart_record};
+  MemberClock clock_{*this, target_, store_, identity_.restart_record};
   ControlClient calls_{scheduler(), transport_, identity_.filter, addresses_,
                        [this](const Peer& peer) -> MapHistory& { return history_for(peer); }};
   DataPlane data_{scheduler(), options().data_strand};
@@ -101,7 +102,6 @@ class LocalMember : public MemberContext {
   bool expects_removal_ = false;
   std::uint16_t least_protocol_ = kBaseProtocol;
   FormerMembers former_members_;
-  ClusterMapPtr target_;
   std::map<ClusterId, Instant> heard_;
 
   mutable std::mutex mutex_;

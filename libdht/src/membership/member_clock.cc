@@ -25,7 +25,6 @@ void MemberClock::on_target(const ClusterMapPtr& target) {
   if (!target) target_clock_.reset();
   if (target_clock_ && target->leader_term != target_->leader_term)
     target_clock_->on_new_leader(member_.scheduler().now());
-  target_ = target;
 }
 
 ClusterTime MemberClock::cluster_time(Instant now, Instant lease_since) const noexcept {

@@ -17,10 +17,12 @@ namespace dht::cluster {
 
 class MemberClock {
  public:
-  MemberClock(const MemberContext& member, MembershipStore& store, RestartRecord& restart_record)
-      : member_(member), store_(store), restart_record_(restart_record) {}
+  /// `target` refers to `LocalMember::target`.
+  MemberClock(const MemberContext& member, const ClusterMapPtr& target, MembershipStore& store,
+              RestartRecord& restart_record)
+      : member_(member), target_(target), store_(store), restart_record_(restart_record) {}
 
-  /// Call these for each newer map, for the first map of another cluster, and for each `LocalMember::target`.
+  /// Call these for each newer map, for the first map of another cluster, and before the target changes.
   void on_map(const ClusterMap& before, const ClusterMap& map);
   void on_entered(const ClusterMap& map);
   void on_target(const ClusterMapPtr& target);
@@ -30,7 +32,7 @@ class MemberClock {
   /// Both bounds of `at`, rounded outwards. May be called from any thread.
   ClusterTime cluster_time(Instant now, Instant lease_since) const noexcept;
   /// Takes the time in a leader's answer, which this node asked for at the moment `asked`. `cluster` is this node's
-  /// cluster or the one that it is joining.
+  /// cluster or the cluster that this node is joining.
   void note_time(ClusterId cluster, const wire::Answer& answer, Instant asked);
   /// How far the time of the cluster that this node is joining is ahead of the time of its own cluster, at most.
   std::chrono::milliseconds target_time_ahead() const noexcept;
@@ -49,13 +51,13 @@ class MemberClock {
   std::chrono::milliseconds estimate_time(std::uint64_t wall_ms);
 
   const MemberContext& member_;
+  const ClusterMapPtr& target_;
   MembershipStore& store_;
   RestartRecord& restart_record_;
   lease::ClusterClock clock_{member_.scheduler().now(), estimate_time(member_.scheduler().wall_ms())};
   const Duration estimate_ahead_ = clock_.at({});  ///< of `Instant::since_start`, by the wall clock at the start
   ClusterId clock_table_{};                        ///< see `trust`
   lease::TimePoll time_poll_;
-  ClusterMapPtr target_;
   std::optional<lease::ClusterClock> target_clock_;  ///< set when the leader of `target_` has told its time
 };
 

@@ -13,7 +13,7 @@
 namespace dht::cluster {
 namespace {
 
-ClusterMapPtr founded(const MemberOptions& options, Scheduler& scheduler) {
+ClusterMapPtr founded(const MemberOptions& options, bool is_durable, Scheduler& scheduler) {
   const auto cluster = base::random_id<ClusterId>(scheduler);
   ClusterSettings settings;
   settings.scan_seed = scheduler.random();
@@ -24,8 +24,7 @@ ClusterMapPtr founded(const MemberOptions& options, Scheduler& scheduler) {
   settings.lease_ms = options.requested.lease_ms.value_or(settings.lease_ms);
   settings.when_full = options.requested.when_full.value_or(settings.when_full);
   if (!options.requested.partitioner.empty()) settings.partitioner = options.requested.partitioner;
-  ClusterMap map = found_cluster(cluster, settings, options.id, options.name, options.address,
-                                 options.storage != nullptr && options.storage->is_durable());
+  ClusterMap map = found_cluster(cluster, settings, options.id, options.name, options.address, is_durable);
   set_first_minimum(map, minimum);
   // The node serves before its first heartbeat has told the metadata.
   NodeRecord self = map.nodes[0];
@@ -39,7 +38,7 @@ ClusterMapPtr founded(const MemberOptions& options, Scheduler& scheduler) {
 MemberContext::MemberContext(MemberOptions options, Scheduler& scheduler)
     : options_(std::move(options)),
       scheduler_(scheduler),
-      map_(has_past() ? options_.past->map : founded(options_, scheduler)) {}
+      map_(has_past() ? options_.past->map : founded(options_, is_durable(), scheduler)) {}
 
 void MemberContext::set_map(ClusterMapPtr map) {
   std::lock_guard lock(map_mutex_);

@@ -19,6 +19,7 @@
 
 #include "access/command_names.h"
 #include "access/make_commands.h"
+#include "base/split.h"
 #include "config/flag_checks.h"
 #include "config/option_checks.h"
 #include "config/option_sources.h"
@@ -125,7 +126,8 @@ class CommandLineParser {
   /// Adds a list with commas. The option may be repeated.
   CLI::Option* add_list(const char* name, std::vector<std::string>& list, const char* description) {
     const auto set = [&list](const std::string& text) {
-      if (!text.empty()) list = split_at_commas(text);
+      if (!text.empty()) list = dht::base::split_at_commas(text);
+      if (text.ends_with(',')) list.pop_back();
     };
     return with_type(app_.add_option_function<std::string>(name, set, description), "LIST")->join(',');
   }

@@ -127,12 +127,4 @@ std::string check_audit_prefix(const std::string& text) {
 
 std::string check_file_name(const std::string& text) { return text.empty() ? "the name of the file is empty" : ""; }
 
-std::vector<std::string> split_at_commas(const std::string& text) {
-  std::vector<std::string> items;
-  std::istringstream rest(text);
-  for (std::string item; std::getline(rest, item, ',');)
-    items.push_back(item);
-  return items;
-}
-
 }  // namespace dhtd

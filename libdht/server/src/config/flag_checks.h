@@ -28,6 +28,4 @@ std::string check_audit_prefix(const std::string& text);
 /// Parses a time with its unit, such as "100ms".
 std::optional<std::chrono::microseconds> parse_time(const std::string& text);
 /// Ignores a comma at the end.
-std::vector<std::string> split_at_commas(const std::string& text);
-
 }  // namespace dhtd

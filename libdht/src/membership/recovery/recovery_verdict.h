@@ -19,7 +19,7 @@ struct RecoveryAnswer {
 struct RecoverySurvey {
   NodeId self{};
   ClusterMapPtr began_with{};  ///< this node's map when the survey began
-  ClusterMapPtr newest{};      ///< that map, or a newer one that this node had accepted as a voter
+  ClusterMapPtr newest{};      ///< `began_with`, or a newer map that this node had accepted as a voter
   std::vector<RecoveryAnswer> answers{};
 };
 
