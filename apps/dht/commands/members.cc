@@ -119,7 +119,9 @@ void run_join(const Invocation& call) {
   }
   join_or_leave(client, call.server, "/dht/join", call.peer, ProgressBar("Joining", "partitions", call.quiet));
   if (call.quiet) return;
-  print_notice(call.peer == call.server.address
+  // PEER may be another name of the node.
+  const bool is_own_peer = call.peer == call.server.address || ClusterStatus::fetch(client).members().size() == 1;
+  print_notice(is_own_peer
                    ? fmt::format("Nothing was changed, because {} is \"{}\" itself. Give another member as PEER.",
                                  call.peer, name)
                    : fmt::format("\"{}\" is a member of the cluster of {}, and has its share.", name, call.peer));
