@@ -35,7 +35,7 @@ struct CopyFault {
   enum class Kind : std::uint8_t {
     damaged,    ///< a file of `node` is damaged; see `stage`
     different,  ///< `node` and `peer` have different entries in `count` partitions, although no file is damaged
-    suspect,    ///< `count` partitions are not served: `node` may have lost unsynced writes, and waits for `peer`
+    suspect,    ///< `count` partitions are not served: `node` may have lost its last writes, and waits for `peer`
   };
   /// What a damaged member waits for.
   enum class Stage : std::uint8_t {
@@ -56,6 +56,10 @@ struct CopyFault {
   std::uint32_t count = 0;
   std::vector<PartitionId> partitions{};  ///< the first kMostPartitions of `count`
   std::string cause{};                    ///< see `Storage::damage`
+  /// For `different`: `node` or `peer`, if a third copy equals the copy of the other one.
+  NodeId outlier{};
+  /// For `damaged`: set if the member replaces its directory by itself. A text says what keeps the member from that.
+  std::optional<std::string> replacement_obstacle{};
 
   void add_partition(PartitionId partition) {
     if (count++ < kMostPartitions) partitions.push_back(partition);

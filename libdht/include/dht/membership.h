@@ -68,6 +68,10 @@ struct PartitionReport {
   NodeId backup_ahead{};
   std::optional<SuspectCopy> suspect{};  ///< a primary that sets this is also `stopped`, or about to be
   bool has_hole = false;                 ///< a read of this copy has met damage
+  /// Set after an unclean stop, until the copy was compared with a second holder; see `Storage::stopped_uncleanly`.
+  std::optional<SuspectCopy> uncompared{};
+  /// From a backup: a digest of its own entries in the chunks that differed from the primary's in the last scrub.
+  std::uint64_t differing_digest = 0;
 
   bool operator==(const PartitionReport&) const = default;
 };
@@ -137,9 +141,11 @@ struct NodeReport {
   CopyReport copies{};
   std::string damage{};                  ///< see `Storage::damage`
   std::vector<CopyFault> differences{};  ///< found by the node's scrub
-  /// How long the node's suspect copies have waited since its first lease. Not zero while it may have any.
+  /// How long suspect or uncompared copies have waited since the first lease. Not zero while the node may have any.
   std::uint64_t suspect_for_ms = 0;
   TableUse use = TableUse::unknown;  ///< as far as this node has seen or heard
+  std::uint64_t sync_usual_ms = 0;   ///< the median of the last waits for a sync, rounded up
+  std::vector<Warning> warnings{};   ///< about the node's own storage
 
   bool operator==(const NodeReport&) const = default;
 };
@@ -302,6 +308,10 @@ struct MembershipView {
   /// The newest `ScrubStatus::requested` of all members. A leader that decides on suspect copies always sets it for a
   /// node with `NodeReport::suspect_for_ms`, even to zero.
   std::optional<ScrubRequest> scrub_request{};
+  /// For a node with `NodeReport::suspect_for_ms`: true if the leader decides on uncompared copies.
+  bool compares_copies = false;
+  /// Uncompared copies of this node that have no second holder, and of which no member has a newer old copy.
+  std::vector<RetainedCopy> confirmed_copies{};
 };
 
 /// What a membership has when its node is made. Unless it `is_static`, a restarted node serves a stored partition only

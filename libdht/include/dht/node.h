@@ -113,7 +113,7 @@ struct NodeOptions {
   std::optional<std::uint32_t> max_moves_per_node{};
   /// With durable storage: how long a member may be down before other nodes get its copies and its vote. If a restart
   /// takes less time, no data moves. But during the restart the member's entries have one copy less.
-  /// A copy that may have lost unsynced writes also waits this long for the other holders.
+  /// A copy that may have lost its last writes also waits this long for the other holders.
   std::chrono::milliseconds return_patience = kDefaultReturnPatience;
   /// The number of the node's own event-loop threads, 1 to kMostThreads. The membership has one more.
   unsigned threads = 1;
@@ -371,6 +371,7 @@ class Node final : public Table {
   /// without `NodeOptions::refuse_after_leave`.
   bool has_left() const noexcept;
   /// True if a new Node can use the same storage, after `NodeOptions::on_failure` was called.
+  /// A storage that replaces damaged files (`ReplacementStatus`) must first be destroyed and opened again.
   bool may_start_again() const noexcept;
   /// Returns the names of all members: this node's name first, then the other names in alphabetical order.
   std::vector<std::string> peers() const;

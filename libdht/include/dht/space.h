@@ -41,14 +41,26 @@ struct Warning {
     no_room_for_zone_loss,  ///< the same for the zone of `node`, and `count` zones with several members
     no_room_for_share,      ///< `node` lacks `missing_bytes` of room for `count` copies of its share
     wrong_clock,            ///< the wall clock of `node` is `clock_ahead_ms` ahead of most members' clocks
+    slow_disk,              ///< `node` waits `duration_ms` for a sync, and the other members `others_ms`; see `relief`
+    copies_differ,  ///< there are `count` CopyFaults of the kind `different`; `node` is an outlier, if one is known
+    directory_replaced,  ///< `node` has replaced its damaged data directory `duration_ms` ago
+    no_disk_reserve,     ///< the disk reserve of `node` lacks `missing_bytes`, although the disk has room
+    /// `node` is down with the only current copy of `count` short partitions. `peer`, if set, has the newest old copy.
+    last_copy_down,
   };
-  static constexpr Kind kLastKind = Kind::wrong_clock;
+  static constexpr Kind kLastKind = Kind::last_copy_down;
+  /// What the leader moves away from a member with a slow disk.
+  enum class Relief : std::uint8_t { none, primaries, copies };
 
   Kind kind = Kind::puts_refused;
   NodeId node{};
   std::uint32_t count = 0;
   std::uint64_t missing_bytes = 0;  ///< of entries without compression; see `footprint_bytes`
   std::int64_t clock_ahead_ms = 0;  ///< negative if the clock is behind
+  NodeId peer{};
+  std::uint64_t duration_ms = 0;
+  std::uint64_t others_ms = 0;
+  Relief relief = Relief::none;
 
   bool operator==(const Warning&) const = default;
 };

@@ -265,10 +265,11 @@ inline constexpr std::uint32_t kMostWritePressure = 1000;
 
 /// How full a durable storage is. Files that exist only during a compaction should change none of the figures.
 struct DiskUsage {
-  std::uint64_t used_bytes = 0;       ///< what the storage takes, with all applied changes and without its reserve
-  std::uint64_t put_level_bytes = 0;  ///< the storage `is_full` above these `used_bytes`
-  std::uint64_t most_bytes = 0;       ///< the most `used_bytes` with which it still works without its reserve
-  std::uint64_t total_bytes = 0;      ///< the size of the disk
+  std::uint64_t used_bytes = 0;        ///< what the storage takes, with all applied changes and without its reserve
+  std::uint64_t put_level_bytes = 0;   ///< the storage `is_full` above these `used_bytes`
+  std::uint64_t most_bytes = 0;        ///< the most `used_bytes` with which it still works without its reserve
+  std::uint64_t total_bytes = 0;       ///< the size of the disk
+  std::uint64_t unreserved_bytes = 0;  ///< what the reserve lacks although the disk has room
 
   bool operator==(const DiskUsage&) const = default;
 };
@@ -279,6 +280,17 @@ struct FileScrub {
   std::uint64_t cursor = 0;  ///< a scrub from here reads what this one has not read yet, also in a later process
   std::uint64_t done_bytes = 0;
   std::uint64_t total_bytes = 0;
+};
+
+/// For a storage that can set its damaged files aside, so that its node joins again as a new member.
+struct ReplacementStatus {
+  bool is_allowed = false;
+  /// The files cannot be opened, and `Storage::damage` says why. The storage is an empty placeholder in memory, and its
+  /// node only asks the leader whether the files may be set aside.
+  bool is_unreadable = false;
+  bool has_old_files = false;       ///< they were set aside, and are not removed yet; the node bootstraps no cluster
+  std::uint64_t last_wall_ms = 0;   ///< when files were last set aside, in milliseconds since 1970; zero if never
+  std::uint64_t missing_bytes = 0;  ///< the room that new copies would lack beside the damaged files
 };
 
 namespace detail {
@@ -348,8 +360,17 @@ class Storage {
   /// True if an earlier process skipped syncs, and may have ended before its writes were durable. The node then
   /// compares its copies with those of other members before it serves them.
   virtual bool may_have_lost_writes() const noexcept { return !syncs_answers(); }
-  /// Called when that comparison is done. Until then `may_have_lost_writes` must stay true, also after a clean restart.
+  /// True if an earlier process did not close the storage. If the disk has lost synced writes, the storage may be
+  /// unable to tell. So with a minimum of two copies or more, the node compares each copy with a second one.
+  virtual bool stopped_uncleanly() const noexcept { return false; }
+  /// Called when the comparisons are done. Until then the two results above must stay true, also after a clean restart.
   virtual void note_copies_compared() {}
+
+  virtual ReplacementStatus replacement() const noexcept { return {}; }
+  /// Called when all copies are back. Begins to delete the files that were set aside.
+  virtual void remove_old_files() noexcept {}
+  /// Notes durably that the next opening must set the files aside, and begin empty. This call may wait for the disk.
+  virtual std::error_code set_aside() noexcept { return std::make_error_code(std::errc::operation_not_supported); }
 
  private:
   friend struct detail::BuiltInStorage;

@@ -95,6 +95,10 @@ class StorageDecorator : public Storage {
     return inner_->may_have_lost_writes() || (!syncs_answers() && inner_->syncs_answers());
   }
   void note_copies_compared() override { inner_->note_copies_compared(); }
+  bool stopped_uncleanly() const noexcept override { return inner_->stopped_uncleanly(); }
+  ReplacementStatus replacement() const noexcept override { return inner_->replacement(); }
+  void remove_old_files() noexcept override { inner_->remove_old_files(); }
+  std::error_code set_aside() noexcept override { return inner_->set_aside(); }
 
  protected:
   Storage& inner() const noexcept { return *inner_; }

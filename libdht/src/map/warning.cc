@@ -10,6 +10,30 @@
 
 namespace dht {
 
+namespace {
+
+std::string advice_on_slow_disk(const Warning& warning, const ClusterMap& map) {
+  if (warning.relief == Warning::Relief::copies)
+    return "Other members take its copies, and give them back when the disk has stayed fast. Check the disk.";
+  if (warning.relief == Warning::Relief::none) return "Writes to its copies wait for this disk. Check the disk.";
+  return fmt::format(
+      "It hands its primaries over where a backup replica can take them, but keeps its copies, so writes still wait "
+      "for "
+      "this disk. Check the disk. Stopping this member, if it is safe to stop, would make writes fast again. But its "
+      "keys would then have {} of {} copies, and one more failure could stop the service.",
+      map.replicas() - 1, map.replicas());
+}
+
+std::string outcome_of_forget(const Warning& warning, const ClusterMap& map) {
+  if (!warning.peer) return "would make these partitions begin empty, because no running member has an old copy.";
+  return fmt::format(
+      "would continue with the newest old copy on a running member, which \"{0}\" has. That loses no acknowledged "
+      "write if \"{0}\" was the last other holder, because a partition below the minimum takes no writes.",
+      cluster::name_in(map, warning.peer));
+}
+
+}  // namespace
+
 std::string_view to_string(Warning::Kind kind) noexcept {
   switch (kind) {
     case Warning::Kind::puts_refused:
@@ -24,6 +48,16 @@ std::string_view to_string(Warning::Kind kind) noexcept {
       return "no_room_for_share";
     case Warning::Kind::wrong_clock:
       return "wrong_clock";
+    case Warning::Kind::slow_disk:
+      return "slow_disk";
+    case Warning::Kind::copies_differ:
+      return "copies_differ";
+    case Warning::Kind::directory_replaced:
+      return "directory_replaced";
+    case Warning::Kind::no_disk_reserve:
+      return "no_disk_reserve";
+    case Warning::Kind::last_copy_down:
+      return "last_copy_down";
   }
   return "unknown";
 }
@@ -63,6 +97,28 @@ std::string describe(const Warning& warning, const ClusterMap& map) {
           "The wall clock of \"{}\" is {} s {} the other members' clocks. New versions follow that clock, so a join "
           "or an import may keep the older of two values. Set the clock.",
           name, std::abs(warning.clock_ahead_ms / 1000), warning.clock_ahead_ms > 0 ? "ahead of" : "behind");
+    case Warning::Kind::slow_disk:
+      return fmt::format("The disk of \"{}\" is slow: this member waits {} ms for a sync, and the others {} ms. {}",
+                         name, warning.duration_ms, warning.others_ms, advice_on_slow_disk(warning, map));
+    case Warning::Kind::copies_differ:
+      return fmt::format(
+          "{}, so a failover may change what clients read. 'dht verify' names the partitions, and says what to do.",
+          warning.node ? fmt::format("Copies on \"{}\" differ from the other copies", name) : "Copies differ");
+    case Warning::Kind::directory_replaced:
+      return fmt::format(
+          "\"{}\" replaced its damaged data directory {:.1f} hours ago. Check its disk, because the disk may be "
+          "failing. This warning ends a week after the replacement.",
+          name, static_cast<double>(warning.duration_ms) / 3'600'000);
+    case Warning::Kind::no_disk_reserve:
+      return fmt::format(
+          "The disk reserve of \"{}\" lacks {}, although the disk has room. This member stops if another program fills "
+          "its disk. Check the files reserve.* in its data directory, or give it a disk of its own.",
+          name, missing);
+    case Warning::Kind::last_copy_down:
+      return fmt::format(
+          "\"{0}\" is down, and has the only current copy of {1} {2}. Start it. If it is lost for good, 'dht forget "
+          "{0}' {3}",
+          name, warning.count, warning.count == 1 ? "partition" : "partitions", outcome_of_forget(warning, map));
   }
   return name;
 }

@@ -109,6 +109,7 @@ static void visit_fields(FieldVisitor visit, Call& call) {
       {31, call.sender},
       {32, call.fenced},
       {33, call.static_list},
+      {34, call.replacement_obstacle},
   });
 }
 
@@ -161,6 +162,9 @@ static void visit_fields(FieldVisitor visit, Answer& answer) {
       {46, answer.lacks_reports},
       {47, answer.has_left},
       {48, answer.serves_old_copy},
+      {49, answer.compares_copies},
+      {50, answer.confirmed_copies},
+      {51, answer.may_replace},
   });
 }
 

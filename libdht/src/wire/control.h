@@ -108,6 +108,9 @@ struct Call {
   std::optional<Sender> sender{};
   std::set<Address> fenced{};  ///< the addresses in `map` that the caller avoids (membership/confinement.h)
   std::optional<StaticList> static_list{};  ///< for `hello`, from a node with a static membership
+  /// For `hello`: the caller has `report.damage`, and asks whether it may replace its directory; see CopyFault. A
+  /// leader answers with `may_replace`, and with the caller's entry in `copy_faults` or a `message`.
+  std::optional<std::string> replacement_obstacle{};
 };
 
 struct Answer {
@@ -167,6 +170,9 @@ struct Answer {
   bool lacks_reports = false;    ///< for `heartbeat`: `use` lacks a member that is down or has not reported yet
   bool has_left = false;         ///< for `hello`: the answering node has left its cluster or was removed, and is alone
   bool serves_old_copy = false;  ///< replaces `has_entries` if the node has left, so that no member of 0.5.0 follows it
+  bool compares_copies = false;  ///< for `heartbeat`: see MembershipView
+  std::vector<RetainedCopy> confirmed_copies{};  ///< the same
+  std::optional<bool> may_replace{};             ///< see `Call::replacement_obstacle`
 };
 
 std::string encode(const Call& call);

@@ -26,6 +26,7 @@ void visit_fields(FieldVisitor visit, MapUpdate& update);
 // In report.cc.
 void visit_fields(FieldVisitor visit, Symptom& symptom);
 void visit_fields(FieldVisitor visit, Warning& warning);
+void visit_fields(FieldVisitor visit, RetainedCopy& copy);
 void visit_fields(FieldVisitor visit, CopyFault& fault);
 void visit_fields(FieldVisitor visit, NodeReport& report);
 void visit_fields(FieldVisitor visit, ConditionUpdate& update);

@@ -46,7 +46,7 @@ static void visit_fields(FieldVisitor visit, StorageStatistics& statistics) {
   visit({{1, statistics.entries, kAlways}, {2, statistics.bytes, kAlways}});
 }
 
-static void visit_fields(FieldVisitor visit, RetainedCopy& copy) {
+void visit_fields(FieldVisitor visit, RetainedCopy& copy) {
   visit({{1, copy.partition, kAlways}, {2, copy.at.term, kAlways}, {3, copy.at.seq, kAlways}});
 }
 
@@ -71,6 +71,8 @@ static void visit_fields(FieldVisitor visit, PartitionReport& report) {
       {9, report.backup_ahead},
       {10, report.suspect},
       {11, report.has_hole},
+      {12, report.uncompared},
+      {13, report.differing_digest},
   });
 }
 
@@ -146,6 +148,10 @@ void visit_fields(FieldVisitor visit, Warning& warning) {
       {3, warning.count},
       {4, warning.missing_bytes},
       {5, warning.clock_ahead_ms},
+      {6, warning.peer},
+      {7, warning.duration_ms},
+      {8, warning.others_ms},
+      {9, warning.relief, OpenEnum{}},
   });
 }
 
@@ -158,6 +164,8 @@ void visit_fields(FieldVisitor visit, CopyFault& fault) {
       {5, fault.count},
       {6, fault.partitions, FirstPartitions{}},
       {7, fault.cause},
+      {8, fault.outlier},
+      {9, fault.replacement_obstacle},
   });
 }
 
@@ -180,6 +188,8 @@ void visit_fields(FieldVisitor visit, NodeReport& report) {
       {16, report.differences, KnownKinds{}},
       {17, report.suspect_for_ms},
       {18, report.use, EnumUpTo<TableUse::used>{}},
+      {19, report.sync_usual_ms, CappedMs{}},
+      {20, report.warnings, KnownKinds{}},
   });
 }
 
