@@ -95,6 +95,7 @@ void Database::open(const RocksdbOptions& options, const Tuning& tuning) {
                     log));
   }
   sync_file_.emplace(directory_, mark_);
+  stopped_uncleanly_ = take_closed_file(directory_) != mark_ && state == DirectoryState::used;
   if (state == DirectoryState::founded) sync_directory(directory_);
   unsynced_.emplace(directory_, sync_answers_, reserve_);
 }
@@ -124,6 +125,7 @@ void Database::open_rocks_as(Opening opening, DirectoryState state, const Rocksd
 Database::~Database() {
   if ((synced() < written() || !sync_answers_) && !failure_.failed()) sync();
   if (!failure_.failed()) unsynced_->remove_unless_suspect();
+  if (!failure_.failed() && !stopped_uncleanly_) write_closed_file(directory_, mark_);
   damage_.save();
   if (rocks_ != nullptr) rocks_->Close();
 }

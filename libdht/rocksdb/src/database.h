@@ -66,6 +66,11 @@ class Database {
   CompactionWrites& compaction_writes() noexcept { return *compaction_writes_; }
   FileBoundaries& file_boundaries() noexcept { return *file_boundaries_; }
   bool syncs_answers() const noexcept { return sync_answers_; }
+  bool stopped_uncleanly() const noexcept { return stopped_uncleanly_; }
+  void note_copies_compared() noexcept {
+    unsynced_->note_compared();
+    stopped_uncleanly_ = false;
+  }
   void resize_block_cache(std::uint64_t bytes);
   /// Returns all partitions that had entries or a state at the opening. Call this once.
   std::map<StoredPartitionId, StoredPartitionState> take_partitions() noexcept { return std::move(partitions_); }
@@ -119,6 +124,7 @@ class Database {
   std::unique_ptr<rocksdb::DB> rocks_;
   std::optional<SyncNumberFile> sync_file_;
   std::optional<UnsyncedMarker> unsynced_;
+  std::atomic<bool> stopped_uncleanly_ = false;
   std::map<StoredPartitionId, StoredPartitionState> partitions_;
   std::uint64_t mark_ = 0;                     ///< the last sync number in the log
   std::optional<std::uint64_t> marked_write_;  ///< the write that has carried a number for the next sync

@@ -57,7 +57,8 @@ class RocksdbStorage final : public Storage, public base::KeptAfterFork<RocksdbS
   FileScrub file_scrub() const override { return scrubber_.progress(); }
   std::string damage() const override { return database_.damage().text(); }
   bool may_have_lost_writes() const noexcept override { return database_.unsynced().is_suspect(); }
-  void note_copies_compared() override { database_.unsynced().note_compared(); }
+  bool stopped_uncleanly() const noexcept override { return database_.stopped_uncleanly(); }
+  void note_copies_compared() override { database_.note_copies_compared(); }
 
   /// Writes the open batch, and returns the database.
   rocksdb::DB& rocks() noexcept {

@@ -18,6 +18,7 @@ namespace {
 constexpr std::size_t kBytes = 16;
 
 std::string path_in(const std::string& directory) { return directory + "/synced"; }
+std::string closed_path_in(const std::string& directory) { return directory + "/closed"; }
 
 /// The number and its checksum, each as eight bytes.
 std::string with_checksum(std::uint64_t number) {
@@ -35,15 +36,30 @@ bool write_number(const FileHandle& file, std::uint64_t number) {
   return written == static_cast<ssize_t>(bytes.size());
 }
 
-}  // namespace
-
-std::optional<std::uint64_t> read_sync_file(const std::string& directory) {
-  const FileHandle file(::open(path_in(directory).c_str(), O_RDONLY | O_CLOEXEC));
+std::optional<std::uint64_t> read_number(const std::string& path) {
+  const FileHandle file(::open(path.c_str(), O_RDONLY | O_CLOEXEC));
   char bytes[kBytes];
   if (!file || ::pread(file.number(), bytes, kBytes, 0) != static_cast<ssize_t>(kBytes)) return std::nullopt;
   const std::string_view read(bytes, kBytes);
   const std::optional<std::uint64_t> number = parse_number_value(read.substr(0, 8));
   if (!number || with_checksum(*number) != read) return std::nullopt;
+  return number;
+}
+
+}  // namespace
+
+std::optional<std::uint64_t> read_sync_file(const std::string& directory) { return read_number(path_in(directory)); }
+
+void write_closed_file(const std::string& directory, std::uint64_t number) noexcept try {
+  const FileHandle file(::open(closed_path_in(directory).c_str(), O_WRONLY | O_CREAT | O_CLOEXEC, 0644));
+  if (file) write_number(file, number);
+} catch (...) {
+  // Memory has run out. The next process compares its copies.
+}
+
+std::optional<std::uint64_t> take_closed_file(const std::string& directory) {
+  const std::optional<std::uint64_t> number = read_number(closed_path_in(directory));
+  ::unlink(closed_path_in(directory).c_str());
   return number;
 }
 

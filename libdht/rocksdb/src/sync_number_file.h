@@ -29,6 +29,12 @@ inline constexpr std::uint64_t kMostNumbersOfOneSync = 3;
 /// The number in the file, or nullopt if the file is missing or damaged.
 std::optional<std::uint64_t> read_sync_file(const std::string& directory);
 
+/// The file `closed` has the last number of a storage that was closed cleanly, and exists only until the next opening.
+/// A lost file, a lost end of the log, and a run of an older release thus all look like an unclean stop.
+void write_closed_file(const std::string& directory, std::uint64_t number) noexcept;
+/// Returns the number in that file, and removes the file.
+std::optional<std::uint64_t> take_closed_file(const std::string& directory);
+
 class SyncNumberFile {
  public:
   /// Opens the file and writes `number`. Later numbers then need no new disk space. Throws OpenError.

@@ -50,6 +50,8 @@ void fail_over(const LeaderContext& context, MapChange& change) {
     if (!was_down || !is_down(change.map(), record.primary) || record != context.map->partitions[partition]) continue;
     const std::vector<Sealed> left = survivors(record, spoken, change.map(), context);
     if (left.empty()) continue;
+    // One uncompared copy is not enough; see suspect_partitions.h.
+    if (left.size() == 1 && context.members.of(left.front().backup).find(partition)->uncompared) continue;
     // If several backups have the greatest position, take the backup that is the primary of the fewest partitions.
     const auto furthest = std::max_element(left.begin(), left.end(), [&](const Sealed& a, const Sealed& b) {
       return std::make_tuple(a.at, loads[b.backup], b.backup) < std::make_tuple(b.at, loads[a.backup], a.backup);

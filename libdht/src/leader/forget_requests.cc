@@ -72,21 +72,6 @@ void pass_to_others(NodeId forgotten, PartitionId p, const LeaderContext& contex
   change.fail_over(p, record.backups.front(), {record.backups.begin() + 1, record.backups.end()});
 }
 
-struct LocatedCopy {
-  NodeId node{};
-  ReplicaPosition at{};
-};
-
-/// Returns the old copy of the partition that has the newest changes; nullopt if there is no old copy.
-std::optional<LocatedCopy> furthest_copy(PartitionId p, const LeaderContext& context) {
-  std::optional<LocatedCopy> best;
-  for (const NodeRecord& node : context.map->nodes) {
-    const auto at = is_member(&node) ? context.members.of(node.id).old_copy(p) : std::nullopt;
-    if (at && (!best || *at > best->at)) best = LocatedCopy{node.id, *at};
-  }
-  return best;
-}
-
 }  // namespace
 
 bool ForgetRequests::ForgetRequest::names(NodeId node) const {
@@ -189,7 +174,7 @@ void ForgetRequests::remove(ForgetRequest& forget, const LeaderContext& context,
     if (!forget.names(record.primary) || !record.backups.empty() || !record.learners.empty()) continue;
     if (!forget.orphans.contains(p)) continue;  // the members' reports may be too old for it
     const Version floor = floor_above(record, forget.wall_ms);
-    const std::optional<LocatedCopy> copy = furthest_copy(p, context);
+    const auto copy = context.members.newest_old_copy(p, *context.map);
     if (copy && !holders.contains(copy->node)) continue;  // wait until the node with the copy can take over, or is down
     if (copy) {
       change.reopen_from_copy(p, copy->node, floor);

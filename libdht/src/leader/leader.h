@@ -179,7 +179,7 @@ class Leader {
   CopyChanges copies_;
   MoveDriver moves_;
   RoomOutlook outlook_;
-  SuspectPartitions suspects_{return_patience_};
+  SuspectPartitions suspects_{return_patience_, forgets_};
   Instant cluster_time_zero_;
   // For the answers to heartbeats, as of the last tick.
   std::vector<Warning> wrong_clocks_;

@@ -48,6 +48,8 @@ void Leader::on_heartbeat(Ticket ticket, const wire::Call& call, Instant now, Le
   answer.draining = draining_;
   answer.copy_faults = copy_faults_;
   if (scrub_request_ != 0 || call.report.suspect_for_ms != 0) answer.scrub_request = scrub_request_;
+  answer.compares_copies = call.report.suspect_for_ms != 0;
+  answer.confirmed_copies = suspects_.confirmed_copies(call.node.id);
   answer.least_room_bytes = outlook_.least_room_bytes();
   effects.replies.push_back({ticket, std::move(answer)});
   advance(now, effects);
@@ -71,8 +73,8 @@ void Leader::take_report(const wire::Call& call, TrackedMember& member, Instant 
     use_ = wire::merged(use_, call.report.use);
     member.reported_time = now;
     member.wall_ms = call.wall_ms;
-    const bool is_suspect = std::ranges::any_of(call.report.partitions,
-                                                [](const PartitionReport& copy) { return copy.suspect.has_value(); });
+    const bool is_suspect = std::ranges::any_of(
+        call.report.partitions, [](const PartitionReport& copy) { return copy.suspect || copy.uncompared; });
     if (!member.suspect_since) member.suspect_since_revision = map_->revision;
     member.suspect_since = is_suspect ? std::optional(member.suspect_since.value_or(now)) : std::nullopt;
   } else if (listed.state == NodeState::down) {

@@ -162,4 +162,14 @@ std::map<PartitionId, std::vector<MemberTracker::SealedBackup>> MemberTracker::s
   return by_partition;
 }
 
+std::optional<MemberTracker::LocatedCopy> MemberTracker::newest_old_copy(PartitionId partition,
+                                                                         const ClusterMap& map) const {
+  std::optional<LocatedCopy> best;
+  for (const NodeRecord& node : map.nodes) {
+    const auto at = is_member(&node) ? of(node.id).old_copy(partition) : std::nullopt;
+    if (at && (!best || *at > best->at)) best = LocatedCopy{node.id, *at};
+  }
+  return best;
+}
+
 }  // namespace dht::cluster

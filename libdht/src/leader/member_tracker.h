@@ -124,6 +124,12 @@ class MemberTracker {
   };
   /// The backups that are sealed in the present epoch, by partition. A suspect copy must not win a failover.
   std::map<PartitionId, std::vector<SealedBackup>> sealed_backups(const ClusterMap& map) const;
+  struct LocatedCopy {
+    NodeId node{};
+    ReplicaPosition at{};
+  };
+  /// Of the members that are not down; nullopt if they have no old copy of the partition.
+  std::optional<LocatedCopy> newest_old_copy(PartitionId partition, const ClusterMap& map) const;
 
  private:
   static std::uint64_t expiring_in(const NodeReport& report) noexcept {

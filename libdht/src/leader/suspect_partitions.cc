@@ -33,19 +33,77 @@ void SuspectPartitions::resolve(const LeaderContext& context, MapChange& change)
   for (const auto& [node, member] : context.members.all()) {
     if (!is_member(change.map().find(node))) continue;
     for (const PartitionReport& report : member.report.partitions) {
-      if (report.suspect && report.partition < change.map().partitions.size() &&
+      const std::optional<SuspectCopy>& copy = report.suspect ? report.suspect : report.uncompared;
+      if (copy && report.partition < change.map().partitions.size() &&
           change.map().partitions[report.partition].is_held_by(node))
-        suspects[report.partition].push_back({node, report.epoch, *report.suspect});
+        suspects[report.partition].push_back({node, report.epoch, *copy, !report.suspect});
     }
   }
   partitions_.clear();
   waiting_ = {.kind = CopyFault::Kind::suspect};
+  confirmed_.clear();
+  std::erase_if(alone_since_, [&suspects](const auto& item) { return !suspects.contains(item.first); });
   for (const auto& [partition, holders] : suspects) {
+    const PartitionRecord& record = change.map().partitions[partition];
+    const bool have_synced = std::ranges::all_of(holders, &Holder::has_synced);
+    const bool has_trusted_primary =
+        !is_down(change.map(), record.primary) && std::ranges::count(holders, record.primary, &Holder::node) == 0;
+    if (have_synced && has_trusted_primary) continue;
     partitions_.insert(partitions_.end(), partition);
-    const Epoch epoch = change.map().partitions[partition].epoch;
-    if (std::ranges::all_of(holders, [epoch](const Holder& holder) { return holder.epoch == epoch; }))
+    if (std::ranges::count(holders, record.epoch, &Holder::epoch) != std::ssize(holders)) continue;
+    if (have_synced && record.backups.empty()) {
+      compare_with_old_copies(partition, holders.front(), context, change);
+    } else if (!have_synced || !arrange_comparison(partition, holders, context, change)) {
       resolve(partition, holders, context, change);
+    }
   }
+}
+
+bool SuspectPartitions::arrange_comparison(PartitionId partition, const std::vector<Holder>& suspects,
+                                           const LeaderContext& context, MapChange& change) const {
+  const PartitionRecord record = change.map().partitions[partition];
+  std::vector<NodeId> running = record.backups;
+  std::erase_if(running, [&](NodeId backup) { return is_down(change.map(), backup); });
+  if (is_down(change.map(), record.primary)) return running.size() > 1;  // the failover takes the newest copy
+  if (running.empty()) return false;
+  const PartitionReport& report = *context.members.of(record.primary).find(partition);
+  if (contains(running, report.backup_ahead)) return true;
+  const auto is_lost = [&](NodeId backup) { return contains(report.lost_backups, backup); };
+  if (!report.stopped && !std::ranges::all_of(running, is_lost)) return true;
+  if (!report.stopped && is_out_of_patience(suspects, context)) return false;
+  for (const NodeId backup : running) {
+    if (reports_no_copy(backup, partition, context)) change.remove_backup(partition, backup);
+  }
+  change.reopen_primary(partition);
+  return true;
+}
+
+/// The holder that was removed last has kept its copy, and no write was acknowledged since. Any member may be that one.
+void SuspectPartitions::compare_with_old_copies(PartitionId partition, const Holder& holder,
+                                                const LeaderContext& context, MapChange& change) {
+  if (!change.map().partitions[partition].learners.empty()) return change.reopen_primary(partition);
+  const Revision since = alone_since_.try_emplace(partition, context.map->revision).first->second;
+  NodeId absent;
+  for (const auto& [node, member] : context.members.all()) {
+    if (!has_joined(change.map(), node)) continue;
+    if (is_down(change.map(), node)) {
+      absent = node;
+    } else if (is_down(*context.map, node) || member.returned_at || member.reported_at < since) {
+      return;
+    }
+  }
+  if (absent && !is_out_of_patience({holder}, context)) return note_waiting(partition, holder.node, absent);
+  const auto old = context.members.newest_old_copy(partition, change.map());
+  if (old && old->at > holder.copy.at)
+    return accept_newest(partition, {{.node = old->node, .copy = {old->at, holder.copy.last_version}}}, context,
+                         change);
+  if (absent) return accept_newest(partition, {holder}, context, change);
+  confirmed_[holder.node].push_back({partition, holder.copy.at});
+}
+
+std::vector<RetainedCopy> SuspectPartitions::confirmed_copies(NodeId node) const {
+  const auto found = confirmed_.find(node);
+  return found != confirmed_.end() ? found->second : std::vector<RetainedCopy>{};
 }
 
 void SuspectPartitions::resolve(PartitionId partition, const std::vector<Holder>& suspects,
@@ -65,7 +123,7 @@ void SuspectPartitions::resolve(PartitionId partition, const std::vector<Holder>
     if (is_suspect(node)) continue;
     const TrackedMember& member = context.members.of(node);
     if (is_down(*context.map, node) && is_down(change.map(), node)) {
-      absent = node;
+      if (!forgets_.concerns(node)) absent = node;
     } else if (is_down(*context.map, node) || is_down(change.map(), node) || member.returned_at ||
                member.reported_time <= since || member.reported_at < revision) {
       return;  // the last report may be from before the same power cut, or follow a map without this role
@@ -81,15 +139,20 @@ void SuspectPartitions::resolve(PartitionId partition, const std::vector<Holder>
   } else if (!absent || is_out_of_patience(suspects, context)) {
     accept_newest(partition, suspects, context, change);
   } else {
-    waiting_.node = suspects.front().node;
-    waiting_.peer = absent;
-    waiting_.add_partition(partition);
+    note_waiting(partition, suspects.front().node, absent);
   }
+}
+
+void SuspectPartitions::note_waiting(PartitionId partition, NodeId holder, NodeId absent) {
+  waiting_.node = holder;
+  waiting_.peer = absent;
+  waiting_.add_partition(partition);
 }
 
 /// The members count the time, so that a new leader does not begin the wait again.
 bool SuspectPartitions::is_out_of_patience(const std::vector<Holder>& suspects, const LeaderContext& context) const {
   return std::ranges::any_of(suspects, [&](const Holder& holder) {
+    if (holder.has_synced && context.map->copies.wanted_minimum == 1) return true;  // lowered to end an outage
     return std::cmp_greater_equal(context.members.of(holder.node).report.suspect_for_ms,
                                   patience_ / std::chrono::milliseconds(1));
   });

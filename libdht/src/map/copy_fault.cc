@@ -115,7 +115,8 @@ std::string describe(const CopyFault& fault, const ClusterMap& map) {
         listed_partitions(fault), node, name_in(map, fault.peer));
   }
   return fmt::format(
-      "The keys of {0} wait, because \"{1}\" may have lost unsynced writes (--sync none) that \"{2}\" still has. Start "
+      "The keys of {0} wait, because \"{1}\" did not stop cleanly, and may have lost writes that \"{2}\" still has. "
+      "Start "
       "\"{2}\", or repair its network. After --return-patience the keys are served without it.",
       counted_partitions(fault), node, name_in(map, fault.peer));
 }

@@ -194,7 +194,7 @@ void MapChange::reopen_primary(PartitionId partition) {
 
 void MapChange::accept_suspect(PartitionId partition, NodeId holder, Version floor) {
   PartitionRecord& record = partition_record(partition);
-  DHT_ASSERT(record.is_held_by(holder) && floor >= record.floor);
+  DHT_ASSERT(state_of(holder) != NodeState::down && floor >= record.floor);
   take_over(record, holder, {});
   record.floor = floor;
 }

@@ -37,6 +37,7 @@ dht_node_sources = files(
   'session/replication/replication_streams.cc',
   'session/replication/retained_copies.cc',
   'session/replication/slot_reporter.cc',
+  'session/replication/suspect_copies.cc',
   'session/routing/forwarder.cc',
   'session/routing/peer_server.cc',
   'session/routing/primary.cc',

@@ -106,9 +106,8 @@ void Node::Impl::open_table(const ClusterMapPtr& map) {
   if (!own_membership_) node::check_stored_partitions(*parts_.storage, *membership_, id_, options_.log);
   replace_session(make_session(map));
   // An injected membership may have no leader that decides on suspect copies.
-  const bool are_suspect = parts_.membership == nullptr && parts_.storage->may_have_lost_writes();
-  membership_->origin().is_restored ? current()->follower().restore(are_suspect)
-                                    : current()->follower().begin_empty_table();
+  if (parts_.membership == nullptr && membership_->origin().is_restored) current()->suspects().begin();
+  membership_->origin().is_restored ? current()->follower().restore() : current()->follower().begin_empty_table();
   // Only now, because `restore` follows the stored map, and the membership takes no calls before its start.
   if (parts_.storage->is_durable())
     drops_.set_barrier([this](Function<void()> then) { membership_->when_map_is_stored(std::move(then)); });

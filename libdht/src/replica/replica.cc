@@ -18,6 +18,7 @@ PartitionReport Replica::report() const {
   if (copy_.role == Role::primary) primary_->add_to(report);
   if (copy_.role == Role::backup && follower_->is_sealed() && follower_->is_idle()) report.sealed_at = position();
   if (copy_.is_suspect) report.suspect = SuspectCopy{position(), last_version()};
+  if (is_uncompared()) report.uncompared = SuspectCopy{position(), last_version()};
   report.has_hole = copy_.storage.has_hole();
   return report;
 }
@@ -35,8 +36,9 @@ void Replica::serve(const PartitionRecord& record, ReplicaActions& effects, cons
   copy_.stream = {.partition = copy_.partition, .term = record.primary_term};
   // A new floor means that the leader or an operator has accepted the loss.
   if (record.floor > last_version()) copy_.is_suspect = false;
+  if (record.floor > last_version() && record.backups.empty()) copy_.doubt = Doubt::none;
   become_primary(record, effects).take_over(record);
-  if (copy_.is_suspect) primary_->stop_alone(effects);
+  if (copy_.is_suspect || copy_.doubt == Doubt::restored) primary_->stop_alone(effects);
   if (follower_) follower_->leave_stream();
   settle(effects);
 }

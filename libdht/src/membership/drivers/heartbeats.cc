@@ -306,6 +306,8 @@ void Heartbeats::update_view(const wire::Answer& answer) {
   view.draining = answer.draining;
   view.copy_faults = answer.copy_faults;
   view.scrub_request = answer.scrub_request;
+  view.compares_copies = answer.compares_copies;
+  view.confirmed_copies = answer.confirmed_copies;
   view.least_room_bytes = answer.least_room_bytes;
   symptoms_.add_to(view);
   // An exclusion must be in force before the next renewal.

@@ -74,7 +74,8 @@ void PossibleLoss::note_suspect_primaries(const ClusterMap& before, const Cluste
     const PartitionRecord& was = before.partitions[p];
     const PartitionRecord& record = map.partitions[p];
     const bool may_be_forced = !was.is_held_by(record.primary) || map.find(was.primary) == nullptr;
-    if (record.floor == was.floor || (may_be_forced && !member_.skips_syncs())) continue;
+    const bool may_be_own = member_.skips_syncs() || was.is_held_by(member_.id());
+    if (record.floor == was.floor || (may_be_forced && !may_be_own)) continue;
     is_news = true;
     if (!std::ranges::binary_search(unsynced_, p)) unsynced_.insert(std::ranges::lower_bound(unsynced_, p), p);
   }
@@ -86,9 +87,9 @@ void PossibleLoss::note_suspect_primaries(const ClusterMap& before, const Cluste
 
 std::string PossibleLoss::describe_unsynced(std::size_t most_partitions) const {
   return fmt::format(
-      "If a machine lost power before {}, its last writes may be lost (--sync none). If only processes crashed, "
-      "nothing "
-      "is lost. {} of {} partitions continued with a copy whose process had not stopped in order:{}",
+      "If a machine lost power before {}, its last writes may be lost: with --sync none, or if its disk loses synced "
+      "data. If only processes crashed, nothing is lost. {} of {} partitions continued with a copy whose process had "
+      "not stopped in order:{}",
       utc_text(unsynced_before_ms_), unsynced_.size(), seen_->partitions.size(), list_of(unsynced_, most_partitions));
 }
 

@@ -63,10 +63,10 @@ void MapFollower::begin_empty_table() {
   }
 }
 
-void MapFollower::restore(bool are_suspect) {
+void MapFollower::restore() {
   parts_.retained.note_absence();
   for (const StoredPartitionId& stored : parts_.storage.stored()) {
-    if (stored.cluster) restore_partition(stored, are_suspect);
+    if (stored.cluster) restore_partition(stored);
   }
   const ClusterMapPtr map = table_.map();
   for (PartitionId partition = 0; partition < table_.size(); ++partition)
@@ -74,10 +74,10 @@ void MapFollower::restore(bool are_suspect) {
 }
 
 /// Keeps the stored copy if it is usable. Drops it if it is incomplete or from another cluster.
-void MapFollower::restore_partition(const StoredPartitionId& stored, bool are_suspect) {
+void MapFollower::restore_partition(const StoredPartitionId& stored) {
   if (stored.cluster == table_.id() && stored.partition < table_.size()) {
     auto replica = table_.make_replica(stored.partition);
-    replica->set_suspect(are_suspect);
+    parts_.suspects.mark(*replica);
     const auto install = [&replica](PartitionSlot& slot) { slot.replica = std::move(replica); };
     if (replica->usable_at()) return table_.with_slot(stored.partition, install);
   }
@@ -186,13 +186,16 @@ std::unique_ptr<Replica> MapFollower::lead(PartitionId partition, PartitionSlot&
                                            ReplicaActions& effects) {
   const PartitionRecord& record = map.partitions[partition];
   const bool has_begun = slot.replica && slot.replica->primary_term() >= record.empty_from;
-  if (begins_empty(record, table_.self()) && !has_begun) {
+  // An empty copy in doubt takes the place of a lost one. The comparison then finds the other copies.
+  const bool may_be_lost = parts_.suspects.may_lack_copies();
+  if ((begins_empty(record, table_.self()) && !has_begun) || (!slot.replica && may_be_lost)) {
     // The partition's loss was accepted. Old data on this node must be dropped first.
     std::unique_ptr<Replica> dropped = slot.replica ? table_.give_up(partition, slot) : nullptr;
     if (slot.kept || table_.is_dropping(partition)) {
       to_begin_empty_.insert(partition);
     } else {
       slot.replica = table_.make_replica(partition);
+      if (may_be_lost) parts_.suspects.mark(*slot.replica);
       slot.replica->serve(record, effects);
     }
     return dropped;

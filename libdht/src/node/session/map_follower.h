@@ -9,6 +9,7 @@
 
 #include "node/session/replication/copy_sender.h"
 #include "node/session/replication/retained_copies.h"
+#include "node/session/replication/suspect_copies.h"
 #include "node/session/routing/forwarder.h"
 
 namespace dht::node {
@@ -19,6 +20,7 @@ class MapFollower {
     Forwarder& forwarder;
     CopySender& copies;
     RetainedCopies& retained;
+    const SuspectCopies& suspects;
     Storage& storage;
     PartitionDropper& drops;
     Membership& membership;
@@ -32,14 +34,14 @@ class MapFollower {
   /// static membership it keeps the stored ones.
   void begin_empty_table();
   /// Call this after a restart. Uses the stored copies that are usable, and drops the other stored copies.
-  void restore(bool are_suspect);
+  void restore();
   void adopt(const ClusterMapPtr& map);
   /// Begins the empty partitions that had to wait until their old data was dropped. Called regularly.
   void retry_beginnings();
   bool has_beginnings() const noexcept { return !to_begin_empty_.empty(); }
 
  private:
-  void restore_partition(const StoredPartitionId& stored, bool are_suspect);
+  void restore_partition(const StoredPartitionId& stored);
   /// The fast path for a partition that the new map does not affect. Returns false if `adopt_slot` is still needed.
   bool adopt_unchanged(PartitionId partition, Revision revision, bool nobody_joins);
   /// Applies `map` to one partition. `is_news` is true if the map may have changed for this partition.

@@ -148,7 +148,8 @@ class ClusterSession final : private EffectRunner {
   SuspectCopies suspects_{table_, parts_.storage};
   SlotReporter reporter_{table_, retained_};
   MapFollower follower_{
-      table_, {forwarder_, copies_, retained_, parts_.storage, parts_.drops, parts_.membership, parts_.host, log_}};
+      table_,
+      {forwarder_, copies_, retained_, suspects_, parts_.storage, parts_.drops, parts_.membership, parts_.host, log_}};
   JoinSource join_source_{table_, parts_.scheduler};
   const std::shared_ptr<WokenReads> woken_ =
       std::make_shared<WokenReads>(parts_.scheduler, parts_.request_memory, parts_.operations);

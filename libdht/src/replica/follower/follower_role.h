@@ -35,6 +35,8 @@ class FollowerRole {
   void leave_stream();
   /// True if all received pieces are applied.
   bool is_idle() const noexcept { return followed_.is_idle(); }
+  /// See `Replica::has_caught_up_in`.
+  Epoch caught_up_in() const noexcept { return caught_up_in_; }
 
  private:
   /// The task of reading this copy's entries in the ranges of a piece.
@@ -71,6 +73,7 @@ class FollowerRole {
   unsigned role_syncs_ = 0;  ///< in flight
   Epoch sealed_until_ = 0;   ///< refuse streams of this primary term and of older ones
   Epoch sealed_in_ = 0;      ///< the epoch in which the map called the primary down
+  Epoch caught_up_in_ = 0;
 };
 
 }  // namespace dht::replica

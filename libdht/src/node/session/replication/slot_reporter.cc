@@ -66,7 +66,8 @@ bool SlotReporter::add_state(PartitionId partition, const PartitionSlot& slot, c
   PartitionReport state = slot.replica->report();
   if (state.has_hole) table_.note_hole();
   const bool has_news = state.stopped || !state.level.empty() || !state.lost.empty() || !state.lost_backups.empty();
-  if (!has_news && !state.sealed_at && !state.suspect && !state.has_hole) return false;
+  const bool is_in_doubt = state.suspect || state.uncompared || state.has_hole || state.differing_digest != 0;
+  if (!has_news && !state.sealed_at && !is_in_doubt) return false;
   report.partitions.push_back(std::move(state));
   return true;
 }

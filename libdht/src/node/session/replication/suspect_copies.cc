@@ -1,0 +1,64 @@
+#include "node/session/replication/suspect_copies.h"
+
+#include <algorithm>
+#include <chrono>
+#include <vector>
+
+namespace dht::node {
+
+void SuspectCopies::begin() {
+  are_suspect_ = storage_.may_have_lost_writes();
+  if (!are_suspect_ && storage_.stopped_uncleanly() && table_.map()->copies.wanted_minimum > 1)
+    doubt_ = replica::Doubt::restored;
+}
+
+void SuspectCopies::mark(Replica& replica) const {
+  replica.set_suspect(are_suspect_);
+  replica.set_doubt(doubt_);
+}
+
+void SuspectCopies::on_view(const MembershipView& view) {
+  if (!may_exist_) return;
+  if (!since_ && table_.holds_lease(table_.now())) since_ = table_.now();
+  may_exist_ = false;
+  const ClusterMapPtr map = table_.map();
+  for (PartitionId partition = 0; partition < table_.size(); ++partition) {
+    // An old copy serves only after a catch-up, or after a force-removal, which accepts any loss.
+    const PartitionRecord& record = map->partitions[partition];
+    const bool may_count = !since_ || record.is_held_by(table_.self()) || record.has_learner(table_.self());
+    table_.step(partition, [&](PartitionSlot& slot, ReplicaActions& effects) {
+      if (slot.replica) update(*slot.replica, record, view, effects);
+      const bool is_in_doubt =
+          slot.replica ? slot.replica->is_suspect() || slot.replica->is_uncompared() : may_lack_copies();
+      if (may_count && is_in_doubt) may_exist_ = true;
+    });
+  }
+  if (may_lack_copies())
+    doubt_ = may_exist_ && view.compares_copies ? replica::Doubt::uncompared : replica::Doubt::none;
+  if (!may_exist_) storage_.note_copies_compared();
+}
+
+/// The view comes after the leader's newest map. So `record` names the current primary, and the former process of
+/// this node has seen no later term.
+void SuspectCopies::update(Replica& replica, const PartitionRecord& record, const MembershipView& view,
+                           ReplicaActions& effects) const {
+  if (!view.scrub_request) replica.set_suspect(false);
+  if (!replica.is_uncompared()) return;
+  const bool is_old_copy = since_ && !record.is_held_by(table_.self()) && !record.has_learner(table_.self());
+  const bool has_caught_up = record.has_backup(table_.self()) && replica.has_caught_up_in(record.primary_term);
+  const bool is_confirmed =
+      std::ranges::count(view.confirmed_copies, RetainedCopy{replica.partition(), replica.position()}) != 0;
+  if (view.compares_copies && !is_old_copy && !has_caught_up && !is_confirmed)
+    return replica.set_doubt(replica::Doubt::uncompared);
+  replica.set_doubt(replica::Doubt::none);
+  if (replica.primary() == nullptr) return;
+  replica.primary()->stop_alone(effects);  // the leader then begins a new term
+  effects.report_changed = true;
+}
+
+std::uint64_t SuspectCopies::waited_ms() const {
+  const Duration waited = since_ ? table_.now() - *since_ : Duration{0};
+  return may_exist_ ? 1 + static_cast<std::uint64_t>(waited / std::chrono::milliseconds(1)) : 0;
+}
+
+}  // namespace dht::node
