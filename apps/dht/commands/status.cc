@@ -34,6 +34,7 @@ std::string first_line(const ClusterStatus& status, const std::string& fault) {
     risks.emplace_back("a certificate expires soon");
   }
   if (!status.copy_faults("different").empty()) risks.emplace_back("copies differ");
+  if (!status.warnings("slow_disk").empty()) risks.emplace_back("a disk is slow");
   if (full != 0) risks.push_back(fmt::format("puts are refused: {} full", counted(full, "member is", "members are")));
   if (risks.empty()) return fault.empty() ? "Healthy." : "Not healthy: " + fault;
   const std::string risk = fmt::format("{}.", fmt::join(risks, ", and "));
@@ -71,10 +72,9 @@ void print_section(const char* title, const std::vector<std::string>& messages) 
 /// A loss that does not fit has a warning.
 void print_room_for_loss(const ClusterStatus& status) {
   const Json fits = status.json().value("room_for_loss", Json::object());
-  std::size_t other_warnings = 0;
-  for (const char* kind : {"wrong_clock", "certificate_expiring", "certificate_expired"})
-    other_warnings += status.warnings(kind).size();
-  const bool lacks_room = status.warnings().size() > other_warnings;
+  bool lacks_room = false;
+  for (const char* kind : {"puts_refused", "no_room_for_copies", "no_room_for_zone_loss", "no_room_for_share"})
+    lacks_room = lacks_room || !status.warnings(kind).empty();
   if (fits.empty() || fits.at("member") != true || lacks_room) return;
   print_line(fmt::format("\nThere is room for the {} of any one member{}.",
                          status.json().at("replicas") == 1 ? "leave" : "loss",
@@ -153,7 +153,7 @@ NextStop choose_next_stop(const ClusterStatus& status, const Invocation& call) {
   }
   const MemberRow* upgraded = nullptr;
   for (const CopyFaultRow& damage : damages) {
-    if (damage.stage == "replaceable") continue;
+    if (damage.stage == "replaceable" && status.member(damage.member).backup == 0) continue;
     upgraded = find_needed_upgrade(status, damage);
     if (upgraded == nullptr || !awaits_restart(*upgraded, call)) return {.obstacle = damage.message};
   }

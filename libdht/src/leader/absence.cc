@@ -18,9 +18,9 @@ bool is_lost(NodeId backup, PartitionId partition, const ClusterMap& map, const 
   return report != nullptr && contains(report->lost_backups, backup);
 }
 
-/// A member that leaves or is damaged takes no copy back, so the others must not wait for it either.
+/// A member that leaves or sheds its copies takes none back, so the others must not wait for it either.
 bool is_present(NodeId node, const ClusterMap& map, const MoveInputs& inputs) {
-  const bool takes_none = !is_active(map, node) || inputs.members.of(node).is_damaged();
+  const bool takes_none = !is_active(map, node) || inputs.members.of(node).sheds_copies();
   return takes_none ? is_alive(map, node, inputs) : is_target(map, node, inputs);
 }
 

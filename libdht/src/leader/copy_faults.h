@@ -1,7 +1,7 @@
 // What the leader tells all members about damaged files, differing copies and requested scrubs.
 //
 // A damaged member keeps its lease and its vote. It gets no copies, hands its partitions over, and stays their backup
-// until the other holders have verified their copies (move_driver.cc).
+// until other members have replaced its copies and verified their own (move_driver.cc).
 //
 // Thread rule: plain functions.
 #pragma once
@@ -15,7 +15,8 @@
 namespace dht::cluster {
 
 /// The list is short, so that heartbeats do not grow with the cluster.
-std::vector<CopyFault> list_copy_faults(const LeaderContext& context);
+/// `are_copies_moving` says that moves are planned or running.
+std::vector<CopyFault> list_copy_faults(const LeaderContext& context, bool are_copies_moving);
 ScrubRequest newest_scrub_request(const LeaderContext& context);
 
 }  // namespace dht::cluster

@@ -108,7 +108,7 @@ void Leader::survey_members(const LeaderContext& at) {
   }
   if (common != 0 && std::exchange(common_protocol_, common) != common) common_protocol_news_until_ = now + lease_ / 2;
   wrong_clocks_ = warn_of_clocks(at, now - cluster_time_zero_);
-  copy_faults_ = list_copy_faults(at);
+  copy_faults_ = list_copy_faults(at, !moves_.moves_left().empty());
   if (suspects_.waiting().count != 0) copy_faults_.push_back(suspects_.waiting());
   scrub_request_ = newest_scrub_request(at);
 }

@@ -36,6 +36,12 @@ struct TrackedMember {
     std::set<PartitionId> partitions{};  ///< the partitions from which the member was removed
   };
 
+  /// The request of a damaged member to replace its directory; see replacements.h.
+  struct Replacement {
+    Instant until{Duration::min()};  ///< the request ends then, unless the member repeats it
+    std::string obstacle{};
+  };
+
   // What the node reports.
   NodeReport report{};
   std::optional<Revision> reported_at{};  ///< revision of the node's map at its last report; nullopt before the first
@@ -72,7 +78,9 @@ struct TrackedMember {
   std::optional<bool> leave_checks_room{};  ///< empty until the node asks this leader for its leave
   std::optional<PlannedRestart> step_aside{};
   std::optional<Absence> absence{};
-  std::optional<std::uint64_t> bytes_at_leave{};  ///< how many bytes the node held when it asked to leave
+  Replacement replacement{};
+  Warning::Relief relief = Warning::Relief::none;  ///< see disk_relief.h
+  std::optional<std::uint64_t> bytes_at_leave{};   ///< how many bytes the node held when it asked to leave
 
   /// Notes that the node has the map of `revision`. Returns true if this map tells the node that it is a member.
   bool acknowledge(Revision revision);
@@ -81,6 +89,9 @@ struct TrackedMember {
   /// The node's report about the partition, or null.
   const PartitionReport* find(PartitionId partition) const;
   bool is_damaged() const noexcept { return !report.damage.empty(); }
+  /// True if the member gets no copies, but keeps each of its copies until another member has replaced it.
+  bool sheds_copies() const noexcept { return is_damaged() || relief == Warning::Relief::copies; }
+  bool asks_for_replacement(Instant now) const noexcept { return now < replacement.until; }
   bool has_hole(PartitionId partition) const;
   /// True if this member has scrubbed its copies since the damage of `damaged` was found, and they are whole.
   bool is_verified_for(const TrackedMember& damaged) const;

@@ -27,6 +27,15 @@ bool awaits_verification(NodeId holder, const PartitionHolders& target, const Mo
          });
 }
 
+/// How many other living holders a partition needs before `holder` may go. A damaged member makes no compactions, so
+/// once it is full it would refuse puts for ever.
+std::size_t holders_to_replace(NodeId holder, const ClusterMap& map, const MoveInputs& inputs) {
+  const TrackedMember& member = inputs.members.of(holder);
+  const bool keeps_copy =
+      member.sheds_copies() && is_active(map, holder) && !(member.is_damaged() && member.report.is_full);
+  return keeps_copy ? map.replicas() : map.copies.wanted_minimum;
+}
+
 /// If all members are damaged, the plan moves nothing. A primary with a hole must still hand over.
 std::vector<PartitionId> with_holes(const std::set<PartitionId>& unsettled, const ClusterMap& map,
                                     const MoveInputs& inputs) {
@@ -182,20 +191,20 @@ void MoveDriver::finish_stopped(const PartitionStatus& at, const MoveInputs& inp
     keep(at.record.primary, is_planned);
   }
   // A hand-over must not leave the partition short, so holders that should go stay for now. Only `trim` removes
-  // a damaged holder. Living holders come first, because the next write removes a holder that is down.
+  // a damaged or slow holder. Living holders come first, because the next write removes a holder that is down.
   std::vector<NodeId> holders = everybody({at.record.primary, at.record.backups});
   std::stable_partition(holders.begin(), holders.end(),
                         [&](NodeId node) { return is_alive(change.map(), node, inputs); });
   for (const NodeId holder : holders) {
     const bool is_needed = staying.size() + 1 < change.map().copies.wanted_minimum ||
-                           (inputs.members.of(holder).is_damaged() && is_alive(change.map(), holder, inputs));
+                           (inputs.members.of(holder).sheds_copies() && is_alive(change.map(), holder, inputs));
     if (is_needed && holder != to && !contains(staying, holder)) staying.push_back(holder);
   }
   change.hand_over(at.partition, to, std::move(staying));
   back_offs_.erase(to);
 }
 
-/// Returns the backup that replaces a primary that steps aside or is damaged. Returns an empty id for any other
+/// Returns the backup that replaces a primary that steps aside or sheds its copies. Returns an empty id for any other
 /// primary, or if no backup can take over.
 NodeId MoveDriver::successor_of(const PartitionStatus& at, const MoveInputs& inputs, const ClusterMap& map) {
   if (!inputs.must_hand_over(at.record.primary)) return {};
@@ -205,11 +214,11 @@ NodeId MoveDriver::successor_of(const PartitionStatus& at, const MoveInputs& inp
   for (const NodeId backup : at.record.backups) {
     if (is_target(map, backup, inputs)) return backup;
   }
-  // A member that is damaged elsewhere, or is leaving, is the last choice.
+  // A member that is damaged elsewhere, is slow, or is leaving, is the last choice.
   const bool has_hole = inputs.members.of(at.record.primary).has_hole(at.partition);
   for (const NodeId backup : at.record.backups) {
     const TrackedMember& member = inputs.members.of(backup);
-    const bool is_better = (member.is_damaged() && inputs.is_stepping_aside(at.record.primary)) ||
+    const bool is_better = (member.sheds_copies() && inputs.is_stepping_aside(at.record.primary)) ||
                            (has_hole && !member.has_hole(at.partition) && !member.returned_at);
     if (is_better && is_alive(map, backup, inputs) && !inputs.is_stepping_aside(backup)) return backup;
   }
@@ -255,7 +264,8 @@ void MoveDriver::trim(const PartitionStatus& at, const MoveInputs& inputs, MapCh
   for (const NodeId backup : record.backups) {
     const bool is_wanted = backup == at.target->primary || contains(at.target->backups, backup);
     const auto remains = [&](NodeId node) { return node != backup && is_alive(change.map(), node, inputs); };
-    if (is_wanted || count_holders(change.map().partitions[at.partition], remains) < change.map().copies.wanted_minimum)
+    if (is_wanted || count_holders(change.map().partitions[at.partition], remains) <
+                         holders_to_replace(backup, change.map(), inputs))
       continue;
     if (awaits_verification(backup, *at.target, inputs)) continue;
     if (is_enough || is_there(backup)) change.remove_backup(at.partition, backup);

@@ -30,7 +30,7 @@ struct MoveInputs {
 
   bool is_stepping_aside(NodeId node) const { return cluster::is_stepping_aside(members.of(node), now); }
   /// True if any backup should take the place of this primary, whatever the plan says.
-  bool must_hand_over(NodeId node) const { return is_stepping_aside(node) || members.of(node).is_damaged(); }
+  bool must_hand_over(NodeId node) const { return is_stepping_aside(node) || members.of(node).sheds_copies(); }
 };
 
 template <typename T>
@@ -42,7 +42,7 @@ bool contains(const std::vector<T>& list, const T& item) {
 inline bool is_target(const ClusterMap& map, NodeId id, const MoveInputs& inputs) {
   const NodeRecord* node = map.find(id);
   return node != nullptr && node->state == NodeState::active && inputs.grants.is_alive(id, inputs.now) &&
-         !inputs.ineligible.contains(id);
+         !inputs.ineligible.contains(id) && !inputs.members.of(id).sheds_copies();
 }
 
 inline bool is_alive(const ClusterMap& map, NodeId id, const MoveInputs& inputs) {

@@ -60,11 +60,20 @@ std::string advice_on_damage(const CopyFault& fault, const ClusterMap& map) {
           "{}: the cluster needs its vote. Start the voters that are down, and replace damaged members one at a time.",
           kKeep);
     case CopyFault::Stage::last_copy:
+      if (cluster::is_down(map, fault.node)) {
+        return fmt::format(
+            "No running member has a current copy of {}. {}, and start the other members that are down. If none has a "
+            "copy, restore this directory, or accept the loss with 'dht forget {}'.",
+            listed_partitions(fault), kKeep, name_in(map, fault.node));
+      }
       return fmt::format("No running member has a whole copy of {}, so requests for the unreadable keys fail. {}. {}",
                          listed_partitions(fault), kKeep, way_out_of_last_copy(fault.node, map));
     case CopyFault::Stage::replaceable:
       break;
   }
+  if (fault.replacement_obstacle == "")
+    return "The other copies are verified, and this member replaces its data directory by itself when no other member "
+           "is away or gets copies.";
   return "Its data directory may be replaced now, because the other copies are verified. Stop this member, check its "
          "disk, move the directory aside, and start the member with an empty one and with --join.";
 }
@@ -105,13 +114,26 @@ std::string_view to_string(CopyFault::Stage stage) noexcept {
 
 std::string describe(const CopyFault& fault, const ClusterMap& map) {
   const std::string node = name_in(map, fault.node);
-  if (fault.kind == CopyFault::Kind::damaged)
-    return fmt::format("\"{}\" has a damaged file: {}. {}", node, fault.cause, advice_on_damage(fault, map));
+  if (fault.kind == CopyFault::Kind::damaged) {
+    const std::string obstacle = fault.replacement_obstacle.value_or("");
+    return fmt::format("\"{}\" has a damaged file: {}. {}{}", node, fault.cause,
+                       obstacle.empty() ? "" : fmt::format("--replace-damaged waits, because {}. ", obstacle),
+                       advice_on_damage(fault, map));
+  }
+  if (fault.outlier) {
+    return fmt::format(
+        "The copy of {0} on \"{1}\" differs from two equal copies, one of which is on \"{2}\". No file is damaged, and "
+        "nothing was overwritten. Check the hardware of \"{1}\". When it is safe to stop, stop it, move its data "
+        "directory aside, and start it with an empty one and with --join.",
+        listed_partitions(fault), name_in(map, fault.outlier),
+        name_in(map, fault.outlier == fault.node ? fault.peer : fault.node));
+  }
   if (fault.kind == CopyFault::Kind::different) {
     return fmt::format(
         "The copies of {} differ between \"{}\" and \"{}\", although neither reports a damaged file. Nothing was "
         "overwritten, and a failover may change what clients read. Take an export, and check the hardware of both "
-        "members. Replace the data directory of the faulty one only when it is safe to stop.",
+        "members. Replace the data directory of the faulty one only when it is safe to stop. With three copies, 'dht "
+        "verify' names a copy that differs from two equal ones.",
         listed_partitions(fault), node, name_in(map, fault.peer));
   }
   return fmt::format(

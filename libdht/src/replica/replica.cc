@@ -19,6 +19,7 @@ PartitionReport Replica::report() const {
   if (copy_.role == Role::backup && follower_->is_sealed() && follower_->is_idle()) report.sealed_at = position();
   if (copy_.is_suspect) report.suspect = SuspectCopy{position(), last_version()};
   if (is_uncompared()) report.uncompared = SuspectCopy{position(), last_version()};
+  if (copy_.role == Role::backup) report.differing_digest = follower_->differing_digest();
   report.has_hole = copy_.storage.has_hole();
   return report;
 }

@@ -98,7 +98,9 @@ std::optional<std::string> why_copy_faults_forbid_stop(const dht::NodeStatus& st
   for (const dht::CopyFault& fault : status.copy_faults) {
     const bool forbids = fault.kind != different && fault.stage != dht::CopyFault::Stage::replaceable;
     if (fault.kind == damaged && fault.node == status.id) return forbids ? dht::describe(fault, *status.map) : "";
-    if (forbids && !reason) reason = dht::describe(fault, *status.map);
+    const auto is_held = [&fault](const dht::PartitionRecord& record) { return record.is_held_by(fault.node); };
+    const bool holds_copies = fault.kind == damaged && std::ranges::any_of(status.map->partitions, is_held);
+    if ((forbids || holds_copies) && !reason) reason = dht::describe(fault, *status.map);
   }
   return reason;
 }

@@ -78,6 +78,7 @@ Json copy_faults_to_json(const dht::NodeStatus& status) {
     if (fault.kind == dht::CopyFault::Kind::damaged) entry["stage"] = to_string(fault.stage);
     entry["node"] = name_of(*status.map, fault.node);
     if (fault.peer) entry["peer"] = name_of(*status.map, fault.peer);
+    if (fault.outlier) entry["outlier"] = name_of(*status.map, fault.outlier);
     entry["count"] = fault.count;
     entry["partitions"] = fault.partitions;
     entry["message"] = dht::describe(fault, *status.map);

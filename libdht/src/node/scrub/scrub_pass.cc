@@ -18,12 +18,14 @@ constexpr std::uint64_t kChunkOverheadBytes = 4096;
 }  // namespace
 
 ScrubPass::ScrubPass(PartitionTable& table, Storage& storage, Scheduler& strand, const Pace& pace,
-                     const ScrubCursor& from, wire::CopyDifferences& differences, Function<void()> on_end)
+                     const ScrubCursor& from, wire::CopyDifferences& differences, std::set<PartitionId>& witnessed,
+                     Function<void()> on_end)
     : table_(table),
       storage_(storage),
       strand_(strand),
       pace_(pace),
       differences_(differences),
+      witnessed_(witnessed),
       on_end_(std::move(on_end)),
       is_done_(table_.size()) {
   if (from.phase == ScrubCursor::Phase::copies) {
@@ -102,6 +104,7 @@ void ScrubPass::on_compared(const replica::ComparedChunk& chunk) {
   } else {
     for (const NodeId backup : chunk.differing)
       found_.emplace(backup, partition());
+    fewest_backups_ = std::min(fewest_backups_, chunk.backups);
     is_confirming_ = false;
     failures_ = 0;
     done_bytes_ += chunk.size.bytes;
@@ -117,6 +120,9 @@ void ScrubPass::on_compared(const replica::ComparedChunk& chunk) {
 }
 
 void ScrubPass::end_partition(Duration pause) {
+  if (!found_.empty()) witnessed_.erase(partition());
+  if (found_.size() == 1 && fewest_backups_ > 1 && from_ == kScanEnd) witnessed_.insert(partition());
+  fewest_backups_ = SIZE_MAX;
   differences_.merge(std::exchange(found_, {}));
   ++step_;
   from_ = 0;

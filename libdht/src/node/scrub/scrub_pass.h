@@ -7,6 +7,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <set>
 #include <vector>
 
 #include "node/session/table/partition_table.h"
@@ -24,9 +25,10 @@ class ScrubPass {
     int pause_factor = 0;         ///< the least pause after a chunk, in multiples of the time that it took
   };
 
-  /// Updates `differences` after each partition that it has compared. `on_end` may destroy this object.
+  /// Updates `differences` after each partition that it has compared. `witnessed` gets those of the differing
+  /// partitions in which another backup equals this node. `on_end` may destroy this object.
   ScrubPass(PartitionTable& table, Storage& storage, Scheduler& strand, const Pace& pace, const ScrubCursor& from,
-            wire::CopyDifferences& differences, Function<void()> on_end);
+            wire::CopyDifferences& differences, std::set<PartitionId>& witnessed, Function<void()> on_end);
 
   /// Where a later process can continue.
   ScrubCursor cursor() const;
@@ -49,6 +51,7 @@ class ScrubPass {
   Scheduler& strand_;
   const Pace pace_;
   wire::CopyDifferences& differences_;
+  std::set<PartitionId>& witnessed_;
   Function<void()> on_end_;
   FileScrub files_;
   std::uint32_t step_ = 0;  ///< counts through all partitions twice
@@ -61,8 +64,9 @@ class ScrubPass {
   std::uint32_t compared_ = 0;
   std::uint64_t done_bytes_ = 0;
   const std::uint64_t total_bytes_ = table_.statistics().bytes;
-  wire::CopyDifferences found_;          ///< in the present partition
-  std::shared_ptr<ScrubPass*> awaited_;  ///< the answer to the present chunk holds this weakly
+  wire::CopyDifferences found_;            ///< in the present partition
+  std::size_t fewest_backups_ = SIZE_MAX;  ///< that were asked for a chunk of the present partition
+  std::shared_ptr<ScrubPass*> awaited_;    ///< the answer to the present chunk holds this weakly
   std::unique_ptr<Scheduler::Timer> timer_;
 };
 

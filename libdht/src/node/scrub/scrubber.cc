@@ -111,7 +111,7 @@ void Scrubber::begin_due_pass(ScrubRequest newest) {
   if (is_requested) running_ = newest;
   pass_.emplace(parts_.table(), parts_.storage, parts_.strand,
                 scrub_pace(parts_.options.scrub_bytes_per_s, is_requested),
-                is_requested ? ScrubCursor{} : record_.cursor, record_.differences, [this] { end_pass(); });
+                is_requested ? ScrubCursor{} : record_.cursor, record_.differences, witnessed_, [this] { end_pass(); });
 }
 
 void Scrubber::end_pass() {
@@ -159,9 +159,13 @@ void Scrubber::add_to(NodeReport& report, const PartitionTable& table) const {
   // A pass from before the damage verifies nothing.
   if (!report.damage.empty() && for_damage_ == 0) scrub.requested = 0;
   for (const auto& [peer, partition] : record_.differences) {
-    if (report.differences.empty() || report.differences.back().peer != peer)
-      report.differences.push_back({.kind = CopyFault::Kind::different, .node = table.self(), .peer = peer});
-    report.differences.back().add_partition(partition);
+    const NodeId outlier = witnessed_.contains(partition) ? peer : NodeId{};
+    auto fault = std::ranges::find(report.differences, std::pair(peer, outlier),
+                                   [](const CopyFault& known) { return std::pair(known.peer, known.outlier); });
+    if (fault == report.differences.end())
+      fault = report.differences.insert(
+          fault, {.kind = CopyFault::Kind::different, .node = table.self(), .peer = peer, .outlier = outlier});
+    fault->add_partition(partition);
   }
 }
 

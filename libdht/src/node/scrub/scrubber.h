@@ -50,6 +50,7 @@ class Scrubber {
   Parts parts_;
   const std::uint64_t interval_ms_;  ///< zero without regular passes
   wire::ScrubRecord record_;
+  std::set<PartitionId> witnessed_;  ///< see ScrubPass; not stored
   cluster::DurableRecord stored_;
   std::optional<ScrubPass> pass_;
   ScrubRequest running_ = 0;  ///< the request that `pass_` serves

@@ -97,6 +97,7 @@ void FollowerRole::resume_following(ReplicaActions& effects) {
     copy_.role = Role::backup;  // this primary has handed over
   }
   differing_.clear();
+  if (copy_.stream.term != before.term) differing_digest_ = 0;
   followed_.resume(copy_.stream);
   if (can_patch_again()) copy_.history.begin_copy(copy_.patched_from->seq, {});
   tell_position(effects);
@@ -254,12 +255,16 @@ struct FollowerRole::RangeJob {
   bool replaces = false;
   StorageStatistics replaced{};
   std::vector<wire::ScanRange> differing{};
+  std::uint64_t differing_digest = 0;  ///< the sum of the own digests of `differing`
 
   ScanCursor end() const noexcept { return ranges.back().range.to; }
   /// Completes the digests of all ranges that end at or before `place`. Notes the ranges that differ.
   void close_up_to(ScanCursor place) {
     for (; at < ranges.size() && ranges[at].range.to <= place; ++at) {
-      if (std::exchange(digest, Digest()).finish() != ranges[at].digest) differing.push_back(ranges[at].range);
+      const std::uint64_t own = std::exchange(digest, Digest()).finish();
+      if (own == ranges[at].digest) continue;
+      differing.push_back(ranges[at].range);
+      differing_digest += own | 1U;
     }
   }
   void take(const ScanChunk& chunk) {
@@ -314,6 +319,8 @@ StorageWriteResult FollowerRole::fail_ranges(const RangeJob& job, std::error_cod
 std::optional<StorageWriteResult> FollowerRole::finish_ranges(RangeJob& job) {
   if (!job.replaces) {
     job.close_up_to(job.end());
+    if (job.ranges.front().range.from == 0) differing_digest_ = 0;
+    if (copy_.is_complete) differing_digest_ += job.differing_digest;
     differing_.insert(differing_.end(), job.differing.begin(), job.differing.end());
     return StorageWriteResult{};
   }

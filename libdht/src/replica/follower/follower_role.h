@@ -37,6 +37,8 @@ class FollowerRole {
   bool is_idle() const noexcept { return followed_.is_idle(); }
   /// See `Replica::has_caught_up_in`.
   Epoch caught_up_in() const noexcept { return caught_up_in_; }
+  /// See PartitionReport.
+  std::uint64_t differing_digest() const noexcept { return differing_digest_; }
 
  private:
   /// The task of reading this copy's entries in the ranges of a piece.
@@ -74,6 +76,7 @@ class FollowerRole {
   Epoch sealed_until_ = 0;   ///< refuse streams of this primary term and of older ones
   Epoch sealed_in_ = 0;      ///< the epoch in which the map called the primary down
   Epoch caught_up_in_ = 0;
+  std::uint64_t differing_digest_ = 0;
 };
 
 }  // namespace dht::replica

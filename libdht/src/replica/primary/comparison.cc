@@ -40,6 +40,7 @@ void Comparison::send_digest(ScanCursor from, const StorageScanResult& scanned, 
   for (StreamSender& stream : followers_.streams()) {
     if (!stream.is_backup()) continue;
     followers_.send(stream, piece, effects);
+    ++job.result.backups;
     job.awaited.push_back({stream.follower(), stream.id(), effects.pieces.back().piece.index});
   }
 }

@@ -20,6 +20,7 @@ struct ComparedChunk {
   ScanCursor next = kScanEnd;
   StorageStatistics size{};
   std::vector<NodeId> differing{};
+  std::size_t backups = 0;  ///< how many were asked
 };
 
 class Comparison {
