@@ -48,6 +48,11 @@ bool Exclusions::update(const LeaderContext& at) {
   sync_median_ms_ = disks.median_ms();
   write_pressure_ = disks.write_pressure();
   end_expired(at);
+  for (const auto& [node, member] : at.members.all()) {
+    // Its primaries must wait for this disk, or they would give the member up again.
+    if (disks.may_be_sick(member.report.sync_recent_ms) && is_needed_for_minimum(node, at))
+      sync_median_ms_ = std::max(sync_median_ms_, member.report.sync_recent_ms);
+  }
   exclude(find_culprits(disks, at), at);
   fence_or_drain(at);
   list_symptoms(at);
@@ -61,7 +66,7 @@ Exclusions::Culprits Exclusions::find_culprits(const SlowDisks& disks, const Lea
     // A sync that has ended is no reason to exclude a serving member, but it shows that the disk has not recovered.
     const bool is_out = contains(node) || is_down(*at.map, node);
     const std::uint64_t wait_ms = is_out ? member.report.sync_recent_ms : member.report.sync_pending_ms;
-    if (!disks.may_be_sick(wait_ms) || !at.is_in_contact(node)) continue;
+    if (!disks.may_be_sick(wait_ms) || !at.is_in_contact(node) || is_needed_for_minimum(node, at)) continue;
     if (is_down(*at.map, node)) down_anyway[node] = {.is_confirmed = true};
     if (is_down(*at.map, node) || disks.is_sick(wait_ms)) culprits[node] = {.is_confirmed = true};
   }
@@ -147,10 +152,20 @@ void Exclusions::end_expired(const LeaderContext& at) {
     const std::uint64_t boot = at.grants.boot_of(node);
     const bool was_restarted = boot != 0 && boot != exclusion.boot;
     const bool is_cured = at.now - exclusion.last_cause_at >= lease_ * (2 << exclusion.relapses);
-    if (!is_cured && !was_restarted && has_joined(*at.map, node)) return false;
+    const bool is_needed = !exclusion.peer && is_needed_for_minimum(node, at);
+    if (!is_cured && !was_restarted && !is_needed && has_joined(*at.map, node)) return false;
     former_[node] = {at.now, exclusion.relapses};
     return true;
   });
+}
+
+bool Exclusions::is_needed_for_minimum(NodeId node, const LeaderContext& at) const {
+  const bool hangs = std::chrono::milliseconds(at.members.of(node).report.sync_recent_ms) >= kHangingLeases * lease_;
+  if (at.map->copies.minimum == 1 || hangs || !at.is_in_contact(node)) return false;
+  const auto others = std::ranges::count_if(at.map->nodes, [&](const NodeRecord& other) {
+    return other.id != node && is_member(&other) && can_serve(other.id, at);
+  });
+  return std::cmp_less(others, at.map->copies.minimum);
 }
 
 void Exclusions::fence_or_drain(const LeaderContext& at) {

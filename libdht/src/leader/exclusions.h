@@ -84,6 +84,8 @@ class Exclusions {
   void cover_links(const LeaderContext& at, std::size_t most, Culprits& culprits) const;
   void exclude(const Culprits& culprits, const LeaderContext& at);
   void end_expired(const LeaderContext& at);
+  /// True if the member has a slow disk that still works, and the minimum of copies cannot be reached without it.
+  bool is_needed_for_minimum(NodeId node, const LeaderContext& at) const;
   void fence_or_drain(const LeaderContext& at);
   /// True for a living member that is not excluded.
   bool can_serve(NodeId node, const LeaderContext& at) const;

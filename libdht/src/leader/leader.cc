@@ -43,6 +43,7 @@ Leader::Leader(NodeId self, ClusterMapPtr map, const LeaderOptions& options, Ins
       members_(self, *map_),
       conditions_(options.seed),
       exclusions_(options.lease),
+      relief_(options.warnings, now),
       joins_(options.max_clock_skew_ms),
       moves_(move_limits(options, map_->settings), options.return_patience, options.lease),
       cluster_time_zero_(now - options.cluster_time) {
@@ -276,6 +277,7 @@ wire::LeaseGrant Leader::grant(NodeId node, const wire::LeaseRequest& ask, bool 
 void Leader::update_exclusions(Instant now, LeaderActions& effects) {
   if (!holds_lease(now)) return;
   if (exclusions_.update(context(now, effects))) note_news();
+  if (relief_.update(context(now, effects))) note_news();
   grants_.fence(exclusions_.fenced());
 }
 
@@ -362,6 +364,7 @@ void Leader::change_all(const LeaderContext& at, MapChange& change) {
     if (is_member(&node) && (joins || comes_back) && node.id != self_) ineligible.insert(node.id);
   }
   change_voters(at, change);
+  relief_.apply(at, change.map(), !moves_.warnings().empty());
   const MoveInputs inputs{
       grants_, members_, exclusions_, ineligible, suspects_.partitions(), at.now, is_departing_ ? self_ : NodeId{}};
   remove_backups_without_copy(at, change);

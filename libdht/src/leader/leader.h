@@ -25,6 +25,7 @@
 
 #include "leader/condition_list.h"
 #include "leader/copy_changes.h"
+#include "leader/disk_relief.h"
 #include "leader/exclusions.h"
 #include "leader/forget_requests.h"
 #include "leader/join_requests.h"
@@ -167,6 +168,7 @@ class Leader {
   MemberTracker members_;
   ConditionList conditions_;
   Exclusions exclusions_;
+  DiskRelief relief_;
   std::uint16_t common_protocol_ = 0;  ///< zero until all members have told their versions
   Instant common_protocol_news_until_{Duration::min()};
   TableUse use_ = TableUse::unused;  ///< merged from all reports, also those of former members
@@ -182,7 +184,7 @@ class Leader {
   SuspectPartitions suspects_{return_patience_, forgets_};
   Instant cluster_time_zero_;
   // For the answers to heartbeats, as of the last tick.
-  std::vector<Warning> wrong_clocks_;
+  std::vector<Warning> warnings_;  ///< besides those about room
   std::vector<CopyFault> copy_faults_;
   ScrubRequest scrub_request_ = 0;
   std::vector<NodeId> draining_;  ///< see MembershipView

@@ -27,6 +27,7 @@ struct LeaderOptions {
   std::uint64_t seed = 0;           ///< a new random number for each Leader
   std::vector<Symptom> symptoms{};  ///< the last list that this node has got from a former leader
   Duration cluster_time{0};         ///< when the leader begins
+  std::vector<Warning> warnings{};  ///< like `symptoms`
 };
 
 struct LeaderActions {

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "leader/copy_faults.h"
+#include "leader/copy_warnings.h"
 #include "leader/leader.h"
 #include "leader/member_addresses.h"
 #include "leader/refusal.h"
@@ -43,7 +44,7 @@ void Leader::on_heartbeat(Ticket ticket, const wire::Call& call, Instant now, Le
   answer.expiring_elsewhere = members_.expiring_besides(call.node.id);
   answer.warnings = moves_.warnings();
   answer.warnings.insert(answer.warnings.end(), outlook_.warnings().begin(), outlook_.warnings().end());
-  answer.warnings.insert(answer.warnings.end(), wrong_clocks_.begin(), wrong_clocks_.end());
+  answer.warnings.insert(answer.warnings.end(), warnings_.begin(), warnings_.end());
   std::ranges::stable_sort(answer.warnings, {}, &Warning::kind);
   answer.draining = draining_;
   answer.copy_faults = copy_faults_;
@@ -107,9 +108,11 @@ void Leader::survey_members(const LeaderContext& at) {
     if (node.state != NodeState::down) common = std::min(common, member.protocol);
   }
   if (common != 0 && std::exchange(common_protocol_, common) != common) common_protocol_news_until_ = now + lease_ / 2;
-  wrong_clocks_ = warn_of_clocks(at, now - cluster_time_zero_);
+  warnings_ = warn_of_clocks(at, now - cluster_time_zero_);
   copy_faults_ = list_copy_faults(at, !moves_.moves_left().empty());
   if (suspects_.waiting().count != 0) copy_faults_.push_back(suspects_.waiting());
+  for (const std::vector<Warning>& more : {relief_.warnings(at), warn_of_copies(at, copy_faults_)})
+    warnings_.insert(warnings_.end(), more.begin(), more.end());
   scrub_request_ = newest_scrub_request(at);
 }
 

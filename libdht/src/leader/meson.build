@@ -6,6 +6,8 @@ dht_leader_sources = files(
   'copy_changes.cc',
   'copy_faults.cc',
   'copy_placement.cc',
+  'copy_warnings.cc',
+  'disk_relief.cc',
   'disks_first.cc',
   'exclusions.cc',
   'failover.cc',

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <chrono>
 #include <cstdint>
+#include <tuple>
 #include <utility>
 
 #include "map/copy_rules.h"
@@ -43,6 +44,23 @@ bool has_no_more(const std::vector<std::vector<PartitionId>>& now,
     if (!std::includes(before[i].begin(), before[i].end(), now[i].begin(), now[i].end())) return false;
   }
   return true;
+}
+
+/// Gives the primaries of the `slow` members to their backups. The present primary comes first, so that a new plan
+/// moves nothing.
+void spare_primaries(const std::vector<NodeId>& slow, const ClusterMap& map, std::vector<PartitionHolders>& plan) {
+  std::map<NodeId, std::size_t> taken;
+  for (PartitionId p = 0; p < plan.size(); ++p) {
+    PartitionHolders& holders = plan[p];
+    if (!contains(slow, holders.primary) || holders.backups.empty()) continue;
+    NodeId& best = *std::ranges::min_element(holders.backups, {}, [&](NodeId backup) {
+      return std::tuple(contains(slow, backup), backup != map.partitions[p].primary, taken[backup]);
+    });
+    if (contains(slow, best)) continue;
+    ++taken[best];
+    std::swap(holders.primary, best);
+    std::ranges::sort(holders.backups);
+  }
 }
 
 /// True if a holder that the plan leaves out should keep its copy rather than let it go missing.
@@ -161,9 +179,11 @@ void TargetLayout::set_target(PartitionId p, PartitionHolders holders, const Par
 bool TargetLayout::update_ideal(const ClusterMap& map, const MoveInputs& inputs) {
   std::vector<ZonedMember> members;
   std::vector<NodeId> silent;
+  std::vector<NodeId> slow;
   for (const NodeRecord& node : map.nodes) {
     if (is_target(map, node.id, inputs)) {
       members.push_back({node.id, node.zone_name(), inputs.members.of(node.id).report.usage.weight});
+      if (inputs.members.of(node.id).relief != Warning::Relief::none) slow.push_back(node.id);
     } else if (node.state != NodeState::joining && !is_alive(map, node.id, inputs)) {
       silent.push_back(node.id);
     }
@@ -176,7 +196,7 @@ bool TargetLayout::update_ideal(const ClusterMap& map, const MoveInputs& inputs)
       partitions.push_back(copy.partition);
   }
   const bool is_same = map.replicas() == planned_from_.replicas() && members == members_ && silent == silent_ &&
-                       has_no_more(old_copies, old_copies_);
+                       slow == slow_ && has_no_more(old_copies, old_copies_);
   if (is_same && track_changes(map)) return false;
   std::vector<PartitionHolders> now;
   now.reserve(map.partitions.size());
@@ -185,6 +205,7 @@ bool TargetLayout::update_ideal(const ClusterMap& map, const MoveInputs& inputs)
   for (std::size_t i = 0; i < members.size(); ++i)
     add_old_copies(members[i].id, old_copies[i], map, now);
   target_ = plan_layout(std::move(now), members, silent, map.replicas());
+  spare_primaries(slow, map, target_);
   unsettled_.clear();
   ideal_.clear();
   for (PartitionId p = 0; p < target_.size(); ++p) {
@@ -194,6 +215,7 @@ bool TargetLayout::update_ideal(const ClusterMap& map, const MoveInputs& inputs)
   last_seen_ = map.partitions;
   members_ = std::move(members);
   silent_ = std::move(silent);
+  slow_ = std::move(slow);
   old_copies_ = std::move(old_copies);
   return true;
 }

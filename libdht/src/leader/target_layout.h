@@ -23,7 +23,8 @@ class TargetLayout {
  public:
   /// Keeps the plan if possible. Makes a new plan, and returns true, if one of these holds:
   /// - Moves from `map` cannot reach the present plan.
-  /// - The set of nodes that can hold partitions, their zones or weights, or the set of silent nodes has changed.
+  /// - The set of nodes that can hold partitions, their zones or weights, or the set of silent or slow nodes has
+  /// changed.
   /// - Members report additional old copies, or the number of copies has changed.
   bool update(const ClusterMap& map, const MoveInputs& inputs);
   /// The planned nodes of each partition. Empty before the first `update`.
@@ -59,6 +60,7 @@ class TargetLayout {
   DisksFirst disks_first_;
   std::vector<ZonedMember> members_;  ///< the names of the zones point into `planned_from_`
   std::vector<NodeId> silent_;
+  std::vector<NodeId> slow_;                          ///< the members that should be the primary of no partition
   std::vector<std::vector<PartitionId>> old_copies_;  ///< for each member: the partitions that it has an old copy of
   std::vector<PartitionHolders> target_;
   std::map<PartitionId, PartitionHolders> ideal_;  ///< only where it differs from `target_`

@@ -1,6 +1,8 @@
 #include "membership/durable_record.h"
 
+#include <algorithm>
 #include <chrono>
+#include <vector>
 
 namespace dht::cluster {
 namespace {
@@ -48,6 +50,12 @@ void DurableRecord::end_delay() {
   if (!writing_since_ && due_ > durable_) write();
 }
 
+Duration DurableRecord::usual_write_time() const {
+  std::vector<Duration> times(write_times_.begin(), write_times_.end());
+  std::ranges::sort(times);
+  return times[times.size() / 2];
+}
+
 void DurableRecord::stop() {
   waiting_.clear();
   try_again_.reset();
@@ -72,6 +80,7 @@ void DurableRecord::write() {
 
 void DurableRecord::on_written(std::uint64_t version) {
   durable_ = version;
+  *std::shift_left(write_times_.begin(), write_times_.end(), 1) = strand_.now() - *writing_since_;
   writing_since_.reset();
   if (on_stored_) on_stored_();
   if (due_ > durable_) write();

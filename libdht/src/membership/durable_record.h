@@ -6,6 +6,7 @@
 // Thread rule: the membership's strand. The strand outlives the record, and runs no task of a destroyed record.
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <map>
 #include <memory>
@@ -42,6 +43,8 @@ class DurableRecord {
   void when_durable_or_after(Duration patience, Function<void()> then);
   /// When the write that is in flight has begun.
   std::optional<Instant> writing_since() const noexcept { return writing_since_; }
+  /// The median time of the last writes, which one pause of the process does not change.
+  Duration usual_write_time() const;
   /// Drops the functions that wait in `when_durable`. Does not repeat a write that has failed.
   void stop();
 
@@ -63,6 +66,7 @@ class DurableRecord {
   std::uint64_t due_ = 0;      ///< the changes up to this number must be written without further delay
   std::uint64_t durable_ = 0;
   std::optional<Instant> writing_since_;
+  std::array<Duration, 7> write_times_{};  ///< the newest last
   std::uint64_t last_waiter_ = 0;
   std::map<std::uint64_t, Waiter> waiting_;  ///< in the order of their arrival, and so of their versions
   std::unique_ptr<Scheduler::Timer> try_again_;

@@ -83,6 +83,7 @@ class RollbackDetector {
     record_.when_durable_or_after(patience, std::move(then));
   }
   std::optional<Instant> writing_since() const noexcept { return record_.writing_since(); }
+  Duration usual_write_time() const { return record_.usual_write_time(); }
   void stop() { record_.stop(); }
 
  private:

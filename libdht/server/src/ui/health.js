@@ -14,6 +14,11 @@ const WARNING_TITLES = {
   no_room_for_member_loss: 'no room to lose a member',
   no_room_for_zone_loss: 'no room to lose a zone',
   wrong_clock: 'a clock is wrong',
+  slow_disk: 'a disk is slow',
+  directory_replaced: 'a data directory was replaced',
+  no_disk_reserve: 'a disk has no reserve',
+  last_copy_down: 'a last copy is down',
+  copies_differ: 'copies differ',
   certificate_expired: 'a certificate has expired',
   certificate_expiring: 'a certificate expires soon',
 };

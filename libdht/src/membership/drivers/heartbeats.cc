@@ -1,6 +1,7 @@
 #include "membership/drivers/heartbeats.h"
 
 #include <algorithm>
+#include <array>
 #include <utility>
 
 #include <dht/error.h>
@@ -105,8 +106,12 @@ void Heartbeats::log_loss() {
 
 void Heartbeats::log_new_warnings(const std::vector<Warning>& warnings) {
   for (const Warning& warning : warnings) {
-    if (warning.kind != Warning::Kind::no_room_for_copies && warning.kind != Warning::Kind::wrong_clock) continue;
-    const auto is_same = [&](const Warning& known) { return known.kind == warning.kind && known.node == warning.node; };
+    using enum Warning::Kind;
+    constexpr std::array kLogged{no_room_for_copies, wrong_clock, slow_disk, directory_replaced, no_disk_reserve};
+    if (std::ranges::count(kLogged, warning.kind) == 0) continue;
+    const auto is_same = [&](const Warning& known) {
+      return known.kind == warning.kind && known.node == warning.node && known.relief == warning.relief;
+    };
     if (std::ranges::none_of(member_.view().warnings, is_same))
       member_.log(LogLevel::warning, describe(warning, *member_.map()));
   }

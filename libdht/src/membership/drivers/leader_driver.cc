@@ -42,7 +42,8 @@ void LeaderDriver::begin_leading(ClusterMapPtr map, Duration wait, bool is_elect
                               .return_patience = member_.options().return_patience,
                               .seed = member_.scheduler().random(),
                               .symptoms = member_.view().symptoms,
-                              .cluster_time = member_.clock().at(now)};
+                              .cluster_time = member_.clock().at(now),
+                              .warnings = member_.view().warnings};
   leads_since_ = now;
   is_looking_ = false;
   claimants_.clear();

@@ -93,6 +93,8 @@ void SymptomMonitor::add_to(NodeReport& report) const {
   probes_.add_symptoms(report.symptoms);
   report.sync_pending_ms = whole_ms(disk_.pending());
   report.sync_recent_ms = whole_ms(disk_.recent());
+  report.sync_usual_ms =
+      whole_ms(std::chrono::ceil<std::chrono::milliseconds>(member_.identity().rollbacks.usual_write_time()));
 }
 
 void SymptomMonitor::add_to(MembershipView& view) const {

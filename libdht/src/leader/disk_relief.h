@@ -1,0 +1,46 @@
+// DiskRelief: names the members whose syncs are far slower than those of the others, and takes work away from them.
+// Such a member keeps its lease. exclusions.h deals with a disk that hangs.
+//
+// A member that stays slow hands its primaries over. The copies of at most one member move away, and only while the
+// others can hold all copies in as many zones. An idle disk may look fast, so each relapse lengthens the relief.
+//
+// Thread rule: that of the Leader.
+#pragma once
+
+#include <map>
+#include <optional>
+#include <vector>
+
+#include "leader/leader_context.h"
+
+namespace dht::cluster {
+
+class DiskRelief {
+ public:
+  /// Continues the reliefs in `told`, the warnings of the former leader.
+  DiskRelief(const std::vector<Warning>& told, Instant now);
+
+  /// Follows the members' reports. Returns true if a relief begins or ends.
+  bool update(const LeaderContext& at);
+  /// Sets `TrackedMember::relief`, before the moves of the map `next` are planned. `lacks_room` says that copies wait
+  /// for room.
+  void apply(const LeaderContext& at, const ClusterMap& next, bool lacks_room);
+  std::vector<Warning> warnings(const LeaderContext& at) const;
+
+ private:
+  struct Disk {
+    Warning warning{};  ///< with the last slow figures; its `count` is the number of reliefs so far
+    Instant last_slow{};
+    std::optional<Instant> noticed_since{};
+    std::optional<Instant> slow_since{};
+    bool is_relieved = false;
+    bool lacks_room = false;  ///< the other members cannot take the copies during this relief
+  };
+
+  void measure(const LeaderContext& at);
+
+  std::map<NodeId, Disk> disks_;
+  NodeId shedding_;  ///< the one member whose copies may move
+};
+
+}  // namespace dht::cluster
