@@ -119,6 +119,11 @@ Service::Service(const dht::ServerOptions& options, const dht::ServerParts& part
       activity_({meter_options().now, wall_ms, log_, options.slow, options.logs_slow_keys}) {
   log_version_and_storage(options, parts);
   if (options.lua) script_threads_.emplace(dht::base::quick_script_threads(options.threads));
+  // The ports stay closed while the storage replays its log, so that clients turn to another node at once. But a port
+  // that is in use should fail the start before a directory is made.
+  if (!options.data_dir.empty()) listener::bind_all(options.host, options.port, {&control_});
+  storage_ = open_storage(parts);
+  if (!storage_) throw std::invalid_argument("ServerParts::open_data_dir has returned no storage");
   std::vector<listener::ListenerPort> ports = open_ports();
   const listener::ListeningSockets& bound = ports.front().sockets;
   transport_ = dht::make_tcp_transport(loops(), {.max_queue_bytes = dht::queue_bytes_for(options.max_value_bytes),
@@ -129,8 +134,6 @@ Service::Service(const dht::ServerOptions& options, const dht::ServerParts& part
   std::vector<dht::Scheduler*> other_loops;
   for (auto loop = std::next(serving_.begin()); loop != serving_.end(); ++loop)
     other_loops.push_back(&other_schedulers_.emplace_back(*loop));
-  storage_ = open_storage(parts);
-  if (!storage_) throw std::invalid_argument("ServerParts::open_data_dir has returned no storage");
   node_ = std::make_unique<dht::Node>(node_options(), dht::NodeParts{.scheduler = &*scheduler_,
                                                                      .transport = transport_.get(),
                                                                      .storage = storage_,
