@@ -36,6 +36,7 @@ if rocksdb_dep.found()
     'src/reclaim_policy.cc',
     'src/reserve_file_system.cc',
     'src/rocksdb_storage.cc',
+    'src/set_aside.cc',
     'src/stepwise_compaction.cc',
     'src/sync_number_file.cc',
     'src/syncer.cc',

@@ -10,6 +10,7 @@ namespace dht {
 inline constexpr std::uint16_t kDefaultPort = 9876;
 inline constexpr std::size_t kDefaultRequestMemoryBytes = std::size_t{256} << 20;
 inline constexpr std::uint64_t kDefaultCacheBytes = std::uint64_t{256} << 20;
+inline constexpr std::uint64_t kLeastMaxDiskBytes = std::uint64_t{64} << 20U;
 inline constexpr unsigned kDefaultReadThreads = 8;
 /// The highest value of `RocksdbOptions::max_open_files` that follows from `ulimit -n`: enough for 4 TiB.
 inline constexpr int kMostOpenTableFiles = 65'536;

@@ -18,6 +18,7 @@
 #include "directory.h"
 #include "opening.h"
 #include "reserve_file_system.h"
+#include "set_aside.h"
 #include "table_checks.h"
 
 namespace dht::rocks {
@@ -67,7 +68,7 @@ Database::Database(const RocksdbOptions& options, const Tuning& tuning)
       sync_durations_(options.sync_durations),
       failure_(options.directory),
       damage_(options.directory),
-      reserve_(options.directory, tuning.most_reserve_bytes, options.log),
+      reserve_(options.directory, tuning.most_reserve_bytes, options.log, options.max_disk_bytes),
       descriptors_(std::make_shared<DescriptorFileSystem>(tuning.env->GetFileSystem(), options.directory, options.log)),
       files_(with_reserve(with_deletion_guard(with_table_checks(descriptors_), KeptFiles::current_manifest), reserve_,
                           *compaction_writes_, options.sync_answers ? LogErrors::at_next_sync : LogErrors::at_once)) {
@@ -76,12 +77,13 @@ Database::Database(const RocksdbOptions& options, const Tuning& tuning)
 
 void Database::open(const RocksdbOptions& options, const Tuning& tuning) {
   const base::BlockedSignals for_threads_of_rocksdb;
+  finish_setting_aside(directory_);
   const DirectoryState state = prepare_directory(directory_);
   exclusive_use_.emplace(directory_);
   try {
     open_rocks_as(Opening::strict, state, options, tuning);
   } catch (const OpenError& error) {
-    if (error.damage().empty() || state != DirectoryState::used) throw;
+    if (!error.may_be_in_table() || state != DirectoryState::used) throw;
     rocks_.reset();
     // This fails too, unless the damage is in a table file.
     open_rocks_as(Opening::lenient, state, options, tuning);

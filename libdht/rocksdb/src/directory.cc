@@ -1,6 +1,7 @@
 #include "directory.h"
 
 #include <algorithm>
+#include <array>
 #include <cerrno>
 #include <cstdint>
 #include <cstring>
@@ -13,6 +14,7 @@
 
 #include <fcntl.h>
 #include <fmt/format.h>
+#include <fnmatch.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -23,6 +25,8 @@
 #include "file_handle.h"
 #include "layout.h"
 #include "open_error.h"
+#include "opening.h"
+#include "table_damage.h"
 
 namespace dht::rocks {
 namespace {
@@ -77,17 +81,34 @@ void check_format(const std::string& directory) {
                   directory, *format, kFormat, kCopiesFormat));
 }
 
+/// RocksDB would report an ordinary error of the system.
+void check_manifest_exists(const std::string& directory, const std::vector<std::string>& names) {
+  std::string manifest = base::read_file(fs::path(directory) / "CURRENT");
+  if (!manifest.starts_with("MANIFEST-") || !manifest.ends_with('\n')) return;
+  manifest.pop_back();
+  if (std::ranges::count(names, manifest) != 0) return;
+  const ExclusiveUse use(directory);  // a running storage may just have begun a new one
+  const std::string cause = fmt::format("the file {}, which CURRENT names, is missing", printable_clause(manifest));
+  throw OpenError(
+      Errc::corrupt,
+      fmt::format("The data in {} is damaged: {}. Nothing was changed. {}", directory, cause, kDamageAdvice), cause);
+}
+
 /// Throws OpenError if there is data but no file CURRENT, because RocksDB would create a new database over the data.
 DirectoryState state_of(const std::string& directory, const std::vector<std::string>& names) {
   bool has_data = false;
   for (const std::string& name : names) {
-    if (name == "CURRENT") return DirectoryState::used;
+    if (name == "CURRENT") {
+      check_manifest_exists(directory, names);
+      return DirectoryState::used;
+    }
     has_data = has_data || name.ends_with(".sst") || name == "synced";
   }
   if (!has_data) return DirectoryState::founded;
   throw OpenError(Errc::corrupt,
                   fmt::format("The file {}/CURRENT is missing, but there is data. Nothing was changed. {}", directory,
-                              kDamageAdvice));
+                              kDamageAdvice),
+                  "the file CURRENT is missing");
 }
 
 void write_format(const std::string& directory, std::uint32_t format) {
@@ -135,6 +156,29 @@ void sync_parents(const std::string& directory) {
 void sync_directory(const std::string& directory) {
   const FileHandle handle(::open(directory.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
   if (!handle || ::fsync(handle.number()) != 0) throw cannot_use(directory, errno);
+}
+
+std::vector<fs::path> data_files_in(const std::string& directory, std::error_code& error) {
+  constexpr std::array kPatterns{"[0-9][0-9][0-9][0-9][0-9]*[0-9].log",
+                                 "[0-9]*.sst",
+                                 "*.dbtmp",
+                                 "MANIFEST-[0-9]*",
+                                 "OPTIONS-[0-9]*",
+                                 "CURRENT",
+                                 "IDENTITY",
+                                 "synced",
+                                 "unsynced",
+                                 "closed",
+                                 "damaged",
+                                 "recount"};
+  std::vector<fs::path> files;
+  for (fs::directory_iterator at(directory, error), end; !error && at != end; at.increment(error)) {
+    const auto matches = [&at](const char* pattern) {
+      return ::fnmatch(pattern, at->path().filename().c_str(), 0) == 0;
+    };
+    if (std::ranges::any_of(kPatterns, matches)) files.push_back(at->path());
+  }
+  return files;
 }
 
 void raise_format_of(const std::string& directory, std::uint32_t format) {

@@ -4,7 +4,9 @@
 #pragma once
 
 #include <cstdint>
+#include <filesystem>
 #include <string>
+#include <vector>
 
 namespace dht::rocks {
 
@@ -16,6 +18,9 @@ enum class DirectoryState : unsigned char {
 /// Accepts a directory of this storage, and prepares an empty or missing directory. Throws OpenError for any other
 /// directory, and does not change it.
 DirectoryState prepare_directory(const std::string& directory);
+
+/// The files that belong to one database. That excludes the format, the reserve, and files of other programs.
+std::vector<std::filesystem::path> data_files_in(const std::string& directory, std::error_code& error);
 
 /// Gives a prepared directory at least this format. Throws OpenError.
 void raise_format_of(const std::string& directory, std::uint32_t format);

@@ -26,8 +26,8 @@ std::uint64_t table_and_buffer_bytes(rocksdb::DB& database) {
 
 }  // namespace
 
-DiskMeter::DiskMeter(std::string directory, Database& database, OpenBatch& batches)
-    : directory_(std::move(directory)), database_(database), batches_(batches) {
+DiskMeter::DiskMeter(std::string directory, Database& database, OpenBatch& batches, const SetAside& set_aside)
+    : directory_(std::move(directory)), database_(database), batches_(batches), set_aside_(set_aside) {
   // RocksDB may still be deleting the files of a former process, which can distort one sample.
   measure();
   measure();
@@ -61,7 +61,8 @@ std::uint64_t DiskMeter::used_bytes() const noexcept {
 std::optional<DiskUsage> DiskMeter::usage() const noexcept {
   if (total_bytes_ == 0) return std::nullopt;
   const DiskLevels now = levels();
-  return DiskUsage{used_bytes(), now.put_level_bytes(), now.most_bytes(), total_bytes_};
+  return DiskUsage{used_bytes(), now.put_level_bytes(), now.most_bytes(), total_bytes_,
+                   database_.reserve().unreserved_bytes()};
 }
 
 bool DiskMeter::is_full() const noexcept {
@@ -80,7 +81,10 @@ void DiskMeter::measure_capacity() {
   if (!before || !files || !after) return;
   // Files change during the scan, so the capacity is only known to be in a range.
   const auto [least, most] = std::minmax(before->free_bytes, after->free_bytes);
-  const std::uint64_t sample = std::clamp(last_capacity_sample_, files->all + least, files->all + most);
+  const std::uint64_t allowed = saturating_sub(database_.reserve().max_disk_bytes(), set_aside_.old_bytes());
+  database_.reserve().limit_free_bytes(saturating_sub(allowed, files->all));
+  const std::uint64_t sample =
+      std::min(std::clamp(last_capacity_sample_, files->all + least, files->all + most), allowed);
   const std::uint64_t last = std::exchange(last_capacity_sample_, sample);
   // The space of a deleted file returns with a delay, so a small loss must show twice.
   capacity_bytes_ = sample + levels().headroom_bytes() / 2 > last ? std::max(sample, last) : sample;

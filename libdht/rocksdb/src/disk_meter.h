@@ -17,13 +17,14 @@
 #include "database.h"
 #include "disk_levels.h"
 #include "open_batch.h"
+#include "set_aside.h"
 
 namespace dht::rocks {
 
 class DiskMeter {
  public:
   /// Makes the first measurement.
-  DiskMeter(std::string directory, Database& database, OpenBatch& batches);
+  DiskMeter(std::string directory, Database& database, OpenBatch& batches, const SetAside& set_aside);
 
   /// Waits for the disk.
   void measure();
@@ -50,6 +51,7 @@ class DiskMeter {
   const std::string directory_;
   Database& database_;
   OpenBatch& batches_;
+  const SetAside& set_aside_;
   std::unordered_map<std::string, std::uint64_t> settled_files_;  ///< the sizes of table files that no longer change
   std::uint64_t last_capacity_sample_ = 0;
   std::uint64_t manifest_bytes_ = 0;

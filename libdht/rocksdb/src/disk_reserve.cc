@@ -1,11 +1,14 @@
 #include "disk_reserve.h"
 
 #include <algorithm>
+#include <array>
 #include <cerrno>
+#include <chrono>
 #include <cstddef>
 #include <filesystem>
 #include <limits>
 #include <optional>
+#include <random>
 #include <system_error>
 #include <utility>
 
@@ -15,6 +18,7 @@
 #include <sys/statvfs.h>
 #include <unistd.h>
 
+#include "base/saturating.h"
 #include "file_handle.h"
 
 namespace dht::rocks {
@@ -33,6 +37,19 @@ std::uint64_t size_of(const std::string& file) noexcept {
   struct stat found {};
   if (::lstat(file.c_str(), &found) != 0 || !S_ISREG(found.st_mode)) return 0;
   return std::min(static_cast<std::uint64_t>(found.st_size), static_cast<std::uint64_t>(found.st_blocks) * kUnit);
+}
+
+/// Takes blocks on a file system that only pretends to allocate them, as ZFS does. Random bytes can be neither
+/// compressed nor deduplicated. Returns an errno, or zero.
+int write_noise(const FileHandle& file, std::uint64_t bytes) noexcept {
+  std::mt19937_64 random(static_cast<std::uint64_t>(std::chrono::steady_clock::now().time_since_epoch().count()));
+  std::array<std::uint64_t, kBlockBytes / sizeof(std::uint64_t)> block{};
+  for (std::uint64_t at = 0; at < bytes; at += kBlockBytes) {
+    std::ranges::generate(block, std::ref(random));
+    const ssize_t written = ::pwrite(file.number(), block.data(), kBlockBytes, static_cast<off_t>(at));
+    if (written != static_cast<ssize_t>(kBlockBytes)) return written < 0 ? errno : ENOSPC;
+  }
+  return ::fdatasync(file.number()) == 0 ? 0 : errno;
 }
 
 std::vector<std::string> paths_in(const std::string& directory) {
@@ -72,16 +89,18 @@ bool lacks_files(bool lacked, const DiskSpace& space) noexcept {
   return space.free_files < kLeastFreeFiles * (lacked ? 2 : 1);
 }
 
-DiskReserve::DiskReserve(std::string directory, std::uint64_t most_bytes, LogSink log)
+DiskReserve::DiskReserve(std::string directory, std::uint64_t most_bytes, LogSink log, std::uint64_t max_disk_bytes)
     : directory_(std::move(directory)),
       parts_(paths_in(directory_)),
-      bytes_(most_bytes == 0 ? 0 : reserve_for(total_bytes_at(directory_), most_bytes)),
+      max_disk_bytes_(max_disk_bytes != 0 ? max_disk_bytes : std::numeric_limits<std::uint64_t>::max()),
+      bytes_(most_bytes == 0 ? 0 : reserve_for(std::min(total_bytes_at(directory_), max_disk_bytes_), most_bytes)),
       log_(std::move(log)) {}
 
 bool DiskReserve::free_bytes(std::uint64_t bytes, ReserveUse use) noexcept {
   if (bytes_ == 0) return false;
   const std::lock_guard lock(mutex_);
   is_short_.store(true, std::memory_order_relaxed);
+  is_filled_ = false;
   for (std::size_t part = use == ReserveUse::compaction ? kParts / 2 : 0; part < kParts; ++part) {
     const std::uint64_t held = size_of(parts_[part]);
     if (held == 0) continue;
@@ -97,25 +116,30 @@ bool DiskReserve::free_file() noexcept {
   if (bytes_ == 0) return false;
   const std::lock_guard lock(mutex_);
   is_short_.store(true, std::memory_order_relaxed);
+  is_filled_ = false;
   return std::ranges::any_of(parts_, [](const std::string& part) { return ::unlink(part.c_str()) == 0; });
 }
 
 void DiskReserve::check() noexcept {
   const std::lock_guard lock(mutex_);
   if (bytes_ == 0) return;
-  is_short_ = held_bytes() < bytes_ && !fill_up();
+  const bool is_whole = held_bytes() >= bytes_;
+  if (is_whole) is_filled_ = false;
+  is_short_ = !is_whole && !fill_up();
+  unreserved_bytes_ = is_whole || is_short_ ? 0 : saturating_sub(bytes_, held_bytes());
   // The system's free space ignores quotas.
   is_over_quota_ = is_short_ && space_of(directory_).value_or(DiskSpace{}).free_bytes > bytes_ && !fill_up();
 }
 
 std::optional<DiskSpace> DiskReserve::space() const noexcept {
   std::optional<DiskSpace> space = space_of(directory_);
+  if (space) space->total_bytes = std::min(space->total_bytes, max_disk_bytes_);
   if (space && is_over_quota_) space->free_bytes = 0;
   return space;
 }
 
 std::uint64_t DiskReserve::compaction_room_bytes() const noexcept {
-  std::uint64_t room = space().value_or(DiskSpace{}).free_bytes;
+  std::uint64_t room = std::min(space().value_or(DiskSpace{}).free_bytes, most_free_bytes_.load());
   for (std::size_t part = kParts / 2; part < kParts; ++part)
     room += size_of(parts_[part]);
   return room;
@@ -135,7 +159,8 @@ bool DiskReserve::fill_up() noexcept {
     if (held >= wanted) continue;
     // If the file system cannot allocate space, posix_fallocate reads and writes each block instead.
     const FileHandle file(::open(part.c_str(), O_RDWR | O_CREAT | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK, 0644));
-    const int error = file ? ::posix_fallocate(file.number(), 0, static_cast<off_t>(wanted)) : errno;
+    int error = file ? ::posix_fallocate(file.number(), 0, static_cast<off_t>(wanted)) : errno;
+    if (error == 0 && !is_filled_ && size_of(part) < wanted) error = write_noise(file, wanted);
     if (error == 0) continue;
     // Free the space that was allocated before the error. Use the open file: its path may now be a link to another.
     if (file && ::ftruncate(file.number(), static_cast<off_t>(held)) != 0) return false;
@@ -144,6 +169,7 @@ bool DiskReserve::fill_up() noexcept {
     if (error != EMFILE && error != ENFILE) warn_once(part, error);
     return true;
   }
+  is_filled_ = true;
   return true;
 }
 

@@ -44,10 +44,19 @@ class DiskReserve {
  public:
   /// `directory` need not exist yet. If `most_bytes` is 0, there is no reserve.
   /// `log` gets one warning if the reserve cannot be made although the disk has room.
-  DiskReserve(std::string directory, std::uint64_t most_bytes, LogSink log = {});
+  /// `max_disk_bytes` is that of RocksdbOptions.
+  DiskReserve(std::string directory, std::uint64_t most_bytes, LogSink log = {}, std::uint64_t max_disk_bytes = 0);
 
   /// The size of the reserve when it is complete.
   std::uint64_t bytes() const noexcept { return bytes_; }
+  /// The number of bytes that the reserve has now.
+  std::uint64_t held_bytes() const noexcept;
+  /// See DiskUsage.
+  std::uint64_t unreserved_bytes() const noexcept { return unreserved_bytes_; }
+  /// The largest number if there is no limit.
+  std::uint64_t max_disk_bytes() const noexcept { return max_disk_bytes_; }
+  /// Tells `compaction_room_bytes` how much is left of `max_disk_bytes`.
+  void limit_free_bytes(std::uint64_t bytes) noexcept { most_free_bytes_ = bytes; }
   /// True if writes have taken space from the reserve, and `check` could not yet give it back.
   bool is_short() const noexcept { return is_short_.load(std::memory_order_relaxed); }
   /// Asks the system. No bytes are free while a quota keeps the reserve short.
@@ -66,19 +75,22 @@ class DiskReserve {
 
  private:
   // The caller of these functions must hold `mutex_`.
-  /// The number of bytes that the reserve has now.
-  std::uint64_t held_bytes() const noexcept;
   /// Fills the reserve up. Returns false if the disk has too little space for the whole reserve.
   bool fill_up() noexcept;
   void warn_once(const std::string& part, int error) noexcept;
 
   const std::string directory_;
   const std::vector<std::string> parts_;  ///< the paths of the files
+  const std::uint64_t max_disk_bytes_;
   const std::uint64_t bytes_;
   LogSink log_;       ///< empty after the warning
   std::mutex mutex_;  ///< held while the files are changed
   std::atomic<bool> is_short_ = false;
   std::atomic<bool> is_over_quota_ = false;
+  std::atomic<std::uint64_t> unreserved_bytes_ = 0;
+  std::atomic<std::uint64_t> most_free_bytes_ = max_disk_bytes_;
+  /// True if all parts were filled since the reserve was last used. A file system may show the blocks late, or never.
+  bool is_filled_ = false;
 };
 
 }  // namespace dht::rocks

@@ -1,5 +1,7 @@
 #include "failure.h"
 
+#include <algorithm>
+#include <array>
 #include <cerrno>
 #include <utility>
 
@@ -22,6 +24,11 @@ bool has_errno(const rocksdb::Status& status, int error) {
 }
 
 bool lacks_descriptors(const rocksdb::Status& status) { return has_errno(status, EMFILE) || has_errno(status, ENFILE); }
+
+bool is_lasting_read_error(const rocksdb::Status& status) {
+  return std::ranges::any_of(std::array{EIO, EBADMSG, EUCLEAN, ENODATA, EILSEQ},
+                             [&status](int error) { return has_errno(status, error); });
+}
 
 StorageFailure::~StorageFailure() {
   std::thread teller;

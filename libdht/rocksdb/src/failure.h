@@ -28,6 +28,8 @@ bool has_errno(const rocksdb::Status& status, int error);
 /// True if a file could not be opened because the process or the system has too many open files. The disk is not
 /// damaged then, and a later attempt may succeed.
 bool lacks_descriptors(const rocksdb::Status& status);
+/// A lack of memory, descriptors or permissions is no damage, and neither is an outage of a network file system.
+bool is_lasting_read_error(const rocksdb::Status& status);
 
 class StorageFailure {
  public:

@@ -20,15 +20,21 @@ inline constexpr std::string_view kDamageAdvice =
 /// This class exists because std::system_error would append the text of the code to the sentence.
 class OpenError final : public std::system_error {
  public:
-  OpenError(std::error_code code, std::string sentence, std::string damage = {})
-      : std::system_error(code), sentence_(std::move(sentence)), damage_(std::move(damage)) {}
+  OpenError(std::error_code code, std::string sentence, std::string damage = {}, bool may_be_in_table = false)
+      : std::system_error(code),
+        sentence_(std::move(sentence)),
+        damage_(std::move(damage)),
+        may_be_in_table_(may_be_in_table) {}
   const char* what() const noexcept override { return sentence_.c_str(); }
-  /// The damage that RocksDB has found in its files. Empty for any other error.
+  /// What is damaged. Empty for any other error, such as one of permissions, space or format.
   const std::string& damage() const noexcept { return damage_; }
+  /// True if a lenient opening may succeed.
+  bool may_be_in_table() const noexcept { return may_be_in_table_; }
 
  private:
   std::string sentence_;
   std::string damage_;
+  bool may_be_in_table_;
 };
 
 inline std::error_code system_code(int number) noexcept { return {number, std::generic_category()}; }

@@ -1,6 +1,7 @@
 #include "opening.h"
 
 #include <algorithm>
+#include <array>
 #include <string_view>
 #include <utility>
 #include <vector>
@@ -29,13 +30,12 @@ OpenError in_use(const std::string& directory) {
                       directory)};
 }
 
-/// Give `in_file` only if a lenient opening may succeed.
-OpenError damaged(const std::string& directory, std::string_view how, FileChanges kept, std::string in_file = {}) {
+OpenError damaged(const std::string& directory, std::string_view how, FileChanges kept, bool may_be_in_table = false) {
   const std::string_view what_is_kept =
       kept == FileChanges::as_they_were ? "Nothing was changed." : "All that could be read is kept.";
   return {Errc::corrupt,
           fmt::format("The data in {} is damaged: {}. {} {}", directory, how, what_is_kept, kDamageAdvice),
-          std::move(in_file)};
+          std::string(how), may_be_in_table};
 }
 
 /// Holds RocksDB's own lock on the directory. RocksDB takes this lock only when it opens a database for writing.
@@ -125,17 +125,22 @@ OpenError cannot_open(const std::string& directory, const rocksdb::Status& statu
   if (text.find("While lock file") != std::string::npos ||
       text.find("lock hold by current process") != std::string::npos)
     return in_use(directory);
-  if (status.IsCorruption()) return damaged(directory, text, kept, text);
+  // RocksDB calls each table file that it cannot open corrupt, and keeps the cause only in the text.
+  const auto is_named = [&text](int error) { return text.find(system_code(error).message()) != std::string::npos; };
+  const bool is_of_process = std::ranges::any_of(std::array{EACCES, EPERM, EMFILE, ENFILE, ENOMEM}, is_named);
+  if (status.IsCorruption() && !is_of_process) return damaged(directory, text, kept, /*may_be_in_table=*/true);
   if (status.IsNoSpace()) {
     return {
         code_of(status),
         fmt::format("The disk of {} is full: {}. All data is kept. Make space on the disk and start the node again.",
                     directory, text)};
   }
-  return {code_of(status),
+  const bool is_unreadable = kept == FileChanges::as_they_were && is_lasting_read_error(status);
+  return {std::make_error_code(std::errc::io_error),
           fmt::format("The data in {} cannot be opened: {}. Nothing was deleted. Make sure that the disk works, has "
                       "space and can be written by this user, then start the node again.",
-                      directory, text)};
+                      directory, text),
+          is_unreadable ? text : ""};
 }
 
 std::uint64_t mark_in(rocksdb::DB& database, const std::string& directory, FileChanges kept) {

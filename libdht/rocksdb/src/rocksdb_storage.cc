@@ -73,9 +73,10 @@ RocksdbStorage::RocksdbStorage(const RocksdbOptions& options, const Tuning& tuni
     : directory_(options.directory),
       cache_limit_bytes_(options.cache_bytes),
       database_(options, tuning),
+      set_aside_(options),
       batches_(database_, database_.rocks().GetOptions().write_buffer_size / kBatchesInWriteBuffer),
       closed_(recount_after_damage(database_, batches_, options.log)),
-      meter_(directory_, database_, batches_),
+      meter_(directory_, database_, batches_, set_aside_),
       options_(database_.rocks()),
       reclaimer_(database_, meter_, options_, tuning.reclaim, sum_of(closed_)),
       scrubber_(database_, tuning.env->GetFileSystem()),
@@ -139,6 +140,8 @@ void RocksdbStorage::watch_disk_and_memory(std::chrono::milliseconds each) {
     fit_to_disk();
     reclaimer_.check();
     database_.damage().save();
+    set_aside_.check();
+    if (database_.damage().is_found()) set_aside_.measure_room(database_.reserve());
     if (database_.syncs_answers()) database_.unsynced().remove_unless_suspect();
   } while (watcher_.pause(each));
 }
@@ -190,7 +193,17 @@ void RocksdbStorage::on_failure(Function<void(std::string)> handler) {
 namespace dht {
 
 std::unique_ptr<Storage> make_rocksdb_storage(RocksdbOptions options) {
-  return std::make_unique<rocks::RocksdbStorage>(options, rocks::Tuning{});
+  if (options.max_disk_bytes != 0 && options.max_disk_bytes < kLeastMaxDiskBytes)
+    throw std::system_error(Errc::invalid_argument, "RocksdbOptions::max_disk_bytes must be 0, or at least 64 MiB");
+  try {
+    return std::make_unique<rocks::RocksdbStorage>(options, rocks::Tuning{});
+  } catch (const rocks::OpenError& error) {
+    if (!options.replace_damaged || error.damage().empty()) throw;
+    if (options.log)
+      options.log(LogLevel::error,
+                  "the data directory is damaged, and is replaced when the leader allows that: " + error.damage());
+    return rocks::make_unreadable_storage(options, error.damage());
+  }
 }
 
 }  // namespace dht

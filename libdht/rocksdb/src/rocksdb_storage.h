@@ -26,6 +26,7 @@
 #include "durable_partition.h"
 #include "file_scrubber.h"
 #include "mutable_options.h"
+#include "set_aside.h"
 #include "syncer.h"
 #include "thread_pool.h"
 
@@ -59,6 +60,9 @@ class RocksdbStorage final : public Storage, public base::KeptAfterFork<RocksdbS
   bool may_have_lost_writes() const noexcept override { return database_.unsynced().is_suspect(); }
   bool stopped_uncleanly() const noexcept override { return database_.stopped_uncleanly(); }
   void note_copies_compared() override { database_.note_copies_compared(); }
+  ReplacementStatus replacement() const noexcept override { return set_aside_.status(); }
+  void remove_old_files() noexcept override { set_aside_.request_removal(); }
+  std::error_code set_aside() noexcept override { return set_aside_.request(); }
 
   /// Writes the open batch, and returns the database.
   rocksdb::DB& rocks() noexcept {
@@ -84,6 +88,7 @@ class RocksdbStorage final : public Storage, public base::KeptAfterFork<RocksdbS
   std::atomic<std::uint64_t> cache_bytes_ = 0;     ///< set by `watcher_`, because asking RocksDB takes a lock
   std::atomic<std::uint32_t> write_pressure_ = 0;  ///< likewise
   Database database_;
+  SetAside set_aside_;
   OpenBatch batches_;
   std::map<StoredPartitionId, StoredPartitionState> closed_;  ///< records of partitions that are not open
   DiskMeter meter_;

@@ -46,12 +46,8 @@ bool is_plausible_footer(std::string_view footer, std::uint64_t file_bytes) noex
   return true;
 }
 
-/// A lack of memory, descriptors or permissions is no damage, and neither is an outage of a network file system.
 rocksdb::IOStatus as_damage_if_lasting(const rocksdb::IOStatus& status, const std::string& path) {
-  for (const int error : {EIO, EBADMSG, EUCLEAN, ENODATA, EILSEQ}) {
-    if (has_errno(status, error)) return rocksdb::IOStatus::Corruption(path, status.ToString());
-  }
-  return status;
+  return is_lasting_read_error(status) ? rocksdb::IOStatus::Corruption(path, status.ToString()) : status;
 }
 
 class CheckedTableFile final : public rocksdb::FSRandomAccessFileOwnerWrapper {

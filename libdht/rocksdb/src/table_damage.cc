@@ -30,15 +30,6 @@ void erase_each(std::string& text, std::string_view part) {
     text.erase(at, part.size());
 }
 
-/// The text travels in heartbeats and in JSON, and may come from a damaged file.
-std::string printable_clause(std::string text) {
-  constexpr std::size_t kLongest = 240;
-  text = text.substr(0, text.find('\n')).substr(0, kLongest);
-  std::erase_if(text, [](char letter) { return letter < ' ' || letter > '~'; });
-  text.erase(text.find_last_not_of(". ") + 1);
-  return text.empty() ? "a table file cannot be read" : text;
-}
-
 /// The number of the first table file that `text` names, or zero. A status of RocksDB has the file only in its text.
 std::uint64_t table_number_in(std::string_view text) noexcept {
   const std::size_t end = text.find(".sst");
@@ -61,6 +52,14 @@ std::string describe_damage(std::string cause, std::uint64_t file_number) {
 }
 
 }  // namespace
+
+std::string printable_clause(std::string text) {
+  constexpr std::size_t kLongest = 240;
+  text = text.substr(0, text.find('\n')).substr(0, kLongest);
+  std::erase_if(text, [](char letter) { return letter < ' ' || letter > '~'; });
+  text.erase(text.find_last_not_of(". ") + 1);
+  return text.empty() ? "a table file cannot be read" : text;
+}
 
 TableDamage::TableDamage(std::string directory) : directory_(std::move(directory)) {
   if (::access(damage_path(directory_).c_str(), F_OK) != 0) return;

@@ -11,6 +11,9 @@
 
 namespace dht::rocks {
 
+/// Shortens the text of a damage, which travels in heartbeats and in JSON, and may come from a damaged file.
+std::string printable_clause(std::string text);
+
 class TableDamage {
  public:
   /// Loads what an earlier process has found. `directory` need not exist yet.

@@ -133,6 +133,16 @@ wire::Answer Leader::on_wanted_copies(std::uint32_t replicas, std::uint32_t mini
   return answer;
 }
 
+wire::Answer Leader::on_wanted_replacement(const wire::Call& call, Instant now, LeaderActions& effects) {
+  advance_clock(now);
+  if (!holds_lease(now)) return no_majority();
+  const auto now_ms = static_cast<std::uint64_t>((now - cluster_time_zero_) / std::chrono::milliseconds(1));
+  wire::Answer answer = replacements_.ask(call, now_ms, context(now, effects), !moves_.moves_left().empty());
+  note_news();
+  advance(now, effects);
+  return answer;
+}
+
 void Leader::on_lease(Instant until, Instant now, LeaderActions& effects) {
   advance_clock(now);
   const bool had_ended = !holds_lease(now) && lease_until_.since_start != Duration::min();
@@ -379,6 +389,7 @@ void Leader::change_all(const LeaderContext& at, MapChange& change) {
   moves_.begin(*map_, inputs, change);
   CopyChanges::note_progress(at, change);
   joins_.count_moves(change.map(), moves_.moves_left());
+  if (change.empty() && !moves_.holds_back() && moves_.moves_left().empty()) replacements_.choose(at, change);
 }
 
 /// Marks silent members as down. Marks members that were down and are alive again as active.

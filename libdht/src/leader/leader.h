@@ -35,6 +35,7 @@
 #include "leader/member_tracker.h"
 #include "leader/move_driver.h"
 #include "leader/protocol_gate.h"
+#include "leader/replacements.h"
 #include "leader/room_outlook.h"
 #include "leader/suspect_partitions.h"
 #include "leader/waiting_calls.h"
@@ -72,6 +73,8 @@ class Leader {
 
   /// Like `on_wanted_protocol`, for the number of copies and their minimum.
   wire::Answer on_wanted_copies(std::uint32_t replicas, std::uint32_t minimum, Instant now, LeaderActions& effects);
+  /// See `wire::Call::replacement_obstacle`.
+  wire::Answer on_wanted_replacement(const wire::Call& call, Instant now, LeaderActions& effects);
   /// While closed, the leader refuses joins with `try_later`, because this node itself joins another cluster or leaves.
   void set_closed(bool closed);
 
@@ -182,6 +185,7 @@ class Leader {
   MoveDriver moves_;
   RoomOutlook outlook_;
   SuspectPartitions suspects_{return_patience_, forgets_};
+  Replacements replacements_{return_patience_};
   Instant cluster_time_zero_;
   // For the answers to heartbeats, as of the last tick.
   std::vector<Warning> warnings_;  ///< besides those about room

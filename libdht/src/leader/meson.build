@@ -24,6 +24,7 @@ dht_leader_sources = files(
   'move_driver.cc',
   'move_scheduling.cc',
   'protocol_gate.cc',
+  'replacements.cc',
   'room.cc',
   'room_doubt.cc',
   'room_outlook.cc',

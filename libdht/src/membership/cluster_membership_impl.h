@@ -26,6 +26,7 @@
 #include "membership/join/rejoin_procedure.h"
 #include "membership/local_member.h"
 #include "membership/recovery/directory_check.h"
+#include "membership/recovery/directory_replacement.h"
 #include "membership/recovery/majority_loss_recovery.h"
 #include "membership/recovery/possible_loss.h"
 #include "membership/recovery/roll_call.h"
@@ -205,6 +206,8 @@ class ClusterMembership final : public Membership {
   ClusterSearch search_;
   RollCall roll_call_;
   PossibleLoss possible_loss_{member_};
+  DirectoryReplacement replacement_{member_, [this](const std::string& message) { search_.publish(message, {}); },
+                                    [this](const std::string& message) { end_unusable(message, true); }};
   ChangeRequests changes_{member_, leader_calls_};
   Survey newcomers_{member_};
   bool has_advised_ = false;   ///< the log has told the user to start this node with a `join` list

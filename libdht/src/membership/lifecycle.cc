@@ -39,6 +39,7 @@ constexpr Rule kNoMember{
     Kind::answer, "this node is not a member of its cluster; recover the cluster at another node; nothing was changed"};
 constexpr Rule kOtherJoin{Kind::answer, "this node is joining a cluster already; wait until that is done"};
 constexpr Rule kSplitBrain{Kind::answer, "a join cannot merge two clusters of one origin; nothing was changed"};
+constexpr Rule kUnreadable{Kind::answer, "this node cannot open its data directory; nothing was changed"};
 constexpr Rule kHasLeader{Kind::answer,
                           "nothing was changed: this node holds a lease, so a majority of the voters runs. To remove "
                           "members that are down, forget them. If that is not answered, recover at the leader"};
@@ -118,6 +119,8 @@ Lifecycle::Decision Lifecycle::request(MemberRequest request, Circumstances circ
   if (rule.kind == Kind::share && circumstances.names_other_peers) rule = kOtherJoin;
   if (rule.kind == Kind::run || rule.kind == Kind::share) {
     if (request == MemberRequest::join && circumstances.sees_split_brain) rule = kSplitBrain;
+    if ((request == MemberRequest::join || request == MemberRequest::recover) && circumstances.is_unreadable)
+      rule = kUnreadable;
     // The leader has marked such a node down, and would never answer.
     if (request == MemberRequest::leave && circumstances.has_drained) rule = kDrained;
     // A leader may recover although it holds a lease: if the next voters are gone, it cannot change the map.

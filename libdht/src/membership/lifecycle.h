@@ -82,6 +82,7 @@ class Lifecycle {
     bool names_other_peers = false;  ///< its peers or its goal differ from those of the running join
     bool has_other_leader = false;   ///< this node holds a lease from another node
     bool has_drained = false;        ///< this node is still in the map, but has given its lease back
+    bool is_unreadable = false;      ///< see ReplacementStatus
   };
   struct Decision {
     enum class Kind {

@@ -76,6 +76,11 @@ class MemberContext {
   std::uint64_t boot() const noexcept { return boot_; }
   bool is_durable() const noexcept { return options_.storage != nullptr && options_.storage->is_durable(); }
   bool skips_syncs() const noexcept { return is_durable() && !options_.storage->syncs_answers(); }
+  ReplacementStatus replacement() const noexcept {
+    return options_.storage != nullptr ? options_.storage->replacement() : ReplacementStatus{};
+  }
+  /// False for a node that has had a cluster, although it knows nothing of it.
+  bool may_bootstrap() const noexcept { return !replacement().is_unreadable && !replacement().has_old_files; }
   /// True if an earlier process of the node has stored a membership.
   bool has_past() const noexcept { return options_.past.has_value(); }
   /// True if `map` names this node as the leader, but means an earlier process of the node. This process must first be

@@ -40,6 +40,9 @@ void ClusterMembership::answer_call(const LinkInfo& from, wire::Call call, Leade
   }
   std::optional<wire::Answer> rejected = member_.identity().filter.check_caller(call);
   if (call.kind == hello) {
+    if (call.replacement_obstacle && !rejected && leader_.holds_lease() && !search_.is_seeking() &&
+        !member_.store().has_left())
+      return leader_.on_call(std::move(call), std::move(answer));
     // Use the caller's address only while there is no leader. Later the map's address counts, because the caller may be
     // a second process of a member.
     const bool has_leader = heartbeats_.holds_lease();
@@ -61,7 +64,7 @@ void ClusterMembership::answer_call(const LinkInfo& from, wire::Call call, Leade
   }
   const bool is_founding = call.voter && !call.voter->cluster;
   if (search_.is_seeking()) {
-    if ((is_founding || call.kind == push_map) && !call.map_update)
+    if ((is_founding || call.kind == push_map) && !call.map_update && member_.may_bootstrap())
       return search_.bootstrap().on_call(call, std::move(answer));
     return answer(refusal_for_now(Errc::no_cluster, "the node has no cluster yet"));
   }
@@ -117,6 +120,8 @@ wire::Answer ClusterMembership::greet(const wire::Call& hello) {
     return greeting;
   }
   if (search_.is_seeking()) {
+    if (!member_.may_bootstrap())
+      return refusal_for_now(Errc::no_cluster, "the node has a damaged data directory, and waits for its cluster");
     search_.bootstrap().add_to(greeting);
     return greeting;
   }

@@ -64,7 +64,8 @@ void ClusterMembership::begin(Request request) {
                                                .has_other_leader = heartbeats_.holds_lease() && !leader_.is_leading(),
                                                .has_drained = heartbeats_.has_given_lease_back() &&
                                                               has_joined(*member_.map(), member_.id()) &&
-                                                              !is_alone(*member_.map(), member_.id())};
+                                                              !is_alone(*member_.map(), member_.id()),
+                                               .is_unreadable = member_.replacement().is_unreadable};
   const Lifecycle::Decision decision = lifecycle_.request(request.kind, circumstances);
   // A request that waits may need the search, which the announcement stops.
   if (request.is_for_good && decision.kind != wait) {

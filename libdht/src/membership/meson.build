@@ -42,6 +42,7 @@ dht_membership_sources = files(
   'probes/link_probes.cc',
   'probes/symptom_monitor.cc',
   'recovery/directory_check.cc',
+  'recovery/directory_replacement.cc',
   'recovery/directory_verdict.cc',
   'recovery/majority_loss_recovery.cc',
   'recovery/possible_loss.cc',

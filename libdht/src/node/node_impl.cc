@@ -15,6 +15,7 @@
 #include "base/random_id.h"
 #include "map/node_roles.h"
 #include "membership/cluster_membership.h"
+#include "membership/recovery/directory_replacement.h"
 #include "node/runtime/node_setup.h"
 #include "node/runtime/static_member.h"
 #include "node/runtime/stored_partitions.h"
@@ -102,6 +103,8 @@ Node::Impl::Impl(NodeOptions options, NodeParts given)
 }
 
 void Node::Impl::open_table(const ClusterMapPtr& map) {
+  if (parts_.storage->replacement().is_unreadable && membership_->origin().has_cluster)
+    throw std::system_error(Errc::corrupt, parts_.storage->damage());
   if (membership_->origin().is_restored) checked_.find_unlisted(*map, id_);
   if (!own_membership_) node::check_stored_partitions(*parts_.storage, *membership_, id_, options_.log);
   replace_session(make_session(map));
@@ -263,6 +266,10 @@ void Node::Impl::on_hand_over(PartitionId partition, Epoch epoch) {
 NodeReport Node::Impl::report() const {
   NodeReport report = current()->report();
   scrubber_.add_to(report, current_table());
+  if (const auto age_ms = cluster::recent_replacement_age_ms(parts_.storage->replacement(), strand_.wall_ms()))
+    report.warnings.push_back({.kind = Warning::Kind::directory_replaced, .node = id_, .duration_ms = *age_ms});
+  if (const std::uint64_t bytes = parts_.storage->disk_usage().value_or(DiskUsage{}).unreserved_bytes)
+    report.warnings.push_back({.kind = Warning::Kind::no_disk_reserve, .node = id_, .missing_bytes = bytes});
   report.usage.weight = options_.weight;
   report.usage.release = DHT_RELEASE;
   report.usage.uptime_ms =

@@ -4,6 +4,7 @@
 // Besides RocksDB's files, the directory has these: `format` has the number of the layout, and `synced` helps to detect
 // damage of the log. The files `reserve.*` reserve disk space for the time when the disk is full: an eighth of the
 // disk, at most 128 MiB. `damaged` names a damaged table file, and `unsynced` says that answered writes may be missing.
+// `closed` marks a clean stop. The folder `set-aside` has damaged files, and `replaced` the time of their replacement.
 // Only one process at a time may use the directory.
 //
 // Thread rule: the function may be called from any thread. The storage follows the thread rule of dht/storage.h. Calls
@@ -42,6 +43,12 @@ struct RocksdbOptions {
   LogSink log{};
   /// If this is set, it gets the duration of each sync. It must outlive the storage.
   DurationHistogram* sync_durations = nullptr;
+  /// True: the node sets damaged files aside and joins as a new member, once the leader allows that. It needs
+  /// `NodeOptions::join`. Files that cannot be opened then give a placeholder (`ReplacementStatus`) instead of an
+  /// error. When `Node::may_start_again`, destroy the node and the storage, and make both again.
+  bool replace_damaged = false;
+  /// The most that the directory may take, for a quota that the system does not show. Zero: the whole disk.
+  std::uint64_t max_disk_bytes = 0;
 };
 
 /// Opens the storage, or creates it in an empty directory. Throws std::system_error, whose what() says what happened,

@@ -102,6 +102,8 @@ struct ServerOptions {
   std::string advertise_sentinel{};     ///< empty: the host that Sentinel names for this node, and `sentinel_port`
   bool full_collection_is_oom = false;  ///< --full-collection-error oom
   bool query_plus_is_blank = false;     ///< --query-plus blank
+  bool replace_damaged = false;
+  std::uint64_t max_disk_bytes = 0;  ///< zero: the whole disk
 };
 
 /// Each audit line in `ServerOptions::log` begins with this text. dhtd writes these lines at any --log-level.

@@ -40,6 +40,9 @@ min-copies = 2
 # A node that was removed from the cluster would otherwise accept writes that the cluster never gets.
 refuse-after-leave = true
 
+# A node with a damaged file gets new copies from the others by itself. Release 0.5.0 does not know this option.
+replace-damaged = true
+
 # Read + in the query of a URL as a blank, because requests, fetch and curl send a blank that way.
 # Clients must send a real plus sign as %2B.
 query-plus = blank

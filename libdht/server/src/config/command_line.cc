@@ -344,6 +344,12 @@ void CommandLineParser::add_storage() {
       "--threads, and at least {}; maximum: {})",
       dht::kDefaultReadThreads, dht::kMostThreads)
       ->check(in_range(1U, dht::kMostThreads));
+  add("--max-disk", options_.max_disk_bytes, "BYTES",
+      "With --data-dir: the most that the directory may take, for a quota that\n"
+      "df does not show; at least 64M (default: 0, the whole disk)");
+  app_.add_flag("--replace-damaged", options_.replace_damaged,
+                "With --data-dir and --join: set damaged files aside and join again when\n"
+                "the other copies are verified, at most once a week");
   add_seconds("--return-patience", options_.return_patience,
               "With --data-dir: how long a member may be down before other members\n"
               "take over its copies and its vote (default: {})",
@@ -466,7 +472,8 @@ dht::ParsedCommandLine CommandLineParser::parse(std::vector<std::string> argumen
   if (lease_ms_) options.lease = std::chrono::milliseconds(*lease_ms_);
   options.adopts_cluster_lease = values_.was_lease_octal();
   options.slow = parse_time(slow_);
-  for (const char* option : {"--sync", "--cache", "--read-threads", "--return-patience", "--scrub-interval"}) {
+  for (const char* option : {"--sync", "--cache", "--read-threads", "--return-patience", "--scrub-interval",
+                             "--max-disk", "--replace-damaged"}) {
     if (!options.data_dir.empty() || app_.get_option(option)->empty()) continue;
     warnings.push_back(source_of(option, sources) +
                        " has no effect without --data-dir: this node keeps its entries in memory");

@@ -136,6 +136,8 @@ void check_ranges(const dht::ServerOptions& options) {
                             std::chrono::milliseconds(kLongestScrubInterval).count(), " ms");
   if (options.scrub_bytes_per_s < kLeastScrubBytesPerS)
     throw std::invalid_argument("--scrub-rate must be at least 16K");
+  if (options.max_disk_bytes != 0 && options.max_disk_bytes < dht::kLeastMaxDiskBytes)
+    throw std::invalid_argument("--max-disk must be at least 64M");
   if (const std::string_view bad = http::find_bad_host(options.allowed_hosts);
       !options.allowed_hosts.empty() && !bad.empty())
     throw std::invalid_argument(fmt::format("'{}' in --allowed-hosts is not a host name", bad));
@@ -174,6 +176,11 @@ std::vector<std::string> check_together(const dht::ServerOptions& options, const
     if (port.value_or(0) == 0 || ports.emplace(*port, option).second) continue;
     throw std::invalid_argument(
         fmt::format("{} and {} are both {}; give each a port of its own", called(ports[*port]), called(option), *port));
+  }
+  if (options.replace_damaged && options.join.empty() && !options.data_dir.empty()) {
+    throw std::invalid_argument(
+        fmt::format("{} needs --join, because a node with a new directory must find its cluster again",
+                    called("--replace-damaged")));
   }
   if (options.max_memory_bytes != 0 && !options.data_dir.empty()) {
     throw std::invalid_argument(

@@ -396,7 +396,9 @@ dht::NodeStorage Service::open_storage(const dht::ServerParts& parts) {
                                                   : std::max(dht::kDefaultReadThreads, 2 * options_.threads),
                               .max_open_files = static_cast<int>(budget_.table_files),
                               .log = log_,
-                              .sync_durations = &storage_syncs_});
+                              .sync_durations = &storage_syncs_,
+                              .replace_damaged = options_.replace_damaged,
+                              .max_disk_bytes = options_.max_disk_bytes});
 }
 
 dht::NodeOptions Service::node_options() {

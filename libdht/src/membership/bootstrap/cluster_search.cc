@@ -149,6 +149,7 @@ void ClusterSearch::consider() {
     if (const std::optional<FoundMember> other = watch_.consider(peers_)) join(*other);
     return;
   }
+  if (member_.replacement().is_unreadable) return;
   const auto members = peers_.members();
   const auto names_this_node =
       std::ranges::find_if(members, [this](const auto& item) { return has_joined(*item.second->map, member_.id()); });
@@ -160,7 +161,7 @@ void ClusterSearch::consider() {
   }
   if (best != nullptr && member_.scheduler().now() < next_join_) return;
   if (best != nullptr) return join(*best);
-  if (members.empty()) bootstrap_.found_if_due();
+  if (members.empty() && member_.may_bootstrap()) bootstrap_.found_if_due();
   tell_wait();
 }
 
@@ -213,6 +214,10 @@ void ClusterSearch::tell_wait() {
       silent += fmt::format("{}{} ({})", silent.empty() ? "" : ", ", to_string(searched.address), searched.fault);
   }
   if (!silent.empty()) silent = " Unreachable: " + silent + ".";
+  if (!member_.may_bootstrap())
+    return publish(
+        "Waiting for its cluster. This node does not bootstrap one, because it has replaced a damaged data directory.",
+        silent);
   if (!peers_.may_found()) {
     return publish(
         "Waiting for a cluster to join. This node does not bootstrap one, because it has only one seed address and no "

@@ -49,6 +49,8 @@ class ClusterSearch {
   bool is_seeking() const { return parts_.lifecycle.is_in(MemberState::bootstrapping); }
   /// Sets `view.search`, `view.other_cluster` and `view.outage`.
   void add_to(MembershipView& view) const;
+  /// Shows `state` and `details` in the view. Logs them when `state` changes, and every 30 s.
+  void publish(const std::string& state, const std::string& details);
   const ClusterWatch& cluster_watch() const noexcept { return watch_; }
   ClusterWatch& cluster_watch() noexcept { return watch_; }
   Bootstrap& bootstrap() noexcept { return bootstrap_; }
@@ -68,8 +70,6 @@ class ClusterSearch {
   void join(const FoundMember& host);
 
   void set_view(const std::string& summary);
-  /// Shows `state` and `details` in the view. Logs them when `state` changes, and every 30 s.
-  void publish(const std::string& state, const std::string& details);
   void tell_wait();
 
   MembershipParts parts_;

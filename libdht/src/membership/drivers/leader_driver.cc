@@ -100,12 +100,17 @@ void LeaderDriver::set_closed(bool closed) {
 void LeaderDriver::on_call(wire::Call call, Answerer answer) {
   if (!leader_) return answer(not_leading());
   const bool sets_copies = call.kind == wire::CallKind::statistics && call.requested.min_copies;
-  if (call.wanted_protocol != 0 || sets_copies) {
+  if (call.wanted_protocol != 0 || sets_copies || call.replacement_obstacle) {
     LeaderActions effects;
     const Instant now = member_.scheduler().now();
-    wire::Answer given = sets_copies ? leader_->on_wanted_copies(call.requested.replicas.value_or(0),
-                                                                 *call.requested.min_copies, now, effects)
-                                     : leader_->on_wanted_protocol(call.wanted_protocol, now, effects);
+    wire::Answer given;
+    if (call.replacement_obstacle) {
+      given = leader_->on_wanted_replacement(call, now, effects);
+    } else if (sets_copies) {
+      given = leader_->on_wanted_copies(call.requested.replicas.value_or(0), *call.requested.min_copies, now, effects);
+    } else {
+      given = leader_->on_wanted_protocol(call.wanted_protocol, now, effects);
+    }
     carry_out(std::move(effects));
     return answer(std::move(given));
   }

@@ -158,6 +158,12 @@ cluster::MemberOptions member_options(const NodeOptions& options, NodeId id, con
                                       const std::optional<cluster::StoredMembership>& past) {
   check_reachable(options, address);
   const bool had_cluster = past && !past->founding;
+  const ReplacementStatus replacement = storage.replacement();
+  if (!had_cluster && options.join.empty() && (replacement.is_unreadable || replacement.has_old_files)) {
+    throw std::invalid_argument(
+        "this node has a damaged data directory, or has just replaced one, so it must not bootstrap a cluster. The "
+        "files are kept. Start it with the addresses of its cluster (--join)");
+  }
   return {.id = id,
           .name = options.name,
           .address = address,

@@ -92,7 +92,7 @@ void Scrubber::enter(ClusterId table) {
 
 void Scrubber::note_damage() {
   const std::string damage = parts_.table().damage();
-  if (damage.empty()) return;
+  if (damage.empty() || parts_.storage.replacement().is_unreadable) return;
   for_damage_ = request();
   if (!parts_.options.log) return;
   parts_.options.log(

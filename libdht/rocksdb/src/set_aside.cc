@@ -1,0 +1,130 @@
+#include "set_aside.h"
+
+#include <cerrno>
+#include <filesystem>
+#include <utility>
+
+#include <fcntl.h>
+#include <fmt/format.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/saturating.h"
+#include "dht/storage_decorator.h"
+#include "directory.h"
+#include "disk_levels.h"
+#include "file_handle.h"
+#include "opening.h"
+#include "table_damage.h"
+#include "tuning.h"
+
+namespace dht::rocks {
+
+namespace {
+
+constexpr const char* kMovingFolder = "/set-aside.new";
+constexpr const char* kOldFolder = "/set-aside";
+constexpr const char* kTimeFile = "/replaced";
+
+/// Zero if the folder cannot be read.
+std::uint64_t data_bytes_in(const std::string& folder) {
+  std::uint64_t sum = 0;
+  std::error_code error;
+  for (const std::filesystem::path& file : data_files_in(folder, error)) {
+    const std::uint64_t bytes = std::filesystem::file_size(file, error);
+    if (!error) sum += bytes;
+  }
+  return sum;
+}
+
+class UnreadableStorage final : public StorageDecorator {
+ public:
+  UnreadableStorage(const RocksdbOptions& options, std::string cause)
+      : StorageDecorator(make_memory_storage()), use_(options.directory), files_(options), cause_(std::move(cause)) {
+    files_.measure_room(DiskReserve(options.directory, Tuning{}.most_reserve_bytes, {}, options.max_disk_bytes));
+  }
+
+  std::string damage() const override { return cause_; }
+  ReplacementStatus replacement() const noexcept override {
+    ReplacementStatus status = files_.status();
+    status.is_unreadable = true;
+    return status;
+  }
+  std::error_code set_aside() noexcept override { return files_.request(); }
+
+ private:
+  const ExclusiveUse use_;
+  SetAside files_;
+  const std::string cause_;
+};
+
+}  // namespace
+
+void finish_setting_aside(const std::string& directory) try {
+  const std::filesystem::path moving = directory + kMovingFolder;
+  std::error_code error;
+  if (directory.empty() || !std::filesystem::is_directory(moving, error)) return;
+  const ExclusiveUse use(directory);
+  sync_directory(directory);
+  std::filesystem::copy_file(directory + "/format", moving / "format",
+                             std::filesystem::copy_options::overwrite_existing);
+  // Without this file an older release refuses the remaining files, too.
+  std::filesystem::rename(directory + "/CURRENT", moving / "CURRENT", error);
+  for (const std::filesystem::path& file : data_files_in(directory, error))
+    std::filesystem::rename(file, moving / file.filename());
+  if (error) throw std::filesystem::filesystem_error("cannot list", directory, error);
+  const FileHandle time(::open((directory + kTimeFile).c_str(), O_WRONLY | O_CREAT | O_CLOEXEC, 0644));
+  if (!time || ::futimens(time.number(), nullptr) != 0 || ::fsync(time.number()) != 0)
+    throw std::filesystem::filesystem_error("cannot write", directory + kTimeFile, system_code(errno));
+  sync_directory(moving);
+  sync_directory(directory);
+  std::filesystem::rename(moving, directory + kOldFolder);
+  sync_directory(directory);
+} catch (const std::filesystem::filesystem_error& error) {
+  throw OpenError(error.code(), fmt::format("The damaged files in {} cannot be set aside: {}. Nothing was deleted. "
+                                            "Make sure that the disk works and has space, then start the node again.",
+                                            directory, error.what()));
+}
+
+SetAside::SetAside(const RocksdbOptions& options) : options_(options) { check(); }
+
+ReplacementStatus SetAside::status() const noexcept {
+  return {.is_allowed = options_.replace_damaged,
+          .has_old_files = has_old_files_,
+          .last_wall_ms = last_wall_ms_,
+          .missing_bytes = missing_bytes_};
+}
+
+/// The folder needs no sync. If a power cut undoes it, the files are as they were, and the node asks again.
+std::error_code SetAside::request() const noexcept {
+  const bool exists = ::mkdir((options_.directory + kMovingFolder).c_str(), S_IRWXU) == 0;
+  return exists ? std::error_code() : system_code(errno);
+}
+
+void SetAside::check() {
+  const std::string folder = options_.directory + kOldFolder;
+  std::error_code error;
+  if (must_remove_.exchange(false) && std::filesystem::remove_all(folder, error) != 0 && !error && options_.log)
+    options_.log(LogLevel::info, fmt::format("deleted the damaged files in {}, because all copies are back", folder));
+  const bool exists = std::filesystem::exists(folder, error);
+  if (has_old_files_.exchange(exists) != exists) old_bytes_ = data_bytes_in(folder);
+  struct stat time {};
+  last_wall_ms_ = ::stat((options_.directory + kTimeFile).c_str(), &time) == 0
+                      ? static_cast<std::uint64_t>(time.st_mtime) * 1000
+                      : 0;
+}
+
+void SetAside::measure_room(const DiskReserve& reserve) {
+  const std::optional<DiskSpace> space = reserve.space();
+  if (!space) return;
+  const std::uint64_t bytes = data_bytes_in(options_.directory);
+  const std::uint64_t capacity =
+      std::min(space->free_bytes + reserve.held_bytes(), saturating_sub(space->total_bytes, bytes));
+  missing_bytes_ = saturating_sub(bytes, DiskLevels{capacity, reserve.bytes()}.put_level_bytes());
+}
+
+std::unique_ptr<Storage> make_unreadable_storage(const RocksdbOptions& options, const std::string& cause) {
+  return std::make_unique<UnreadableStorage>(options, printable_clause(cause));
+}
+
+}  // namespace dht::rocks

@@ -1,0 +1,88 @@
+#include "leader/replacements.h"
+
+#include <algorithm>
+#include <chrono>
+#include <utility>
+
+#include <fmt/format.h>
+
+#include "leader/absence.h"
+#include "leader/copy_faults.h"
+#include "map/node_roles.h"
+
+namespace dht::cluster {
+
+namespace {
+
+bool may_replace_itself(const CopyFault& fault, const LeaderContext& context) {
+  return fault.stage == CopyFault::Stage::replaceable && fault.replacement_obstacle == "" && fault.node != context.self;
+}
+
+}  // namespace
+
+wire::Answer Replacements::ask(const wire::Call& call, std::uint64_t now_ms, const LeaderContext& context,
+                               bool are_copies_moving) const {
+  const ClusterMap& map = *context.map;
+  wire::Answer answer{.may_replace = false};
+  // A node that cannot read its directory does not know its id.
+  const bool asks_by_name = map.find(call.node.id) == nullptr;
+  const NodeRecord* const node = asks_by_name ? map.find_name(call.node.name) : map.find(call.node.id);
+  if (node == nullptr) {
+    answer.message = fmt::format(
+        "The cluster has no member \"{}\". Check --name and --join. If this member was removed, move its directory "
+        "aside, and start it with an empty one.",
+        call.node.name);
+    return answer;
+  }
+  if (asks_by_name && node->state != NodeState::down) {
+    answer.message = fmt::format("The member \"{}\" at {} is not marked down.", node->name, to_string(node->address));
+    return answer;
+  }
+  TrackedMember& member = *context.members.find(node->id);
+  if (asks_by_name && (!member.asks_for_replacement(context.now) || member.report.damage != call.report.damage)) {
+    member.report.damage = call.report.damage;
+    member.report.usage.scrub = ScrubStatus{.requested = now_ms};
+  }
+  const Duration validity = std::chrono::seconds(5) + std::chrono::milliseconds(map.settings.lease_ms);
+  member.replacement = {context.now + validity, call.replacement_obstacle.value_or("")};
+
+  answer.copy_faults = list_copy_faults(context, are_copies_moving);
+  std::erase_if(answer.copy_faults, [node](const CopyFault& fault) { return fault.node != node->id; });
+  if (answer.copy_faults.empty()) return answer;
+  answer.message = describe(answer.copy_faults.front(), map);
+  // A member that has just crashed still counts as running.
+  const bool have_all_reported = std::ranges::all_of(map.nodes, [&](const NodeRecord& other) {
+    return !is_member(&other) || context.members.of(other.id).reported_time > chosen_at_;
+  });
+  answer.may_replace = chosen_ == node->id && have_all_reported && !context.proposal && !are_copies_moving &&
+                       !is_any_member_in_transit(context) && !holds_any_partition(map, chosen_) &&
+                       may_replace_itself(answer.copy_faults.front(), context);
+  return answer;
+}
+
+void Replacements::choose(const LeaderContext& context, MapChange& change) {
+  const auto asks = [&context](const auto& item) { return item.second.asks_for_replacement(context.now); };
+  if (std::ranges::none_of(context.members.all(), asks) || is_any_member_in_transit(context)) return;
+  std::vector<CopyFault> due = list_copy_faults(context, /*are_copies_moving=*/false);
+  std::erase_if(due, [&context](const CopyFault& fault) { return !may_replace_itself(fault, context); });
+  if (std::ranges::count(due, chosen_, &CopyFault::node) == 0) {
+    chosen_ = due.empty() ? NodeId{} : due.front().node;
+    chosen_at_ = context.now;
+  }
+  for (PartitionId p = 0; p < change.map().partitions.size(); ++p) {
+    if (change.map().partitions[p].has_backup(chosen_)) change.remove_backup(p, chosen_);
+  }
+}
+
+/// Such a member may be in the middle of its own replacement.
+bool Replacements::is_any_member_in_transit(const LeaderContext& context) const {
+  return std::ranges::any_of(context.map->nodes, [&](const NodeRecord& node) {
+    const TrackedMember& member = context.members.of(node.id);
+    if (node.state != NodeState::down)
+      return !member.reported_at || member.joined_at || member.returned_at || member.step_aside;
+    return node.is_durable && !member.asks_for_replacement(context.now) &&
+           !is_overdue(node.id, *context.map, context.members, context.now, return_patience_);
+  });
+}
+
+}  // namespace dht::cluster
