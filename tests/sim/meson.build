@@ -18,7 +18,7 @@ endforeach
 test('sim_large', sim, args: ['--nodes', '24', '--runs', is_sanitized ? '1' : '10'], suite: 'sim', timeout: 300)
 # A mix has too few runs of the rare kinds, so each kind has a campaign. `sim_program` checks that none is missing.
 campaign_runs = {'chaos': '14000', 'liveness': '4000', 'room': '20000', 'damage': '4000', 'twins': '4000',
-                 'leavers': '4000', 'requests': '4000'}
+                 'leavers': '4000', 'requests': '4000', 'disks': '4000'}
 if get_option('all_checks')
   # These are the likeliest to fail, so they run first and show each failed seed at once.
   foreach kind, runs : campaign_runs

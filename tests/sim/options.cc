@@ -17,7 +17,7 @@ const std::string_view kUsage =
     "  --nodes N          begins with N members, up to 1000 (default: 1 to 5)\n"
     "  --only FAULTS      injects none but these, a list separated by commas\n"
     "  --without FAULTS   injects all but these\n"
-    "  --kind KIND        only runs of this kind: chaos, liveness, room, damage, twins, leavers or requests\n"
+    "  --kind KIND        only runs of this kind: chaos, liveness, room, damage, disks, twins, leavers or requests\n"
     "                     (default: a mix)\n"
     "  --frozen FAULT     only liveness runs with this fault\n"
     "  --sizes SIZES      small, or default: 1024 partitions, default timers and limits (default: one in a hundred)\n"

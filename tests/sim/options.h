@@ -22,6 +22,7 @@ inline constexpr std::array<std::pair<std::string_view, dht::testing::RunKind>, 
     {"leavers", dht::testing::RunKind::leavers},
     {"liveness", dht::testing::RunKind::liveness},
     {"requests", dht::testing::RunKind::requests},
+    {"disks", dht::testing::RunKind::disks},
     {"room", dht::testing::RunKind::room},
     {"twins", dht::testing::RunKind::twins},
 }};

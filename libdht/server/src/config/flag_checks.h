@@ -27,5 +27,5 @@ std::string check_audit_prefix(const std::string& text);
 
 /// Parses a time with its unit, such as "100ms".
 std::optional<std::chrono::microseconds> parse_time(const std::string& text);
-/// Ignores a comma at the end.
+
 }  // namespace dhtd

@@ -12,6 +12,7 @@
 
 #include "base/assert.h"
 #include "checked_storage.h"
+#include "dht/storage_decorator.h"
 #include "disk_log.h"
 #include "disk_partition.h"
 #include "late_calls.h"
@@ -79,6 +80,10 @@ struct SimulatedDisk::Contents {
     bool is_damage_known = false;
     bool skips_syncs = false;  ///< a process that skips syncs has the disk open
     bool may_have_lost_writes = false;
+    bool is_open = false;
+    bool stopped_uncleanly = false;
+    bool is_set_aside = false;
+    ReplacementStatus replacement{};
   } marks;
 };
 
@@ -97,7 +102,7 @@ class SimulatedDisk::Opened final : public Storage, private SimulatedSyncer::Dev
   }
   ~Opened() override {
     DHT_ASSERT(open_.empty());
-    if (is_in_use() && !failure_) contents_->marks.skips_syncs = false;
+    if (is_in_use() && !failure_) contents_->marks.skips_syncs = contents_->marks.is_open = false;
     if (is_in_use()) contents_->checked.close();
     std::erase(contents_->hanging, &flushes_);
   }
@@ -120,7 +125,16 @@ class SimulatedDisk::Opened final : public Storage, private SimulatedSyncer::Dev
   std::string damage() const override { return contents_->marks.is_damage_known ? "a bit has flipped" : ""; }
   bool may_have_lost_writes() const noexcept override { return contents_->marks.may_have_lost_writes; }
   void note_copies_compared() override {
-    if (is_in_use()) contents_->marks.may_have_lost_writes = false;
+    if (is_in_use()) contents_->marks.may_have_lost_writes = contents_->marks.stopped_uncleanly = false;
+  }
+  bool stopped_uncleanly() const noexcept override { return contents_->marks.stopped_uncleanly; }
+  ReplacementStatus replacement() const noexcept override { return contents_->marks.replacement; }
+  void remove_old_files() noexcept override {
+    if (is_in_use()) contents_->marks.replacement.has_old_files = false;
+  }
+  std::error_code set_aside() noexcept override {
+    if (is_in_use()) contents_->marks.is_set_aside = true;
+    return {};
   }
   void on_failure(Function<void(std::string)> handler) override {
     on_failure_ = std::move(handler);
@@ -185,6 +199,22 @@ class SimulatedDisk::Opened final : public Storage, private SimulatedSyncer::Dev
   SimulatedSyncer syncer_;
   FileScrub scrub_;
   std::unique_ptr<Scheduler::Timer> scrub_timer_;
+};
+
+class SimulatedDisk::Unreadable final : public StorageDecorator {
+ public:
+  explicit Unreadable(std::shared_ptr<Contents> contents)
+      : StorageDecorator(make_memory_storage()), contents_(std::move(contents)) {}
+
+  std::string damage() const override { return "the log cannot be read"; }
+  ReplacementStatus replacement() const noexcept override { return contents_->marks.replacement; }
+  std::error_code set_aside() noexcept override {
+    contents_->marks.is_set_aside = true;
+    return {};
+  }
+
+ private:
+  std::shared_ptr<Contents> contents_;
 };
 
 /// A call takes effect when it is made; only its answer comes later.
@@ -332,8 +362,14 @@ SimulatedDisk::SimulatedDisk(std::uint64_t seed, const DiskStorage& storage)
 SimulatedDisk::~SimulatedDisk() = default;
 
 std::unique_ptr<Storage> SimulatedDisk::open(Scheduler& scheduler, const DiskTimes& times) {
+  if (is_set_aside()) {
+    wipe();
+    contents_->marks.replacement = {.is_allowed = true, .has_old_files = true, .last_wall_ms = scheduler.wall_ms()};
+  }
   contents_->settle();
   ++contents_->use;
+  if (replacement().is_unreadable) return std::make_unique<Unreadable>(contents_);
+  if (std::exchange(contents_->marks.is_open, true)) contents_->marks.stopped_uncleanly = true;
   if (std::exchange(contents_->marks.skips_syncs, !times.syncs_answers)) contents_->marks.may_have_lost_writes = true;
   contents_->checked.open(contents_->partitions);
   return std::make_unique<Opened>(contents_, scheduler, times);
@@ -373,6 +409,17 @@ void SimulatedDisk::flip_bit(const StoredPartitionId& partition, const std::stri
 bool SimulatedDisk::has_flipped_bit(const StoredPartitionId& partition) const {
   return contents_->marks.flipped.contains(partition);
 }
+
+void SimulatedDisk::allow_replacement() { contents_->marks.replacement.is_allowed = true; }
+
+void SimulatedDisk::make_unreadable() {
+  allow_replacement();
+  contents_->marks.replacement.is_unreadable = true;
+}
+
+ReplacementStatus SimulatedDisk::replacement() const noexcept { return contents_->marks.replacement; }
+
+bool SimulatedDisk::is_set_aside() const noexcept { return contents_->marks.is_set_aside; }
 
 void SimulatedDisk::copy_from(const SimulatedDisk& source) {
   contents_->partitions.clear();

@@ -116,6 +116,7 @@ void Observer::look() {
   bool leader_leaves = false;
   for (const std::size_t place : world_.running()) {
     NodeStatus status = world_.cluster().node(place).status();
+    if (!status.map) continue;
     const bool is_at_home = world_.is_home(*status.map);
     if (!is_at_home && world_.standing(place) == Standing::member) cast_out.push_back(place);
     if (!is_at_home && status.map->nodes.size() > 1) hosts.push_back(place);

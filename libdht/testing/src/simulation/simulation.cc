@@ -6,6 +6,7 @@
 #include <dht/testing/simulation.h>
 
 #include "damage_run.h"
+#include "disk_run.h"
 #include "fault_schedule.h"
 #include "forced_recovery.h"
 #include "founding.h"
@@ -32,6 +33,7 @@ constexpr unsigned kDamagePercent = 5;
 constexpr unsigned kTwinsPercent = 6;
 constexpr unsigned kLeaversPercent = 5;
 constexpr unsigned kRequestsPercent = 3;
+constexpr unsigned kDisksPercent = 6;
 constexpr unsigned kDefaultSizesPercent = 1;
 /// Of the runs with disks. In the others each partition loses its changes by itself, as dht/storage.h allows.
 constexpr unsigned kGroupCommitPercent = 50;
@@ -147,6 +149,7 @@ SimulationReport simulate_any_kind(const SimulationOptions& options) {
   if (is_of(RunKind::twins, kTwinsPercent)) return simulate_twins(options);
   if (is_of(RunKind::leavers, kLeaversPercent)) return simulate_leavers(options);
   if (is_of(RunKind::requests, kRequestsPercent)) return simulate_requests(options);
+  if (is_of(RunKind::disks, kDisksPercent)) return simulate_disks(options);
   return simulate_chaos(options, has_default_sizes);
 }
 

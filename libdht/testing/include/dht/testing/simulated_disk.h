@@ -93,6 +93,13 @@ class SimulatedDisk {
   /// and scrubs find that; see "Damage" in dht/storage.h.
   void flip_bit(const StoredPartitionId& partition, const std::string& key);
   bool has_flipped_bit(const StoredPartitionId& partition) const;
+  /// From now on the disk's storages are like RocksDB's with `replace_damaged`.
+  void allow_replacement();
+  /// Until the disk is wiped or replaced, `open` gives only a placeholder; see `ReplacementStatus::is_unreadable`.
+  void make_unreadable();
+  ReplacementStatus replacement() const noexcept;
+  /// True between `Storage::set_aside` and the next `open`.
+  bool is_set_aside() const noexcept;
 
   using Entries = std::map<std::string, StoredEntry, std::less<>>;
   /// All entries that are on the disk at this moment, synced or not.
@@ -107,6 +114,7 @@ class SimulatedDisk {
   class Partition;
   class CheckedStorage;
   class Opened;
+  class Unreadable;
   class OpenedPartition;
   struct Contents;
 

@@ -81,6 +81,16 @@
 //   damage is repaired           the cluster gets all its copies back, unless a last copy is damaged
 //   readable entries are served  a damaged last copy refuses only the damaged keys
 //
+// A *disk run* has three copies, a minimum of two, and one arbitrary disk. This disk loses synced writes, returns to an
+// earlier state, flips a bit, or becomes unreadable or slow. All nodes lose power, and some boot late. Histories are
+// linearizable, unless a node stays away for `return_patience` and `possible_loss` is set. Also:
+//
+//   copies stay          a damaged or slow member keeps each copy until another member has replaced it
+//   safe replacement     files are set aside only if each partition has two other holders
+//   slow disk relieved   a slow member is named, gives its primaries away, and gets them back after the fault
+//   no false notice      `possible_loss` stays empty if all members return in time with their identity
+//   progress             all copies return, and old files go; only a lost last copy needs an operator
+//
 // In a *twin run* copies of data directories start at any moment, or one wall clock jumps while members restart. The
 // originals stay linearizable beside copies with seeds of their own, and if a copy replaces a silent original. Also:
 //
@@ -124,7 +134,8 @@
 namespace dht::testing {
 
 enum class RunKind : std::uint8_t {
-  /// About 20 % liveness, 8 % room, 4 % damage, 4 % twin, 3 % leaver and 2 % request runs, unless `faults` or `nodes`
+  /// About 20 % liveness, 8 % room, 4 % damage, 4 % twin, 4 % disk, 3 % leaver and 2 % request runs, unless `faults` or
+  /// `nodes`
   /// is set.
   any,
   chaos,
@@ -134,6 +145,7 @@ enum class RunKind : std::uint8_t {
   twins,     ///< copies of data directories start beside the originals, and wall clocks jump; always of small sizes
   leavers,   ///< former members keep running beside an empty or tiny table; always of small sizes
   requests,  ///< joins, leaves and step-asides reach nodes in every state, and fail; always of small sizes
+  disks,     ///< one disk does anything, beside power cuts and late boots; always of small sizes
 };
 
 enum class RunSizes : std::uint8_t {

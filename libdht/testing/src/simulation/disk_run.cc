@@ -1,0 +1,292 @@
+#include "disk_run.h"
+
+#include <algorithm>
+#include <iterator>
+#include <map>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include <fmt/format.h>
+
+#include "observer.h"
+#include "properties/copies.h"
+#include "properties/rest.h"
+#include "room/room_clients.h"
+#include "verdict.h"
+
+namespace dht::testing::simulation {
+namespace {
+
+class DiskRun {
+ public:
+  DiskRun(const SimulationOptions& options, Dice& dice, RoomPlan plan)
+      : plan_(std::move(plan)),
+        dice_(dice),
+        world_(
+            plan_.setting, dice.roll(),
+            [this, options](const NewProcess& process) { return prepare(process, options); }, options),
+        trace_(options.trace, world_.timeline()),
+        recorder_(world_, findings_),
+        observer_(world_, storage_watch_, plan_.setting, findings_, trace_, dice.roll()),
+        clients_(recorder_, plan_, dice.roll()),
+        bad_(dice.below(world_.size())) {}
+
+  SimulationReport run() {
+    for (std::size_t place = 0; place < world_.size(); ++place)
+      seeds_ += to_string(world_.cluster().address(place)) + ",";
+    world_.on_unusable([this](std::size_t place) { check_end_of(place); });
+    observer_.start();
+    clients_.add_ballast(dice_.percent(10) ? 0 : 20);
+    clients_.start();
+    inject(dice_.pick<Accident>({Accident::lie, Accident::lie, Accident::lie, Accident::rollback, Accident::rollback,
+                                 Accident::unreadable, Accident::unreadable, Accident::flip, Accident::slow}));
+    await_rest();
+    clients_.stop();
+    await("progress", "a request is not answered", [this] { return !recorder_.answers().unanswered(); });
+    if (findings_.empty()) clients_.read_all_keys();
+    if (findings_.empty()) findings_.add("equal copies", difference_of_copies(world_, storage_watch_));
+    if (has_notice_ && !is_anybody_late_ && world_.id(bad_) == first_id_)
+      findings_.add("no false notice", "possible_loss is set, although all members have returned in time");
+    for (const std::size_t place : world_.running())
+      world_.stop(place);
+    judge_answers(recorder_);
+    const bool may_lose = has_forgotten_ && is_anybody_late_ && has_notice_;
+    return report_of(recorder_, may_lose ? 0 : judge_histories(recorder_.ledger(), findings_), {});
+  }
+
+ private:
+  enum class Accident : std::uint8_t { lie, rollback, unreadable, flip, slow };
+
+  Node& node(std::size_t place) { return world_.cluster().node(place); }
+  SimulatedDisk& disk() { return world_.cluster().disk(bad_); }
+  Duration patience() const { return plan_.setting.node.return_patience; }
+  std::size_t any_other() { return (bad_ + dice_.between(1, world_.size() - 1)) % world_.size(); }
+
+  std::shared_ptr<void> prepare(const NewProcess& process, const SimulationOptions& options) {
+    process.options.join = seeds_;
+    process.options.log = [place = process.node, trace = Trace(options.trace, process.scheduler.timeline())](
+                              LogLevel, std::string_view line) { trace.line("log of node{}: {}", place, line); };
+    auto kept = options.on_new_process ? options.on_new_process(process) : nullptr;
+    storage_watch_.watch(process);
+    return kept;
+  }
+
+  void inject(Accident accident) {
+    if (accident == Accident::flip) flip_bit();
+    if (accident == Accident::slow) slow_down();
+    SimulatedDisk earlier(dice_.roll());
+    earlier.copy_from(disk());
+    if (dice_.percent(60)) interrupt(any_other());
+    run_for(dice_.any_scale(plan_.lease() / 100, plan_.lease() * 2));
+    if (accident == Accident::lie) earlier.copy_from(disk());
+    clients_.add_ballast(dice_.between(1, 4));
+
+    const std::vector<std::size_t> running = world_.running();
+    cut_power(dice_.percent(85) ? running : std::vector{bad_});
+    if (accident == Accident::lie || accident == Accident::rollback) {
+      // The one exception of the promise: the members that know a forgotten map must not all be away.
+      if (disk().synced_state(kNodeRecord) != earlier.synced_state(kNodeRecord)) witnesses_ = running;
+      trace_.line("fault: the disk of {} returns to an earlier state", world_.name(bad_));
+      disk().copy_from(earlier);
+      has_forgotten_ = true;
+    } else if (accident == Accident::unreadable) {
+      trace_.line("fault: the disk of {} becomes unreadable", world_.name(bad_));
+      disk().make_unreadable();
+    }
+    disk().allow_replacement();
+    boot();
+    if (dice_.percent(70)) return;
+    run_for(dice_.any_scale(plan_.lease(), plan_.lease() * 6));
+    cut_power(world_.running());
+    boot();
+  }
+
+  /// The member stays away, or is just catching up when the power fails.
+  void interrupt(std::size_t place) {
+    trace_.line("fault: {} ends", world_.name(place));
+    dice_.percent(50) ? world_.stop(place) : world_.crash(place, MemoryNetwork::Crash::process);
+    run_for(dice_.between(Duration{0}, plan_.lease() * 4));
+    clients_.add_ballast(10);
+    if (dice_.percent(40)) world_.restart(place);
+  }
+
+  void cut_power(const std::vector<std::size_t>& places) {
+    supervise();
+    clients_.stop();
+    for (const std::size_t place : places) {
+      trace_.line("fault: {} loses power", world_.name(place));
+      world_.crash(place, MemoryNetwork::Crash::machine);
+    }
+  }
+
+  void boot() {
+    const bool is_slow = dice_.percent(25);
+    is_anybody_late_ = is_anybody_late_ || is_slow;
+    std::multimap<Duration, std::size_t> boots;
+    for (const std::size_t place : world_.all(Standing::gone)) {
+      const bool is_witness = place != bad_ && std::ranges::count(witnesses_, place) != 0;
+      const bool is_prompt = is_witness || dice_.percent(place == bad_ ? 80 : 50);
+      boots.emplace(is_prompt ? Duration{0} : dice_.between(Duration{0}, is_slow ? patience() * 2 : patience() / 2),
+                    place);
+    }
+    Duration now{0};
+    for (const auto& [at, place] : boots) {
+      run_for(at - std::exchange(now, at));
+      trace_.line("{} boots", world_.name(place));
+      world_.restart(place);
+      if (place == bad_) continue;
+      clients_.stop();
+      clients_.start();
+    }
+  }
+
+  void flip_bit() {
+    for (const auto& [key, entry] : clients_.ballast()) {
+      if (!world_.newest_map()->partitions[entry.partition].is_held_by(first_id_)) continue;
+      trace_.line("fault: a bit of {} flips on {}", key, world_.name(bad_));
+      disk().flip_bit({world_.home(), entry.partition}, key);
+      node(bad_).verify();
+      return await("progress", "the damaged member is not replaceable", [this] {
+        check_copies_stay();
+        return std::ranges::count(node(bad_).status().copy_faults, CopyFault::Stage::replaceable, &CopyFault::stage) !=
+               0;
+      });
+    }
+  }
+
+  void slow_down() {
+    trace_.line("fault: the disk of {} becomes slow", world_.name(bad_));
+    disk().slow_down(std::chrono::milliseconds(dice_.between(140, 200)));
+    const auto is_relieved = [this] {
+      check_copies_stay();
+      const NodeStatus status = node(bad_).status();
+      const auto warning = std::ranges::find(status.warnings, first_id_, &Warning::node);
+      if (warning == status.warnings.end() || warning->relief == Warning::Relief::none) return false;
+      const MemberStatus& self = status.members[status.map->index_of(first_id_)];
+      return self.primary == 0 && (warning->relief == Warning::Relief::primaries || self.backup == 0);
+    };
+    await("slow disk relieved", "the slow member keeps its work", is_relieved);
+    disk().resume();
+    if (dice_.percent(70)) return;
+    await("slow disk relieved", "the member does not get its work back", [this] {
+      check_copies_stay();
+      return !node(bad_).status().serving.empty();
+    });
+  }
+
+  void check_copies_stay() {
+    const ClusterMapPtr map = world_.newest_map();
+    if (std::ranges::any_of(map->partitions, [&](const auto& record) { return record.holders() < map->replicas(); }))
+      findings_.add("copies stay", "a partition has lost a copy, although all members run");
+  }
+
+  void check_end_of(std::size_t place) {
+    if (place != bad_) return findings_.add("damage ends no process", world_.name(place));
+    const ClusterMapPtr map = world_.newest_map();
+    if (!disk().is_set_aside() || !map) return;
+    for (const PartitionRecord& record : map->partitions) {
+      if (record.holders() - (record.is_held_by(first_id_) ? 1 : 0) < 2)
+        findings_.add("safe replacement", "files are set aside, although a partition lacks two other holders");
+    }
+  }
+
+  /// Does what dhtd does for a node that must start again, and reads the notices.
+  void supervise() {
+    if (world_.is_running(bad_) && world_.is_unusable(bad_)) {
+      if (!node(bad_).may_start_again()) findings_.add("damage ends no process", world_.name(bad_));
+      world_.stop(bad_);
+      world_.restart(bad_);
+    }
+    for (const std::size_t place : world_.running()) {
+      if (node(place).is_ready() && world_.is_at_home(place)) world_.set_standing(place, Standing::member);
+      has_notice_ = has_notice_ || !node(place).status().possible_loss.empty();
+    }
+  }
+
+  void run_for(Duration time) {
+    for (const Duration step = plan_.lease() / 4; time > Duration{0} && findings_.empty(); time -= step) {
+      world_.cluster().run_for(std::min(time, step));
+      supervise();
+    }
+  }
+
+  void await(const char* property, const std::string& otherwise, Function<bool()> is_done) {
+    const Instant end = world_.timeline().now() + std::chrono::seconds(150);
+    while (findings_.empty() && !is_done()) {
+      if (world_.timeline().now() > end) findings_.add({Ending::stall, property, otherwise, {}});
+      run_for(plan_.lease() / 2);
+    }
+  }
+
+  void await_rest() {
+    std::string obstacle;
+    await("progress", obstacle, [&] {
+      forget_lost_last_copy();
+      obstacle = why_not_at_rest();
+      return obstacle.empty();
+    });
+  }
+
+  std::string why_not_at_rest() {
+    std::vector<NodeStatus> members;
+    for (const std::size_t place : world_.running()) {
+      const NodeStatus& status = members.emplace_back(node(place).status());
+      if (!status.map) return status.search.value_or(SearchView{}).summary + " The node has no cluster.";
+      if (!status.copy_faults.empty()) return describe(status.copy_faults.front(), *status.map);
+    }
+    return unrest(members).value_or(disk().replacement().has_old_files ? "the old files stay" : "");
+  }
+
+  /// The one manual step. It must lose nothing, because a short partition has taken no writes.
+  void forget_lost_last_copy() {
+    const std::size_t other = any_other();
+    for (const Warning& warning : node(other).status().warnings) {
+      if (warning.kind != Warning::Kind::last_copy_down || warning.node != first_id_ || world_.id(bad_) == first_id_)
+        continue;
+      trace_.line("the operator follows this: {}", describe(warning, *world_.newest_map()));
+      const PendingStatus forget = world_.cluster().forget(other, world_.name(bad_));
+      world_.cluster().run_until([&] { return forget.is_done(); });
+      if (forget.status() || !disk().replacement().is_unreadable) return;
+      world_.stop(bad_);
+      disk().wipe();
+      return world_.restart(bad_);
+    }
+  }
+
+  const RoomPlan plan_;
+  Dice& dice_;
+  Findings findings_;
+  StorageWatch storage_watch_;
+  std::string seeds_;  ///< empty for the first processes
+  World world_;
+  Trace trace_;
+  OperationRecorder recorder_;
+  Observer observer_;
+  RoomClients clients_;
+  const std::size_t bad_;  ///< the place with the arbitrary disk
+  const NodeId first_id_ = world_.id(bad_);
+  std::vector<std::size_t> witnesses_;  ///< these boot at once
+  bool has_forgotten_ = false;
+  bool is_anybody_late_ = false;
+  bool has_notice_ = false;
+};
+
+}  // namespace
+
+SimulationReport simulate_disks(const SimulationOptions& options) {
+  Dice dice(options.seed);
+  RoomPlan plan = draw_room_plan(dice, options.nodes);
+  Setting& setting = plan.setting;
+  setting.durable = setting.group_commit = true;
+  setting.node.replicas = 3;
+  setting.first_minimum = 2;
+  setting.node.return_patience = *setting.node.lease * 30;
+  plan.value_bytes /= 8;
+  plan.large_entries = 0;
+  if (options.trace) options.trace("disk run: " + describe(setting));
+  return DiskRun(options, dice, std::move(plan)).run();
+}
+
+}  // namespace dht::testing::simulation
