@@ -16,7 +16,7 @@
 namespace sim {
 
 /// The values of `--kind`, in alphabetical order.
-inline constexpr std::array<std::pair<std::string_view, dht::testing::RunKind>, 7> kKinds{{
+inline constexpr std::array<std::pair<std::string_view, dht::testing::RunKind>, 8> kKinds{{
     {"chaos", dht::testing::RunKind::chaos},
     {"damage", dht::testing::RunKind::damage},
     {"leavers", dht::testing::RunKind::leavers},

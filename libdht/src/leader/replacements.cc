@@ -14,6 +14,17 @@ namespace dht::cluster {
 
 namespace {
 
+/// Faults often come together. So a member whose copies still serve keeps them until the cluster has been stable so
+/// long.
+constexpr Duration kStableBeforeReplacement = std::chrono::seconds(10);
+
+/// A member that has just crashed still counts as running.
+bool have_all_reported_after(Instant time, const LeaderContext& context) {
+  return std::ranges::all_of(context.map->nodes, [&](const NodeRecord& node) {
+    return !is_member(&node) || context.members.of(node.id).reported_time > time;
+  });
+}
+
 bool may_replace_itself(const CopyFault& fault, const LeaderContext& context) {
   return fault.stage == CopyFault::Stage::replaceable && fault.replacement_obstacle == "" && fault.node != context.self;
 }
@@ -50,28 +61,28 @@ wire::Answer Replacements::ask(const wire::Call& call, std::uint64_t now_ms, con
   std::erase_if(answer.copy_faults, [node](const CopyFault& fault) { return fault.node != node->id; });
   if (answer.copy_faults.empty()) return answer;
   answer.message = describe(answer.copy_faults.front(), map);
-  // A member that has just crashed still counts as running.
-  const bool have_all_reported = std::ranges::all_of(map.nodes, [&](const NodeRecord& other) {
-    return !is_member(&other) || context.members.of(other.id).reported_time > chosen_at_;
-  });
-  answer.may_replace = chosen_ == node->id && have_all_reported && !context.proposal && !are_copies_moving &&
-                       !is_any_member_in_transit(context) && !holds_any_partition(map, chosen_) &&
+  answer.may_replace = chosen_ == node->id && have_all_reported_after(due_at_, context) && !context.proposal &&
+                       !are_copies_moving && !is_any_member_in_transit(context) && !holds_any_partition(map, chosen_) &&
                        may_replace_itself(answer.copy_faults.front(), context);
   return answer;
 }
 
 void Replacements::choose(const LeaderContext& context, MapChange& change) {
   const auto asks = [&context](const auto& item) { return item.second.asks_for_replacement(context.now); };
-  if (std::ranges::none_of(context.members.all(), asks) || is_any_member_in_transit(context)) return;
-  std::vector<CopyFault> due = list_copy_faults(context, /*are_copies_moving=*/false);
+  std::vector<CopyFault> due;
+  if (std::ranges::any_of(context.members.all(), asks) && !is_any_member_in_transit(context))
+    due = list_copy_faults(context, /*are_copies_moving=*/false);
   std::erase_if(due, [&context](const CopyFault& fault) { return !may_replace_itself(fault, context); });
   if (std::ranges::count(due, chosen_, &CopyFault::node) == 0) {
     chosen_ = due.empty() ? NodeId{} : due.front().node;
-    chosen_at_ = context.now;
+    const bool serves = is_active(*context.map, chosen_) && holds_any_partition(*context.map, chosen_);
+    due_at_ = context.now + (serves ? kStableBeforeReplacement : Duration{0});
   }
+  if (!chosen_ || !have_all_reported_after(due_at_, context)) return;
   for (PartitionId p = 0; p < change.map().partitions.size(); ++p) {
     if (change.map().partitions[p].has_backup(chosen_)) change.remove_backup(p, chosen_);
   }
+  if (!change.empty()) due_at_ = context.now;
 }
 
 /// Such a member may be in the middle of its own replacement.

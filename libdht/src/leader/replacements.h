@@ -28,7 +28,7 @@ class Replacements {
 
   Duration return_patience_;
   NodeId chosen_;
-  Instant chosen_at_{};
+  Instant due_at_{};  ///< the next step for `chosen_` needs reports from after this time
 };
 
 }  // namespace dht::cluster
