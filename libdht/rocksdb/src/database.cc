@@ -18,7 +18,6 @@
 #include "directory.h"
 #include "opening.h"
 #include "reserve_file_system.h"
-#include "set_aside.h"
 #include "table_checks.h"
 
 namespace dht::rocks {
@@ -77,7 +76,6 @@ Database::Database(const RocksdbOptions& options, const Tuning& tuning)
 
 void Database::open(const RocksdbOptions& options, const Tuning& tuning) {
   const base::BlockedSignals for_threads_of_rocksdb;
-  finish_setting_aside(directory_);
   const DirectoryState state = prepare_directory(directory_);
   exclusive_use_.emplace(directory_);
   try {

@@ -195,6 +195,7 @@ namespace dht {
 std::unique_ptr<Storage> make_rocksdb_storage(RocksdbOptions options) {
   if (options.max_disk_bytes != 0 && options.max_disk_bytes < kLeastMaxDiskBytes)
     throw std::system_error(Errc::invalid_argument, "RocksdbOptions::max_disk_bytes must be 0, or at least 64 MiB");
+  rocks::finish_setting_aside(options.directory);
   try {
     return std::make_unique<rocks::RocksdbStorage>(options, rocks::Tuning{});
   } catch (const rocks::OpenError& error) {

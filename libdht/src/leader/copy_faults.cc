@@ -24,10 +24,12 @@ bool is_vote_needed(NodeId node, const LeaderContext& context) {
   return !context.map->next_voters.empty() || std::cmp_less_equal(2 * others, context.map->voters.size());
 }
 
-/// A member that cannot open its directory is down, but asks for its replacement.
+/// A member that cannot open its directory is down, but asks for its replacement until a successor has its name.
 bool is_heard(NodeId node, const LeaderContext& context) {
-  return is_running(node, context) ||
-         (is_down(*context.map, node) && context.members.of(node).asks_for_replacement(context.now));
+  const ClusterMap& map = *context.map;
+  if (!is_down(map, node)) return is_running(node, context);
+  return context.members.of(node).asks_for_replacement(context.now) &&
+         map.find_name(map.find(node)->name)->state == NodeState::down;
 }
 
 /// The minimum of copies. But if so many members are damaged that the others cannot reach it, then all of the others.

@@ -83,7 +83,7 @@ void DirectoryReplacement::ask(const Address& address) {
 void DirectoryReplacement::on_answer(const Greeting& greeting) {
   const wire::Answer& answer = greeting.answer;
   const bool is_from_leader = !greeting.error && answer.may_replace.has_value();
-  if (is_from_leader && answer.may_replace == true) {
+  if (is_from_leader && answer.may_replace == true && obstacle().empty()) {
     failure_ = storage().set_aside();
     if (failure_) return;
     return restart_(
