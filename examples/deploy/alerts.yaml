@@ -160,6 +160,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has ended no scrub for {{ $value | humanizeDuration }}. Run 'dht verify'."
 
+      - alert: DhtdDiskAtRisk
+        expr: max by (job, kind) (dhtd_warnings{kind=~"slow_disk|directory_replaced|no_disk_reserve"}) > 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "Check a disk of {{ $labels.job }} ({{ $labels.kind }}). 'dht status' names the member."
+
       - alert: DhtdClockWrong
         expr: max by (job) (dhtd_warnings{kind="wrong_clock"}) > 0
         labels: {severity: warning}

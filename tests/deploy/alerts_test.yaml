@@ -261,6 +261,21 @@ tests:
           - {labels: '{alertname="DhtdScrubOverdue", job="overdue"}', value: 1}
           - {labels: '{alertname="DhtdClockWrong", job="clock"}', value: 1}
 
+  - name: DhtdDiskAtRisk
+    interval: 1m
+    input_series:
+      - {series: 'dhtd_warnings{job="slow", kind="slow_disk"}', values: 1+0x5}
+      - {series: 'dhtd_warnings{job="brief", kind="slow_disk"}', values: 0 0 0 0 1 1}
+      - {series: 'dhtd_warnings{job="replaced", kind="directory_replaced"}', values: 1+0x5}
+      - {series: 'dhtd_warnings{job="sparse", kind="no_disk_reserve"}', values: 1+0x5}
+    promql_expr_test:
+      - expr: group by (alertname, job) (ALERTS{alertstate="firing"})
+        eval_time: 5m
+        exp_samples:
+          - {labels: '{alertname="DhtdDiskAtRisk", job="slow"}', value: 1}
+          - {labels: '{alertname="DhtdDiskAtRisk", job="replaced"}', value: 1}
+          - {labels: '{alertname="DhtdDiskAtRisk", job="sparse"}', value: 1}
+
   - name: DhtdCollectionNearlyFull
     interval: 1m
     input_series:

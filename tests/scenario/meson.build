@@ -4,7 +4,7 @@ scenario_names = ['catch_up', 'churn', 'client', 'clock', 'crash', 'deployment',
                   'majority_loss', 'memory', 'mixed_cluster', 'old_directory', 'operations', 'protocol_gate', 'pubsub',
                   'replication', 'restart', 'snapshot', 'standing_alone', 'storage_failure', 'takeover', 'watch',
                   'watch_history', 'zones', 'index', 'many_prefixes', 'inspection', 'room', 'copy_progress',
-                  'scrub', 'twins', 'restart_clock', 'static_membership', 'placement', 'discovery', 'wrong_parts',
+                  'scrub', 'bad_disk', 'twins', 'restart_clock', 'static_membership', 'placement', 'discovery', 'wrong_parts',
                   'orderly_stop', 'sick_disk', 'empty_table']
 scenario_sources = files('support/cluster_checks.cc', 'support/workload.cc')
 foreach name : scenario_names

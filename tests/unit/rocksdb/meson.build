@@ -7,6 +7,7 @@ if dht_rocksdb_dep.found()
       'damage_test.cc',
       'disk_levels_test.cc',
       'disk_reserve_test.cc',
+      'set_aside_test.cc',
       'disk_usage_test.cc',
       'failing_test.cc',
       'fault_file_system.cc',
