@@ -267,7 +267,7 @@ void MoveDriver::trim(const PartitionStatus& at, const MoveInputs& inputs, MapCh
     if (is_wanted || count_holders(change.map().partitions[at.partition], remains) <
                          holders_to_replace(backup, change.map(), inputs))
       continue;
-    if (awaits_verification(backup, *at.target, inputs)) continue;
+    if (is_alive(change.map(), backup, inputs) && awaits_verification(backup, *at.target, inputs)) continue;
     if (is_enough || is_there(backup)) change.remove_backup(at.partition, backup);
   }
 }
