@@ -127,8 +127,9 @@ OpenError cannot_open(const std::string& directory, const rocksdb::Status& statu
     return in_use(directory);
   // RocksDB calls each table file that it cannot open corrupt, and keeps the cause only in the text.
   const auto is_named = [&text](int error) { return text.find(system_code(error).message()) != std::string::npos; };
-  const bool is_of_process = std::ranges::any_of(std::array{EACCES, EPERM, EMFILE, ENFILE, ENOMEM}, is_named);
-  if (status.IsCorruption() && !is_of_process) return damaged(directory, text, kept, /*may_be_in_table=*/true);
+  const bool is_no_damage = std::ranges::any_of(
+      std::array{EACCES, EPERM, EMFILE, ENFILE, ENOMEM, ENOSPC, EDQUOT, ESTALE, ETIMEDOUT, ENOTCONN}, is_named);
+  if (status.IsCorruption() && !is_no_damage) return damaged(directory, text, kept, /*may_be_in_table=*/true);
   if (status.IsNoSpace()) {
     return {
         code_of(status),

@@ -141,7 +141,8 @@ void RocksdbStorage::watch_disk_and_memory(std::chrono::milliseconds each) {
     reclaimer_.check();
     database_.damage().save();
     set_aside_.check();
-    if (database_.damage().is_found()) set_aside_.measure_room(database_.reserve());
+    // Without compactions the files may be far larger than new copies.
+    if (database_.damage().is_found()) set_aside_.measure_room(database_.reserve(), 2 * reclaimer_.live_bytes());
     if (database_.syncs_answers()) database_.unsynced().remove_unless_suspect();
   } while (watcher_.pause(each));
 }

@@ -114,13 +114,13 @@ void SetAside::check() {
                       : 0;
 }
 
-void SetAside::measure_room(const DiskReserve& reserve) {
+void SetAside::measure_room(const DiskReserve& reserve, std::uint64_t most_bytes) {
   const std::optional<DiskSpace> space = reserve.space();
   if (!space) return;
   const std::uint64_t bytes = data_bytes_in(options_.directory);
   const std::uint64_t capacity =
       std::min(space->free_bytes + reserve.held_bytes(), saturating_sub(space->total_bytes, bytes));
-  missing_bytes_ = saturating_sub(bytes, DiskLevels{capacity, reserve.bytes()}.put_level_bytes());
+  missing_bytes_ = saturating_sub(std::min(bytes, most_bytes), DiskLevels{capacity, reserve.bytes()}.put_level_bytes());
 }
 
 std::unique_ptr<Storage> make_unreadable_storage(const RocksdbOptions& options, const std::string& cause) {

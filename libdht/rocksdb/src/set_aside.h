@@ -29,8 +29,8 @@ class SetAside {
   void request_removal() noexcept { must_remove_ = true; }
   /// Removes the old files if that was requested, and looks at the directory again.
   void check();
-  /// Finds out whether as much data again would fit beside the present files.
-  void measure_room(const DiskReserve& reserve);
+  /// Finds out whether as much data again, but at most `most_bytes`, would fit beside the present files.
+  void measure_room(const DiskReserve& reserve, std::uint64_t most_bytes = UINT64_MAX);
   std::uint64_t old_bytes() const noexcept { return old_bytes_; }
 
  private:

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <tuple>
 #include <utility>
 
 #include "leader/room.h"
@@ -25,7 +26,7 @@ bool is_vote_needed(NodeId node, const LeaderContext& context) {
 }
 
 /// A member that cannot open its directory is down, but asks for its replacement until a successor has its name.
-bool is_heard(NodeId node, const LeaderContext& context) {
+bool runs_or_asks(NodeId node, const LeaderContext& context) {
   const ClusterMap& map = *context.map;
   if (!is_down(map, node)) return is_running(node, context);
   return context.members.of(node).asks_for_replacement(context.now) &&
@@ -102,11 +103,13 @@ CopyFault judge_damage(NodeId node, const LeaderContext& context, bool are_copie
 std::vector<CopyFault> list_copy_faults(const LeaderContext& context, bool are_copies_moving) {
   std::vector<NodeId> damaged;
   for (const auto& [node, member] : context.members.all()) {
-    if (member.is_damaged() && is_heard(node, context)) damaged.push_back(node);
+    if (member.is_damaged() && runs_or_asks(node, context)) damaged.push_back(node);
   }
-  // The member whose copies serve least is replaced first.
+  // A member that waits for a person must not hold up the others. Then the member whose copies serve least is first.
   std::ranges::stable_sort(damaged, {}, [&](NodeId node) {
-    return std::pair(is_running(node, context), context.members.of(node).report.copies.held);
+    const TrackedMember& member = context.members.of(node);
+    const bool needs_person = !member.asks_for_replacement(context.now) || !member.replacement.obstacle.empty();
+    return std::tuple(needs_person, is_running(node, context), member.report.copies.held);
   });
   damaged.resize(std::min(damaged.size(), kMostCopyFaults));
   std::vector<CopyFault> faults;
@@ -139,7 +142,7 @@ ScrubRequest newest_scrub_request(const LeaderContext& context) {
   ScrubRequest newest = 0;
   for (const auto& [node, member] : context.members.all()) {
     const ScrubRequest request = member.report.usage.scrub.value_or(ScrubStatus{}).requested;
-    if (request > newest && is_heard(node, context)) newest = request;
+    if (request > newest && runs_or_asks(node, context)) newest = request;
   }
   return newest;
 }

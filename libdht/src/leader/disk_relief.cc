@@ -56,7 +56,7 @@ void DiskRelief::measure(const LeaderContext& at) {
   std::vector<std::pair<std::uint64_t, NodeId>> waits_ms;
   for (const auto& [node, member] : at.members.all()) {
     if (!at.map->is_durable(node) || !at.is_alive(node) || !member.reported_at) continue;
-    // Release 0.5.0 reports only its longest wait.
+    // Release 0.5.0 reports only its longest wait. That may clear another member, but does not show a slow disk.
     waits_ms.emplace_back(member.report.sync_usual_ms != 0 ? member.report.sync_usual_ms : member.report.sync_recent_ms,
                           node);
   }
@@ -65,21 +65,24 @@ void DiskRelief::measure(const LeaderContext& at) {
   for (std::size_t i = 1; i < waits_ms.size(); ++i) {
     const auto [wait_ms, node] = waits_ms[i];
     // Half of the other disks are enough for a warning. A relief needs more than half.
-    const std::uint64_t half_ms = waits_ms[(waits_ms.size() - 2) / 2].first;
-    const std::uint64_t most_ms = waits_ms[(waits_ms.size() - 1) / 2].first;
-    if (wait_ms <= kWarnedSyncMs || wait_ms < kSlowDiskFactor * half_ms) continue;
+    const std::uint64_t lower_median_ms = waits_ms[(waits_ms.size() - 2) / 2].first;
+    const std::uint64_t upper_median_ms = waits_ms[(waits_ms.size() - 1) / 2].first;
+    if (at.members.of(node).report.sync_usual_ms <= kWarnedSyncMs || wait_ms < kSlowDiskFactor * lower_median_ms)
+      continue;
     noticed.insert(node);
     Disk& disk = disks_.try_emplace(node, Disk{{Warning::Kind::slow_disk, node}, at.now}).first->second;
     disk.warning.duration_ms = wait_ms;
-    disk.warning.others_ms = half_ms;
+    disk.warning.others_ms = lower_median_ms;
     disk.noticed_since = disk.noticed_since.value_or(at.now);
-    const bool is_slow = wait_ms > kRelievedSyncMs && wait_ms >= kSlowDiskFactor * most_ms;
+    const bool is_slow = wait_ms > kRelievedSyncMs && wait_ms >= kSlowDiskFactor * upper_median_ms;
     if (is_slow) disk.last_slow = at.now;
     disk.slow_since = disk.slow_since.value_or(at.now);
     if (!is_slow || sends_or_gets_copies(node, *at.map)) disk.slow_since.reset();
   }
   for (auto& [node, disk] : disks_) {
-    if (!noticed.contains(node)) disk.noticed_since = disk.slow_since = std::nullopt;
+    if (noticed.contains(node)) continue;
+    disk.noticed_since = disk.slow_since = std::nullopt;
+    disk.warning.duration_ms = 0;
   }
 }
 

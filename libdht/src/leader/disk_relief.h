@@ -29,7 +29,7 @@ class DiskRelief {
 
  private:
   struct Disk {
-    Warning warning{};  ///< with the last slow figures; its `count` is the number of reliefs so far
+    Warning warning{};  ///< `count` is the number of reliefs so far, and `duration_ms` zero while the disk is fast
     Instant last_slow{};
     std::optional<Instant> noticed_since{};
     std::optional<Instant> slow_since{};

@@ -389,7 +389,7 @@ void Leader::change_all(const LeaderContext& at, MapChange& change) {
   moves_.begin(*map_, inputs, change);
   CopyChanges::note_progress(at, change);
   joins_.count_moves(change.map(), moves_.moves_left());
-  if (change.empty() && !moves_.holds_back() && moves_.moves_left().empty()) replacements_.choose(at, change);
+  replacements_.choose(at, moves_.holds_back() || !moves_.moves_left().empty(), change);
 }
 
 /// Marks silent members as down. Marks members that were down and are alive again as active.

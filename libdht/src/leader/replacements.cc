@@ -50,7 +50,10 @@ wire::Answer Replacements::ask(const wire::Call& call, std::uint64_t now_ms, con
     return answer;
   }
   TrackedMember& member = *context.members.find(node->id);
-  if (asks_by_name && (!member.asks_for_replacement(context.now) || member.report.damage != call.report.damage)) {
+  // The node is silent during each new attempt to open its directory, which needs no new verification.
+  constexpr Duration kLongestOpening = std::chrono::minutes(10);
+  if (asks_by_name &&
+      (!member.asks_for_replacement(context.now - kLongestOpening) || member.report.damage != call.report.damage)) {
     member.report.damage = call.report.damage;
     member.report.usage.scrub = ScrubStatus{.requested = now_ms};
   }
@@ -67,11 +70,12 @@ wire::Answer Replacements::ask(const wire::Call& call, std::uint64_t now_ms, con
   return answer;
 }
 
-void Replacements::choose(const LeaderContext& context, MapChange& change) {
+void Replacements::choose(const LeaderContext& context, bool are_copies_moving, MapChange& change) {
   const auto asks = [&context](const auto& item) { return item.second.asks_for_replacement(context.now); };
   std::vector<CopyFault> due;
-  if (std::ranges::any_of(context.members.all(), asks) && !is_any_member_in_transit(context))
-    due = list_copy_faults(context, /*are_copies_moving=*/false);
+  if (change.empty() && !are_copies_moving && std::ranges::any_of(context.members.all(), asks) &&
+      !is_any_member_in_transit(context))
+    due = list_copy_faults(context, are_copies_moving);
   std::erase_if(due, [&context](const CopyFault& fault) { return !may_replace_itself(fault, context); });
   if (std::ranges::count(due, chosen_, &CopyFault::node) == 0) {
     chosen_ = due.empty() ? NodeId{} : due.front().node;

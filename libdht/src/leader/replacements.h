@@ -20,8 +20,8 @@ class Replacements {
   /// See `wire::Call::replacement_obstacle`. `now_ms` is the cluster time.
   wire::Answer ask(const wire::Call& call, std::uint64_t now_ms, const LeaderContext& context,
                    bool are_copies_moving) const;
-  /// Call this only if `change` is empty, and no move is planned or running.
-  void choose(const LeaderContext& context, MapChange& change);
+  /// Call this after all other changes.
+  void choose(const LeaderContext& context, bool are_copies_moving, MapChange& change);
 
  private:
   bool is_any_member_in_transit(const LeaderContext& context) const;

@@ -123,7 +123,7 @@ void SuspectPartitions::resolve(PartitionId partition, const std::vector<Holder>
     if (is_suspect(node)) continue;
     const TrackedMember& member = context.members.of(node);
     if (is_down(*context.map, node) && is_down(change.map(), node)) {
-      if (!forgets_.concerns(node)) absent = node;
+      if (!forgets_.concerns(node) && !member.asks_for_replacement(context.now)) absent = node;
     } else if (is_down(*context.map, node) || is_down(change.map(), node) || member.returned_at ||
                member.reported_time <= since || member.reported_at < revision) {
       return;  // the last report may be from before the same power cut, or follow a map without this role

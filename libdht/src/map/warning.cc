@@ -98,6 +98,9 @@ std::string describe(const Warning& warning, const ClusterMap& map) {
           "or an import may keep the older of two values. Set the clock.",
           name, std::abs(warning.clock_ahead_ms / 1000), warning.clock_ahead_ms > 0 ? "ahead of" : "behind");
     case Warning::Kind::slow_disk:
+      if (warning.duration_ms == 0)
+        return fmt::format("The disk of \"{}\" was slow. This member gets its work back when the disk has stayed fast.",
+                           name);
       return fmt::format("The disk of \"{}\" is slow: this member waits {} ms for a sync, and the others {} ms. {}",
                          name, warning.duration_ms, warning.others_ms, advice_on_slow_disk(warning, map));
     case Warning::Kind::copies_differ:

@@ -9,6 +9,7 @@
 
 #include "dht/units.h"
 #include "map/copy_rules.h"
+#include "map/map_change.h"
 #include "map/node_roles.h"
 
 namespace dht::cluster {
@@ -44,11 +45,14 @@ void DirectoryReplacement::on_tick(bool is_serving) {
 bool DirectoryReplacement::are_all_copies_back() const {
   const ClusterMapPtr map = member_.map();
   const std::size_t wanted = std::min<std::size_t>(map->replicas(), map->nodes.size());
+  // A higher floor shows that a loss was accepted after the replacement. The old files may have the lost entries.
+  const Version floor = floor_above({}, member_.replacement().last_wall_ms);
   const auto is_complete = [&](const PartitionRecord& record) {
-    return count_holders(record, [&](NodeId node) { return is_active(*map, node); }) >= wanted;
+    return record.floor <= floor && count_holders(record, [&](NodeId node) { return is_active(*map, node); }) >= wanted;
   };
-  return map->nodes.size() > 1 && member_.view().copy_faults.empty() &&
-         std::ranges::all_of(map->partitions, is_complete);
+  const bool has_damage =
+      std::ranges::count(member_.view().copy_faults, CopyFault::Kind::damaged, &CopyFault::kind) != 0;
+  return map->nodes.size() > 1 && !has_damage && std::ranges::all_of(map->partitions, is_complete);
 }
 
 std::string DirectoryReplacement::obstacle() const {
@@ -56,7 +60,7 @@ std::string DirectoryReplacement::obstacle() const {
   if (member_.options().join.empty()) return "the member has no seed addresses (--join)";
   if (recent_replacement_age_ms(status, member_.scheduler().wall_ms()))
     return "the directory was replaced less than a week ago";
-  if (status.has_old_files) return "the directory still has the old files of its last replacement";
+  if (status.has_old_files) return "the folder set-aside still has the old files of the last replacement";
   if (status.missing_bytes != 0)
     return fmt::format("the disk lacks {} for new copies beside the old files", format_byte_size(status.missing_bytes));
   return failure_ ? "the files cannot be set aside: " + failure_.message() : "";

@@ -8,6 +8,8 @@
 #include <fmt/chrono.h>
 #include <fmt/format.h>
 
+#include "map/node_roles.h"
+
 namespace dht::cluster {
 namespace {
 
@@ -66,16 +68,17 @@ void PossibleLoss::on_new_map(const ClusterMapPtr& map) {
   publish();
 }
 
-/// A force-removal raises the floor, too, but the new primary was no holder then.
+/// A force-removal raises the floor, too, but the former primary is then gone, or down and replaced by no holder.
 void PossibleLoss::note_suspect_primaries(const ClusterMap& before, const ClusterMap& map) {
   bool is_news = false;
   for (const std::size_t index : map.partitions.differing_indices(before.partitions)) {
     const auto p = static_cast<PartitionId>(index);
     const PartitionRecord& was = before.partitions[p];
     const PartitionRecord& record = map.partitions[p];
-    const bool may_be_forced = !was.is_held_by(record.primary) || map.find(was.primary) == nullptr;
-    const bool may_be_own = member_.skips_syncs() || was.is_held_by(member_.id());
-    if (record.floor == was.floor || (may_be_forced && !may_be_own)) continue;
+    const bool may_be_forced =
+        (!was.is_held_by(record.primary) && is_down(map, was.primary)) || map.find(was.primary) == nullptr;
+    const bool concerns_own_copy = member_.skips_syncs() || was.is_held_by(member_.id());
+    if (record.floor == was.floor || (may_be_forced && !concerns_own_copy)) continue;
     is_news = true;
     if (!std::ranges::binary_search(unsynced_, p)) unsynced_.insert(std::ranges::lower_bound(unsynced_, p), p);
   }

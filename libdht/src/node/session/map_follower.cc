@@ -195,7 +195,10 @@ std::unique_ptr<Replica> MapFollower::lead(PartitionId partition, PartitionSlot&
       to_begin_empty_.insert(partition);
     } else {
       slot.replica = table_.make_replica(partition);
-      if (may_be_lost) parts_.suspects.mark(*slot.replica);
+      if (may_be_lost) {
+        parts_.suspects.mark(*slot.replica);
+        slot.replica->raise_clock(record.floor);  // only a later floor accepts the loss
+      }
       slot.replica->serve(record, effects);
     }
     return dropped;

@@ -236,7 +236,7 @@ class DiskRun {
       if (!status.map) return status.search.value_or(SearchView{}).summary + " The node has no cluster.";
       if (!status.copy_faults.empty()) return describe(status.copy_faults.front(), *status.map);
     }
-    return unrest(members).value_or(disk().replacement().has_old_files ? "the old files stay" : "");
+    return unrest(members).value_or(disk().replacement().has_old_files && !has_notice_ ? "the old files stay" : "");
   }
 
   /// The one manual step. It must lose nothing, because a short partition has taken no writes.
