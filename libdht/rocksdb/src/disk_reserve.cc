@@ -123,7 +123,7 @@ bool DiskReserve::free_file() noexcept {
 void DiskReserve::check() noexcept {
   const std::lock_guard lock(mutex_);
   if (bytes_ == 0) return;
-  const bool is_whole = held_bytes() >= bytes_;
+  const bool is_whole = held_bytes() == bytes_;
   if (is_whole) is_filled_ = false;
   is_short_ = !is_whole && !fill_up();
   unreserved_bytes_ = is_whole || is_short_ ? 0 : saturating_sub(bytes_, held_bytes());
@@ -156,6 +156,7 @@ bool DiskReserve::fill_up() noexcept {
   const std::uint64_t wanted = bytes_ / kParts;
   for (const std::string& part : parts_) {
     const std::uint64_t held = size_of(part);
+    if (held > wanted && ::truncate(part.c_str(), static_cast<off_t>(wanted)) != 0) warn_once(part, errno);
     if (held >= wanted) continue;
     // If the file system cannot allocate space, posix_fallocate reads and writes each block instead.
     const FileHandle file(::open(part.c_str(), O_RDWR | O_CREAT | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK, 0644));

@@ -15,6 +15,8 @@ namespace {
 std::string advice_on_slow_disk(const Warning& warning, const ClusterMap& map) {
   if (warning.relief == Warning::Relief::copies)
     return "Other members take its copies, and give them back when the disk has stayed fast. Check the disk.";
+  if (cluster::count_members(map) <= map.copies.minimum)
+    return "Keep this member running, because the minimum of copies needs it. Check the disk.";
   if (warning.relief == Warning::Relief::none) return "Writes to its copies wait for this disk. Check the disk.";
   return fmt::format(
       "It hands its primaries over where a backup replica can take them, but keeps its copies, so writes still wait "
