@@ -70,6 +70,7 @@ BEFORE_A_RELEASE = (
     Step("campaign", "long campaigns of the simulator"),
     Step("long", "long tests of real processes and disks"),
     Step("chaos", "broken links, disks and processes in real clusters"),
+    Step("disks", "each fault in each file of a data directory, in real clusters under a checked load"),
     Step("deploy_long", "the recipes for containers and backups, zones, and restarts behind HAProxy"),
     Step("redis_long", "more random commands, real Redis clients, Sentinel, and the copy from Redis"),
     Step("security_long", "overload, and the rotation of credentials"),
@@ -102,13 +103,14 @@ GROUPS = {"all": EACH_CHANGE, "prerelease": BEFORE_A_RELEASE}
 # No test of these steps reads a *.md file, so they stay passed when only the manual changes.
 WITHOUT_THE_MANUAL = frozenset({"campaign", "long", "chaos", "redis_long", "security_long", "planted", "fuzz",
                                 "fuzz_long", "files", "debian13", "macos", "arm64", "rocksdb", "newest",
-                                "upgrade_older", "asan_long", "tsan_long", "headers", "bench"})
+                                "upgrade_older", "asan_long", "tsan_long", "headers", "bench", "disks"})
 # These steps need their packages already for their build.
 BUILT_WITH_PACKAGES = frozenset({"upgrade", "upgrade_older"})
 
 # The tests of these suites run real processes, and mostly wait for them.
 WAITING_SUITES = frozenset({"integration", "tool", "deploy", "redis", "security", "ui", "chaos", "upgrade",
-                            "upgrade_older", "debian", "deploy_long", "redis_long", "security_long", "ui_long"})
+                            "upgrade_older", "debian", "deploy_long", "redis_long", "security_long", "ui_long",
+                            "disks"})
 
 
 def step_of(build: Build, suites: frozenset[str]) -> Step | None:

@@ -25,6 +25,8 @@ endforeach
 if dht_rocksdb_dep.found()
   test('tool_damage', python, args: ['-B', files('damage_test.py'), 'FlippedBits', 'LastCopy'], env: tool_env,
        depends: [dht_exe, dhtd_exe], suite: 'tool', timeout: 300)
+  test('tool_replacement', python, args: ['-B', files('replacement_test.py')], env: tool_env,
+       depends: [dht_exe, dhtd_exe], suite: 'tool', timeout: 300)
   test('tool_flipped_bits', python, args: ['-B', files('damage_test.py'), 'FlippedBits', 'OlderCopy'],
        env: tool_env + {'DHT_FLIPS': '20'}, depends: [dht_exe, dhtd_exe], suite: 'long', timeout: 1800)
 endif
