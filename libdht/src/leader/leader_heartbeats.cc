@@ -16,7 +16,8 @@ namespace dht::cluster {
 void Leader::on_heartbeat(Ticket ticket, const wire::Call& call, Instant now, LeaderActions& effects, bool may_grant) {
   advance_clock(now);
   if (TrackedMember* member = members_.find(call.node.id)) take_report(call, *member, now);
-  if (forgets_.await_reports() || !suspects_.partitions().empty()) note_news();
+  if (forgets_.await_reports() || !suspects_.partitions().empty() || members_.of(call.node.id).suspect_since)
+    note_news();
   // A leader without a lease may have been replaced. The error makes the caller look for another leader.
   wire::Answer answer = holds_lease(now) ? wire::Answer{} : no_majority();
   if (call.revision < map_->revision) answer.map = map_;

@@ -43,12 +43,21 @@ void SuspectPartitions::resolve(const LeaderContext& context, MapChange& change)
   waiting_ = {.kind = CopyFault::Kind::suspect};
   confirmed_.clear();
   std::erase_if(alone_since_, [&suspects](const auto& item) { return !suspects.contains(item.first); });
+  // An idle primary may not notice that the machine of a backup has restarted. In a new term it asks all backups.
+  const auto has_become_overdue = [&context, before = std::exchange(resolved_at_, context.now)](const Holder& holder) {
+    const Instant due = context.members.of(holder.node).suspect_since.value_or(context.now) +
+                        2 * std::chrono::milliseconds(context.map->settings.lease_ms);
+    return before < due && due <= context.now;
+  };
   for (const auto& [partition, holders] : suspects) {
     const PartitionRecord& record = change.map().partitions[partition];
     const bool have_synced = std::ranges::all_of(holders, &Holder::has_synced);
     const bool has_trusted_primary =
         !is_down(change.map(), record.primary) && std::ranges::count(holders, record.primary, &Holder::node) == 0;
-    if (have_synced && has_trusted_primary) continue;
+    if (have_synced && has_trusted_primary) {
+      if (std::ranges::any_of(holders, has_become_overdue)) change.reopen_primary(partition);
+      continue;
+    }
     partitions_.insert(partitions_.end(), partition);
     if (std::ranges::count(holders, record.epoch, &Holder::epoch) != std::ssize(holders)) continue;
     if (have_synced && record.backups.empty()) {

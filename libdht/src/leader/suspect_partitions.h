@@ -62,6 +62,7 @@ class SuspectPartitions {
   const ForgetRequests& forgets_;
   std::set<PartitionId> partitions_;
   CopyFault waiting_;
+  Instant resolved_at_{Duration::min()};
   /// For an uncompared sole holder: reports with this map or a later one list all other copies as old copies.
   std::map<PartitionId, Revision> alone_since_;
   std::map<NodeId, std::vector<RetainedCopy>> confirmed_;

@@ -43,6 +43,8 @@ class DiskRun {
     inject(dice_.pick<Accident>({Accident::lie, Accident::lie, Accident::lie, Accident::rollback, Accident::rollback,
                                  Accident::unreadable, Accident::unreadable, Accident::flip, Accident::slow}));
     await_rest();
+    run_for(plan_.lease() * 4);  // an idle primary asks its backups late
+    await_rest();
     clients_.stop();
     await("progress", "a request is not answered", [this] { return !recorder_.answers().unanswered(); });
     if (findings_.empty()) clients_.read_all_keys();
