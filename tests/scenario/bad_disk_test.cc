@@ -33,7 +33,7 @@ class Site : public Cluster {
   int count(std::size_t through, const std::string& value) {
     int found = 0;
     for (int key = 0; key < kKeys; ++key)
-      found += table(through).get(std::to_string(key)).value_or(Entry{}).value.view() == value ? 1 : 0;
+      found += std::string(table(through).get(std::to_string(key)).value_or(Entry{}).value) == value ? 1 : 0;
     return found;
   }
   bool is_whole() {

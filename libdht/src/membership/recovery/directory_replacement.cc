@@ -17,6 +17,7 @@ namespace dht::cluster {
 namespace {
 
 constexpr Duration kReplacementInterval = std::chrono::milliseconds(500);
+constexpr Duration kUntilLeaderIsMissing = std::chrono::seconds(10);
 /// The cause may have passed, as after an outage of a network disk that has hit all members.
 constexpr Duration kUntilReopening = std::chrono::minutes(1);
 
@@ -101,12 +102,15 @@ void DirectoryReplacement::on_answer(const Greeting& greeting) {
   if (const ClusterMapPtr map = greeting.map(); map && answer.holds_lease) leader_ = map->find(map->leader)->address;
   if (std::ranges::count(answer.copy_faults, CopyFault::Stage::verifying, &CopyFault::stage) != 0)
     waiting_since_ = member_.scheduler().now();
-  constexpr std::string_view kNoLeader =
-      "No leader confirms that the directory may be replaced. Keep it, start the members that are down, and upgrade a "
-      "leader of release 0.5.0.";
+  if (is_from_leader) leader_heard_ = member_.scheduler().now();
+  std::string_view state = is_from_leader ? std::string_view(answer.message) : "It looks for the leader.";
+  if (member_.scheduler().now() - leader_heard_ > kUntilLeaderIsMissing) {
+    state =
+        "No leader confirms that the directory may be replaced. Keep it, start the members that are down, and upgrade "
+        "a leader of release 0.5.0.";
+  }
   on_wait_(fmt::format("This node cannot open its data directory{}. {}",
-                       answer.copy_faults.empty() ? ": " + storage().damage() : "",
-                       is_from_leader ? std::string_view(answer.message) : kNoLeader));
+                       answer.copy_faults.empty() ? ": " + storage().damage() : "", state));
 }
 
 }  // namespace dht::cluster

@@ -43,6 +43,7 @@ class DirectoryReplacement {
   Survey survey_{member_};
   Instant next_look_{Duration::min()};
   Instant waiting_since_ = member_.scheduler().now();  ///< the time of a verification does not count
+  Instant leader_heard_ = waiting_since_;
   std::optional<Address> leader_;
   std::error_code failure_;  ///< of `Storage::set_aside`
 };
