@@ -69,9 +69,11 @@ std::optional<std::uint32_t> read_format(const std::string& directory) {
 void check_format(const std::string& directory) {
   const std::optional<std::uint32_t> format = read_format(directory);
   if (!format) {
-    throw OpenError(Errc::corrupt, fmt::format("The file {}/format is damaged, or belongs to another program. Nothing "
-                                               "was changed. Restore the file, or name another directory.",
-                                               directory));
+    throw OpenError(
+        Errc::corrupt,
+        fmt::format("The file {}/format is damaged, or belongs to another program. Nothing "
+                    "was changed. Restore the file, for example from another member, or name another directory.",
+                    directory));
   }
   if (*format >= kFormat && *format <= kCopiesFormat) return;
   throw OpenError(

@@ -139,7 +139,7 @@ OpenError cannot_open(const std::string& directory, const rocksdb::Status& statu
   const bool is_unreadable = kept == FileChanges::as_they_were && is_lasting_read_error(status);
   return {std::make_error_code(std::errc::io_error),
           fmt::format("The data in {} cannot be opened: {}. Nothing was deleted. Make sure that the disk works, has "
-                      "space and can be written by this user, then start the node again.",
+                      "space and can be read and written by this user, then start the node again.",
                       directory, text),
           is_unreadable ? text : ""};
 }

@@ -46,7 +46,8 @@ wire::Answer Replacements::ask(const wire::Call& call, std::uint64_t now_ms, con
     return answer;
   }
   if (asks_by_name && node->state != NodeState::down) {
-    answer.message = fmt::format("The member \"{}\" at {} is not marked down.", node->name, to_string(node->address));
+    answer.message = fmt::format("The member \"{}\" at {} is not marked down. If that lasts, check --name.", node->name,
+                                 to_string(node->address));
     return answer;
   }
   TrackedMember& member = *context.members.find(node->id);

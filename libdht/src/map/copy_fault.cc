@@ -116,9 +116,13 @@ std::string describe(const CopyFault& fault, const ClusterMap& map) {
   const std::string node = name_in(map, fault.node);
   if (fault.kind == CopyFault::Kind::damaged) {
     const std::string obstacle = fault.replacement_obstacle.value_or("");
-    return fmt::format("\"{}\" has a damaged file: {}. {}{}", node, fault.cause,
-                       obstacle.empty() ? "" : fmt::format("--replace-damaged waits, because {}. ", obstacle),
-                       advice_on_damage(fault, map));
+    return fmt::format(
+        "\"{}\" has a damaged file: {}. {}{}", node, fault.cause,
+        obstacle.empty()
+            ? ""
+            : fmt::format("--replace-damaged waits, because {}. See integrity.md for the cure, or act by hand. ",
+                          obstacle),
+        advice_on_damage(fault, map));
   }
   if (fault.outlier) {
     return fmt::format(

@@ -111,9 +111,9 @@ std::string describe(const Warning& warning, const ClusterMap& map) {
           warning.node ? fmt::format("Copies on \"{}\" differ from the other copies", name) : "Copies differ");
     case Warning::Kind::directory_replaced:
       return fmt::format(
-          "\"{}\" replaced its damaged data directory {:.1f} hours ago. Check its disk, because the disk may be "
+          "\"{}\" replaced its damaged data directory less than {} h ago. Check its disk, because the disk may be "
           "failing. This warning ends a week after the replacement.",
-          name, static_cast<double>(warning.duration_ms) / 3'600'000);
+          name, warning.duration_ms / 3'600'000 + 1);
     case Warning::Kind::no_disk_reserve:
       return fmt::format(
           "The disk reserve of \"{}\" lacks {}, although the disk has room. This member stops if another program fills "

@@ -206,7 +206,8 @@ Service::Service(const dht::ServerOptions& options, const dht::ServerParts& part
   stop_sequence_ = std::make_unique<StopSequence>(
       StopSequence::Parts{*admin_, *scheduler_, state_, log_, [this] { listener_->finish(); },
                           [this] { return listener_->has_finished(); }, [this] { return listener_->connections(); },
-                          [this](dht::Status result) { end(std::move(result)); }, storage_->is_durable(),
+                          [this](dht::Status result) { end(std::move(result)); },
+                          storage_->is_durable() || storage_->replacement().is_unreadable,
                           [this] { return node_->metrics().copied_bytes.load(); }, longest_copy_pause,
                           [this] { give_back_scripts(); }},
       options.stop_timeout);

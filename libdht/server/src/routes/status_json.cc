@@ -1,6 +1,7 @@
 #include "routes/status_json.h"
 
 #include <algorithm>
+#include <functional>
 #include <map>
 #include <optional>
 
@@ -27,10 +28,20 @@ dht::MemberStatistics statistics_of(dht::NodeId node, const dht::ClusterStatisti
   return found != statistics.members.end() && found->node == node ? *found : dht::MemberStatistics{};
 }
 
+/// True for a member that runs, although it may be marked down because it cannot open its directory.
+bool awaits_replacement(const dht::NodeStatus& status, dht::NodeId member) {
+  return std::ranges::any_of(status.copy_faults, [member](const dht::CopyFault& fault) {
+    return fault.node == member && fault.replacement_obstacle;
+  });
+}
+
 Json zones_to_json(const dht::NodeStatus& status) {
   dht::ZoneReport report = dht::report_zones(*status.map);
   // The map shows an excluded member as down, so the advice would be to start or to forget a member that runs.
   if (std::ranges::count(status.symptoms, dht::Symptom::Kind::excluded, &dht::Symptom::kind) > 0) report.advice.clear();
+  if (std::ranges::any_of(status.members, std::bind_front(awaits_replacement, std::cref(status)),
+                          &dht::MemberStatus::id))
+    report.advice.clear();
   Json list = Json::array();
   for (const dht::ZoneStatus& zone : report.zones) {
     list.push_back({{"name", zone.name},
@@ -158,6 +169,7 @@ std::string waits_for(const dht::NodeStatus& status, const dht::MemberStatus& me
     if (member.id != status.id) return "";
     return refusal_cause(status).empty() ? "a majority of the voters" : "a lease";
   }
+  if (awaits_replacement(status, member.id)) return "a new data directory";
   if (member.state == dht::NodeState::down)
     return status.map->is_durable(member.id) ? "a restart, or dht forget" : "its return, or dht forget";
   if (member.state == dht::NodeState::joining) return "its own entries to be merged";

@@ -47,7 +47,7 @@ http::HttpFailure describe_table_error(std::error_code error, const ClusterAdmin
         507, "out_of_memory",
         "The value was not stored: a member that would keep it has a full disk, or is at its limit of memory "
         "(option --max-memory). Nothing was changed, and reads and deletes go on. Delete entries, add members, make "
-        "space on the disk or raise the limit."};
+        "space on the disk or raise the limit (--max-memory, --max-disk)."};
   }
   if (error == dht::Errc::too_large)
     return {413, "too_large",
