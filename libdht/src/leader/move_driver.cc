@@ -268,7 +268,10 @@ void MoveDriver::trim(const PartitionStatus& at, const MoveInputs& inputs, MapCh
                          holders_to_replace(backup, change.map(), inputs))
       continue;
     if (is_alive(change.map(), backup, inputs) && awaits_verification(backup, *at.target, inputs)) continue;
-    if (is_enough || is_there(backup)) change.remove_backup(at.partition, backup);
+    // With fewer members than copies there are never enough, but a successor of the same name takes the place.
+    const NodeId namesake = change.map().find_name(change.map().find(backup)->name)->id;
+    const bool is_replaced = is_down(change.map(), backup) && is_there(namesake) && record.is_held_by(namesake);
+    if (is_enough || is_there(backup) || is_replaced) change.remove_backup(at.partition, backup);
   }
 }
 
