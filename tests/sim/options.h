@@ -19,10 +19,10 @@ namespace sim {
 inline constexpr std::array<std::pair<std::string_view, dht::testing::RunKind>, 8> kKinds{{
     {"chaos", dht::testing::RunKind::chaos},
     {"damage", dht::testing::RunKind::damage},
+    {"disks", dht::testing::RunKind::disks},
     {"leavers", dht::testing::RunKind::leavers},
     {"liveness", dht::testing::RunKind::liveness},
     {"requests", dht::testing::RunKind::requests},
-    {"disks", dht::testing::RunKind::disks},
     {"room", dht::testing::RunKind::room},
     {"twins", dht::testing::RunKind::twins},
 }};

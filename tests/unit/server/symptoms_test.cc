@@ -240,10 +240,13 @@ TEST_CASE_FIXTURE(ThreeMembers, "no member is safe to stop until the damaged one
   for (const dht::NodeId damaged : {kMemberA, kMemberB}) {
     for (const auto stage : {unmanaged, draining, verifying, needs_member, needs_voters, last_copy, replaceable}) {
       status.copy_faults = {{.stage = stage, .node = damaged}};
-      CHECK(stop_verdict() == (stage == replaceable ? "safe" : dht::describe(status.copy_faults[0], map)));
+      CHECK(stop_verdict() ==
+            (stage == replaceable && damaged == kMemberA ? "safe" : dht::describe(status.copy_faults[0], map)));
       CHECK(fetch("/readyz") == "ready\n");
     }
   }
+  place_partitions({.primary = kMemberA, .backups = {kMemberC}});  // "b" has no copy left
+  CHECK(stop_verdict() == "safe");
   status.under_replicated = 1;
   CHECK(stop_verdict() != "safe");
   status.copy_faults = {{.stage = needs_voters, .node = kMemberB}, {.stage = replaceable, .node = kMemberA}};
@@ -263,10 +266,10 @@ TEST_CASE_FIXTURE(ThreeMembers, "differing copies and a wrong clock are shown, b
   CHECK(contains(metrics_text(), "\ndhtd_copy_faults{kind=\"different\"} 1\n"));
   CHECK(contains(metrics_text(), "\ndhtd_scrub_age_seconds 1.5\n"));
   status.copy_faults[0].kind = dht::CopyFault::Kind::suspect;
-  CHECK(contains(stop_verdict(), "unsynced"));
-  CHECK_FALSE(contains(refusal(), "unsynced"));  // the key is in another partition
+  CHECK(contains(stop_verdict(), "may have lost writes"));
+  CHECK_FALSE(contains(refusal(), "may have lost writes"));  // the key is in another partition
   status.copy_faults[0].count = map.settings.partitions;
-  CHECK(contains(refusal(), "unsynced"));
+  CHECK(contains(refusal(), "may have lost writes"));
 }
 
 TEST_CASE_FIXTURE(ThreeMembers, "only a node with a lease asks for a scrub") {
