@@ -91,9 +91,7 @@ void check_manifest_exists(const std::string& directory, const std::vector<std::
   if (std::ranges::count(names, manifest) != 0) return;
   const ExclusiveUse use(directory);  // a running storage may just have begun a new one
   const std::string cause = fmt::format("the file {}, which CURRENT names, is missing", printable_clause(manifest));
-  throw OpenError(
-      Errc::corrupt,
-      fmt::format("The data in {} is damaged: {}. Nothing was changed. {}", directory, cause, kDamageAdvice), cause);
+  throw damaged(directory, cause, FileChanges::as_they_were);
 }
 
 /// Throws OpenError if there is data but no file CURRENT, because RocksDB would create a new database over the data.

@@ -30,14 +30,6 @@ OpenError in_use(const std::string& directory) {
                       directory)};
 }
 
-OpenError damaged(const std::string& directory, std::string_view how, FileChanges kept, bool may_be_in_table = false) {
-  const std::string_view what_is_kept =
-      kept == FileChanges::as_they_were ? "Nothing was changed." : "All that could be read is kept.";
-  return {Errc::corrupt,
-          fmt::format("The data in {} is damaged: {}. {} {}", directory, how, what_is_kept, kDamageAdvice),
-          std::string(how), may_be_in_table};
-}
-
 /// Holds RocksDB's own lock on the directory. RocksDB takes this lock only when it opens a database for writing.
 class DirectoryLock {
  public:
@@ -117,6 +109,14 @@ ExclusiveUse::ExclusiveUse(const std::string& directory)
 /// Closing is not enough, because a forked child may share the descriptor.
 ExclusiveUse::~ExclusiveUse() {
   if (directory_) ::flock(directory_.number(), LOCK_UN);
+}
+
+OpenError damaged(const std::string& directory, std::string_view how, FileChanges kept, bool may_be_in_table) {
+  const std::string_view what_is_kept =
+      kept == FileChanges::as_they_were ? "Nothing was changed." : "All that could be read is kept.";
+  return {Errc::corrupt,
+          fmt::format("The data in {} is damaged: {}. {} {}", directory, how, what_is_kept, kDamageAdvice),
+          std::string(how), may_be_in_table};
 }
 
 OpenError cannot_open(const std::string& directory, const rocksdb::Status& status, FileChanges kept) {

@@ -7,6 +7,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
 
 #include <rocksdb/db.h>
 
@@ -58,6 +59,9 @@ CheckedFiles inspect_files(const std::string& directory, std::uint64_t synced, c
 
 /// Opens the database for writing. Throws OpenError.
 std::unique_ptr<rocksdb::DB> open_rocks(const std::string& directory, const rocksdb::Options& options);
+
+/// Returns the error to throw for damaged files. `how` names the damage.
+OpenError damaged(const std::string& directory, std::string_view how, FileChanges kept, bool may_be_in_table = false);
 
 /// Returns the error to throw for a database that cannot be opened.
 OpenError cannot_open(const std::string& directory, const rocksdb::Status& status, FileChanges kept);

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <chrono>
-#include <vector>
 
 namespace dht::cluster {
 namespace {
@@ -51,7 +50,7 @@ void DurableRecord::end_delay() {
 }
 
 Duration DurableRecord::usual_write_time() const {
-  std::vector<Duration> times(write_times_.begin(), write_times_.end());
+  auto times = write_times_;
   std::ranges::sort(times);
   return times[times.size() / 2];
 }

@@ -23,14 +23,12 @@ void SuspectCopies::on_view(const MembershipView& view) {
   may_exist_ = false;
   const ClusterMapPtr map = table_.map();
   for (PartitionId partition = 0; partition < table_.size(); ++partition) {
-    // An old copy serves only after a catch-up, or after a force-removal, which accepts any loss.
     const PartitionRecord& record = map->partitions[partition];
-    const bool may_count = !since_ || record.is_held_by(table_.self()) || record.has_learner(table_.self());
     table_.step(partition, [&](PartitionSlot& slot, ReplicaActions& effects) {
       if (slot.replica) update(*slot.replica, record, view, effects);
       const bool is_in_doubt =
           slot.replica ? slot.replica->is_suspect() || slot.replica->is_uncompared() : may_lack_copies();
-      if (may_count && is_in_doubt) may_exist_ = true;
+      if (is_in_doubt && !is_old_copy(record)) may_exist_ = true;
     });
   }
   if (may_lack_copies())
@@ -44,16 +42,20 @@ void SuspectCopies::update(Replica& replica, const PartitionRecord& record, cons
                            ReplicaActions& effects) const {
   if (!view.scrub_request) replica.set_suspect(false);
   if (!replica.is_uncompared()) return;
-  const bool is_old_copy = since_ && !record.is_held_by(table_.self()) && !record.has_learner(table_.self());
   const bool has_caught_up = record.has_backup(table_.self()) && replica.has_caught_up_in(record.primary_term);
   const bool is_confirmed =
       std::ranges::count(view.confirmed_copies, RetainedCopy{replica.partition(), replica.position()}) != 0;
-  if (view.compares_copies && !is_old_copy && !has_caught_up && !is_confirmed)
+  if (view.compares_copies && !is_old_copy(record) && !has_caught_up && !is_confirmed)
     return replica.set_doubt(replica::Doubt::uncompared);
   replica.set_doubt(replica::Doubt::none);
   if (replica.primary() == nullptr) return;
   replica.primary()->stop_alone(effects);  // the leader then begins a new term
   effects.report_changed = true;
+}
+
+/// An old copy serves only after a catch-up, or after an accepted loss. Before the first lease the map may be outdated.
+bool SuspectCopies::is_old_copy(const PartitionRecord& record) const {
+  return since_ && !record.is_held_by(table_.self()) && !record.has_learner(table_.self());
 }
 
 std::uint64_t SuspectCopies::waited_ms() const {

@@ -27,6 +27,7 @@ class SuspectCopies {
   std::uint64_t waited_ms() const;
 
  private:
+  bool is_old_copy(const PartitionRecord& record) const;
   void update(Replica& replica, const PartitionRecord& record, const MembershipView& view,
               ReplicaActions& effects) const;
 
