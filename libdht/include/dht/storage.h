@@ -369,8 +369,10 @@ class Storage {
   virtual ReplacementStatus replacement() const noexcept { return {}; }
   /// Called when all copies are back. Begins to delete the files that were set aside.
   virtual void remove_old_files() noexcept {}
-  /// Notes durably that the next opening must set the files aside, and begin empty. This call may wait for the disk.
-  virtual std::error_code set_aside() noexcept { return std::make_error_code(std::errc::operation_not_supported); }
+  /// Asks the next opening to set the files aside, and to begin empty. A power cut may lose the request.
+  virtual std::error_code request_set_aside() noexcept {
+    return std::make_error_code(std::errc::operation_not_supported);
+  }
 
  private:
   friend struct detail::BuiltInStorage;

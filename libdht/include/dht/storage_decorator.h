@@ -98,7 +98,7 @@ class StorageDecorator : public Storage {
   bool stopped_uncleanly() const noexcept override { return inner_->stopped_uncleanly(); }
   ReplacementStatus replacement() const noexcept override { return inner_->replacement(); }
   void remove_old_files() noexcept override { inner_->remove_old_files(); }
-  std::error_code set_aside() noexcept override { return inner_->set_aside(); }
+  std::error_code request_set_aside() noexcept override { return inner_->request_set_aside(); }
 
  protected:
   Storage& inner() const noexcept { return *inner_; }

@@ -62,7 +62,7 @@ class RocksdbStorage final : public Storage, public base::KeptAfterFork<RocksdbS
   void note_copies_compared() override { database_.note_copies_compared(); }
   ReplacementStatus replacement() const noexcept override { return set_aside_.status(); }
   void remove_old_files() noexcept override { set_aside_.request_removal(); }
-  std::error_code set_aside() noexcept override { return set_aside_.request(); }
+  std::error_code request_set_aside() noexcept override { return set_aside_.request(); }
 
   /// Writes the open batch, and returns the database.
   rocksdb::DB& rocks() noexcept {

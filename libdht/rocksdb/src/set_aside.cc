@@ -50,7 +50,7 @@ class UnreadableStorage final : public StorageDecorator {
     status.is_unreadable = true;
     return status;
   }
-  std::error_code set_aside() noexcept override { return files_.request(); }
+  std::error_code request_set_aside() noexcept override { return files_.request(); }
 
  private:
   const ExclusiveUse use_;

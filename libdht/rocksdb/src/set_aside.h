@@ -24,7 +24,7 @@ class SetAside {
   explicit SetAside(const RocksdbOptions& options);
 
   ReplacementStatus status() const noexcept;
-  /// See `Storage::set_aside`.
+  /// See `Storage::request_set_aside`.
   std::error_code request() const noexcept;
   void request_removal() noexcept { must_remove_ = true; }
   /// Removes the old files if that was requested, and looks at the directory again.

@@ -68,7 +68,7 @@ struct OperationTime {
 enum class Role { learner, backup, primary };
 
 /// What keeps a copy from serving alone after an unclean stop; see leader/suspect_partitions.h.
-enum class Doubt : std::uint8_t {
+enum class PendingCheck : std::uint8_t {
   none,
   uncompared,  ///< the disk may have lost synced writes. A primary takes over, but opens only after a comparison
   restored,    ///< the former process may also have served in the term of the map, so a primary stays stopped
@@ -109,7 +109,7 @@ struct PartitionCopy {
   wire::StreamId stream;         ///< the stream that this replica follows; at a primary, its own term
   std::uint32_t min_copies = 1;  ///< see `CopySettings::minimum`
   bool is_suspect = false;       ///< the copy may have lost acknowledged writes, and has not caught up since
-  Doubt doubt = Doubt::none;
+  PendingCheck pending_check = PendingCheck::none;
 
   // The state that is stored with the entries. History, clock and merges are also sent with every copy.
   bool is_complete = false;  ///< the copy has every change up to its position

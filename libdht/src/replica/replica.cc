@@ -37,9 +37,9 @@ void Replica::serve(const PartitionRecord& record, ReplicaActions& effects, cons
   copy_.stream = {.partition = copy_.partition, .term = record.primary_term};
   // A new floor means that the leader or an operator has accepted the loss.
   if (record.floor > last_version()) copy_.is_suspect = false;
-  if (record.floor > last_version() && record.backups.empty()) copy_.doubt = Doubt::none;
+  if (record.floor > last_version() && record.backups.empty()) copy_.pending_check = PendingCheck::none;
   become_primary(record, effects).take_over(record);
-  if (copy_.is_suspect || copy_.doubt == Doubt::restored) primary_->stop_alone(effects);
+  if (copy_.is_suspect || copy_.pending_check == PendingCheck::restored) primary_->stop_alone(effects);
   if (follower_) follower_->leave_stream();
   settle(effects);
 }

@@ -90,8 +90,8 @@ class Replica final : public CopyOwner {
   /// A suspect primary stays stopped; see leader/suspect_partitions.h.
   void set_suspect(bool is_suspect) noexcept { copy_.is_suspect = is_suspect; }
   bool is_suspect() const noexcept { return copy_.is_suspect; }
-  void set_doubt(Doubt doubt) noexcept { copy_.doubt = doubt; }
-  bool is_uncompared() const noexcept { return copy_.doubt != Doubt::none; }
+  void set_pending_check(PendingCheck check) noexcept { copy_.pending_check = check; }
+  bool is_uncompared() const noexcept { return copy_.pending_check != PendingCheck::none; }
   /// True if this uncompared copy has got all changes with which the primary of `term` took over.
   bool has_caught_up_in(Epoch term) const noexcept { return follower_ && follower_->caught_up_in() == term; }
   void note_written_keys(bool note) noexcept { copy_.notes_written_keys = note; }

@@ -26,6 +26,9 @@
 
 namespace dht::wire {
 
+/// For `NodeReport::damage`, which each heartbeat and its answer carry.
+inline constexpr std::size_t kLongestDamageText = 300;
+
 struct HandOverOrder {
   PartitionId partition = 0;
   Epoch epoch = 0;

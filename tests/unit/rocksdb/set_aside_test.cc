@@ -45,7 +45,7 @@ TEST_CASE("set aside: files move only on request, and an interrupted move contin
   CHECK(make_rocksdb_storage(trial.options)->replacement().is_unreadable);
   CHECK(files_in(trial.path()) == files);
 
-  REQUIRE_FALSE(make_rocksdb_storage(trial.options)->set_aside());
+  REQUIRE_FALSE(make_rocksdb_storage(trial.options)->request_set_aside());
   std::filesystem::rename(trial.path() / "CURRENT", trial.path() / "set-aside.new/CURRENT");
   const auto storage = make_rocksdb_storage(trial.options);
   CHECK(storage->stored().empty());

@@ -77,9 +77,8 @@ void DirectoryReplacement::ask_through_seeds() {
 }
 
 void DirectoryReplacement::ask(const Address& address) {
-  constexpr std::size_t kLongestCause = 300;
   wire::Call call = member_.make_call(wire::CallKind::hello);
-  call.report.damage = storage().damage().substr(0, kLongestCause);
+  call.report.damage = storage().damage().substr(0, wire::kLongestDamageText);
   call.replacement_obstacle = obstacle();
   survey_.greet(address, std::max<Duration>(member_.lease(), std::chrono::seconds(1)),
                 std::bind_front(&DirectoryReplacement::on_answer, this), std::move(call));
@@ -89,7 +88,7 @@ void DirectoryReplacement::on_answer(const Greeting& greeting) {
   const wire::Answer& answer = greeting.answer;
   const bool is_from_leader = !greeting.error && answer.may_replace.has_value();
   if (is_from_leader && answer.may_replace == true && obstacle().empty()) {
-    failure_ = storage().set_aside();
+    failure_ = storage().request_set_aside();
     if (failure_) return;
     return restart_(
         fmt::format("this node replaces its damaged data directory, because the other copies are verified: {}. It "

@@ -45,7 +45,7 @@ class DirectoryReplacement {
   Instant waiting_since_ = member_.scheduler().now();  ///< the time of a verification does not count
   Instant leader_heard_ = waiting_since_;
   std::optional<Address> leader_;
-  std::error_code failure_;  ///< of `Storage::set_aside`
+  std::error_code failure_;  ///< of `Storage::request_set_aside`
 };
 
 }  // namespace dht::cluster

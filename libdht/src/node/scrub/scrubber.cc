@@ -9,6 +9,7 @@
 #include "base/saturating.h"
 #include "map/node_roles.h"
 #include "replica/range_digest.h"
+#include "wire/control.h"
 
 namespace dht::node {
 namespace {
@@ -17,8 +18,6 @@ namespace {
 constexpr int kRequestLeases = 10;
 /// A restart repeats at most this much of a pass.
 constexpr Duration kSaveDelay = std::chrono::seconds(30);
-/// Each heartbeat and its answer carry the text.
-constexpr std::size_t kLongestDamageText = 300;
 
 ScrubPass::Pace scrub_pace(std::uint64_t bytes_per_s, bool is_requested) {
   constexpr std::uint64_t kSpeedUp = 16;
@@ -155,7 +154,7 @@ ScrubStatus Scrubber::status() const {
 
 void Scrubber::add_to(NodeReport& report, const PartitionTable& table) const {
   ScrubStatus& scrub = report.usage.scrub.emplace(status());
-  report.damage = table.damage().substr(0, kLongestDamageText);
+  report.damage = table.damage().substr(0, wire::kLongestDamageText);
   // A pass from before the damage verifies nothing.
   if (!report.damage.empty() && for_damage_ == 0) scrub.requested = 0;
   for (const auto& [peer, partition] : record_.differences) {

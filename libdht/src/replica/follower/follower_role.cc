@@ -238,7 +238,7 @@ void FollowerRole::note_applied(wire::StreamPiece&& piece) {
     copy_.history.keep({piece.seq, std::move(piece.merges), std::move(piece.changes), piece.mark});
   }
   copy_.history.forget(piece.committed);
-  if (copy_.doubt == Doubt::none || !copy_.is_complete || copy_.history.starts().empty()) return;
+  if (copy_.pending_check == PendingCheck::none || !copy_.is_complete || copy_.history.starts().empty()) return;
   // The primary itself checks that a backup still has what it has acknowledged in this term.
   const wire::TermHistoryEntry& start = copy_.history.starts().back();
   if (start.term == piece.stream.term && copy_.history.seq() + 1 >= start.first) caught_up_in_ = start.term;

@@ -157,8 +157,8 @@ void Followers::take_up(StreamSender& stream, ReplicaActions& effects) {
 /// Sends the backup the changes after its `position`. If this is not possible, asks the leader to remove the backup.
 void Followers::bring_level(StreamSender& stream, const ReplicaPosition& position, ReplicaActions& effects) {
   if (position > std::max(copy_.history.position(), ahead_.at)) ahead_ = {stream.follower(), position};
-  if (copy_.doubt != Doubt::none && position <= copy_.history.position()) {
-    copy_.doubt = Doubt::none;
+  if (copy_.pending_check != PendingCheck::none && position <= copy_.history.position()) {
+    copy_.pending_check = PendingCheck::none;
     effects.report_changed = true;
   }
   if (!copy_.history.contains(position) || !copy_.history.has_all_after(position.seq) ||
@@ -274,7 +274,7 @@ bool Followers::awaits_followers() const noexcept {
 
 void Followers::begin_copy(const LearnerRecord& learner, ReplicaActions& effects) {
   StreamSender& stream = streams_.emplace_back(StreamSender::to_learner(copy_.partition, copy_.stream.term, learner));
-  if (copy_.doubt != Doubt::none) return lose(stream, effects);  // it could overwrite a newer old copy
+  if (copy_.pending_check != PendingCheck::none) return lose(stream, effects);  // it could overwrite a newer old copy
   if (stream.has_old_copy()) return take_up(stream, effects);
   send_copy(stream, wire::PieceKind::copy, effects);
 }

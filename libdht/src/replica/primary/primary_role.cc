@@ -45,7 +45,7 @@ void PrimaryRole::activate(ReplicaActions& effects) {
 
 void PrimaryRole::open_when_level(ReplicaActions& effects) {
   if (status_.is_open || to_activate_ || !status_.is_begun || !followers_.are_backups_level()) return;
-  if (copy_.doubt != Doubt::none) return;
+  if (copy_.pending_check != PendingCheck::none) return;
   status_.is_open = true;
   effects.opened = true;
 }

@@ -132,7 +132,7 @@ class SimulatedDisk::Opened final : public Storage, private SimulatedSyncer::Dev
   void remove_old_files() noexcept override {
     if (is_in_use()) contents_->marks.replacement.has_old_files = false;
   }
-  std::error_code set_aside() noexcept override {
+  std::error_code request_set_aside() noexcept override {
     if (is_in_use()) contents_->marks.is_set_aside = true;
     return {};
   }
@@ -208,7 +208,7 @@ class SimulatedDisk::Unreadable final : public StorageDecorator {
 
   std::string damage() const override { return "the log cannot be read"; }
   ReplacementStatus replacement() const noexcept override { return contents_->marks.replacement; }
-  std::error_code set_aside() noexcept override {
+  std::error_code request_set_aside() noexcept override {
     contents_->marks.is_set_aside = true;
     return {};
   }

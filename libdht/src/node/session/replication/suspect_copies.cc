@@ -9,12 +9,12 @@ namespace dht::node {
 void SuspectCopies::begin() {
   are_suspect_ = storage_.may_have_lost_writes();
   if (!are_suspect_ && storage_.stopped_uncleanly() && table_.map()->copies.wanted_minimum > 1)
-    doubt_ = replica::Doubt::restored;
+    pending_check_ = replica::PendingCheck::restored;
 }
 
 void SuspectCopies::mark(Replica& replica) const {
   replica.set_suspect(are_suspect_);
-  replica.set_doubt(doubt_);
+  replica.set_pending_check(pending_check_);
 }
 
 void SuspectCopies::on_view(const MembershipView& view) {
@@ -32,7 +32,8 @@ void SuspectCopies::on_view(const MembershipView& view) {
     });
   }
   if (may_lack_copies())
-    doubt_ = may_exist_ && view.compares_copies ? replica::Doubt::uncompared : replica::Doubt::none;
+    pending_check_ =
+        may_exist_ && view.compares_copies ? replica::PendingCheck::uncompared : replica::PendingCheck::none;
   if (!may_exist_) storage_.note_copies_compared();
 }
 
@@ -46,8 +47,8 @@ void SuspectCopies::update(Replica& replica, const PartitionRecord& record, cons
   const bool is_confirmed =
       std::ranges::count(view.confirmed_copies, RetainedCopy{replica.partition(), replica.position()}) != 0;
   if (view.compares_copies && !is_old_copy(record) && !has_caught_up && !is_confirmed)
-    return replica.set_doubt(replica::Doubt::uncompared);
-  replica.set_doubt(replica::Doubt::none);
+    return replica.set_pending_check(replica::PendingCheck::uncompared);
+  replica.set_pending_check(replica::PendingCheck::none);
   if (replica.primary() == nullptr) return;
   replica.primary()->stop_alone(effects);  // the leader then begins a new term
   effects.report_changed = true;

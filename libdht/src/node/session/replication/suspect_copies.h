@@ -20,7 +20,7 @@ class SuspectCopies {
   /// For a stored copy.
   void mark(Replica& replica) const;
   /// True while a copy that the map expects here may be missing because the disk has lost it.
-  bool may_lack_copies() const noexcept { return doubt_ != replica::Doubt::none; }
+  bool may_lack_copies() const noexcept { return pending_check_ != replica::PendingCheck::none; }
   /// Call this for each answer of a leader. Under a leader that does not know such copies, they would wait for ever.
   void on_view(const MembershipView& view);
   /// See `NodeReport::suspect_for_ms`.
@@ -35,7 +35,7 @@ class SuspectCopies {
   Storage& storage_;
   bool may_exist_ = storage_.may_have_lost_writes() || storage_.stopped_uncleanly();
   bool are_suspect_ = false;
-  replica::Doubt doubt_ = replica::Doubt::none;
+  replica::PendingCheck pending_check_ = replica::PendingCheck::none;
   std::optional<Instant> since_;
 };
 

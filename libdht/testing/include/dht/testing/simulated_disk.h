@@ -98,7 +98,7 @@ class SimulatedDisk {
   /// Until the disk is wiped or replaced, `open` gives only a placeholder; see `ReplacementStatus::is_unreadable`.
   void make_unreadable();
   ReplacementStatus replacement() const noexcept;
-  /// True between `Storage::set_aside` and the next `open`.
+  /// True between `Storage::request_set_aside` and the next `open`.
   bool is_set_aside() const noexcept;
 
   using Entries = std::map<std::string, StoredEntry, std::less<>>;
