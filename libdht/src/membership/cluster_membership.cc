@@ -153,9 +153,9 @@ void ClusterMembership::on_checked(DirectoryVerdict verdict, const DirectoryEvid
         false);
   }
   if (verdict == DirectoryVerdict::outdated) {
-    return step(
-        MemberEvent::directory_outdated,
-        {evidence.newest, "the directory is older than the last run of this node: a snapshot or a copy was put back"});
+    return step(MemberEvent::directory_outdated, {evidence.newest,
+                                                  "the directory is older than the last run of this node: a snapshot "
+                                                  "or a copy was put back, or the disk has lost its last writes"});
   }
   step(verdict == DirectoryVerdict::recovered ? MemberEvent::recovery_seen : MemberEvent::directory_current,
        {evidence.newest});

@@ -162,10 +162,12 @@ void AcceptedConnection::answer(const wire::Hello& hello, std::string_view paylo
   if (reply.verdict == wire::HandshakeResult::only_loopback && remote_.port() == 0)
     return refuse("has ended before its handshake", LogLevel::debug);
   if (reply.verdict != wire::HandshakeResult::accepted) {
+    // The members call a former node at this address for as long as it is in their map, and log that themselves.
+    const bool is_for_former_node = reply.verdict == wire::HandshakeResult::wrong_node;
     return refuse(fmt::format("refused node {} at {}: {} (wanted: cluster {}, node {})", to_string(hello.opener.node),
                               to_string(hello.opener.address), wire::to_string(reply.verdict),
                               to_string(hello.wanted_cluster), to_string(hello.wanted_node)),
-                  refusal_level(reply.verdict));
+                  is_for_former_node ? LogLevel::debug : refusal_level(reply.verdict));
   }
   set_version(reply.version);
   info_.node = hello.opener.node;
