@@ -51,7 +51,14 @@ void Bootstrap::add_to(wire::Answer& greeting) const {
   greeting.seeker = record();
   // A roll call must know in which clusters this node may still turn up.
   greeting.try_later = is_entering_ || round_ || member_.target();
-  if (voter_.state().map) greeting.reply.emplace().map = voter_.state().map;
+  const ClusterMapPtr& accepted = voter_.state().map;
+  if (accepted && !is_overtaken(*accepted)) greeting.reply.emplace().map = accepted;
+}
+
+bool Bootstrap::is_overtaken(const ClusterMap& first) const {
+  const std::vector<FoundMember> members = peers_.members();
+  const auto has_entered = [&first](const FoundMember& one) { return one.second->map->is_or_was(first.cluster); };
+  return !members.empty() && std::ranges::none_of(members, has_entered);
 }
 
 void Bootstrap::found_if_due() {
@@ -225,7 +232,7 @@ void Bootstrap::on_call(const wire::Call& call, Answerer answer) {
   const bool may_be_founder = !peers_.has_met(call.node.id) && peers_.is_behind_list(call.node);
   if (call.kind == CallKind::prepare && may_be_founder) return meet(call, std::move(answer));
   if (call.kind != CallKind::push_map) return vote(call, std::move(answer));
-  if (!has_joined(*call.map, member_.id())) return answer({});
+  if (!has_joined(*call.map, member_.id()) || is_overtaken(*call.map)) return answer({});
   enter(call.map, [answer = std::move(answer)]() mutable { answer({}); });
 }
 

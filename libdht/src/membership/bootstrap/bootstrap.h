@@ -54,6 +54,9 @@ class Bootstrap {
   void on_reply(const wire::Ballot& ballot, NodeId voter, agreement::FoundingRound::State asked_in,
                 const wire::VoterReply* reply);
   void announce(const ClusterMapPtr& map);
+  /// True if this node sees another cluster, and no member of `first`. It then neither proposes nor enters `first`, so
+  /// that map must not keep the other cluster from recovering.
+  bool is_overtaken(const ClusterMap& first) const;
   /// Returns the reason why this node cannot vote for the founding in `call`, or nullopt.
   std::optional<wire::Answer> judge(const wire::Call& call) const;
   /// Sets `refusal` to the reason, for people. In the first ten seconds ignores most reasons: they may pass by
