@@ -10,6 +10,7 @@
 
 #include <fmt/format.h>
 
+#include "membership/membership_store.h"
 #include "observer.h"
 #include "properties/copies.h"
 #include "properties/rest.h"
@@ -51,11 +52,15 @@ class DiskRun {
     if (findings_.empty()) findings_.add("equal copies", difference_of_copies(world_, storage_watch_));
     if (has_notice_ && !is_anybody_late_ && world_.id(bad_) == first_id_)
       findings_.add("no false notice", "possible_loss is set, although all members have returned in time");
+    const ClusterMapPtr last_map = world_.newest_map();
     for (const std::size_t place : world_.running())
       world_.stop(place);
     judge_answers(recorder_);
     const bool may_lose = has_forgotten_ && is_anybody_late_ && has_notice_;
-    return report_of(recorder_, may_lose ? 0 : judge_histories(recorder_.ledger(), findings_), {});
+    const auto is_declared_lost = [&](std::string_view key) {
+      return may_lose && last_map && last_map->partitions[world_.partitions().of(key)].floor != 0;
+    };
+    return report_of(recorder_, judge_histories(recorder_.ledger(), findings_, is_declared_lost), {});
   }
 
  private:
@@ -89,7 +94,7 @@ class DiskRun {
     cut_power(dice_.percent(85) ? running : std::vector{bad_});
     if (accident == Accident::lie || accident == Accident::rollback) {
       // The one exception of the promise: the members that know a forgotten map must not all be away.
-      if (disk().synced_state(kNodeRecord) != earlier.synced_state(kNodeRecord)) witnesses_ = running;
+      if (disk().synced_state(kNodeRecord) != earlier.synced_state(kNodeRecord)) witness_ = best_informed_of(running);
       trace_.line("fault: the disk of {} returns to an earlier state", world_.name(bad_));
       disk().copy_from(earlier);
       has_forgotten_ = true;
@@ -103,6 +108,16 @@ class DiskRun {
     run_for(dice_.any_scale(plan_.lease(), plan_.lease() * 6));
     cut_power(world_.running());
     boot();
+  }
+
+  /// The other member with the newest map on its disk.
+  std::size_t best_informed_of(const std::vector<std::size_t>& places) {
+    return std::ranges::max(places, {}, [this](std::size_t place) -> std::pair<Revision, Revision> {
+      const auto stored = cluster::decode_remembered(world_.cluster().disk(place).synced_state(kNodeRecord));
+      if (!stored || place == bad_) return {};
+      return {std::max(stored->map->revision, stored->voter.map ? stored->voter.map->revision : 0),
+              stored->map->revision};
+    });
   }
 
   /// The member stays away, or is just catching up when the power fails.
@@ -128,8 +143,7 @@ class DiskRun {
     is_anybody_late_ = is_anybody_late_ || is_slow;
     std::multimap<Duration, std::size_t> boots;
     for (const std::size_t place : world_.all(Standing::gone)) {
-      const bool is_witness = place != bad_ && std::ranges::count(witnesses_, place) != 0;
-      const bool is_prompt = is_witness || dice_.percent(place == bad_ ? 80 : 50);
+      const bool is_prompt = place == witness_ || dice_.percent(place == bad_ ? 80 : 50);
       boots.emplace(is_prompt ? Duration{0} : dice_.between(Duration{0}, is_slow ? patience() * 2 : patience() / 2),
                     place);
     }
@@ -269,7 +283,7 @@ class DiskRun {
   RoomClients clients_;
   const std::size_t bad_;  ///< the place with the arbitrary disk
   const NodeId first_id_ = world_.id(bad_);
-  std::vector<std::size_t> witnesses_;  ///< these boot at once
+  std::optional<std::size_t> witness_;  ///< boots at once
   bool has_forgotten_ = false;
   bool is_anybody_late_ = false;
   bool has_notice_ = false;

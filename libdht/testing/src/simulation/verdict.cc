@@ -33,10 +33,11 @@ void judge_syncs(World& world, Findings& findings) {
   }
 }
 
-std::size_t judge_histories(const Ledger& ledger, Findings& findings) {
+std::size_t judge_histories(const Ledger& ledger, Findings& findings, Function<bool(std::string_view key)> is_exempt) {
   std::size_t undecided = 0;
   for (const auto& [key, history] : ledger.histories()) {
     if (!findings.empty() && !findings.has_stall_only()) break;
+    if (is_exempt && is_exempt(key)) continue;
     Judgement judgement = check_linearizability(
         history, {.max_configurations = kMaxConfigurations, .one_clock = !Workload::is_luggage(key)});
     if (judgement.verdict == Verdict::undecided) ++undecided;

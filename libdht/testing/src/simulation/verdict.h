@@ -20,7 +20,8 @@ void judge_answers(OperationRecorder& recorder);
 void judge_syncs(World& world, Findings& findings);
 
 /// Adds a finding for the first history that is not linearizable. Returns the number of undecided histories.
-std::size_t judge_histories(const Ledger& ledger, Findings& findings);
+std::size_t judge_histories(const Ledger& ledger, Findings& findings,
+                            Function<bool(std::string_view key)> is_exempt = nullptr);
 
 SimulationReport report_of(OperationRecorder& recorder, std::size_t undecided, const FaultCounts& faults);
 
