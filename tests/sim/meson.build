@@ -14,12 +14,16 @@ foreach seed : is_sanitized ? [] : ['665171713528', '665171704366', '75066210659
                                     '1327572204413']
   test('sim_seed_' + seed, sim, args: ['--first', seed, '--runs', '1'], suite: 'sim', timeout: 120)
 endforeach
+if not is_sanitized
+  test('sim_failovers', sim, args: ['--kind', 'failovers', '--runs', '200'], suite: 'sim', timeout: 300)
+endif
 # Above 16 members, nodes ask only samples, and only the voters store claims.
 test('sim_large', sim, args: ['--nodes', '24', '--runs', is_sanitized ? '1' : '10'], suite: 'sim', timeout: 300)
 # A mix has too few runs of the rare kinds, so each kind has a campaign. `sim_program` checks that none is missing.
 campaign_runs = {'chaos': '14000', 'liveness': '4000', 'room': '20000', 'damage': '4000', 'twins': '4000',
-                 'leavers': '4000', 'requests': '4000', 'disks': '4000'}
+                 'leavers': '4000', 'requests': '4000', 'disks': '4000', 'failovers': '4000'}
 if get_option('all_checks')
+  test('outcome_model', python, args: ['-B', files('model/outcomes.py')], suite: 'campaign', timeout: 300)
   # These are the likeliest to fail, so they run first and show each failed seed at once.
   foreach kind, runs : campaign_runs
     test('sim_campaign_' + kind, sh, args: [files('fresh_campaign.sh'), sim, runs, '--kind', kind], suite: 'campaign',

@@ -16,10 +16,11 @@
 namespace sim {
 
 /// The values of `--kind`, in alphabetical order.
-inline constexpr std::array<std::pair<std::string_view, dht::testing::RunKind>, 8> kKinds{{
+inline constexpr std::array<std::pair<std::string_view, dht::testing::RunKind>, 9> kKinds{{
     {"chaos", dht::testing::RunKind::chaos},
     {"damage", dht::testing::RunKind::damage},
     {"disks", dht::testing::RunKind::disks},
+    {"failovers", dht::testing::RunKind::failovers},
     {"leavers", dht::testing::RunKind::leavers},
     {"liveness", dht::testing::RunKind::liveness},
     {"requests", dht::testing::RunKind::requests},

@@ -47,7 +47,7 @@ ALLOWED = {
     "plan": {"base", "contracts"},
     "leader": {"base", "contracts", "map", "wire", "lease", "plan"},
     "membership": {"base", "contracts", "codec", "map", "wire", "agreement", "lease", "leader"},
-    "replica": {"base", "contracts", "codec", "wire"},
+    "replica": {"base", "contracts", "codec", "wire", "request"},
     "storage": {"base", "contracts"},
     "pubsub": {"base", "contracts", "codec", "map", "wire"},
     "request": {"base", "contracts", "wire"},

@@ -15,6 +15,7 @@ inline constexpr unsigned kDefaultReadThreads = 8;
 /// The highest value of `RocksdbOptions::max_open_files` that follows from `ulimit -n`: enough for 4 TiB.
 inline constexpr int kMostOpenTableFiles = 65'536;
 inline constexpr std::uint64_t kDefaultWatchHistoryBytes = std::uint64_t{64} << 20;
+inline constexpr std::uint64_t kDefaultWriteRecordBytes = std::uint64_t{16} << 20;
 inline constexpr std::chrono::seconds kDefaultReturnPatience{20};
 inline constexpr std::chrono::seconds kDefaultReadyTimeout{30};
 inline constexpr std::chrono::seconds kDefaultScrubInterval = std::chrono::weeks(1);

@@ -13,7 +13,7 @@ enum class Errc {
   /// be sent again.
   not_applied = 1,
   /// The write may or may not have been carried out: it was under way when the connection broke, the deadline passed or
-  /// the caller cancelled the write.
+  /// the caller cancelled the write, and its outcome could not be found out in time.
   outcome_unknown,
   /// The write's precondition did not hold; nothing was changed.
   precondition_failed,

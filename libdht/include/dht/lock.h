@@ -67,8 +67,9 @@ class Lock {
   Version token() const noexcept { return token_; }
   /// False once the lock is lost or released. Asks only the clock, so it is cheap, and notices a pause of the process.
   bool is_held() const;
-  /// Erases the entry, unless another holder has it by now. If that fails, the entry expires. Where no call may block,
-  /// this one does not wait for the answer. The destructor calls it.
+  /// Erases the entry, unless another holder has it by now. If that fails, the timers of the table repeat it in the
+  /// background, until the entry expires or the table ends. Where no call may block, this one does not wait for the
+  /// answer. The destructor calls it.
   void release() noexcept;
   /// `release` with a handler.
   void request_release(const std::stop_token& stop, Function<void(std::error_code)> handler);

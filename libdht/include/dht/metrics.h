@@ -58,6 +58,12 @@ struct NodeMetrics {
   /// How long a task waits for an event loop, sampled four times in a lease. Empty if the membership has no thread of
   /// its own.
   DurationHistogram loop_delay{};
+  /// Writes that this node has forwarded without getting a result, by what it then found out.
+  struct WritesInDoubt {
+    std::atomic<std::uint64_t> applied = 0;
+    std::atomic<std::uint64_t> not_applied = 0;  ///< these are sent again, unless their caller has gone
+    std::atomic<std::uint64_t> unknown = 0;
+  } writes_in_doubt{};
 };
 
 }  // namespace dht

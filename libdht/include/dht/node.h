@@ -44,6 +44,7 @@ namespace dht {
 
 namespace detail {
 struct Inspection;
+class OutcomeFinder;
 class PlacementService;
 }  // namespace detail
 
@@ -165,6 +166,9 @@ struct NodeOptions {
   std::uint64_t scrub_bytes_per_s = kDefaultScrubBytesPerS;
   /// Turns the names of `join`, which must not be empty, into addresses. By default the transport does that.
   SeedDiscovery discover_seeds{};
+  /// Memory for the results of recent writes, from which their senders learn the outcome after a failover. At most a
+  /// fiftieth of `max_memory_bytes` is used.
+  std::uint64_t write_record_bytes = kDefaultWriteRecordBytes;
 };
 
 /// The storage that a program passes to a node. A smart pointer makes the node the owner. With a plain pointer the
@@ -381,6 +385,7 @@ class Node final : public Table {
   const NodeMetrics& metrics() const noexcept;
   /// Only for dht::Server.
   detail::Inspection& inspection() noexcept;
+  detail::OutcomeFinder& outcome_finder() noexcept;
 
  private:
   class Impl;

@@ -52,14 +52,27 @@ struct ReadOptions {
   std::optional<Version> changed_from{};
 };
 
+namespace detail {
+/// Names one attempt of a remote sender to write. Only a server sets it.
+struct WriteAttempt {
+  std::uint64_t id = 0;  ///< zero if the sender will not ask for the outcome
+  Epoch term = 0;        ///< the only primary term in which the write may be applied; zero for any
+
+  explicit operator bool() const noexcept { return term != 0; }
+  bool operator==(const WriteAttempt&) const = default;
+};
+}  // namespace detail
+
 struct WriteOptions {
   std::chrono::milliseconds deadline{5000};
   Precondition precondition{};
   Ttl ttl{};  ///< for a put: when the entry ends
+  detail::WriteAttempt attempt{};
 };
 
 struct TransactionOptions {
   std::chrono::milliseconds deadline{5000};
+  detail::WriteAttempt attempt{};
 };
 
 struct IncrementOptions {
@@ -142,6 +155,10 @@ struct ChangeResult {
   explicit operator bool() const noexcept { return is_changed; }
 };
 
+/// Keys that own their bytes, such as a std::vector<std::string>.
+template <typename Keys>
+concept OwnedKeys = std::convertible_to<const Keys&, std::span<const std::string>>;
+
 class EntryRange;
 struct TableInternals;
 namespace pubsub {
@@ -170,6 +187,9 @@ class Table {
   /// Reads several keys in parallel, but not as one snapshot. The result has one item for each key. `transact`
   /// reads keys of one hash slot at one moment. Cannot be cancelled.
   void multi_get(std::span<const std::string_view> keys, const ReadOptions& options, MultiGetHandler handler);
+  void multi_get(const OwnedKeys auto& keys, const ReadOptions& options, MultiGetHandler handler) {
+    multi_get(views_of(keys), options, std::move(handler));
+  }
   /// Inserts or overwrites the entry, if the precondition holds.
   template <std::invocable<std::error_code, WriteResult> Handler>
   OperationId put(std::string_view key, std::string_view value, Handler handler) {
@@ -235,6 +255,13 @@ class Table {
   ChangeResult wait_for_change(std::string_view key, Version known, std::chrono::milliseconds time,
                                std::error_code& error);
   std::vector<std::optional<Entry>> multi_get(std::span<const std::string_view> keys, const ReadOptions& options = {});
+  std::vector<std::optional<Entry>> multi_get(const OwnedKeys auto& keys, const ReadOptions& options = {}) {
+    return multi_get(views_of(keys), options);
+  }
+  std::vector<std::optional<Entry>> multi_get(const OwnedKeys auto& keys, const ReadOptions& options,
+                                              std::error_code& error) {
+    return multi_get(views_of(keys), options, error);
+  }
   std::vector<std::optional<Entry>> multi_get(std::initializer_list<std::string_view> keys) {
     return multi_get(std::span(keys.begin(), keys.size()));
   }
@@ -259,6 +286,13 @@ class Table {
   /// `compare_and_set("lock", 0, "me", 10s)` takes a lock that ends after ten seconds. Its version is a fencing token:
   /// each holder's token is higher than the tokens of earlier holders.
   Version compare_and_set(std::string_view key, Version expected, std::string_view value, Ttl ttl = {});
+  /// The same, but sets `error` instead of throwing. A condition that does not hold is no error. An overload of
+  /// `compare_and_set` would break the programs that take its address.
+  Version try_compare_and_set(std::string_view key, Version expected, std::string_view value, std::error_code& error) {
+    return try_compare_and_set(key, expected, value, {}, error);
+  }
+  Version try_compare_and_set(std::string_view key, Version expected, std::string_view value, Ttl ttl,
+                              std::error_code& error);
   /// Reads the entry, calls `function`, and writes its result if the entry is still the same. Otherwise begins again,
   /// so `function` may be called several times. Returns the entry as this call has left it, without its TTL if it has
   /// written. Fails with Errc::conflict if other writers win until the deadline is near. Never repeats a write after
@@ -267,6 +301,12 @@ class Table {
   std::optional<Entry> update(std::string_view key, UpdateFunction function, const UpdateOptions& options,
                               std::error_code& error);
   TransactionResult transact(std::span<const TransactionStep> steps, const TransactionOptions& options = {});
+  TransactionResult transact(std::span<const TransactionStep> steps, std::error_code& error) {
+    return transact(steps, {}, error);
+  }
+  TransactionResult transact(std::initializer_list<TransactionStep> steps, std::error_code& error) {
+    return transact(std::span(steps.begin(), steps.size()), {}, error);
+  }
   TransactionResult transact(std::initializer_list<TransactionStep> steps) {
     return transact(std::span(steps.begin(), steps.size()));
   }
@@ -279,6 +319,10 @@ class Table {
     return try_transact(std::span(steps.begin(), steps.size()));
   }
   std::int64_t increment(std::string_view key, std::int64_t amount = 1, const IncrementOptions& options = {});
+  std::int64_t increment(std::string_view key, std::error_code& error) { return increment(key, 1, {}, error); }
+  std::int64_t increment(std::string_view key, std::int64_t amount, std::error_code& error) {
+    return increment(key, amount, {}, error);
+  }
   std::int64_t increment(std::string_view key, std::int64_t amount, const IncrementOptions& options,
                          std::error_code& error);
   bool expire(std::string_view key, Ttl ttl, const TransactionOptions& options = {});
@@ -316,6 +360,8 @@ class Table {
   void erase(NotAString auto key, auto&&...) = delete;
   void erase(NotAString auto key, const WriteOptions&, auto&&...) = delete;
   void update(NotAString auto key, UpdateFunction, const UpdateOptions& = {}, auto&&...) = delete;
+  void increment(NotAString auto key, std::error_code&) = delete;
+  void increment(NotAString auto key, std::int64_t, std::error_code&) = delete;
   void increment(NotAString auto key, std::int64_t = 1, const IncrementOptions& = {}, auto&&...) = delete;
   void expire(NotAString auto key, Ttl, const TransactionOptions& = {}, auto&&...) = delete;
   void publish(std::string_view channel, NotAString auto payload, const PublishOptions& = {}, auto&&...) = delete;
@@ -350,6 +396,10 @@ class Table {
  private:
   friend struct TableInternals;
   friend class TableDecorator;
+
+  static std::vector<std::string_view> views_of(std::span<const std::string> keys) {
+    return {keys.begin(), keys.end()};
+  }
 
   /// A copy of a table has no users.
   struct TableUsers {

@@ -105,7 +105,7 @@ class Client::Impl final : private TransportReceiver {
     lock.unlock();
     if (has_new_cluster) base::HandlerScope::give(options_.on_new_cluster);
     for (client::Dispatcher::Ended& one : ended)
-      base::HandlerScope::give([one = std::move(one)]() mutable { one.request.fail(one.error); });
+      base::HandlerScope::give([one = std::move(one)]() mutable { one.answer(); });
   }
 
   void set_timer(Instant now) {
@@ -155,7 +155,7 @@ class Client::Impl final : private TransportReceiver {
 
   std::mutex mutex_;  // guards the members below
   client::ServerPool pool_;
-  client::Dispatcher dispatcher_{options_, pool_};
+  client::Dispatcher dispatcher_{options_, pool_, scheduler_.random()};
   std::map<Address, std::string> diagnoses_;  ///< from `on_diagnosis` until `on_broken`
   Instant timer_at_ = client::Dispatcher::kNever;
   std::unique_ptr<Scheduler::Timer> timer_;

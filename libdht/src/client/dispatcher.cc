@@ -9,6 +9,7 @@
 namespace dht::client {
 namespace {
 
+using request::Inquiry;
 using std::chrono::milliseconds;
 using wire::MessageType;
 
@@ -56,6 +57,10 @@ bool has_ceased_to_serve(const wire::ReplyHeader& header) {
          error == Errc::cancelled;
 }
 
+bool is_keyed_write(const Request& request) {
+  return request.type == MessageType::write || request.type == MessageType::transact;
+}
+
 bool is_bound(const Request& request) { return request.affinity && request.affinity->connection != 0; }
 
 /// True if the server has ended a waiting read before its time, because of one of its limits.
@@ -65,6 +70,12 @@ bool must_wait_on(const Request& request, const wire::ReplyHeader& header, Insta
 }
 
 }  // namespace
+
+void Dispatcher::Ended::answer() {
+  if (reply.empty()) return request.fail(error);
+  const MessageType type = request.type == MessageType::write ? MessageType::write_reply : MessageType::transact_reply;
+  request.complete({static_cast<std::uint16_t>(type), reply});
+}
 
 OperationId Dispatcher::submit(Request&& request, Instant now) {
   const bool is_full = requests_.size() >= options_.max_requests_in_flight ||
@@ -76,7 +87,7 @@ OperationId Dispatcher::submit(Request&& request, Instant now) {
     return 0;
   }
   request.deadline = now + std::clamp(request.time, milliseconds(0), base::kLongestTime);
-  bytes_ += request.payload.size();
+  bytes_ += request.counted_bytes = request.payload.size();
   wake_by(std::min(request.deadline, now + kCheckInterval));
   if (request.type == MessageType::publish) publications_.insert(last_id_ + 1);
   route(requests_.emplace_hint(requests_.end(), ++last_id_, std::move(request)), now);
@@ -98,15 +109,21 @@ Link* Dispatcher::choose(Position at, Instant now) {
 void Dispatcher::route(Position at, Instant now) {
   Request& request = at->second;
   if (now < request.resend_at) return wake_by(request.resend_at);
+  if (request.may_write && now > request.deadline) return;  // `on_timer` is overdue, and will end it
   while (Link* const link = choose(at, now)) {
     if (request.payload.empty()) return end(at, {});
     ++request.attempt;
-    wire::overwrite_header(request.payload, {wire_number(at->first, request), server_deadline_ms(request, now)});
+    wire::RequestHeader header{wire_number(at->first, request), server_deadline_ms(request, now)};
+    const bool is_named =
+        request.may_write && link->takes_attempts && !request.is_primary_old && is_keyed_write(request);
+    if (is_named) header.attempt = {first_attempt_id_ + header.request, pool_.term_of(request.key)};
+    wire::overwrite_header(request.payload, header);
     const std::error_code error = pool_.send(*link, request.type, request.payload, now);
     if (error && link->state != Link::State::ready) continue;
     if (error) return end(at, error);
     if (request.affinity) *request.affinity = {link->peer.address, link->connection};
     request.link = link;
+    if (is_named) request.named = header.attempt;
     request.sent_at = now;
     request.is_recalled = false;
     ++link->in_flight;
@@ -121,12 +138,17 @@ void Dispatcher::reroute(Instant now) {
   for (auto next = requests_.begin(); next != requests_.end();) {
     const auto at = next++;
     Request& request = at->second;
-    if (request.link != nullptr && request.link->state == Link::State::ready) continue;
-    if (request.link != nullptr && request.may_write) {
+    const bool is_served = request.link != nullptr && request.link->state == Link::State::ready;
+    if (request.is_in_doubt()) {
+      if (request.named && (!is_served || pool_.term_of(request.key) > request.named.term)) ask_about(at);
+      next = std::next(at);
       // A node without a lease holds a write until its deadline. Once cancelled, the write can go elsewhere.
-      if (!pool_.is_member(*request.link) && now - request.sent_at >= kStuckWrite) recall(at, now);
+      if (!is_served && request.link != nullptr && !pool_.is_member(*request.link) &&
+          now - request.sent_at >= kStuckWrite)
+        recall(at, now);
       continue;
     }
+    if (is_served) continue;
     take_off_link(request);
     route(at, now);
   }
@@ -183,14 +205,75 @@ Dispatcher::Requests::node_type Dispatcher::on_reply(const Address& from, Frame 
   // Behind a load balancer, only a new connection leads to a better node.
   if (!link.is_node_ready && header->error_code() == Errc::not_applied)
     pool_.drain(link, {Errc::not_applied, "has no contact with a majority of the voters"}, now);
+  if (at->second.asks_about != 0) {
+    const auto reply = request::decode_reply<request::FindOutcome>(frame.payload);
+    const bool is_sound = type == MessageType::outcome_reply && reply && !header->error_code();
+    take_outcome(remove(at).mapped(), is_sound ? reply->result : request::Outcome{}, now);
+    return {};
+  }
+  if (header->error != 0 && at->second.named && on_failed_attempt(at, header->error_code(), now)) return {};
   return remove(at);
+}
+
+bool Dispatcher::on_failed_attempt(Position at, std::error_code error, Instant now) {
+  Request& write = at->second;
+  const bool is_fenced = error == Errc::not_applied && write.inquiry != Inquiry::none;
+  if (error != Errc::outcome_unknown && error != wire::kWrongTerm && error != Errc::incompatible && !is_fenced)
+    return false;
+  wake_by(now + kShortestCheckInterval);
+  if (error == Errc::outcome_unknown) {
+    lose_reply(at);
+    return true;
+  }
+  write.is_primary_old = error == Errc::incompatible;
+  if (error == wire::kWrongTerm) pool_.probe(*write.link, {}, now);
+  take_back(write);
+  return true;
+}
+
+void Dispatcher::ask_about(Position at) {
+  Request& write = at->second;
+  if (!write.named || write.inquiry != Inquiry::none) return;
+  write.inquiry = Inquiry::open;
+  Request question = make_request(request::FindOutcome{write.key, write.named}, {}, nullptr);
+  question.deadline = write.deadline;
+  question.named = write.named;
+  question.asks_about = at->first;
+  requests_.emplace_hint(requests_.end(), ++last_id_, std::move(question));
+}
+
+void Dispatcher::lose_reply(Position at) {
+  ask_about(at);
+  at->second.inquiry == Inquiry::open ? take_off_link(at->second) : end(at, Errc::outcome_unknown);
+}
+
+/// The write comes before its question in `requests_`, so a loop that is at the question may go on.
+void Dispatcher::take_outcome(const Request& question, const request::Outcome& outcome, Instant now) {
+  const auto at = requests_.find(question.asks_about);
+  if (at == requests_.end() || at->second.named != question.named) return;
+  Request& write = at->second;
+  write.inquiry = Inquiry::closed;
+  if (outcome.state == request::Outcome::State::applied) {
+    ended_.push_back({std::move(remove(at).mapped()), {}, outcome.reply()});
+  } else if (outcome.proves_absence(now - write.sent_at)) {
+    take_back(write);
+    wake_by(now);
+  } else if (write.link == nullptr) {
+    ended_.push_back({std::move(remove(at).mapped()), Errc::outcome_unknown});
+  }
+}
+
+void Dispatcher::take_back(Request& request) {
+  take_off_link(request);
+  if (request.may_write) request.named = {};
+  request.inquiry = Inquiry::none;
 }
 
 void Dispatcher::on_refusal(Position at, Instant now) {
   Link& link = *at->second.link;
   const bool was_ready = link.state == Link::State::ready;
   pool_.drain(link, {Errc::unreachable, "has ceased to serve"}, now);
-  take_off_link(at->second);
+  take_back(at->second);
   was_ready ? reroute(now) : route(at, now);
 }
 
@@ -206,7 +289,7 @@ void Dispatcher::abandon(Link& link, Status cause, bool may_have_written, Instan
   for (auto next = requests_.begin(); next != requests_.end();) {
     const auto at = next++;
     if (at->second.link != &link) continue;
-    may_have_written && at->second.may_write ? end(at, Errc::outcome_unknown) : take_off_link(at->second);
+    may_have_written && at->second.may_write ? lose_reply(at) : take_back(at->second);
   }
 }
 
@@ -217,7 +300,9 @@ void Dispatcher::on_timer(Instant now) {
   watch_links(now);
   for (auto next = requests_.begin(); next != requests_.end();) {
     const auto at = next++;
-    if (now >= end_of(at->second)) end(at, at->second.given_up(no_reply));
+    if (now < end_of(at->second)) continue;
+    if (at->second.may_write) recall(at, now);  // it may wait in the socket of a paused server
+    end(at, at->second.given_up(no_reply));
   }
   reroute(now);
   for (const auto& [id, request] : requests_)
@@ -270,11 +355,14 @@ void Dispatcher::take_off_link(Request& request) {
 
 Dispatcher::Requests::node_type Dispatcher::remove(Position at) {
   take_off_link(at->second);
-  bytes_ -= at->second.payload.size();
+  bytes_ -= at->second.counted_bytes;
   publications_.erase(at->first);
   return requests_.extract(at);
 }
 
-void Dispatcher::end(Position at, std::error_code error) { ended_.push_back({std::move(remove(at).mapped()), error}); }
+void Dispatcher::end(Position at, std::error_code error) {
+  if (at->second.asks_about != 0) return take_outcome(remove(at).mapped(), {}, {});
+  ended_.push_back({std::move(remove(at).mapped()), error});
+}
 
 }  // namespace dht::client

@@ -2,6 +2,7 @@
 // of it if the link fails or the deadline passes.
 //
 // A read may be sent any number of times. A write is sent again only if a server has said that it is not applied.
+// If a write gets no result, the dispatcher asks for its outcome (libdht/doc/internals/outcomes.md).
 //
 // Thread rule: none of its own. It reads no clock and calls no handler: the caller does that with `take_ended`.
 #pragma once
@@ -25,11 +26,16 @@ class Dispatcher {
   struct Ended {
     Request request;
     std::error_code error;
+    std::string reply{};  ///< if a question has found the result of a write
+
+    /// Calls the handler.
+    void answer();
   };
   static constexpr Instant kNever{Duration::max()};
 
   /// The arguments must outlive the dispatcher.
-  Dispatcher(const ClientOptions& options, ServerPool& pool) noexcept : options_(options), pool_(pool) {}
+  Dispatcher(const ClientOptions& options, ServerPool& pool, std::uint64_t random) noexcept
+      : options_(options), pool_(pool), first_attempt_id_(random) {}
 
   /// Returns zero if the request is refused.
   OperationId submit(Request&& request, Instant now);
@@ -57,6 +63,15 @@ class Dispatcher {
   /// The connection has ended. If `may_have_written` is false, its writes may be sent again.
   void abandon(Link& link, Status cause, bool may_have_written, Instant now);
   void on_refusal(Position at, Instant now);
+  /// Returns false if the error is for the caller.
+  bool on_failed_attempt(Position at, std::error_code error, Instant now);
+  /// Adds the question for the outcome of a write, unless it was asked. The next `reroute` sends it.
+  void ask_about(Position at);
+  /// For a write that gets no reply any more.
+  void lose_reply(Position at);
+  void take_outcome(const Request& question, const request::Outcome& outcome, Instant now);
+  /// For a request that is certainly not applied.
+  void take_back(Request& request);
   void watch_links(Instant now);
   void recall(Position at, Instant now);
   void take_off_link(Request& request);
@@ -66,6 +81,7 @@ class Dispatcher {
 
   const ClientOptions& options_;
   ServerPool& pool_;
+  const std::uint64_t first_attempt_id_;
   Requests requests_;
   /// To keep their order, each follows the one before it on its link, or waits until that one has ended.
   std::set<OperationId> publications_;

@@ -47,17 +47,22 @@ struct Request {
 
   // The dispatcher sets these members.
   Instant deadline{};
+  std::size_t counted_bytes = 0;
   Link* link = nullptr;  ///< null while the request is not in flight
   Instant sent_at{};
   Instant resend_at{Duration::min()};  ///< the next attempt is not earlier
   std::uint16_t attempt = 0;
   std::uint8_t silence_timeouts = 0;  ///< how often a read was taken from a server that did not answer
   bool is_recalled = false;           ///< the server was asked to cancel this attempt
+  wire::WriteAttempt named{};         ///< of a write that may have been applied, if a server can tell its outcome
+  request::Inquiry inquiry = request::Inquiry::none;
+  bool is_primary_old = false;  ///< a relay could not pass the attempt on
+  OperationId asks_about = 0;   ///< for the dispatcher's own question: the write in doubt, with its attempt in `named`
 
+  /// True for a write that may have been applied.
+  bool is_in_doubt() const noexcept { return may_write && (link != nullptr || named); }
   /// The error for a request that ends without a reply.
-  std::error_code given_up(std::error_code certain) const {
-    return may_write && link != nullptr ? Errc::outcome_unknown : certain;
-  }
+  std::error_code given_up(std::error_code certain) const { return is_in_doubt() ? Errc::outcome_unknown : certain; }
   void fail(std::error_code error);
   /// Calls the handler with the result in `reply`.
   void complete(Frame reply);
@@ -67,11 +72,13 @@ struct Request {
 template <typename Kind>
 Request make_request(const Kind& kind, std::chrono::milliseconds time, request::Handler<Kind> handler) {
   const request::Facts facts = kind.facts();
+  const bool may_write = facts.effect == request::Effect::writes;
+  const wire::WriteAttempt room{.term = may_write ? 1U : 0U};  // so that the real one needs no new payload
   return {.type = Kind::kTraits.type,
-          .payload = request::encode_request({}, kind),
+          .payload = request::encode_request({.attempt = room}, kind),
           .key = std::string(facts.key),
           .time = time,
-          .may_write = facts.effect == request::Effect::writes,
+          .may_write = may_write,
           .waits_for_change = facts.waits_for_change,
           .handler = HandlerOf<Kind>{std::move(handler)}};
 }

@@ -49,10 +49,14 @@ ServerPool::ServerPool(const ClientOptions& options, Transport& transport, const
 
 // Choosing and sending.
 
+PartitionId ServerPool::partition_of(std::string_view key) const noexcept {
+  const auto partitions = static_cast<std::uint32_t>(routes_.primaries.size());
+  return partitioner_.partition_of(key, partitions) % partitions;
+}
+
 Link* ServerPool::choose(std::string_view key, Instant now) {
   if (!key.empty() && !routes_.primaries.empty()) {
-    const auto partitions = static_cast<std::uint32_t>(routes_.primaries.size());
-    const std::uint32_t primary = routes_.primaries[partitioner_.partition_of(key, partitions) % partitions];
+    const std::uint32_t primary = routes_.primaries[partition_of(key)];
     Link* const direct = primary == wire::Routes::kNoPrimary ? nullptr : by_member_[primary];
     if (direct != nullptr && direct->state == State::ready) return direct;
     if (direct != nullptr) open(*direct, now);
@@ -202,6 +206,7 @@ void ServerPool::on_routes(Link& link, std::string_view payload, Instant now) {
   if (link.state == State::draining || reply->header.request != link.probe) return;
   link.probe = 0;
   link.node = reply->node;
+  link.takes_attempts = reply->takes_attempts;
   link.has_other_cluster = reply->state <= wire::ServerState::not_ready && cluster_ && reply->table != cluster_;
   if (Status refusal = judge(*reply)) return drain(link, std::move(refusal), now);
   if (!cluster_) {
@@ -228,6 +233,7 @@ void ServerPool::adopt(wire::Routes routes, Instant now) {
   std::erase_if(former_members, [this](const Link* link) { return !is_member(*link); });
   routes_ = std::move(routes);
   if (routes_.partitioner != partitioner_.name()) routes_.primaries.clear();
+  has_terms_ = !routes_.primaries.empty() && std::ranges::any_of(routes_.terms, [](Epoch term) { return term != 0; });
   std::map<Address, Link> kept;
   for (const wire::Routes::Member& member : routes_.members) {
     if (!options_.use_advertised_addresses) break;
@@ -279,6 +285,7 @@ void ServerPool::consider_new_cluster() {
   former_cluster_ = std::exchange(cluster_, {});
   revision_ = 0;
   routes_ = {};
+  has_terms_ = false;
   index_links();
 }
 

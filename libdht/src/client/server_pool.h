@@ -52,6 +52,8 @@ class ServerPool {
   void drain(Link& link, Status cause, Instant now);
 
   Revision revision() const noexcept { return revision_; }
+  /// The primary term of the key's partition by the present routes. Zero if an attempt would be of no use.
+  Epoch term_of(std::string_view key) const noexcept { return has_terms_ ? routes_.terms[partition_of(key)] : 0; }
   /// The earliest time at which `choose` can open a further link.
   Instant next_attempt(Instant now) const;
   /// True if the node of this link serves by the present routes.
@@ -65,6 +67,7 @@ class ServerPool {
   bool take_cluster_change() noexcept { return std::exchange(has_new_cluster_, false); }
 
  private:
+  PartitionId partition_of(std::string_view key) const noexcept;
   void open(Link& link, Instant now);
   void open_next(Instant now);
   void ask_for_routes(Link& link, Instant now);
@@ -88,6 +91,7 @@ class ServerPool {
   bool has_new_cluster_ = false;
   Revision revision_ = 0;
   wire::Routes routes_;
+  bool has_terms_ = false;
 
   // Made from the members above by `index_links`.
   std::vector<Link*> ready_;      ///< links to members come first

@@ -23,6 +23,18 @@ std::size_t extra_bytes(const typename Kind::Result& result) {
   return full.size() - empty.size();
 }
 
+OperationId start_on(RequestHost& host, const auto& kind, std::chrono::milliseconds deadline, auto done) {
+  return kind.start(host.table(), deadline, std::move(done));
+}
+
+OperationId start_on(RequestHost& host, const request::FindOutcome& question, std::chrono::milliseconds deadline,
+                     auto done) {
+  if (auto* const finder = host.outcome_finder(question.key))
+    return finder->find_outcome(question, deadline, std::move(done));
+  done(Errc::access_denied, request::Outcome{});
+  return 0;
+}
+
 bool waits_for_change(Label label) { return label == Label::wait || label == Label::watch || label == Label::receive; }
 
 }  // namespace
@@ -111,7 +123,7 @@ void RequestServer::begin(const wire::RequestHeader& header, Kind& kind, std::si
   std::chrono::milliseconds deadline(header.deadline_ms);
   if (may_wait) deadline = std::min(deadline, wire::kLongestClientWait);
   start<Kind>(header.request, std::move(open), facts.label, facts.key,
-              [&](auto done) { return kind.start(host_.table(), deadline, std::move(done)); });
+              [&](auto done) { return start_on(host_, kind, deadline, std::move(done)); });
 }
 
 bool RequestServer::has_room_for_messages() const noexcept { return output_.size() + woken_bytes_ < kMostWokenBytes; }
@@ -215,7 +227,8 @@ void RequestServer::stop() {
 
 void RequestServer::answer_routes(const wire::RoutesRequest& request) {
   if (greeting_ == 0) greeting_ = request.header.request;
-  wire::RoutesReply message{.header = {request.header.request}, .state = wire::ServerState::stopping};
+  wire::RoutesReply message{
+      .header = {request.header.request}, .state = wire::ServerState::stopping, .takes_attempts = true};
   if (!is_stopped_) {
     const ClusterMapPtr map = host_.map();
     message.state = host_.state();

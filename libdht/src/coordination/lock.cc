@@ -20,6 +20,7 @@ namespace {
 using std::chrono::milliseconds;
 
 constexpr milliseconds kShortestLockTtl{100};
+constexpr milliseconds kReleasePause{250};
 /// A table that loses the reply to each write would otherwise keep `try_acquire` in its loop for ever.
 constexpr int kMostUnknownOutcomes = 3;
 
@@ -73,12 +74,42 @@ class Lock::Holder final : public base::TableUser, public std::enable_shared_fro
     if (used == nullptr) return;
     std::error_code error = Errc::would_deadlock;
     if (may_block) used->erase(key_, erase_options(), error);
-    if (error == Errc::would_deadlock) used->erase(key_, erase_options(), [](std::error_code, WriteResult) {});
+    error == Errc::would_deadlock ? erase_in_background() : on_erased(error);
+  }
+
+  void erase_in_background() {
+    const std::lock_guard lock(mutex_);
+    erasure_.reset();
+    Table* const used = table();
+    if (used == nullptr) return;
+    used->erase(key_, erase_options(),
+                [self = shared_from_this()](std::error_code error, WriteResult) { self->on_erased(error); });
+  }
+
+  /// Repeats an erase that may succeed later, for as long as the entry could live.
+  void on_erased(std::error_code error) {
+    const bool may_pass = error == Errc::not_applied || error == Errc::outcome_unknown || error == Errc::unreachable ||
+                          error == Errc::overloaded || error == Errc::no_cluster;
+    const std::lock_guard lock(mutex_);
+    if (!may_pass || table() == nullptr || !has_clock_) return;
+    if (!erase_until_) erase_until_ = clock_->now() + options_.ttl;
+    if (clock_->now() >= *erase_until_) return;
+    erasure_ = clock_->call_later(kReleasePause, [self = shared_from_this()] { self->erase_in_background(); });
   }
 
   void end() noexcept {
     release(may_block_);
-    // The last owner of the holder may be a task on this thread, which could not end its own thread.
+    end_own_clock();
+  }
+
+  /// The last owner of the holder may be a task on the clock's thread, which could not end its own thread.
+  void end_own_clock() noexcept {
+    if (!own_clock_) return;
+    {
+      const std::lock_guard lock(mutex_);
+      has_clock_ = false;
+      erasure_.reset();
+    }
     own_clock_.reset();
   }
 
@@ -129,6 +160,7 @@ class Lock::Holder final : public base::TableUser, public std::enable_shared_fro
 
   void on_table_end() noexcept override {
     const std::lock_guard lock(mutex_);
+    erasure_.reset();
     if (is_active_) lose();
   }
 
@@ -152,6 +184,9 @@ class Lock::Holder final : public base::TableUser, public std::enable_shared_fro
   bool may_have_entry_ = false;
   std::unique_ptr<Scheduler::Timer> renewal_;
   std::unique_ptr<Scheduler::Timer> expiry_;
+  bool has_clock_ = true;
+  std::optional<Instant> erase_until_;
+  std::unique_ptr<Scheduler::Timer> erasure_;
 };
 
 /// The requests that lead to a lock, one at a time.
@@ -235,8 +270,8 @@ class Lock::Acquisition final : public std::enable_shared_from_this<Acquisition>
 
   /// Erases an entry that a write with an unknown outcome may have left, so that others need not wait for its expiry.
   void fail(std::error_code error) {
-    if (Table* const table = holder_->table(); table != nullptr && unknown_outcomes_ > 0)
-      table->erase(holder_->key(), holder_->erase_options(), [](std::error_code, WriteResult) {});
+    holder_->end_own_clock();
+    if (unknown_outcomes_ > 0) holder_->erase_in_background();
     base::HandlerScope::give([self = shared_from_this(), error] { self->handler_(error, std::nullopt); });
   }
 
@@ -311,7 +346,8 @@ void Lock::request_release(const std::stop_token& stop, Function<void(std::error
   if (table == nullptr) return base::HandlerScope::give([handler = std::move(handler)]() mutable { handler({}); });
   detail::start_cancellable(
       *table, stop,
-      [handler = std::move(handler)](std::error_code error, WriteResult /*erased*/) mutable {
+      [holder, handler = std::move(handler)](std::error_code error, WriteResult /*erased*/) mutable {
+        holder->on_erased(error);
         handler(error == Errc::precondition_failed ? std::error_code() : error);
       },
       [&](WriteHandler done) { return table->erase(holder->key(), holder->erase_options(), std::move(done)); });

@@ -17,6 +17,7 @@
 #include "base/accounting/time_slice.h"
 #include "base/assert.h"
 #include "base/fork_guard.h"
+#include "net/clock.h"
 #include "net/loop_watch.h"
 
 namespace dht {
@@ -24,19 +25,6 @@ namespace {
 
 /// The most tasks that run before the io_context can run its other handlers.
 constexpr int kBatch = 64;
-
-// Leases need a clock that runs while the machine sleeps.
-#if defined(__APPLE__)
-constexpr clockid_t kClock = CLOCK_MONOTONIC_RAW;  // mach_continuous_time; CLOCK_MONOTONIC derives from the wall clock
-#else
-constexpr clockid_t kClock = CLOCK_BOOTTIME;
-#endif
-
-Instant read_clock() {
-  timespec time{};
-  DHT_ASSERT(clock_gettime(kClock, &time) == 0);
-  return {std::chrono::seconds(time.tv_sec) + std::chrono::nanoseconds(time.tv_nsec)};
-}
 
 }  // namespace
 
@@ -127,7 +115,7 @@ class AsioScheduler::Core : public std::enable_shared_from_this<Core> {
     const Instant next = alarms_.begin()->first;
     if (armed_for_ && *armed_for_ <= next) return;
     armed_for_ = next;
-    timer_->expires_after(std::max(next - read_clock(), Duration::zero()));
+    timer_->expires_after(std::max(next - net::read_clock(), Duration::zero()));
     timer_->async_wait([self = shared_from_this()](std::error_code error) {
       if (!error) self->on_timer();
     });
@@ -138,7 +126,7 @@ class AsioScheduler::Core : public std::enable_shared_from_this<Core> {
     std::lock_guard lock(mutex_);
     if (stopped_) return;
     armed_for_.reset();
-    const Instant now = read_clock();
+    const Instant now = net::read_clock();
     while (!alarms_.empty() && alarms_.begin()->first <= now) {
       auto alarm = alarms_.begin()->second;
       alarms_.erase(*std::exchange(alarm->place, std::nullopt));
@@ -211,7 +199,7 @@ class AsioTimer final : public Scheduler::Timer {
 AsioScheduler::AsioScheduler(asio::io_context& loop) : core_(std::make_shared<Core>(loop)) {}
 AsioScheduler::~AsioScheduler() { core_->is_inherited() ? base::abandon(core_) : core_->stop(); }
 
-Instant AsioScheduler::now() const { return read_clock(); }
+Instant AsioScheduler::now() const { return net::read_clock(); }
 
 std::uint64_t AsioScheduler::wall_ms() const {
   using std::chrono::milliseconds;
@@ -222,7 +210,7 @@ std::uint64_t AsioScheduler::wall_ms() const {
 void AsioScheduler::post(Function<void()> task) { core_->post(std::move(task)); }
 
 std::unique_ptr<Scheduler::Timer> AsioScheduler::call_later(Duration delay, Function<void()> task) {
-  return std::make_unique<AsioTimer<Core>>(core_, core_->add_alarm(read_clock() + delay, std::move(task)));
+  return std::make_unique<AsioTimer<Core>>(core_, core_->add_alarm(net::read_clock() + delay, std::move(task)));
 }
 
 bool AsioScheduler::runs_on_this_thread() const noexcept { return core_->runs_on_this_thread(); }

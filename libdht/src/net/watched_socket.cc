@@ -5,6 +5,7 @@
 #include <utility>
 
 #include <asio/error.hpp>
+#include <sys/ioctl.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -64,6 +65,11 @@ std::size_t WatchedSocket::read_some(std::span<char> into, std::error_code& erro
 bool WatchedSocket::has_input() const noexcept {
   char byte = 0;
   return uninterrupted([&] { return ::recv(handle_, &byte, 1, MSG_PEEK | MSG_DONTWAIT); }) > 0;
+}
+
+std::size_t WatchedSocket::unread_bytes() const noexcept {
+  int bytes = 0;
+  return ::ioctl(handle_, FIONREAD, &bytes) == 0 ? static_cast<std::size_t>(bytes) : 0;
 }
 
 std::size_t WatchedSocket::write_some(std::string_view bytes, std::error_code& error) noexcept {

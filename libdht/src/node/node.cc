@@ -213,6 +213,8 @@ OperationId Node::do_read_changes(const ChangeQuery& query, ChangePageHandler ha
 
 detail::Inspection& Node::inspection() noexcept { return impl_->inspection(); }
 
+detail::OutcomeFinder& Node::outcome_finder() noexcept { return *impl_; }
+
 std::shared_ptr<pubsub::Broker> Node::do_broker() {
   return impl_->is_inherited() ? pubsub::stopped_broker() : impl_->broker();
 }

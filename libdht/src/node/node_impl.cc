@@ -169,10 +169,26 @@ void Node::Impl::stop() {
 
 Node::Impl::SessionPtr Node::Impl::make_session(ClusterMapPtr map) {
   return std::make_shared<node::ClusterSession>(
-      node::SessionParts{id_, *this, strand_, data_lanes_, *parts_.storage, drops_, *parts_.partitioner, *membership_,
-                         operations_, admission_, memory_, *request_memory_, metrics_, options_.log, view_,
-                         options_.index_prefixes, watch_budgets().journal_bytes, options_.max_value_bytes,
-                         &inspection_.large_values},
+      node::SessionParts{id_,
+                         *this,
+                         strand_,
+                         data_lanes_,
+                         *parts_.storage,
+                         drops_,
+                         *parts_.partitioner,
+                         *membership_,
+                         operations_,
+                         admission_,
+                         memory_,
+                         *request_memory_,
+                         metrics_,
+                         options_.log,
+                         view_,
+                         options_.index_prefixes,
+                         watch_budgets().journal_bytes,
+                         options_.max_value_bytes,
+                         &inspection_.large_values,
+                         base::write_record_budget(options_.write_record_bytes, options_.max_memory_bytes)},
       std::move(map));
 }
 

@@ -47,7 +47,10 @@ namespace dht {
 
 using node::kLongestTime;
 
-class Node::Impl final : private MembershipCallbacks, private TransportReceiver, private node::SessionHost {
+class Node::Impl final : public detail::OutcomeFinder,
+                         private MembershipCallbacks,
+                         private TransportReceiver,
+                         private node::SessionHost {
  public:
   Impl(NodeOptions options, NodeParts parts);
   /// Fails all operations. When `stop` returns, no other thread calls this object. Call it before the destructor.
@@ -61,6 +64,8 @@ class Node::Impl final : private MembershipCallbacks, private TransportReceiver,
   OperationId write(const WriteRequest& request, const WriteOptions& options, WriteHandler& handler);
   OperationId transact(std::span<const TransactionStep> steps, const TransactionOptions& options,
                        TransactionHandler handler);
+  OperationId find_outcome(const request::FindOutcome& question, std::chrono::milliseconds deadline,
+                           request::Handler<request::FindOutcome> handler) override;
   OperationId list(TableCursor from, const ListOptions& options, TablePageHandler handler);
   OperationId read_changes(const ChangeQuery& query, ChangePageHandler handler);
   void find_cut(CutHandler handler) { node::find_cut(watch_parts_, std::move(handler)); }
@@ -135,6 +140,7 @@ class Node::Impl final : private MembershipCallbacks, private TransportReceiver,
 
   // node::SessionHost
   void route_in_current_session(OperationId id) override { current()->requests().route(id); }
+  void route_in(ClusterId cluster, OperationId id) override { session_in(cluster)->requests().route(id); }
   void run_edit_fallback(OperationId id) override { edit_fallback_.run(id); }
   void wake_housekeeping() override;
   void wake_eviction() override;

@@ -45,8 +45,8 @@ OperationId Node::Impl::write(const WriteRequest& request, const WriteOptions& o
   std::error_code error = check_node(check_key(request.key));
   if (!error && request.value.size() > options_.max_value_bytes) error = Errc::too_large;
   if (!error && !options.ttl.is_valid()) error = Errc::invalid_argument;
-  return current()->requests().submit(request::Write{request, options.precondition, options.ttl}, options.deadline,
-                                      handler, error);
+  return current()->requests().submit(request::Write{request, options.precondition, options.ttl, options.attempt},
+                                      options.deadline, handler, error);
 }
 
 std::error_code Node::Impl::check_transaction(std::span<const TransactionStep> steps) const {
@@ -65,7 +65,18 @@ std::error_code Node::Impl::check_transaction(std::span<const TransactionStep> s
 OperationId Node::Impl::transact(std::span<const TransactionStep> steps, const TransactionOptions& options,
                                  TransactionHandler handler) {
   const std::error_code error = check_node(check_transaction(steps));
-  return current()->requests().submit(request::Transact{steps}, options.deadline, handler, error);
+  return current()->requests().submit(request::Transact{steps, {}, options.attempt}, options.deadline, handler, error);
+}
+
+OperationId Node::Impl::find_outcome(const request::FindOutcome& question, std::chrono::milliseconds deadline,
+                                     request::Handler<request::FindOutcome> handler) {
+  const base::HandlerScope scope;
+  if (const std::error_code error = check_node(check_key(question.key))) return base::refuse(error, std::move(handler));
+  const OperationId id = operations_.next_id();
+  // No limit counts the questions of a client that has gone, so they must not wait for as long as it likes.
+  const Instant end = strand_.now() + std::min<Duration>(deadline, 2 * replica::kRecordRetention);
+  current()->requests().begin(node::make_operation(question, std::move(handler), id, end));
+  return id;
 }
 
 bool Node::Impl::start_admitted(OperationId id, node::Admission::Ticket ticket, Instant waited_since) {
@@ -82,7 +93,7 @@ bool Node::Impl::start_admitted(OperationId id, node::Admission::Ticket ticket, 
   if (is_late) {
     if (const node::OperationPtr late = operations_.take(id)) late->fail(Errc::overloaded);
   } else if (is_under_way) {
-    session_in(cluster)->requests().route(id);
+    route_in(cluster, id);
   }
   return is_under_way && !is_late;
 }
@@ -133,6 +144,7 @@ void Node::Impl::cancel(OperationId id) {
 void Node::Impl::run_housekeeping() {
   const Instant now = strand_.now();
   for (const node::OperationPtr& operation : operations_.take_expired(now)) {
+    if (operation->is_forwarded_write() && !operation->is_relayed) ++metrics_.writes_in_doubt.unknown;
     operation->fail(operation->given_up(Errc::not_applied));
   }
   const SessionPtr session = current();

@@ -28,7 +28,7 @@ wire::Changes select(const wire::Changes& changes, const auto& is_wanted) {
 
 std::size_t bytes_of(const wire::JournalRecord& record) noexcept {
   constexpr std::size_t kOverheadBytes = 96;
-  return kOverheadBytes + record.changes.encoded().size();
+  return kOverheadBytes + record.changes.encoded().size() + record.changes.record().value_or("").size();
 }
 
 bool has_key_with(std::string_view prefix, const wire::Changes& changes) noexcept {

@@ -26,6 +26,7 @@ dht_replica_sources = files(
   'replication_log.cc',
   'storage_calls.cc',
   'stored_replica_state.cc',
+  'write_records.cc',
 )
 dht_replica_lib = static_library('dht_replica', dht_replica_sources, cpp_args: more_inlined,
   include_directories: [dht_include, dht_src], dependencies: [fmt_dep])

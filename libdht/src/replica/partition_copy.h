@@ -24,6 +24,7 @@
 #include "replica/scan_meter.h"
 #include "replica/storage_calls.h"
 #include "replica/stored_replica_state.h"
+#include "replica/write_records.h"
 
 namespace dht::replica {
 
@@ -46,6 +47,7 @@ struct ReplicaOptions {
   IndexContext* indexes = nullptr;                      ///< null if no prefix is indexed
   ScanMeter* scan_meter = nullptr;
   base::LargeValues* large_values = nullptr;
+  RecordBudget* record_budget = nullptr;
 
   /// Call this for each value that a client reads or writes.
   void note_value(std::string_view key, std::string_view value) const {
@@ -122,6 +124,7 @@ struct PartitionCopy {
 
   // These outlast the terms of a primary.
   Journal journal{options.journal_budget, options.scan_seed};
+  WriteRecords records{options.record_budget};
   Seq committed = 0;
   ScanCursor next_to_evict = 0;
   /// A primary notes the key of each change that it numbers, whatever its cause, in `ReplicaActions::written_keys`. A

@@ -36,8 +36,12 @@ void Replica::serve(const PartitionRecord& record, ReplicaActions& effects, cons
   copy_.journal.advance(time);
   copy_.stream = {.partition = copy_.partition, .term = record.primary_term};
   // A new floor means that the leader or an operator has accepted the loss.
-  if (record.floor > last_version()) copy_.is_suspect = false;
-  if (record.floor > last_version() && record.backups.empty()) copy_.pending_check = PendingCheck::none;
+  if (record.floor > last_version()) {
+    copy_.is_suspect = false;
+    if (record.backups.empty()) copy_.pending_check = PendingCheck::none;
+    copy_.records.clear();
+  }
+  copy_.records.renew();
   become_primary(record, effects).take_over(record);
   if (copy_.is_suspect || copy_.pending_check == PendingCheck::restored) primary_->stop_alone(effects);
   if (follower_) follower_->leave_stream();
@@ -59,6 +63,7 @@ void Replica::begin_empty_backup(const PartitionRecord& record, ReplicaActions& 
 void Replica::back_up(const PartitionRecord& record, bool is_primary_down, ReplicaActions& effects) {
   depose(effects);
   copy_.role = Role::backup;
+  if (record.floor > last_version()) copy_.records.clear();
   copy_.epoch = record.epoch;
   if (is_primary_down && !follower_->is_sealed()) follower_->seal(record.primary_term, effects);
 }

@@ -16,7 +16,11 @@ struct GroupPoll {
 
   wire::GroupPoll query{};
 
-  static Facts facts() { return Poll::facts(); }
+  static Facts facts() {
+    Facts facts = Poll::facts();
+    facts.protocol = wire::kGroupPollProtocol;
+    return facts;
+  }
 
   void put(auto& out) const {
     out.put(query.group);

@@ -6,6 +6,7 @@
 //   put_result, read_result  the bytes of the reply after its header
 //   for_each_view            if it borrows bytes: lets a waiting request replace them by copies
 //   last_field               optional: a view that nodes send without a copy if it is large
+//   attempt                  if it may write: `RequestHeader::attempt`
 //   touched_bytes            optional: what a result has cost, if the request does not tell that
 //   fits                     optional: lets a client refuse a result that does not match the request
 //   run                      for PeerKinds: runs it on a node::Primary. It returns the outcome, or takes the handler
@@ -49,14 +50,14 @@ enum class Effect : std::uint8_t {
 };
 
 /// Names a client's request in the server's metrics.
-enum class Label : std::uint8_t { get, wait, put, erase, transact, list, watch, publish, subscribe, receive };
+enum class Label : std::uint8_t { get, wait, put, erase, transact, list, watch, publish, subscribe, receive, outcome };
 
 struct Facts {
   Effect effect = Effect::reads;
   Label label{};
   std::string_view key{};  ///< selects the primary; empty if the sender names the partition
   bool waits_for_change = false;
-  std::uint16_t protocol = 0;  ///< only for Transact: the version that its primary needs. See node/edit_fallback.h
+  std::uint16_t protocol = 0;  ///< the version that its primary needs. For a Transact see node/edit_fallback.h
 };
 
 template <typename Kind>
@@ -101,7 +102,9 @@ wire::EncodedMessage encode_reply(const wire::ReplyHeader& header, const typenam
 template <typename Kind>
 std::optional<Request<Kind>> decode_request(std::string_view bytes) {
   FixedReader in(bytes);
-  return wire::checked(Request<Kind>{wire::get_request_header(in), Kind::read(in)}, in);
+  Request<Kind> request{wire::get_request_header(in), Kind::read(in)};
+  if constexpr (requires { request.body.attempt; }) request.body.attempt = request.header.attempt;
+  return wire::checked(std::move(request), in);
 }
 
 template <typename Kind>

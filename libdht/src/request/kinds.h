@@ -5,6 +5,7 @@
 #include <type_traits>
 #include <variant>
 
+#include "request/find_outcome.h"
 #include "request/get.h"
 #include "request/group_poll.h"
 #include "request/hold.h"
@@ -30,9 +31,9 @@ struct KindList {
 };
 
 /// Between nodes.
-using PeerKinds = KindList<Get, Write, Transact, ListPartition, Merge, DropCopies, Poll, Hold, GroupPoll>;
+using PeerKinds = KindList<Get, Write, Transact, ListPartition, Merge, DropCopies, Poll, Hold, GroupPoll, FindOutcome>;
 /// From a dht::Client to a server.
-using ClientKinds = KindList<Get, Write, Transact, ListTable, ReadChanges>;
+using ClientKinds = KindList<Get, Write, Transact, ListTable, ReadChanges, FindOutcome>;
 
 /// A client's request to the broker. It has one of four types, and the bodies of pubsub/frames.h.
 struct BrokerCall {

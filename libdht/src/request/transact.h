@@ -22,6 +22,7 @@ struct Transact {
 
   std::span<const TransactionStep> borrowed{};  ///< unused if `owned` has the steps
   std::vector<TransactionStep> owned{};
+  wire::WriteAttempt attempt{};
 
   std::span<const TransactionStep> steps() const noexcept { return owned.empty() ? borrowed : owned; }
   Facts facts() const {
@@ -115,9 +116,11 @@ struct Transact {
     return std::max(all.touched_bytes, base::value_bytes_in(all));
   }
 
-  auto run(auto& primary, Duration /*wait*/, TransactionHandler& handler) { return primary.transact(steps(), handler); }
+  auto run(auto& primary, Duration /*wait*/, TransactionHandler& handler) {
+    return primary.transact(steps(), attempt, handler);
+  }
   OperationId start(Table& table, std::chrono::milliseconds deadline, TransactionHandler handler) const {
-    return table.transact(steps(), {deadline}, std::move(handler));
+    return table.transact(steps(), {deadline, attempt}, std::move(handler));
   }
 };
 

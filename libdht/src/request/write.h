@@ -12,6 +12,7 @@ struct Write {
   WriteRequest request{};
   Precondition precondition{};  ///< not of the kind `value`: a transaction has such conditions
   Ttl ttl{};
+  wire::WriteAttempt attempt{};
 
   Facts facts() const {
     return {Effect::writes, request.kind == WriteRequest::Kind::put ? Label::put : Label::erase, request.key};
@@ -51,10 +52,10 @@ struct Write {
   }
 
   auto run(auto& primary, Duration /*wait*/, WriteHandler& handler) {
-    return primary.write(request, {.precondition = precondition, .ttl = ttl}, handler);
+    return primary.write(request, {.precondition = precondition, .ttl = ttl, .attempt = attempt}, handler);
   }
   OperationId start(Table& table, std::chrono::milliseconds deadline, WriteHandler handler) const {
-    return table.write(request, {deadline, precondition, ttl}, std::move(handler));
+    return table.write(request, {deadline, precondition, ttl, attempt}, std::move(handler));
   }
 };
 

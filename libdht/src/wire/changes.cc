@@ -27,23 +27,19 @@ std::vector<StorageChange> views_of(const std::vector<Change>& changes) {
 
 }  // namespace
 
-/// The head of a block of memory. The encoded changes follow directly after it.
-struct Changes::Block {
-  std::atomic<std::uint32_t> owners{1};
-  std::uint32_t count;
-  std::size_t size;
-
-  char* bytes() noexcept { return reinterpret_cast<char*>(this + 1); }
-};
-
-Changes::Block* Changes::make_block(std::size_t count, std::size_t bytes) {
-  void* const memory = ::operator new(sizeof(Block) + bytes);
-  return ::new (memory) Block{.count = static_cast<std::uint32_t>(count), .size = bytes};
+Changes::Block* Changes::make_block(std::size_t count, std::size_t bytes, const WriteRecord& record) {
+  const std::size_t record_bytes = record ? record->size() : 0;
+  auto* const block = ::new (::operator new(sizeof(Block) + bytes + record_bytes))
+      Block{.count = static_cast<std::uint32_t>(count),
+            .size = static_cast<std::uint32_t>(bytes),
+            .record_size = record ? static_cast<std::uint32_t>(record_bytes) : Block::kLost};
+  if (record_bytes != 0) std::memcpy(block->bytes() + bytes, record->data(), record_bytes);
+  return block;
 }
 
-Changes::Changes(std::span<const StorageChange> changes) {
+Changes::Changes(std::span<const StorageChange> changes, std::string_view record) {
   if (changes.empty()) return;
-  block_ = make_block(changes.size(), encoded_size(changes));
+  block_ = make_block(changes.size(), encoded_size(changes), record);
   FixedWriter out(block_->bytes(), block_->size);
   out.put(block_->count);
   for (const StorageChange& change : changes)
@@ -63,13 +59,13 @@ void Changes::release() noexcept {
   ::operator delete(block_);
 }
 
-Changes Changes::read(FixedReader& in) {
+Changes Changes::read(FixedReader& in, const WriteRecord& record) {
   const std::string_view before = in.rest();
   const std::uint32_t count = get_change_count(in);
   for (std::uint32_t i = 0; i < count && in.ok(); ++i)
     get_change(in);
   if (count == 0 || !in.ok()) return {};
-  Block* const block = make_block(count, before.size() - in.left());
+  Block* const block = make_block(count, before.size() - in.left(), record);
   std::memcpy(block->bytes(), before.data(), block->size);
   return Changes(block);
 }

@@ -4,10 +4,12 @@
 // Thread rule: immutable; copies may be used on different threads.
 #pragma once
 
+#include <atomic>
 #include <cstddef>
 #include <cstdint>
 #include <initializer_list>
 #include <iterator>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -40,10 +42,14 @@ inline Change owned(const StorageChange& change) {
           change.version, change.copy_of,          change.expires_at_ms};
 }
 
+/// The id and the result of the write that has made a change (replica/write_records.h). Empty if the change never had
+/// a record, and nullopt if a record may have been lost.
+using WriteRecord = std::optional<std::string_view>;
+
 class Changes {
  public:
   Changes() noexcept = default;
-  explicit Changes(std::span<const StorageChange> changes);
+  explicit Changes(std::span<const StorageChange> changes, std::string_view record = {});
   Changes(const std::vector<Change>& changes);
   Changes(std::initializer_list<Change> changes) : Changes(std::vector<Change>(changes)) {}
   Changes(const Changes& other) noexcept;
@@ -57,7 +63,7 @@ class Changes {
   }
 
   /// Reads the bytes of `encoded()`. If they are malformed, the reader fails and the result is empty.
-  static Changes read(FixedReader& in);
+  static Changes read(FixedReader& in, const WriteRecord& record = std::nullopt);
 
   /// A hint: the list will soon be used or dropped. Loads its first bytes into the processor's cache.
   void fetch_ahead() const noexcept { __builtin_prefetch(block_, 1); }
@@ -65,6 +71,12 @@ class Changes {
   std::size_t size() const noexcept;
   /// Returns the bytes that are sent: the number of changes, then each change.
   std::string_view encoded() const noexcept;
+  /// Not a part of `encoded()`, but in the same block of memory.
+  WriteRecord record() const noexcept {
+    if (block_ == nullptr) return std::string_view();
+    if (block_->record_size == Block::kLost) return std::nullopt;
+    return std::string_view(block_->bytes() + block_->size, block_->record_size);
+  }
   bool operator==(const Changes& other) const noexcept { return encoded() == other.encoded(); }
 
   /// Reads the changes one after the other. Each StorageChange is a view of this list's bytes.
@@ -99,8 +111,19 @@ class Changes {
   StorageChange front() const noexcept { return *begin(); }
 
  private:
-  struct Block;
-  static Block* make_block(std::size_t count, std::size_t bytes);
+  /// The head of a block of memory. The encoded changes and the record follow directly after it.
+  struct Block {
+    static constexpr std::uint32_t kLost = UINT32_MAX;
+
+    std::atomic<std::uint32_t> owners{1};
+    std::uint32_t count;
+    std::uint32_t size;
+    std::uint32_t record_size;
+
+    char* bytes() noexcept { return reinterpret_cast<char*>(this + 1); }
+  };
+
+  static Block* make_block(std::size_t count, std::size_t bytes, const WriteRecord& record);
   explicit Changes(Block* block) noexcept : block_(block) {}
   void release() noexcept;
 

@@ -88,6 +88,11 @@ std::string encode(const RoutesReply& message) {
     out.put(message.table.value);
     out.put(static_cast<std::uint8_t>(message.routes.has_value()));
     if (message.routes) put(out, *message.routes);
+    if (!message.takes_attempts) return;
+    out.put(kOutcomeProtocol);
+    if (!message.routes) return;
+    for (const Epoch term : message.routes->terms)
+      out.put(term);
   });
 }
 
@@ -105,6 +110,9 @@ std::optional<RoutesReply> decode_routes_reply(std::string_view bytes) {
   message.node.value = in.get<std::uint64_t>();
   message.table.value = in.get<std::uint64_t>();
   if (in.get<std::uint8_t>() != 0) message.routes = get_routes(in);
+  message.takes_attempts = in.left() >= sizeof kOutcomeProtocol && in.get<std::uint16_t>() == kOutcomeProtocol;
+  for (std::size_t p = 0; message.takes_attempts && message.routes && p < message.routes->primaries.size(); ++p)
+    message.routes->terms.push_back(in.get<Epoch>());
   return in.ok() ? std::optional(std::move(message)) : std::nullopt;
 }
 

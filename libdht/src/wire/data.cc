@@ -20,7 +20,7 @@ constexpr std::size_t kBytesBeforeTtl = 10;
 
 std::error_code ReplyHeader::error_code() const {
   if (code == Code::done) return {};
-  if (code == Code::wrong_node || error == 0) return Errc::not_applied;
+  if (code != Code::failed || error == 0) return Errc::not_applied;
   return static_cast<Errc>(error);
 }
 
@@ -66,9 +66,11 @@ std::string with_size_of(std::string_view rest, std::string_view message) {
   return subject;
 }
 
-void overwrite_header(std::string& request, const RequestHeader& header) noexcept {
-  FixedWriter out(request.data(), request.size());
-  put(out, header);
+void overwrite_header(std::string& request, const RequestHeader& header) {
+  FixedReader in(request);
+  get_request_header(in);
+  const EncodedMessage encoded([&header](auto& out) { put(out, header); });
+  request.replace(0, request.size() - in.left(), encoded.bytes());
 }
 
 std::optional<ReplyHeader> decode_reply_header(std::string_view bytes) {
@@ -80,7 +82,7 @@ std::optional<ReplyHeader> decode_reply_header(std::string_view bytes) {
 
 std::optional<RequestHeader> decode_request_header(std::string_view bytes) {
   FixedReader in(bytes);
-  const RequestHeader header = get_request_header(in);
+  const RequestHeader header = get_request_header(in, false);
   if (!in.ok()) return std::nullopt;
   return header;
 }

@@ -19,22 +19,31 @@
 
 namespace dht::wire {
 
+using WriteAttempt = dht::detail::WriteAttempt;
+
+/// The version that has attempts, write records, and the question for an outcome (libdht/doc/internals/outcomes.md).
+inline constexpr std::uint16_t kOutcomeProtocol = 5;
+/// Refuses a write whose attempt names another term than the primary's. A write has no other use for this code.
+inline constexpr Errc kWrongTerm = Errc::conflict;
+
 struct RequestHeader {
   std::uint64_t request = 0;      ///< the sender's number; the reply repeats it
   std::uint32_t deadline_ms = 0;  ///< time until the sender's deadline; a request that must wait is refused before then
   PartitionId partition = 0;
-  Revision revision = 0;  ///< revision of the map in which the sender found the primary
+  Revision revision = 0;   ///< revision of the map in which the sender found the primary
+  WriteAttempt attempt{};  ///< only for a write
 
   bool operator==(const RequestHeader&) const = default;
 };
 
 struct ReplyHeader {
   /// `wrong_node`: by its own map of `revision`, the node that replies is not the primary. It has done nothing.
-  enum class Code : std::uint8_t { done, failed, wrong_node };
+  /// `sender_down`, only for an attempt: the same, but that map calls the sender down, and is newer than the request.
+  enum class Code : std::uint8_t { done, failed, wrong_node, sender_down };
   std::uint64_t request = 0;
   Code code = Code::done;
   std::uint8_t error = 0;  ///< an Errc, if `code` is `failed`
-  /// For `wrong_node`. A peer's other replies have a ReplyCost here.
+  /// For the last two codes. A peer's other replies have a ReplyCost here.
   Revision revision = 0;
 
   std::error_code error_code() const;
@@ -59,10 +68,10 @@ struct PrefetchTarget {
 std::optional<PrefetchTarget> peek_subject(std::uint16_t type, std::string_view bytes) noexcept;
 
 /// Replaces the header of an encoded request.
-void overwrite_header(std::string& request, const RequestHeader& header) noexcept;
+void overwrite_header(std::string& request, const RequestHeader& header);
 /// Reads the header of any reply. Does not check the bytes after the header.
 std::optional<ReplyHeader> decode_reply_header(std::string_view bytes);
-/// Reads the header of any request. Does not check the bytes after the header.
+/// Reads the header of any request, without its attempt. Does not check the further bytes.
 std::optional<RequestHeader> decode_request_header(std::string_view bytes);
 
 }  // namespace dht::wire

@@ -14,20 +14,39 @@
 
 namespace dht::wire {
 
+/// In the partition of a request: an attempt follows the header.
+inline constexpr std::uint32_t kHasAttempt = std::uint32_t{1} << 31U;
+
+template <typename Out>
+void put(Out& out, const WriteAttempt& attempt) {
+  out.put(attempt.id);
+  out.put(attempt.term);
+}
+
+inline WriteAttempt get_attempt(FixedReader& in) {
+  const WriteAttempt attempt{.id = in.get<std::uint64_t>(), .term = in.get<Epoch>()};
+  if (!attempt) in.fail();
+  return attempt;
+}
+
 template <typename Out>
 void put(Out& out, const RequestHeader& header) {
   out.put(header.request);
   out.put(header.deadline_ms);
-  out.put(header.partition);
+  out.put(header.attempt ? header.partition | kHasAttempt : header.partition);
   out.put(header.revision);
+  if (header.attempt) put(out, header.attempt);
 }
 
-inline RequestHeader get_request_header(FixedReader& in) {
+inline RequestHeader get_request_header(FixedReader& in, bool with_attempt = true) {
   RequestHeader header;
   header.request = in.get<std::uint64_t>();
   header.deadline_ms = in.get<std::uint32_t>();
   header.partition = in.get<std::uint32_t>();
   header.revision = in.get<std::uint64_t>();
+  if ((header.partition & kHasAttempt) == 0) return header;
+  header.partition &= ~kHasAttempt;
+  if (with_attempt) header.attempt = get_attempt(in);
   return header;
 }
 
@@ -42,7 +61,7 @@ void put(Out& out, const ReplyHeader& header) {
 inline ReplyHeader get_reply_header(FixedReader& in) {
   ReplyHeader header;
   header.request = in.get<std::uint64_t>();
-  header.code = in.get_enum(ReplyHeader::Code::wrong_node);
+  header.code = in.get_enum(ReplyHeader::Code::sender_down);
   header.error = in.get<std::uint8_t>();
   header.revision = in.get<std::uint64_t>();
   const bool names_error = header.error > 0 && header.error <= static_cast<std::uint8_t>(kLastErrc);

@@ -22,7 +22,7 @@
 namespace dht::wire {
 
 /// The newest version of the wire format. A node also speaks each released version before it.
-inline constexpr std::uint16_t kProtocolVersion = 4;
+inline constexpr std::uint16_t kProtocolVersion = 5;
 inline constexpr std::uint16_t kMinProtocolVersion = 2;
 
 inline constexpr std::uint16_t kHelloType = kFirstTransportType + 1;

@@ -23,8 +23,10 @@ Routes routes_in(const ClusterMap& map) {
     indices.push_back(serves ? static_cast<std::uint32_t>(routes.members.size()) : Routes::kNoPrimary);
     if (serves) routes.members.push_back({node.id, node.address});
   }
-  for (const PartitionRecord& partition : map.partitions)
+  for (const PartitionRecord& partition : map.partitions) {
     routes.primaries.push_back(indices[map.index_of(partition.primary)]);
+    routes.terms.push_back(partition.backups.empty() ? 0 : partition.primary_term);
+  }
   return routes;
 }
 

@@ -26,6 +26,9 @@ enum class MessageType : std::uint16_t {
   body_reply = 14,
   // the same, from protocol version 4 on
   group_poll = 15,
+  // the same, from protocol version 5 on
+  outcome = 24,
+  outcome_reply = 25,
   // replication lane
   stream_piece = 16,
   stream_ack = 17,

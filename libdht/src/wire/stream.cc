@@ -16,6 +16,9 @@ constexpr std::uint8_t kHasCopy = 2;
 
 /// In the byte of a piece's kind: the journal's part comes before the changes.
 constexpr std::uint8_t kHasJournalPart = 0x80;
+/// In the same byte: the changes never had a write record, or it comes before them. With neither bit it is lost.
+constexpr std::uint8_t kHasNoRecord = 0x40;
+constexpr std::uint8_t kHasRecord = 0x20;
 
 template <typename Out>
 inline void put(Out& out, const StreamId& stream) {
@@ -99,23 +102,25 @@ bool has_ranges(PieceKind start) { return start == PieceKind::digests || start =
 
 /// Writes the fields that come before the changes.
 template <typename Out>
-void put_front(Out& out, const StreamPiece& message) {
+void put_front(Out& out, const StreamPiece& message, const WriteRecord& record) {
   put(out, message.stream);
   out.put(message.index);
   const bool has_journal_part = message.mark || message.journal;
-  out.put(
-      static_cast<std::uint8_t>(static_cast<std::uint8_t>(message.start) | (has_journal_part ? kHasJournalPart : 0)));
+  const std::uint8_t record_bit = !record ? 0 : record->empty() ? kHasNoRecord : kHasRecord;
+  out.put(static_cast<std::uint8_t>(static_cast<std::uint8_t>(message.start) |
+                                    (has_journal_part ? kHasJournalPart : 0) | record_bit));
   out.put(message.seq);
   out.put(message.committed);
   out.put(message.last_version);
   put(out, message.starts);
   put(out, message.merges);
   if (has_journal_part) out.put_bytes(encode(message.mark, message.journal));
+  if (record_bit == kHasRecord) out.put_bytes(*record);
 }
 
 template <typename Out>
-void put(Out& out, const StreamPiece& message) {
-  put_front(out, message);
+void put(Out& out, const StreamPiece& message, const WriteRecord& record = std::nullopt) {
+  put_front(out, message, record);
   out.put_raw(message.changes.encoded());
   if (!has_ranges(message.start)) return;
   out.put(static_cast<std::uint32_t>(message.ranges.size()));
@@ -149,16 +154,16 @@ std::string encode(const StreamAck& message) {
   return encode_fixed([&message](auto& out) { put(out, message); });
 }
 
-EncodedMessage encode_briefly(const StreamPiece& message) {
-  return EncodedMessage([&message](auto& out) { put(out, message); });
+EncodedMessage encode_briefly(const StreamPiece& message, const WriteRecord& record) {
+  return EncodedMessage([&](auto& out) { put(out, message, record); });
 }
 
 EncodedMessage encode_briefly(const StreamAck& message) {
   return EncodedMessage([&message](auto& out) { put(out, message); });
 }
 
-std::string encode_without_changes(const StreamPiece& message) {
-  return encode_fixed([&message](auto& out) { put_front(out, message); });
+std::string encode_without_changes(const StreamPiece& message, const WriteRecord& record) {
+  return encode_fixed([&](auto& out) { put_front(out, message, record); });
 }
 
 bool ends_with_changes(const StreamPiece& message) noexcept { return !has_ranges(message.start); }
@@ -171,6 +176,7 @@ void peek_stream_piece(FixedReader& in, PartitionId& partition, std::string_view
   in.skip(in.get<std::uint32_t>() * std::size_t{16});  // starts
   in.skip(in.get<std::uint32_t>() * std::size_t{24});  // merges
   if ((kind & kHasJournalPart) != 0) in.get_bytes();
+  if ((kind & kHasRecord) != 0) in.get_bytes();
   if (get_change_count(in) != 0) key = get_change(in).key;
 }
 
@@ -183,7 +189,7 @@ std::optional<StreamPiece> decode_stream_piece(std::string_view bytes) {
   message.stream = get_stream(in);
   message.index = in.get<std::uint64_t>();
   const auto kind = in.get<std::uint8_t>();
-  message.start = static_cast<PieceKind>(kind & ~kHasJournalPart);
+  message.start = static_cast<PieceKind>(kind & ~(kHasJournalPart | kHasNoRecord | kHasRecord));
   if (message.start > PieceKind::replace) in.fail();
   message.seq = in.get<std::uint64_t>();
   message.committed = in.get<std::uint64_t>();
@@ -191,7 +197,10 @@ std::optional<StreamPiece> decode_stream_piece(std::string_view bytes) {
   message.starts = get_starts(in);
   message.merges = read_list(in, get_mark);
   if ((kind & kHasJournalPart) != 0 && !decode_journal_part(in.get_bytes(), message.mark, message.journal)) in.fail();
-  message.changes = Changes::read(in);
+  WriteRecord record;
+  if ((kind & kHasNoRecord) != 0) record.emplace();
+  if ((kind & kHasRecord) != 0) record = in.get_bytes();
+  message.changes = Changes::read(in, record);
   if (has_ranges(message.start)) message.ranges = read_list(in, get_digest);
   if (!in.complete()) decoded.reset();
   return decoded;

@@ -106,6 +106,7 @@ struct SessionBench final : node::SessionHost {
   }
 
   void route_in_current_session(OperationId id) override { routed_elsewhere.push_back(id); }
+  void route_in(ClusterId /*cluster*/, OperationId id) override { session.requests().route(id); }
   void run_edit_fallback(OperationId /*id*/) override { ++fallbacks; }
   void wake_housekeeping() override {}
   void wake_eviction() override {}

@@ -109,6 +109,8 @@ MemoryNeed memory_need(const dht::ServerOptions& options) {
                                                    : 2 * capped(options.max_memory_bytes)},
                             {"requests in flight", requests},
                             {"requests behind a hanging disk", is_durable ? requests : 0},
+                            {"results of recent writes",
+                             base::write_record_budget(dht::kDefaultWriteRecordBytes, options.max_memory_bytes)},
                             {"watch history", watches.journal_bytes + watches.buffer_bytes},
                             {"watched prefixes", watches.feed_bytes},
                             {"scripts", options.lua ? scripts : 0},

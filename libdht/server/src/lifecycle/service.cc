@@ -256,7 +256,8 @@ std::vector<listener::ListenerPort> Service::open_ports() {
     return [this, view, port] { return std::make_unique<redis::RedisProtocol>(*redis_, view, port); };
   };
   const auto make_native = [this] {
-    return std::make_unique<native::NativeProtocol>(native::NativeParts{*admin_, state_, limits_}, native_requests_);
+    return std::make_unique<native::NativeProtocol>(
+        native::NativeParts{*admin_, state_, limits_, &node_->outcome_finder()}, native_requests_);
   };
   std::vector<listener::ListenerPort> ports;
   ports.push_back({bind(options_.port), {make_http, make_redis(redis::View::one_redis, options_.port), make_native}});

@@ -32,6 +32,7 @@ ClientStream::ReadResult ClientStream::read_some(std::span<char> into) {
   result.bytes = socket_.read_some(into, result.error);
   if (result.error) return result;
   moved_bytes_ += result.bytes;
+  bytes_to_mark_ -= std::min(bytes_to_mark_, result.bytes);
   result.has_more = result.bytes == into.size();
   if (context_ != nullptr && into.front() == dht::kTlsFirstByte) tls_ = context_->accept();
   context_ = nullptr;

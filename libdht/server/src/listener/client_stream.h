@@ -42,6 +42,10 @@ class ClientStream {
   /// The total bytes read from the socket and written to the socket.
   std::uint64_t moved_bytes() const noexcept { return moved_bytes_; }
   std::size_t held_bytes() const noexcept { return plaintext_.size() + encrypted_bytes_; }
+  /// Marks the end of the input that has arrived so far.
+  void mark_input() noexcept { bytes_to_mark_ = socket_.unread_bytes(); }
+  /// True if the next read gives only input from behind the mark.
+  bool is_past_mark() const noexcept { return bytes_to_mark_ == 0 && plaintext_.empty(); }
   /// Returns the TLS session, or null. Appends the unread plaintext to `input`.
   std::unique_ptr<dht::TlsSession> release_tls(std::string& input);
 
@@ -55,6 +59,7 @@ class ClientStream {
   std::string plaintext_;
   std::size_t encrypted_bytes_ = 0;  ///< of the caller's output: encrypted, but not completely sent
   std::uint64_t moved_bytes_ = 0;
+  std::size_t bytes_to_mark_ = 0;
 };
 
 }  // namespace dhtd::listener

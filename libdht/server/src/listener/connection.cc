@@ -10,6 +10,7 @@
 
 #include "base/assert.h"
 #include "listener/worker.h"
+#include "net/clock.h"
 
 namespace dhtd::listener {
 
@@ -26,6 +27,7 @@ Connection::Connection(SocketHandle socket, Worker& worker, std::span<const std:
       other_protocols_(protocols.subspan(1)),
       session_(protocol_->open(*this)) {
   set_flow(client_);
+  client_->pulse = worker.pulse();
 }
 
 void Connection::start() {
@@ -34,6 +36,7 @@ void Connection::start() {
   track_authentication();
   if (socket_.watch([self = shared()] {
         self->readable_ = true;
+        if (self->socket_.has_peer_closed()) self->client_->has_hung_up = true;
         self->join_round();
       })) {
     close();
@@ -69,11 +72,20 @@ void Connection::receive() {
 
 void Connection::read() {
   DHT_ASSERT(leftover_.empty() && input_.empty());
+  const bool ends_stall = client_->input_stall.load() != dht::Duration{0} && stream_.is_past_mark();
   const ClientStream::ReadResult result = stream_.read_some(buffer_);
+  if (ends_stall && result.bytes != 0) client_->input_stall = dht::Duration{0};
   received(result);
   input_ = {buffer_.data(), result.bytes};
   reads_more_ = result.has_more;
   if (result.error && result.error != asio::error::would_block) end_input(result.error);
+}
+
+void Connection::note_stall(dht::Duration stall) {
+  // An idle connection still has the mark of an earlier stall, which its new input has not waited for.
+  const bool has_older_input = !stream_.is_past_mark() || !leftover_.empty() || session_->phase() != Phase::idle;
+  client_->input_stall = has_older_input ? std::max(stall, client_->input_stall.load()) : stall;
+  stream_.mark_input();
 }
 
 void Connection::end_input(std::error_code error) {
@@ -460,7 +472,9 @@ void Connection::close() {
   if (!open_) return;
   const auto self = shared();  // `remove` may drop the last other reference
   open_ = false;
+  client_->has_hung_up = true;
   if (session_->looks_complete_if_closed()) socket_.reset_on_close();
+  client_->input_stall = client_->stall_at(dht::net::read_clock());  // the worker no longer marks this connection
   socket_.close();
   session_->on_closed();
   leave_worker();

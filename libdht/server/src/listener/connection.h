@@ -62,6 +62,8 @@ class Connection final : public SessionHost, public TurnAccount, private activit
 
   /// Checks the time-outs. The worker's timer calls this regularly for all connections.
   void sweep();
+  /// The loop has stood still for this time. That counts against all input that has arrived so far.
+  void note_stall(dht::Duration stall);
   /// See ProtocolSession::announce_end.
   void announce_end() noexcept { session_->announce_end(); }
   /// Ends the connection once the requests under way are answered: see ProtocolSession::finish.

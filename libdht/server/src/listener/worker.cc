@@ -11,11 +11,13 @@
 #include <fmt/format.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
+#include <poll.h>
 #include <sys/socket.h>
 
 #include "base/assert.h"
 #include "listener/connection.h"
 #include "listener/syn_filter.h"
+#include "net/clock.h"
 #include "net/descriptors.h"
 
 namespace dhtd::listener {
@@ -49,6 +51,14 @@ constexpr std::chrono::microseconds kFirstTurnCost{20};
 /// By default Linux lets a thread sleep this much longer than the thread asks for.
 constexpr std::chrono::microseconds kTimerSlack{50};
 
+/// The loop has stood still if its timer is this late.
+constexpr std::chrono::milliseconds kShortestStall{250};
+
+bool has_waiting_connection(tcp::acceptor& acceptor) {
+  pollfd watched{.fd = acceptor.native_handle(), .events = POLLIN, .revents = 0};
+  return ::poll(&watched, 1, 0) != 0;
+}
+
 /// True if the client disconnected before it was accepted, or if no client waits. Neither is a failure of the server.
 bool is_client_gone(std::error_code error) {
   return error == asio::error::connection_aborted || error == asio::error::connection_reset ||
@@ -64,7 +74,9 @@ Worker::Worker(asio::io_context& loop, SharedWorkerState& service)
       pacer_(service.options.max_batching_delay),
       read_buffer_(kReadBuffer),
       sweep_timer_(loop),
-      farewell_(loop) {
+      farewell_(loop),
+      pulse_(std::make_shared<dht::base::LoopPulse>(service.options.timeouts.sweep_period() + kShortestStall)) {
+  pulse_->last = dht::net::read_clock();
   DHT_ASSERT(poller_ != nullptr);
   service_.accepting_workers.fetch_add(1, std::memory_order_relaxed);
 }
@@ -209,15 +221,19 @@ bool Worker::accept_waiting(ListeningSocket& door, std::error_code& error) {
       door.accepted.emplace(std::move(socket));
     }
     if (!make_room_for_unauthenticated() || !take_place(service_.connections)) return false;
-    admit(*std::move(door.accepted), door.protocols);
+    admit(*std::move(door.accepted), door);
     door.accepted.reset();
   }
   return true;
 }
 
-void Worker::admit(SocketHandle socket, const Protocols& protocols) {
-  const auto connection = std::make_shared<Connection>(std::move(socket), *this, protocols);
+void Worker::admit(SocketHandle socket, ListeningSocket& door) {
+  const auto connection = std::make_shared<Connection>(std::move(socket), *this, door.protocols);
   connection->set_place(connections_.insert(connections_.begin(), connection));
+  if (door.stall != dht::Duration{0}) {
+    connection->note_stall(door.stall);
+    if (!has_waiting_connection(door.acceptor)) door.stall = {};
+  }
   connection->start();
   if (finishing_) connection->announce_end();
 }
@@ -307,7 +323,21 @@ void Worker::refused(std::string_view client, std::string_view reason) {
       fmt::format("refusing requests that are malformed or over a limit; the first came from {}: {}", client, reason));
 }
 
+/// Until this call, the pulse itself tells all operations of a stall.
+void Worker::renew_pulse() {
+  const dht::Instant now = dht::net::read_clock();
+  if (const dht::Duration stall = pulse_->stall_at(now); stall != dht::Duration{0}) {
+    for (const auto& connection : connections_)
+      connection->note_stall(stall);
+    for (ListeningSocket& door : doors_)
+      door.stall =
+          door.accepted || has_waiting_connection(door.acceptor) ? std::max(door.stall, stall) : dht::Duration{0};
+  }
+  pulse_->last = now;
+}
+
 void Worker::schedule_sweep() {
+  renew_pulse();
   sweep_timer_.expires_after(service_.options.timeouts.sweep_period());
   sweep_timer_.async_wait([this](std::error_code stopped) {
     if (stopped) return;
@@ -318,6 +348,7 @@ void Worker::schedule_sweep() {
 
 /// Takes several steps, because it may close many connections that hold much memory.
 void Worker::sweep() {
+  renew_pulse();
   for (dht::base::TimeSlice slice; !unswept_.empty(); unswept_.pop_back()) {
     if (slice.is_over()) return asio::post(loop_, [this] { sweep(); });
     if (const auto connection = unswept_.back().lock(); connection) connection->sweep();

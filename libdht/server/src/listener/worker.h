@@ -124,6 +124,7 @@ class Worker {
   dht::RequestMemory& memory() noexcept { return *service_.options.memory; }
   const std::shared_ptr<activity::Recorder>& recorder() const noexcept { return recorder_; }
   TurnKeeper& turns() noexcept { return turns_; }
+  std::shared_ptr<const dht::base::LoopPulse> pulse() const noexcept { return pulse_; }
   const dht::DurationHistogram& step_times() const noexcept { return turns_.steps(); }
   /// A buffer for the connection that is reading now. The next connection that reads overwrites the contents.
   std::span<char> read_buffer() noexcept { return read_buffer_; }
@@ -156,6 +157,7 @@ class Worker {
     const Protocols& protocols;
     asio::steady_timer pause;
     std::optional<SocketHandle> accepted;  ///< an accepted connection that waits because there are too many connections
+    dht::Duration stall{};                 ///< set until the connections that have waited during a stall are accepted
   };
 
   void schedule_step_after_poll();
@@ -169,12 +171,13 @@ class Worker {
   void pause(ListeningSocket& door);
   void stop_accepting();
   void for_each_connection(void (Connection::*action)());
-  void admit(SocketHandle socket, const Protocols& protocols);
+  void admit(SocketHandle socket, ListeningSocket& door);
   bool take_place(ConnectionQuota& places);
   bool close_longest_idle(const ConnectionQuota& places);
   bool make_room_for_unauthenticated();
   bool close_oldest_unauthenticated();
   void ask_other_workers();
+  void renew_pulse();
   void schedule_sweep();
   void sweep();
   void log(dht::base::LogBudget& budget, dht::LogLevel level, std::string line) const;
@@ -202,6 +205,7 @@ class Worker {
   std::vector<char> read_buffer_;
   asio::steady_timer sweep_timer_;
   asio::steady_timer farewell_;
+  const std::shared_ptr<dht::base::LoopPulse> pulse_;
   bool finishing_ = false;
   std::atomic<bool> was_asked_{false};  ///< another worker has asked this worker to close an idle connection
 };

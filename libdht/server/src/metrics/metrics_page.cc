@@ -173,6 +173,10 @@ void write_clients(PageWriter& page, const MetricsSources& sources) {
                label("reason", access::kRefusalReasonNames[i]));
   page.counter("dhtd_forwarded_total", "Requests that this node has sent to a primary.")
       .value(sources.node.forwarded.load());
+  page.counter("dhtd_writes_in_doubt_total", "Forwarded writes without a result, by what this node then found out.");
+  page.value(sources.node.writes_in_doubt.applied.load(), label("outcome", "applied"));
+  page.value(sources.node.writes_in_doubt.not_applied.load(), label("outcome", "not_applied"));
+  page.value(sources.node.writes_in_doubt.unknown.load(), label("outcome", "unknown"));
   page.counter("dhtd_copied_bytes_total", "Bytes that this node has sent to make copies, or to bring them up to date.")
       .value(sources.node.copied_bytes.load());
   page.counter("dhtd_unknown_commands_total", "Redis commands that this node has refused, because it lacks them.")

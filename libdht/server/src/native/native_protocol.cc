@@ -25,8 +25,9 @@ constexpr auto kOperationLabels = std::to_array<metrics::OperationLabel>({{"get"
                                                                           {"watch", false},
                                                                           {"publish"},
                                                                           {"subscribe"},
-                                                                          {"receive", false}});
-static_assert(kOperationLabels.size() == static_cast<std::size_t>(Label::receive) + 1);
+                                                                          {"receive", false},
+                                                                          {"outcome", false}});
+static_assert(kOperationLabels.size() == static_cast<std::size_t>(Label::outcome) + 1);
 
 constexpr std::size_t kFramesTogether = 32;
 /// The client polls for further ones.
@@ -116,6 +117,9 @@ class NativeSession final : public listener::ProtocolSession, public dht::client
   std::shared_ptr<dht::pubsub::Broker> broker() override { return host_.login().account().broker(); }
   dht::ClusterMapPtr map() override { return parts_.admin.map(); }
   dht::NodeId node_id() override { return parts_.admin.id(); }
+  dht::detail::OutcomeFinder* outcome_finder(std::string_view key) override {
+    return host_.login().account().authorize(access::Role::write, key) ? parts_.outcomes : nullptr;
+  }
   dht::wire::ServerState state() override {
     using enum dht::wire::ServerState;
     // A client whose token is revoked gets no routes, and learns the cause when it connects again.

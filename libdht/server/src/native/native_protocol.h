@@ -22,6 +22,7 @@ struct NativeParts {
   const ClusterAdmin& admin;
   const SharedServiceState& state;
   const listener::ConnectionLimits& limits;
+  dht::detail::OutcomeFinder* outcomes = nullptr;
 };
 
 class NativeProtocol final : public listener::Protocol {

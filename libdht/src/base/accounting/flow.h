@@ -31,6 +31,20 @@ class KeySampler {
   ~KeySampler() = default;
 };
 
+/// Tells whether the event loop of a server has stood still. A timer of the loop sets `last`, by the node's clock.
+struct LoopPulse {
+  explicit LoopPulse(Duration longest) noexcept : longest_gap(longest) {}
+
+  /// The time since the loop last ran its timers, if they are overdue. Otherwise zero.
+  Duration stall_at(Instant now) const noexcept {
+    const Duration gap = now - last.load();
+    return gap > longest_gap ? gap : Duration{0};
+  }
+
+  const Duration longest_gap;
+  std::atomic<Instant> last{};
+};
+
 struct Flow : std::enable_shared_from_this<Flow> {
   /// A client may touch this many bytes of entries in one turn. That takes about a millisecond.
   static constexpr std::int64_t kTurnBytes = std::int64_t{2} << 20U;
@@ -51,6 +65,15 @@ struct Flow : std::enable_shared_from_this<Flow> {
     if (sampler != nullptr && --sampler->keys_until_sample < 0) sampler->sample(*this, key, writes);
   }
 
+  /// For how long the client's present requests may have waited unseen, because the process or its loop stood still.
+  Duration stall_at(Instant now) const noexcept {
+    // The pulse comes first: the loop sets `input_stall` before it renews the pulse.
+    const Duration ongoing = pulse ? pulse->stall_at(now) : Duration{0};
+    return std::max(ongoing, input_stall.load());
+  }
+  /// True if the client has given up during a stall, and may have repeated its writes on another node since.
+  bool is_abandoned(Instant now, Duration lease) const noexcept { return has_hung_up && stall_at(now) > lease; }
+
   Tenant tenant = nullptr;
   std::int64_t turn_bytes = 0;
   std::atomic<std::int64_t> estimate_bytes = kUnknown;  ///< of the next read or transaction
@@ -60,6 +83,9 @@ struct Flow : std::enable_shared_from_this<Flow> {
   RecentDelays delays;
   std::string address;                       ///< of the client's host; set before the first operation
   std::atomic<Duration::rep> job_ticks = 0;  ///< how long other threads have worked for the client
+  std::shared_ptr<const LoopPulse> pulse;    ///< set before the first operation
+  std::atomic<Duration> input_stall{};       ///< the stall that the present input has waited for
+  std::atomic<bool> has_hung_up = false;     ///< the client has closed its side
 
  private:
   static inline constinit thread_local Flow* of_this_thread = nullptr;

@@ -1,5 +1,5 @@
-// The memory budgets of watches and scripts. The parts that enforce them and the server's sum of all budgets
-// (config/container_limits.h) take the sizes from here.
+// The memory budgets of watches, write records and scripts. The parts that enforce them and the server's sum of all
+// budgets (config/container_limits.h) take the sizes from here.
 //
 // Thread rule: plain values and functions.
 #pragma once
@@ -21,6 +21,10 @@ constexpr WatchBudgets watch_budgets(std::uint64_t history_bytes, std::uint64_t 
   const std::uint64_t memory = max_memory_bytes == 0 ? UINT64_MAX : max_memory_bytes;
   const std::uint64_t journal = std::min(history_bytes, memory / 10);
   return {journal, journal / 4, std::min(std::uint64_t{256} << 20U, memory / 4)};
+}
+
+constexpr std::uint64_t write_record_budget(std::uint64_t wanted_bytes, std::uint64_t max_memory_bytes) noexcept {
+  return max_memory_bytes == 0 ? wanted_bytes : std::min(wanted_bytes, max_memory_bytes / 50);
 }
 
 /// The entries that all running scripts have read.

@@ -1,4 +1,5 @@
 // Table: the blocking calls. Each begins an asynchronous call and waits for its handler.
+#include <algorithm>
 #include <charconv>
 #include <memory>
 #include <mutex>
@@ -56,16 +57,37 @@ std::int64_t sum_in(const TransactionResult& result) {
   return sum;
 }
 
+[[noreturn]] void throw_with_cause(std::error_code error, std::string_view operation, std::string_view key,
+                                   std::string_view cause) {
+  constexpr std::size_t kShownBytes = 64;
+  std::string message(operation);
+  if (!key.empty())
+    message.append(" of key \"").append(key.substr(0, kShownBytes)).append(key.size() > kShownBytes ? "...\"" : "\"");
+  if (!cause.empty()) message.append(": ").append(cause);
+  throw std::system_error(error, message);
+}
+
+/// Throws if `error` is about one of these arguments.
+void blame_arguments(std::error_code error, std::string_view operation, std::string_view key, Ttl ttl) {
+  if (error != Errc::invalid_argument) return;
+  if (key.empty()) throw_with_cause(error, operation, key, "the key is empty");
+  if (!ttl.is_valid()) throw_with_cause(error, operation, key, "the TTL must be from 1 ms to 100 years");
+}
+
 /// Returns the result of `call`, or throws the error that `call` sets.
-auto or_throw(const Table& table, std::string_view operation, std::string_view key, auto call) {
+auto or_throw(const Table& table, std::string_view operation, std::string_view key, Ttl ttl, auto call) {
   std::error_code error;
   auto result = call(error);
-  if (error) throw_table_error(table, error, operation, key);
-  return result;
+  if (!error) return result;
+  blame_arguments(error, operation, key, ttl);
+  throw_table_error(table, error, operation, key);
 }
 
 [[noreturn]] void fail(const Table& table, std::error_code error, std::span<const TransactionStep> steps,
                        const TransactionResult& result) {
+  if (steps.empty() && error == Errc::invalid_argument) throw_with_cause(error, "transaction", {}, "it has no steps");
+  for (std::size_t i = 0; i < steps.size() && error == Errc::invalid_argument; ++i)
+    blame_arguments(error, "transaction, step " + std::to_string(i), steps[i].key, steps[i].ttl);
   const std::string_view key = steps.empty() ? std::string_view() : steps[result.failed_step.value_or(0)].key;
   throw_table_error(table, error, "transaction", key);
 }
@@ -73,12 +95,7 @@ auto or_throw(const Table& table, std::string_view operation, std::string_view k
 }  // namespace
 
 void throw_table_error(const Table& table, std::error_code error, std::string_view operation, std::string_view key) {
-  constexpr std::size_t kShownBytes = 64;
-  std::string message(operation);
-  if (!key.empty())
-    message.append(" of key \"").append(key.substr(0, kShownBytes)).append(key.size() > kShownBytes ? "...\"" : "\"");
-  if (const std::string cause = table.explain(error); !cause.empty()) message.append(": ").append(cause);
-  throw std::system_error(error, message);
+  throw_with_cause(error, operation, key, table.explain(error));
 }
 
 bool Table::may_block() const noexcept { return !base::HandlerScope::is_inside() && !runs_on_this_thread(); }
@@ -181,37 +198,46 @@ TablePage Table::list(TableCursor from, const ListOptions& options, std::error_c
 // Blocking calls that throw.
 
 std::optional<Entry> Table::update(std::string_view key, UpdateFunction function, const UpdateOptions& options) {
-  return or_throw(*this, "update", key, [&](auto& error) { return update(key, std::move(function), options, error); });
+  return or_throw(*this, "update", key, options.ttl,
+                  [&](auto& error) { return update(key, std::move(function), options, error); });
 }
 
 std::optional<Entry> Table::get(std::string_view key, const ReadOptions& options) {
-  return or_throw(*this, "get", key, [&](auto& error) { return get(key, options, error); });
+  return or_throw(*this, "get", key, {}, [&](auto& error) { return get(key, options, error); });
 }
 
 ChangeResult Table::wait_for_change(std::string_view key, Version known, std::chrono::milliseconds time) {
-  return or_throw(*this, "wait_for_change", key, [&](auto& error) { return wait_for_change(key, known, time, error); });
+  return or_throw(*this, "wait_for_change", key, {},
+                  [&](auto& error) { return wait_for_change(key, known, time, error); });
 }
 
 std::vector<std::optional<Entry>> Table::multi_get(std::span<const std::string_view> keys, const ReadOptions& options) {
-  return or_throw(*this, "multi_get", keys.empty() ? std::string_view() : keys.front(),
+  const bool has_key = !keys.empty() && std::ranges::none_of(keys, [](std::string_view key) { return key.empty(); });
+  return or_throw(*this, "multi_get", has_key ? keys.front() : std::string_view(), {},
                   [&](auto& error) { return multi_get(keys, options, error); });
 }
 
 WriteResult Table::put(std::string_view key, std::string_view value, const WriteOptions& options) {
-  return or_throw(*this, "put", key, [&](auto& error) { return put(key, value, options, error); });
+  return or_throw(*this, "put", key, options.ttl, [&](auto& error) { return put(key, value, options, error); });
 }
 
 WriteResult Table::erase(std::string_view key, const WriteOptions& options) {
-  return or_throw(*this, "erase", key, [&](auto& error) { return erase(key, options, error); });
+  return or_throw(*this, "erase", key, options.ttl, [&](auto& error) { return erase(key, options, error); });
 }
 
 Version Table::compare_and_set(std::string_view key, Version expected, std::string_view value, Ttl ttl) {
+  return or_throw(*this, "compare_and_set", key, ttl,
+                  [&](auto& error) { return try_compare_and_set(key, expected, value, ttl, error); });
+}
+
+Version Table::try_compare_and_set(std::string_view key, Version expected, std::string_view value, Ttl ttl,
+                                   std::error_code& error) {
   const WriteOptions options{.precondition = expected == 0 ? Precondition::absent() : Precondition::matches(expected),
                              .ttl = ttl};
-  std::error_code error;
   const WriteResult written = put(key, value, options, error);
-  if (error && error != Errc::precondition_failed) throw_table_error(*this, error, "compare_and_set", key);
-  return error ? 0 : written.version;
+  if (!error) return written.version;
+  if (error == Errc::precondition_failed) error.clear();
+  return 0;
 }
 
 TransactionResult Table::transact(std::span<const TransactionStep> steps, const TransactionOptions& options) {
@@ -231,15 +257,21 @@ std::optional<TransactionResult> Table::try_transact(std::span<const Transaction
 }
 
 std::int64_t Table::increment(std::string_view key, std::int64_t amount, const IncrementOptions& options) {
-  return or_throw(*this, "increment", key, [&](auto& error) { return increment(key, amount, options, error); });
+  return or_throw(*this, "increment", key, options.ttl,
+                  [&](auto& error) { return increment(key, amount, options, error); });
 }
 
 bool Table::expire(std::string_view key, Ttl ttl, const TransactionOptions& options) {
-  return or_throw(*this, "expire", key, [&](auto& error) { return expire(key, ttl, options, error); });
+  return or_throw(*this, "expire", key, ttl, [&](auto& error) { return expire(key, ttl, options, error); });
 }
 
 TablePage Table::list(TableCursor from, const ListOptions& options) {
-  return or_throw(*this, "listing of entries", {}, [&](auto& error) { return list(from, options, error); });
+  std::error_code error;
+  TablePage page = list(from, options, error);
+  if (error == Errc::invalid_argument && options.segment >= options.segments)
+    throw_with_cause(error, "listing of entries", {}, "ListOptions::segment must be less than segments");
+  if (error) throw_table_error(*this, error, "listing of entries", {});
+  return page;
 }
 
 // Loops over entries.

@@ -55,7 +55,8 @@ void ClusterSession::close_malformed(const LinkInfo& from, std::string_view what
 
 void ClusterSession::on_reply(const Peer& peer, Lane lane, Frame frame) {
   if (lane == Lane::request) {
-    if (const OperationId again = forwarder_.on_reply(peer, frame)) requests_.route(again);
+    for (const OperationId again : forwarder_.on_reply(peer, frame))
+      requests_.route(again);
   } else if (has_type(frame, wire::MessageType::stream_ack)) {
     streams_.on_ack(peer, frame.payload);
   }
@@ -149,6 +150,10 @@ Instant ClusterSession::tick(Instant now) {
     log_merge_doubts();
     if (const auto news = parts_.memory.news()) log_(news->level, news->line);
     next_sweep_ = now + kSweepInterval;
+  }
+  if (now >= next_record_sweep_) {
+    table_.sweep_records();
+    next_record_sweep_ = now + replica::kRecordRetention;
   }
   if (now >= next_parked_check_) {
     table_.forget_parked([this](OperationId id) { return !parts_.operations.visit(id, [](Operation&) {}); });

@@ -55,6 +55,7 @@ struct SessionParts {
   std::uint64_t max_journal_bytes = kDefaultWatchHistoryBytes;
   std::size_t max_value_bytes = kDefaultMaxValueBytes;
   base::LargeValues* large_values = nullptr;
+  std::uint64_t max_record_bytes = kDefaultWriteRecordBytes;
 };
 
 class ClusterSession final : private EffectRunner {
@@ -63,7 +64,7 @@ class ClusterSession final : private EffectRunner {
       : parts_(parts),
         table_({parts.self, parts.scheduler, parts.storage, parts.drops, parts.partitioner, parts.membership,
                 parts.max_journal_bytes, parts.max_value_bytes, parts.index_prefixes, parts.memory.index_bytes(),
-                parts.large_values},
+                parts.large_values, parts.max_record_bytes},
                std::move(map), *this) {}
   ~ClusterSession() { table_.close_replicas(); }
   ClusterSession(const ClusterSession&) = delete;
@@ -133,7 +134,9 @@ class ClusterSession final : private EffectRunner {
   const Primary::Parts primaries_{table_, parts_.scheduler, parts_.memory, origins_, parts_.host, waiting_memory_};
   RetryList retries_{table_, parts_.operations, parts_.host};
   Forwarder forwarder_{
-      table_, retries_, {parts_.operations, parts_.transport, parts_.membership, parts_.host, parts_.metrics, log_}};
+      table_,
+      retries_,
+      {parts_.operations, parts_.transport, parts_.membership, parts_.host, parts_.metrics, log_, parts_.scheduler}};
   RequestRouter requests_{primaries_, forwarder_, retries_, parts_.operations, parts_.request_memory, parts_.admission};
   PeerServer peers_{primaries_, parts_.transport, parts_.membership, parts_.request_memory};
   CopyGate gate_{table_, parts_.memory, parts_.membership};
@@ -154,6 +157,7 @@ class ClusterSession final : private EffectRunner {
   const std::shared_ptr<WokenReads> woken_ =
       std::make_shared<WokenReads>(parts_.scheduler, parts_.request_memory, parts_.operations);
   Instant next_sweep_{};
+  Instant next_record_sweep_{};
   Instant next_parked_check_{};
   Instant next_expiry_run_{};
   std::unique_ptr<Scheduler::Timer> drain_timer_;

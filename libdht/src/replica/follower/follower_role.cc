@@ -229,11 +229,13 @@ void FollowerRole::note_applied(wire::StreamPiece&& piece) {
     copy_.note_merge(mark);
   if (piece.start == wire::PieceKind::copy || piece.start == wire::PieceKind::compare) {
     copy_.history.begin_copy(piece.seq, std::move(piece.starts));
+    copy_.records.clear();
   } else if (!piece.starts.empty()) {
     copy_.history.adopt(std::move(piece.starts));
   }
   if (piece.seq == copy_.history.seq() + 1) {
     copy_.history.extend(piece.seq, piece.changes);
+    copy_.records.add(piece.changes.record());
     if (piece.mark) copy_.journal.add({piece.mark, piece.changes});
     copy_.history.keep({piece.seq, std::move(piece.merges), std::move(piece.changes), piece.mark});
   }

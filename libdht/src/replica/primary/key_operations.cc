@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "base/assert.h"
+#include "request/write.h"
 
 namespace dht::replica {
 namespace {
@@ -99,6 +100,7 @@ struct KeyOperations::WriteJob {
   Ttl ttl;
   OperationTime time;
   Shortage shortage;
+  wire::WriteAttempt attempt;
   bool existed = false;
   Version version = 0;              ///< the new version of the entry; zero before it is decided
   std::uint64_t expires_at_ms = 0;  ///< the new end of the entry
@@ -131,7 +133,7 @@ std::optional<WriteOutcome> KeyOperations::write(const WriteRequest& request, co
                                                  ReplicaActions& effects, Shortage shortage) {
   DHT_ASSERT(sequencer_.status().is_serving());
   DHT_ASSERT(!request.key.empty());
-  WriteJob job{request, options.precondition, options.ttl, time, shortage};
+  WriteJob job{request, options.precondition, options.ttl, time, shortage, options.attempt};
   if (sequencer_.turns().is_free(request.key)) return start_write(job, handler, effects);
   job.own_bytes();
   sequencer_.turns().wait(
@@ -163,6 +165,7 @@ std::optional<WriteOutcome> KeyOperations::start_write(WriteJob& job, WriteHandl
 std::optional<WriteOutcome> KeyOperations::apply_write(WriteJob& job, const StorageReadResult& read,
                                                        WriteHandler& handler, ReplicaActions& effects) {
   if (read.error || !sequencer_.may_answer()) return WriteOutcome{Errc::not_applied, {}};
+  if (const auto refusal = sequencer_.refusal_of(job.attempt)) return WriteOutcome{*refusal, {}};
   job.existed = read.entry.has_value();
   const std::uint64_t ends_at_ms = job.existed ? read.entry->expires_at_ms : 0;
   if (ends_at_ms != 0 && expiry_.may_end(*read.entry, job.time.cluster)) {
@@ -187,10 +190,13 @@ std::optional<WriteOutcome> KeyOperations::apply_write(WriteJob& job, const Stor
   job.version = copy_.clock.next(job.time.wall_ms);
   const StorageChange change = job.change();
   sequencer_.note_written(job.key(), job.existed ? read.entry->version : 0, effects);
-  const auto written = sequencer_.make_change({&change, 1}, ChangeCause::client, effects);
+  const WriteOutcome outcome{{}, {change.version, job.existed}};
+  const wire::EncodedMessage record([&](auto& out) {
+    if (job.attempt.id != 0) put_record<request::Write>(out, job.attempt.id, outcome.result);
+  });
+  const auto written = sequencer_.make_change({&change, 1}, ChangeCause::client, effects, {}, record.bytes());
   if (written && written->error) return WriteOutcome{Errc::not_applied, {}};
   if (!sequencer_.may_answer()) return WriteOutcome{Errc::outcome_unknown, {}};
-  const WriteOutcome outcome{{}, {change.version, job.existed}};
   if (written && !sequencer_.pending().contains(copy_.history.seq())) return outcome;
   sequencer_.pending().hold(copy_.history.seq(),
                             ReplicaActions::Write{std::move(handler), outcome, job.time.cluster.at});
@@ -218,10 +224,9 @@ void KeyOperations::write_as_transaction(const WriteJob& job, WriteHandler handl
                              .ttl = job.ttl};
   TransactionHandler then = [handler = std::move(handler)](std::error_code error,
                                                            const TransactionResult& result) mutable {
-    if (error) return handler(error, {});
-    handler({}, {.version = result.steps.front().version, .existed = result.steps.front().existed});
+    handler(error, error ? WriteResult{} : as_write_result(result));
   };
-  transactions_.run_in_turn({&step, 1}, job.time, std::move(then), effects, job.shortage);
+  transactions_.run_in_turn({&step, 1}, job.time, std::move(then), effects, job.shortage, job.attempt);
 }
 
 // Scanning.

@@ -33,7 +33,7 @@ class KeyOperations {
 
   std::optional<ReadOutcome> get(const ReadRequest& request, const ClusterTime& time, GetHandler& handler,
                                  ReplicaActions& effects);
-  /// Of `options`, uses the precondition and the time to live.
+  /// Of `options`, ignores the deadline.
   std::optional<WriteOutcome> write(const WriteRequest& request, const WriteOptions& options, const OperationTime& time,
                                     WriteHandler& handler, ReplicaActions& effects, Shortage shortage = {});
   /// Reads part of the entries, for listings and for a joining node that copies its table. May be called at any time.

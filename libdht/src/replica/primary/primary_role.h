@@ -44,6 +44,7 @@ class PrimaryRole {
   void fetch_ahead(unsigned step) const noexcept;
 
   KeyOperations& keys() noexcept { return keys_; }
+  Sequencer& sequencer() noexcept { return sequencer_; }
   Transactions& transactions() noexcept { return transactions_; }
   Polls& polls() noexcept { return polls_; }
   JoinWrites& joins() noexcept { return joins_; }

@@ -9,7 +9,8 @@ namespace dht::replica {
 
 std::optional<StorageWriteResult> Sequencer::make_change(std::span<const StorageChange> changes,
                                                          std::optional<ChangeCause> cause, ReplicaActions& effects,
-                                                         std::vector<wire::LastMergedBatch> merges) {
+                                                         std::vector<wire::LastMergedBatch> merges,
+                                                         std::string_view record) {
   if (status_.is_deposed) return StorageWriteResult{.error = Errc::not_applied};
   const bool is_nothing = changes.empty() && !copy_.is_durable;
   const auto written = is_nothing ? StorageWriteResult{} : copy_.storage.apply(changes, copy_.state_after(merges));
@@ -17,11 +18,11 @@ std::optional<StorageWriteResult> Sequencer::make_change(std::span<const Storage
   for (const StorageChange& change : changes)
     effects.is_due_earlier |= change.expires_at_ms != 0;
   if (!written || !copy_.is_durable) {
-    number_and_send(changes, cause, std::move(merges), written.has_value(), effects);
+    number_and_send(changes, cause, std::move(merges), record, written.has_value(), effects);
     return written;
   }
   const auto synced = copy_.storage.sync(SyncPurpose::answer);
-  const auto ticket = number_and_send(changes, cause, std::move(merges), synced && !synced->error, effects);
+  const auto ticket = number_and_send(changes, cause, std::move(merges), record, synced && !synced->error, effects);
   if (!synced) {
     await_stored(ticket);
   } else if (synced->error) {
@@ -54,9 +55,10 @@ void Sequencer::on_stored(const UnsyncedChanges::Ticket& ticket, const StorageWr
 
 UnsyncedChanges::Ticket Sequencer::number_and_send(std::span<const StorageChange> changes,
                                                    std::optional<ChangeCause> cause,
-                                                   std::vector<wire::LastMergedBatch> merges, bool is_stored,
-                                                   ReplicaActions& effects) {
+                                                   std::vector<wire::LastMergedBatch> merges, std::string_view record,
+                                                   bool is_stored, ReplicaActions& effects) {
   copy_.history.extend(copy_.history.seq() + 1, changes);
+  copy_.records.add(record);
   UnsyncedChanges::Ticket ticket;
   if (!is_stored || !stored_.is_idle()) ticket = stored_.begin(copy_.history.seq());
   if (is_stored && ticket.seq != 0) stored_.end(ticket);
@@ -66,7 +68,7 @@ UnsyncedChanges::Ticket Sequencer::number_and_send(std::span<const StorageChange
       copy_.journal.has_unsent_feeds() ? copy_.journal.take_unsent_feeds(followers_.know_feed_deltas()) : std::nullopt;
   const bool is_recorded = copy_.journal.has_feeds() && cause && copy_.journal.covers(changes);
   if (followers_.empty() && !is_recorded) return ticket;
-  ReplicationLog::LoggedChange logged{copy_.history.seq(), std::move(merges), wire::Changes(changes)};
+  ReplicationLog::LoggedChange logged{copy_.history.seq(), std::move(merges), wire::Changes(changes, record)};
   if (is_recorded) {
     logged.mark = copy_.journal.record(logged.changes, *cause);
     on_record_(logged.changes, effects);
@@ -79,6 +81,28 @@ UnsyncedChanges::Ticket Sequencer::number_and_send(std::span<const StorageChange
 StorageChange Sequencer::end_of(std::string_view key, const StoredEntry& entry, ReplicaActions& effects) const {
   if (copy_.notes_written_keys) effects.written_keys.push_back({std::string(key), entry.version, entry.copy_of});
   return {.kind = StorageChange::Kind::erase, .key = key};
+}
+
+void Sequencer::find_outcome(const wire::WriteAttempt& attempt, request::Handler<request::FindOutcome> handler,
+                             ReplicaActions& effects) {
+  using State = request::Outcome::State;
+  request::Outcome outcome = copy_.records.find(attempt.id);
+  // The history of an earlier term is final. In this term the attempt may still arrive.
+  if (outcome.state == State::absent && attempt.term == copy_.stream.term && !fence(attempt.id)) outcome = {};
+  DoneHandler answer = [handler = std::move(handler), outcome = std::move(outcome)](std::error_code error) mutable {
+    handler(error, error ? request::Outcome{} : std::move(outcome));
+  };
+  if (attempt.term > copy_.stream.term) return effects.done.push_back({std::move(answer), Errc::not_applied});
+  answer_when_committed(std::move(answer), effects);
+}
+
+bool Sequencer::fence(std::uint64_t id) {
+  constexpr std::size_t kMostFencedIds = 256;
+  const auto place = std::ranges::lower_bound(fenced_ids_, id);
+  if (place != fenced_ids_.end() && *place == id) return true;
+  if (fenced_ids_.size() == kMostFencedIds) return false;
+  fenced_ids_.insert(place, id);
+  return true;
 }
 
 void Sequencer::commit_what_is_acknowledged(ReplicaActions& effects) {

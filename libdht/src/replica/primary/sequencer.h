@@ -9,6 +9,7 @@
 // Thread rule: guarded by the replica's lock.
 #pragma once
 
+#include <algorithm>
 #include <optional>
 #include <span>
 #include <string>
@@ -77,7 +78,8 @@ class Sequencer {
   /// change without a `cause`.
   std::optional<StorageWriteResult> make_change(std::span<const StorageChange> changes,
                                                 std::optional<ChangeCause> cause, ReplicaActions& effects,
-                                                std::vector<wire::LastMergedBatch> merges = {});
+                                                std::vector<wire::LastMergedBatch> merges = {},
+                                                std::string_view record = {});
   void await_change(std::string_view scope, OperationQueue::Task then = nullptr);
   /// Call it before a change with puts. Waiting reads count the remaining times of these entries from `time`.
   void set_time(const ClusterTime& time) noexcept { now_ms_ = upper_bound_ms(time); }
@@ -86,6 +88,17 @@ class Sequencer {
   }
   /// Returns the erase of an entry that has expired or is evicted, and notes its key.
   StorageChange end_of(std::string_view key, const StoredEntry& entry, ReplicaActions& effects) const;
+
+  /// Why a write must not get a number. Call it in the same step as `make_change`.
+  std::optional<Errc> refusal_of(const wire::WriteAttempt& attempt) const noexcept {
+    if (!attempt) return std::nullopt;
+    if (attempt.term != copy_.stream.term) return wire::kWrongTerm;
+    if (std::ranges::binary_search(fenced_ids_, attempt.id)) return Errc::not_applied;
+    return std::nullopt;
+  }
+  void find_outcome(const wire::WriteAttempt& attempt, request::Handler<request::FindOutcome> handler,
+                    ReplicaActions& effects);
+  void begin_term() noexcept { fenced_ids_.clear(); }
 
   void commit_what_is_acknowledged(ReplicaActions& effects);
   /// Reports success when all changes that are numbered so far are committed.
@@ -104,8 +117,10 @@ class Sequencer {
   /// `is_stored`: this node's storage has the changes, and has synced them if it is durable. Otherwise the result is
   /// their ticket in `stored_`.
   UnsyncedChanges::Ticket number_and_send(std::span<const StorageChange> changes, std::optional<ChangeCause> cause,
-                                          std::vector<wire::LastMergedBatch> merges, bool is_stored,
-                                          ReplicaActions& effects);
+                                          std::vector<wire::LastMergedBatch> merges, std::string_view record,
+                                          bool is_stored, ReplicaActions& effects);
+  /// Returns false if there is no room for the id.
+  bool fence(std::uint64_t id);
   void await_stored(const UnsyncedChanges::Ticket& ticket);
   void on_stored(const UnsyncedChanges::Ticket& ticket, const StorageWriteResult& synced, ReplicaActions& effects);
   /// Answers the reads that wait for one of these changes.
@@ -119,6 +134,7 @@ class Sequencer {
   PendingWrites pending_;  ///< empty if no follower is counted and the storage has all changes
   UnsyncedChanges stored_;
   WaitingReads waiting_reads_;
+  std::vector<std::uint64_t> fenced_ids_;  ///< sorted; attempts of this term that were reported as absent
   std::uint64_t now_ms_ = 0;
   Seq awaited_by_join_ = 0;
   bool is_frozen_ = false;

@@ -6,14 +6,18 @@
 #include <vector>
 
 #include "base/assert.h"
+#include "request/transact.h"
+#include "request/write.h"
 
 namespace dht::replica {
 
 std::optional<TransactionOutcome> Transactions::transact(std::span<const TransactionStep> steps,
                                                          const OperationTime& time, TransactionHandler& handler,
-                                                         ReplicaActions& effects, Shortage shortage) {
+                                                         ReplicaActions& effects, Shortage shortage,
+                                                         wire::WriteAttempt attempt) {
   DHT_ASSERT(sequencer_.status().is_serving());
   TransactionJob job(steps, time, shortage);
+  job.attempt = attempt;
   if (sequencer_.turns().is_free(job.scope())) return read_entries(job, handler, effects);
   job.run.own_bytes();
   const std::string scope(job.scope());
@@ -27,8 +31,11 @@ std::optional<TransactionOutcome> Transactions::transact(std::span<const Transac
 }
 
 void Transactions::run_in_turn(std::span<const TransactionStep> steps, const OperationTime& time,
-                               TransactionHandler handler, ReplicaActions& effects, Shortage shortage) {
+                               TransactionHandler handler, ReplicaActions& effects, Shortage shortage,
+                               wire::WriteAttempt attempt) {
   TransactionJob job(steps, time, shortage);
+  job.attempt = attempt;
+  job.is_write = true;
   effects.answer(handler, read_entries(job, handler, effects));
 }
 
@@ -82,6 +89,7 @@ std::optional<TransactionOutcome> Transactions::end_entries(TransactionJob& job,
 std::optional<TransactionOutcome> Transactions::run_steps(TransactionJob& job, TransactionHandler& handler,
                                                           ReplicaActions& effects) {
   if (!sequencer_.may_answer()) return TransactionOutcome{.error = Errc::not_applied};
+  if (const auto refusal = sequencer_.refusal_of(job.attempt)) return TransactionOutcome{.error = *refusal};
   expiry_.note_lease(job.time.cluster);
   if (job.run.read_bytes() >= base::LargeValues::kLeastBytes) {
     for (const base::TransactionRun::KeyState& state : job.run.keys())
@@ -106,7 +114,12 @@ std::optional<TransactionOutcome> Transactions::run_steps(TransactionJob& job, T
   if (check && !check->admits(job.run, upper_bound_ms(job.time.cluster)))
     return TransactionOutcome{.error = Errc::out_of_memory};
   sequencer_.set_time(job.time.cluster);
-  const auto written = sequencer_.make_change(changes, ChangeCause::client, effects);
+  const wire::EncodedMessage record([&](auto& out) {
+    if (job.attempt.id == 0) return;
+    job.is_write ? put_record<request::Write>(out, job.attempt.id, as_write_result(outcome.result))
+                 : put_record<request::Transact>(out, job.attempt.id, outcome.result);
+  });
+  const auto written = sequencer_.make_change(changes, ChangeCause::client, effects, {}, record.bytes());
   if (written && written->error) return TransactionOutcome{.error = Errc::not_applied};
   for (const base::TransactionRun::KeyState& state : job.run.keys()) {
     if (state.is_changed) sequencer_.note_written(state.key, state.version_before, effects);

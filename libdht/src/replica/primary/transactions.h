@@ -19,6 +19,11 @@
 
 namespace dht::replica {
 
+/// For a write that has run as a transaction of one step.
+inline WriteResult as_write_result(const TransactionResult& result) noexcept {
+  return {.version = result.steps.front().version, .existed = result.steps.front().existed};
+}
+
 struct TransactionJob {
   TransactionJob(std::span<const TransactionStep> steps, const OperationTime& at, Shortage lack)
       : run(steps), time(at), shortage(lack) {
@@ -30,7 +35,9 @@ struct TransactionJob {
   base::TransactionRun run;
   OperationTime time;
   Shortage shortage;
-  std::size_t next = 0;  ///< index of the key whose entry is read next
+  wire::WriteAttempt attempt{};
+  bool is_write = false;  ///< the sender of the attempt expects a WriteResult
+  std::size_t next = 0;   ///< index of the key whose entry is read next
 
   /// What the transaction occupies in the queue. A transaction on several keys needs the whole partition: otherwise two
   /// of them could wait for each other.
@@ -48,10 +55,10 @@ class Transactions {
   /// partition.
   std::optional<TransactionOutcome> transact(std::span<const TransactionStep> steps, const OperationTime& time,
                                              TransactionHandler& handler, ReplicaActions& effects,
-                                             Shortage shortage = {});
-  /// For an operation that already has the turn of the keys. Answers through `effects`.
+                                             Shortage shortage = {}, wire::WriteAttempt attempt = {});
+  /// For an operation that already has the turn of the keys. Answers through `effects`. `attempt` is that of a write.
   void run_in_turn(std::span<const TransactionStep> steps, const OperationTime& time, TransactionHandler handler,
-                   ReplicaActions& effects, Shortage shortage = {});
+                   ReplicaActions& effects, Shortage shortage = {}, wire::WriteAttempt attempt = {});
   /// Ends up to `most` entries that have expired, and reads that have waited long enough. Call it regularly. Returns
   /// true if more entries may have expired.
   bool end_expired(const OperationTime& time, std::size_t most, ReplicaActions& effects);

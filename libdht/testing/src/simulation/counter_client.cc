@@ -14,6 +14,7 @@ void CounterClient::act(std::size_t place) {
   recorder_.world().cluster().table(place).increment(
       counter.key, 1, {.deadline = deadline_},
       [this, &counter, call, highest_before](std::error_code error, std::int64_t result) {
+        if (error && error != Errc::outcome_unknown) --counter.attempted;
         if (end(call, error)) learn(counter, highest_before, result);
       });
 }

@@ -7,6 +7,7 @@
 
 #include "damage_run.h"
 #include "disk_run.h"
+#include "failover_run.h"
 #include "fault_schedule.h"
 #include "forced_recovery.h"
 #include "founding.h"
@@ -15,6 +16,7 @@
 #include "liveness.h"
 #include "log_watch.h"
 #include "long_outage.h"
+#include "mixed_versions.h"
 #include "observer.h"
 #include "request_run.h"
 #include "room/room_run.h"
@@ -34,17 +36,21 @@ constexpr unsigned kTwinsPercent = 6;
 constexpr unsigned kLeaversPercent = 5;
 constexpr unsigned kRequestsPercent = 3;
 constexpr unsigned kDisksPercent = 6;
+constexpr unsigned kFailoversPercent = 5;
 constexpr unsigned kDefaultSizesPercent = 1;
 /// Of the runs with disks. In the others each partition loses its changes by itself, as dht/storage.h allows.
 constexpr unsigned kGroupCommitPercent = 50;
 
 /// Combines the user's hook with the watches.
 ProcessHook hook_of(const SimulationOptions& options, StorageWatch& storage_watch, LogWatch& log_watch) {
-  return [hook = options.on_new_process, &storage_watch, &log_watch](const NewProcess& process) {
+  return [hook = options.on_new_process, &storage_watch, &log_watch, seed = options.seed](const NewProcess& process) {
+    Dice dice(seed * 3);  // the same for all processes
+    if (dice.percent(25)) process.options.write_record_bytes = dice.below(4000);
+    auto versions = dice.percent(25) ? MixedVersions::install(process, 30) : nullptr;
     log_watch.watch(process);
     auto of_user = hook ? hook(process) : nullptr;
     storage_watch.watch(process);
-    return of_user;
+    return std::make_shared<std::pair<std::shared_ptr<void>, std::shared_ptr<void>>>(versions, of_user);
   };
 }
 
@@ -150,6 +156,7 @@ SimulationReport simulate_any_kind(const SimulationOptions& options) {
   if (is_of(RunKind::leavers, kLeaversPercent)) return simulate_leavers(options);
   if (is_of(RunKind::requests, kRequestsPercent)) return simulate_requests(options);
   if (is_of(RunKind::disks, kDisksPercent)) return simulate_disks(options);
+  if (is_of(RunKind::failovers, kFailoversPercent)) return simulate_failovers(options);
   return simulate_chaos(options, has_default_sizes);
 }
 

@@ -30,7 +30,7 @@ class ByWholeKey final : public dht::Partitioner {
 
 void check_every_kind_with(const dht::Partitioner& partitioner, std::uint64_t seed) {
   using enum dht::testing::RunKind;
-  for (const auto kind : {chaos, liveness, room, damage, twins, leavers, requests}) {
+  for (const auto kind : {chaos, liveness, room, damage, twins, leavers, requests, failovers}) {
     CAPTURE(kind);
     bool is_used = false;
     const auto look = [&](const dht::testing::NewProcess& process) {

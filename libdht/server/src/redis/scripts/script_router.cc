@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/table/time_budget.h"
 #include "redis/scripts/known_scripts.h"
 #include "redis/scripts/script_messages.h"
 
@@ -31,7 +32,14 @@ ScriptRouter::ScriptRouter(RedisService& service, ScriptExecutor& executor, dht:
       queues_(service, executor, [this](ScriptJobPtr job) { route(std::move(job)); }) {}
 
 void ScriptRouter::run(ScriptRequest&& request, ScriptHandler handler) {
-  route(std::make_unique<ScriptJob>(service_.now() + service_.deadline(), std::move(request), std::move(handler)));
+  dht::Duration time_left = service_.deadline();
+  if (request.client && !request.is_read_only) {
+    const dht::Instant now = dht::base::now_on(service_.unchecked_table.time_source());
+    time_left -= request.client->stall_at(now);
+    if (time_left <= dht::Duration{0} || request.client->is_abandoned(now, service_.admin.lease()))
+      return handler({.error = dht::Errc::not_applied});
+  }
+  route(std::make_unique<ScriptJob>(service_.now() + time_left, std::move(request), std::move(handler)));
 }
 
 void ScriptRouter::route(ScriptJobPtr job) {

@@ -16,6 +16,7 @@
 #include "base/table/time_budget.h"
 #include "node/session/operations/admission.h"
 #include "node/session/operations/deadline_wheel.h"
+#include "request/find_outcome.h"
 #include "request/kind.h"
 #include "wire/reply_cost.h"
 
@@ -49,6 +50,7 @@ struct Operation : DeadlineWheel::Link {
   /// True if the operation may be sent again even if it may have been carried out.
   bool is_repeatable() const { return facts.effect != request::Effect::writes; }
   bool is_sent_to(NodeId node) const { return state == State::sent && sent_to == node; }
+  bool is_forwarded_write() const { return state == State::sent && !is_repeatable(); }
   bool is_tried_again_after(std::error_code error) const {
     return error && is_repeatable() && traits.target != request::Traits::Target::node && error == Errc::not_applied;
   }
@@ -85,10 +87,13 @@ struct Operation : DeadlineWheel::Link {
   State state = State::parked;
   ClusterId in_cluster{};     ///< the cluster of the session that handles it
   PartitionId partition = 0;  ///< for an operation with a key the router sets it
-  bool has_probed = false;    ///< a read has opened the connection for it; see Forwarder
+  bool is_relayed = false;    ///< a dht::Client has made `attempt`, and only that client may ask for its outcome
+  request::Inquiry inquiry = request::Inquiry::none;
+  std::uint8_t round = 0;  ///< grows when a write is sent after an inquiry, so that older replies are ignored
+  wire::WriteAttempt attempt{};
 
   // In the state `sent`.
-  NodeId sent_to{};
+  NodeId sent_to{};  ///< none if a write expects no reply any more
   Instant sent_at{};
   Revision sent_by = 0;  ///< this node's map revision at the time of sending
   ConnectionId connection = 0;

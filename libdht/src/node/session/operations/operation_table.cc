@@ -129,6 +129,17 @@ std::vector<OperationPtr> OperationTable::take_all(bool close) {
   return take_if([](const Operation&) { return true; });
 }
 
+std::vector<OperationId> OperationTable::ids_of(const Filter& is_wanted) const {
+  std::vector<OperationId> ids;
+  for (const Stripe& stripe : stripes_) {
+    std::lock_guard lock(stripe.mutex);
+    for (const Operation* const operation : find_all(stripe, is_wanted))
+      ids.push_back(operation->id);
+  }
+  std::ranges::sort(ids);
+  return ids;
+}
+
 std::vector<OperationId> OperationTable::park_sent(const Filter& is_lost) {
   std::vector<OperationId> parked;
   for (Stripe& stripe : stripes_) {
@@ -148,7 +159,7 @@ void OperationTable::add_nodes_awaited_since(Instant time, std::set<NodeId>& nod
   for (const Stripe& stripe : stripes_) {
     std::lock_guard lock(stripe.mutex);
     stripe.operations.for_each([&](OperationId, const Operation* operation) {
-      if (operation->state == Operation::State::sent && !operation->facts.waits_for_change &&
+      if (operation->state == Operation::State::sent && operation->sent_to && !operation->facts.waits_for_change &&
           operation->sent_at <= time)
         nodes.insert(operation->sent_to);
     });

@@ -90,6 +90,8 @@ class OperationTable {
   /// change.
   void add_nodes_awaited_since(Instant time, std::set<NodeId>& nodes) const;
   bool has(const Filter& is_wanted) const;
+  /// In ascending order.
+  std::vector<OperationId> ids_of(const Filter& is_wanted) const;
   /// Does not count operations for which `is_background` is true.
   std::size_t size() const noexcept;
   /// `size() >= limit`, but far from the limit it reads nothing that each operation writes.

@@ -39,10 +39,12 @@ SendResult ReplicationStreams::send_piece(NodeId follower, const wire::StreamPie
   if (!peer.node) return {Errc::unreachable};
   constexpr auto kType = static_cast<std::uint16_t>(wire::MessageType::stream_piece);
   const std::string_view changes = piece.changes.encoded();
+  const wire::WriteRecord record =
+      protocols_.of(peer) >= wire::kOutcomeProtocol ? piece.changes.record() : std::nullopt;
   if (changes.size() < kLeastSharedBytes || !wire::ends_with_changes(piece)) {
-    return transport_.send(peer, Lane::replication, {kType, wire::encode_briefly(piece).bytes()});
+    return transport_.send(peer, Lane::replication, {kType, wire::encode_briefly(piece, record).bytes()});
   }
-  const std::string front = wire::encode_without_changes(piece);
+  const std::string front = wire::encode_without_changes(piece, record);
   const SharedBytes rest{std::make_shared<const wire::Changes>(piece.changes), changes};
   return transport_.send(peer, Lane::replication, {kType, front, &rest});
 }
@@ -146,6 +148,7 @@ void ReplicationStreams::on_ack(const Peer& peer, std::string_view payload) {
 }
 
 void ReplicationStreams::on_broken(NodeId follower) {
+  protocols_.forget(follower);
   step_primaries([follower](PrimaryRole& primary, ReplicaActions& effects) {
     primary.followers().on_follower_unreachable(follower, effects);
   });

@@ -9,6 +9,7 @@
 
 #include "node/session/table/copy_origins.h"
 #include "node/session/table/partition_table.h"
+#include "node/session/table/peer_protocols.h"
 #include "node/session/table/session_host.h"
 #include "wire/stream.h"
 
@@ -56,6 +57,7 @@ class ReplicationStreams {
   CopyOrigins& origins_;
   Transport& transport_;
   SessionHost& host_;
+  PeerProtocols protocols_{transport_, Lane::replication};
   std::set<NodeId> silent_followers_;
   PartitionSet awaiting_{table_.size()};  ///< the primaries that may wait for a follower
   std::atomic<bool> awaits_followers_ = false;

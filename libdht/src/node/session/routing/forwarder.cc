@@ -16,6 +16,20 @@
 namespace dht::node {
 namespace {
 
+/// The number of a request has the operation's id, and its round in the highest byte.
+constexpr unsigned kRoundShift = 56;
+constexpr std::uint64_t kProbeNumber = 0;
+
+std::uint64_t number_of(const Operation& operation) {
+  return operation.id | std::uint64_t{operation.round} << kRoundShift;
+}
+
+OperationId id_in(const wire::ReplyHeader& header) { return header.request & ((std::uint64_t{1} << kRoundShift) - 1); }
+
+bool is_answered_by(const Operation& operation, const wire::ReplyHeader& header) {
+  return operation.state == Operation::State::sent && number_of(operation) == header.request;
+}
+
 /// Returns the time left until `deadline` in milliseconds: at least 1, at most an hour.
 std::uint32_t milliseconds_left(Instant now, Instant deadline) {
   const auto left = std::chrono::duration_cast<std::chrono::milliseconds>(deadline - now).count();
@@ -36,18 +50,26 @@ void Forwarder::update_peers(auto change) {
   bool has_barred = false;
   for (auto& [node, record] : peers_) {
     change(node, record);
-    has_barred |= record.is_out_of_reach || record.is_cut_off;
+    has_barred |= record.is_out_of_reach || record.is_cut_off || record.hides_protocol;
   }
   has_barred_peers_ = has_barred;
   std::erase_if(peers_, [](const auto& item) { return item.second == PeerRecord{}; });
 }
 
-std::optional<Forwarder::Destination> Forwarder::destination_of(NodeId primary, Instant now) const {
+std::optional<Forwarder::Destination> Forwarder::destination_of(NodeId primary, PartitionId partition,
+                                                                Instant now) const {
   if (is_barred(primary, &PeerRecord::is_out_of_reach)) return std::nullopt;
   return table_.read_map([&](const ClusterMap& map) -> std::optional<Destination> {
     const NodeRecord* const record = map.find(primary);
     if (record == nullptr) return std::nullopt;
-    return Destination{{record->address, map.cluster, primary}, map.revision, now, map.least_protocol};
+    const PartitionRecord& holders = map.partitions[partition];
+    return Destination{{record->address, map.cluster, primary},
+                       map.revision,
+                       now,
+                       map.least_protocol,
+                       holders.primary_term,
+                       partition,
+                       !holders.backups.empty()};
   });
 }
 
@@ -66,17 +88,32 @@ bool Forwarder::add_and_send(const Destination& way, OperationPtr& operation) {
   return is_added;
 }
 
+std::error_code Forwarder::prepare(const Destination& way, Operation& operation) {
+  const std::uint16_t protocol = protocols_.of(way.peer);
+  const std::uint16_t needed = operation.is_relayed ? wire::kOutcomeProtocol : operation.facts.protocol;
+  if (protocol == 0 && (needed > way.least_protocol || way.has_backups)) {
+    if (!is_barred(way.peer.node, &PeerRecord::hides_protocol)) return std::make_error_code(std::errc::not_connected);
+    if (operation.traits.type == wire::MessageType::group_poll) return {};  // the leader has told that all know it
+  }
+  if (needed > std::max(protocol, way.least_protocol)) return Errc::incompatible;
+  if (operation.is_relayed) return operation.attempt.term < way.term ? wire::kWrongTerm : std::error_code();
+  if (std::exchange(operation.inquiry, request::Inquiry::none) != request::Inquiry::none) ++operation.round;
+  operation.attempt = {};
+  // Without a backup nobody could tell the outcome after a crash, and the caller would wait in vain.
+  if (!operation.is_repeatable() && has_terms_ && protocol >= wire::kOutcomeProtocol)
+    operation.attempt = {.id = way.has_backups ? first_attempt_id_ + number_of(operation) : 0, .term = way.term};
+  return {};
+}
+
 std::error_code Forwarder::send_under_lock(const Destination& way, Operation& operation) {
   if (is_barred(way.peer.node, &PeerRecord::is_cut_off)) return Errc::not_applied;
-  if (operation.facts.protocol > way.least_protocol) {
-    const std::uint16_t protocol = parts_.transport.protocol_of(way.peer, Lane::request);
-    if (protocol != 0 || operation.has_probed) is_protocol_untold_ = protocol == 0;
-    if (protocol < operation.facts.protocol) return Errc::incompatible;
+  const bool writes = !operation.is_repeatable();
+  if (writes || operation.facts.protocol > way.least_protocol) {
+    if (const std::error_code error = prepare(way, operation)) return error;
   }
-  if (operation.traits.type == wire::MessageType::group_poll && !may_send_group_poll(way, operation.has_probed))
-    return Errc::incompatible;
-  const wire::RequestHeader header{operation.id, milliseconds_left(way.now, operation.deadline), operation.partition,
-                                   way.revision};
+  const wire::RequestHeader header{number_of(operation), milliseconds_left(way.now, operation.deadline),
+                                   operation.partition, writes ? std::max(way.revision, down_in_.load()) : way.revision,
+                                   operation.attempt};
   const SendResult sent = operation.send(parts_.transport, way.peer, header);
   if (sent.error) return sent.error;
   parts_.metrics.forwarded.fetch_add(1, std::memory_order_relaxed);
@@ -96,7 +133,13 @@ void Forwarder::set_cut_off_peers(const std::set<NodeId>& peers) {
 }
 
 void Forwarder::end_unsent(const Destination& way, OperationId id, std::error_code error) {
-  if (error == Errc::incompatible && probe_or_fall_back(way, id)) return;
+  if (error == std::errc::not_connected) error = probe(way);
+  if (!error) return retries_.add(id);
+  bool is_edit = false;
+  parts_.operations.visit(id, [&is_edit](const Operation& one) {
+    is_edit = one.traits.type == wire::MessageType::transact && one.facts.protocol > kBaseProtocol && !one.is_relayed;
+  });
+  if (error == Errc::incompatible && is_edit) return parts_.host.run_edit_fallback(id);
   if (error != Errc::unreachable) {
     if (auto operation = parts_.operations.take(id)) operation->fail(error);
     return;
@@ -109,52 +152,37 @@ void Forwarder::end_unsent(const Destination& way, OperationId id, std::error_co
   retries_.add(id);
 }
 
-OperationPtr Forwarder::make_probe(Operation& waiting, std::uint16_t protocol) {
-  if (waiting.has_probed) return nullptr;
-  const auto make = [&](auto read) {
-    const auto go_on = [&host = parts_.host, id = waiting.id](auto...) { host.route_in_current_session(id); };
-    OperationPtr probe =
-        make_operation(std::move(read), go_on, parts_.operations.next_id(), waiting.deadline, waiting.partition);
-    probe->in_cluster = waiting.in_cluster;
-    waiting.has_probed = true;
-    return probe;
-  };
-  if (waiting.facts.protocol > kBaseProtocol) {
-    if (is_protocol_untold_ || (protocol != 0 && protocol < waiting.facts.protocol)) return nullptr;
-    const TransactionStep look{.key = waiting.facts.key};
-    return make(request::Transact{{&look, 1}});
+std::error_code Forwarder::probe(const Destination& way) {
+  {
+    const base::Lock lock(mutex_);
+    std::optional<Instant>& probed_at = peers_[way.peer.node].probed_at;
+    if (probed_at) return {};
+    probed_at = way.now;
   }
-  if (waiting.traits.type != wire::MessageType::group_poll || protocol == kWatchProtocol) return nullptr;
-  return make(request::ListPartition{.page_bytes = 1, .page_entries = 1, .only_counts = true});
+  const std::string count =
+      request::encode_request({kProbeNumber, 1, way.partition, way.revision},
+                              request::ListPartition{.page_bytes = 1, .page_entries = 1, .only_counts = true});
+  const SendResult sent =
+      parts_.transport.send(way.peer, Lane::request, {static_cast<std::uint16_t>(wire::MessageType::list), count});
+  if (sent.error) note_failed_connection(way.peer.node);
+  return sent.error;
 }
 
-bool Forwarder::probe_or_fall_back(const Destination& way, OperationId id) {
-  const std::uint16_t protocol = parts_.transport.protocol_of(way.peer, Lane::request);
-  bool is_edit = false;
-  OperationPtr probe;
-  parts_.operations.visit(id, [&](Operation& waiting) {
-    is_edit = waiting.facts.protocol > kBaseProtocol;
-    probe = make_probe(waiting, protocol);
-  });
-  if (probe) {
-    parts_.host.wake_housekeeping();
-    return add_and_send(way, probe) || is_edit;
-  }
-  if (is_edit) parts_.host.run_edit_fallback(id);
-  return is_edit;
-}
-
-bool Forwarder::may_send_group_poll(const Destination& way, bool has_probed) {
-  if (way.least_protocol >= wire::kGroupPollProtocol) return true;
-  const std::uint16_t protocol = parts_.transport.protocol_of(way.peer, Lane::request);
-  if (protocol != 0 && !has_told_protocol_) has_told_protocol_ = true;
-  return protocol >= wire::kGroupPollProtocol || (has_probed && !has_told_protocol_);
+void Forwarder::on_probed(const Peer& peer) {
+  const bool is_hidden = protocols_.of(peer) == 0;
+  const base::Lock lock(mutex_);
+  peers_[peer.node].probed_at.reset();
+  if (is_hidden) has_barred_peers_ = peers_[peer.node].hides_protocol = true;
 }
 
 void Forwarder::note_failed_connection(NodeId node) {
   const Instant now = table_.now();
   const base::Lock lock(mutex_);
-  peers_[node].failed_at = now;
+  PeerRecord& record = peers_[node];
+  record.failed_at = now;
+  record.probed_at.reset();
+  record.hides_protocol = false;
+  protocols_.forget(node);
 }
 
 void Forwarder::forget_failed_sends() {
@@ -166,11 +194,11 @@ void Forwarder::add_unresponsive_peers(Instant now, std::set<NodeId>& peers) {
   parts_.operations.add_nodes_awaited_since(now - lease / 4, peers);
   update_peers([&](NodeId node, PeerRecord& record) {
     if (record.failed_at && now - *record.failed_at > lease) record.failed_at.reset();
-    if (record.failed_at) peers.insert(node);
+    if (record.failed_at || now - record.probed_at.value_or(now) >= lease / 4) peers.insert(node);
   });
 }
 
-OperationId Forwarder::on_reply(const Peer& peer, Frame frame) {
+std::vector<OperationId> Forwarder::on_reply(const Peer& peer, Frame frame) {
   const auto warn = [&] {
     parts_.log(LogLevel::warning, fmt::format("dropped a malformed reply of {}. A program's own transport must deliver "
                                               "Frame::payload and Frame::rest unchanged",
@@ -180,38 +208,54 @@ OperationId Forwarder::on_reply(const Peer& peer, Frame frame) {
   const auto header = wire::decode_reply_header(frame.payload);
   if (!header || !request::PeerKinds::has_reply(type)) {
     warn();
-    return 0;
+    return {};
   }
-  if (header->code == wire::ReplyHeader::Code::wrong_node) return on_wrong_node(*header);
+  if (header->request == kProbeNumber) {
+    on_probed(peer);
+    return retries_.take();
+  }
+  const OperationId id = id_in(*header);
+  if (header->code >= wire::ReplyHeader::Code::wrong_node)
+    return on_refusal(*header) ? std::vector{id} : std::vector<OperationId>{};
+  if (header->error == static_cast<std::uint8_t>(Errc::outcome_unknown)) {
+    outcomes_.resolve(
+        OutcomeResolver::Reply::is_lost, [&](const Operation& one) { return is_answered_by(one, *header); }, id);
+    return {};
+  }
   bool is_put_off = false;
-  const OperationPtr ended = parts_.operations.take(header->request, [&](const Operation& operation) {
+  const OperationPtr ended = parts_.operations.take(id, [&](const Operation& operation) {
     // Ignore a reply of another kind: the operation has no handler for it.
-    if (operation.state != Operation::State::sent || operation.traits.reply_type != type) return false;
+    if (!is_answered_by(operation, *header) || operation.traits.reply_type != type) return false;
     std::atomic<ConnectionId>& answering = answering_[operation.connection % answering_.size()];
     if (answering != operation.connection) answering = operation.connection;
     is_put_off = operation.is_tried_again_after(header->error_code());
     return !is_put_off;
   });
-  if (is_put_off) retries_.add(header->request);
-  if (!ended || ended->complete(frame.payload)) return 0;
+  if (is_put_off) retries_.add(id);
+  if (!ended || ended->complete(frame.payload)) return {};
   warn();
   ended->fail(ended->given_up(Errc::not_applied));
-  return 0;
+  return {};
 }
 
-OperationId Forwarder::on_wrong_node(const wire::ReplyHeader& header) {
-  const OperationId id = header.request;
+bool Forwarder::on_refusal(const wire::ReplyHeader& header) {
+  const OperationId id = id_in(header);
   PartitionId partition = 0;
   Revision sent_by = 0;
   bool sent = false;
   parts_.operations.visit(id, [&](Operation& operation) {
-    sent = operation.state == Operation::State::sent;
+    sent = is_answered_by(operation, header);
     if (!sent) return;
     operation.state = Operation::State::parked;
     partition = operation.partition;
     sent_by = operation.sent_by;
   });
-  if (!sent) return 0;
+  if (!sent) return false;
+  if (header.code == wire::ReplyHeader::Code::sender_down) {
+    down_in_ = header.revision;
+    retries_.add(id);  // not at once: the server must first see which clients have gone
+    return false;
+  }
   Revision known = 0;
   const bool waits_for_map = table_.with_slot(partition, [&](PartitionSlot& slot) {
     known = slot.revision;
@@ -219,9 +263,9 @@ OperationId Forwarder::on_wrong_node(const wire::ReplyHeader& header) {
     table_.park(slot, id);
     return true;
   });
-  if (!waits_for_map && known > sent_by) return id;  // this node got a newer map after it sent the operation
+  if (!waits_for_map && known > sent_by) return true;  // this node got a newer map after it sent the operation
   waits_for_map ? parts_.membership.heard_of(table_.cluster(), header.revision) : retries_.add(id);
-  return 0;
+  return false;
 }
 
 void Forwarder::on_broken(ConnectionId connection, std::error_code reason) {
@@ -229,13 +273,10 @@ void Forwarder::on_broken(ConnectionId connection, std::error_code reason) {
   const auto may_be_resent = [&](const Operation& one) {
     return one.connection == connection && (delivered_nothing || one.is_repeatable());
   };
-  const std::vector<OperationPtr> unknown = parts_.operations.take_if([&](const Operation& one) {
-    return one.state == Operation::State::sent && one.connection == connection && !may_be_resent(one);
-  });
   for (const OperationId id : parts_.operations.park_sent(may_be_resent))
     retries_.add(id);
-  for (const OperationPtr& operation : unknown)
-    operation->fail(Errc::outcome_unknown);
+  outcomes_.resolve(OutcomeResolver::Reply::is_lost,
+                    [&](const Operation& one) { return one.connection == connection; });
 }
 
 void Forwarder::note_changed_members(const ClusterMap& before, const ClusterMap& after) {
@@ -251,13 +292,16 @@ void Forwarder::note_changed_members(const ClusterMap& before, const ClusterMap&
   }
 }
 
-void Forwarder::release_reads(const ClusterMap& map) {
+void Forwarder::follow_primaries(const ClusterMap& map) {
   const auto is_lost = [&](const Operation& waiting) {
     return waiting.is_repeatable() && waiting.traits.target != request::Traits::Target::node &&
            waiting.in_cluster == map.cluster && map.partitions[waiting.partition].primary != waiting.sent_to;
   };
   for (const OperationId id : parts_.operations.park_sent(is_lost))
     retries_.add(id);
+  outcomes_.resolve(OutcomeResolver::Reply::may_come, [&map](const Operation& write) {
+    return write.in_cluster == map.cluster && write.attempt.term < map.partitions[write.partition].primary_term;
+  });
 }
 
 void Forwarder::end_writes_to_down_members(Instant now, const std::set<NodeId>& excluded) {
@@ -273,10 +317,9 @@ void Forwarder::end_writes_to_down_members(Instant now, const std::set<NodeId>& 
   for (const auto& member : due) {
     const auto is_due = [&](const Operation& write) {
       const bool has_answered = answering_[write.connection % answering_.size()] == write.connection;
-      return write.is_sent_to(member.first) && !write.is_repeatable() && (member.second || has_answered);
+      return write.is_sent_to(member.first) && (member.second || has_answered);
     };
-    for (const OperationPtr& write : parts_.operations.take_if(is_due))
-      write->fail(Errc::outcome_unknown);
+    outcomes_.resolve(OutcomeResolver::Reply::is_lost, is_due);
   }
 }
 

@@ -9,11 +9,14 @@
 #include <map>
 #include <optional>
 #include <set>
+#include <vector>
 
 #include <dht/log.h>
 #include <dht/metrics.h>
 
 #include "node/session/operations/retry_list.h"
+#include "node/session/routing/outcome_resolver.h"
+#include "node/session/table/peer_protocols.h"
 
 namespace dht::node {
 
@@ -31,24 +34,28 @@ class Forwarder {
     SessionHost& host;
     NodeMetrics& metrics;
     const LogSink& log;
+    Scheduler& scheduler;
   };
   struct Destination {
     Peer peer{};
     Revision revision = 0;
     Instant now{};
     std::uint16_t least_protocol = kBaseProtocol;
+    Epoch term = 0;
+    PartitionId partition = 0;
+    bool has_backups = false;
   };
 
   Forwarder(PartitionTable& table, RetryList& retries, const Parts& parts)
       : table_(table), parts_(parts), retries_(retries) {}
 
   /// Returns nullopt if the map does not list `primary`, or a send to it has failed since `forget_failed_sends`.
-  std::optional<Destination> destination_of(NodeId primary, Instant now) const;
+  std::optional<Destination> destination_of(NodeId primary, PartitionId partition, Instant now) const;
   void send(const Destination& way, OperationId id);
   /// Returns false if the node's table of operations is closed; the caller then keeps the operation.
   bool add_and_send(const Destination& way, OperationPtr& operation);
-  /// Returns an operation that must be routed again at once, or zero.
-  OperationId on_reply(const Peer& peer, Frame frame);
+  /// Returns the operations that must be routed again at once.
+  std::vector<OperationId> on_reply(const Peer& peer, Frame frame);
   void on_broken(ConnectionId connection, std::error_code reason);
 
   void note_failed_connection(NodeId node);
@@ -61,11 +68,12 @@ class Forwarder {
   /// Notes the members that are down in `after`, or removed. On the strand.
   void note_changed_members(const ClusterMap& before, const ClusterMap& after);
   /// Routes the reads again that were sent to a former primary. It may be dead, and would not see later changes.
-  void release_reads(const ClusterMap& map);
-  /// Ends the writes that were sent to a member that has been down for a quarter of a lease. A dead machine resets no
-  /// connection, but a member that still runs has refused them by then. If their connection has never answered, they
-  /// get one more lease, unless the member is in `excluded`: an attempt to connect that fails proves that they were not
-  /// delivered, and they go to the new primary. Called often, on the strand.
+  /// Asks for the outcomes of the writes of former terms.
+  void follow_primaries(const ClusterMap& map);
+  /// Expects no reply to the writes that were sent to a member that has been down for a quarter of a lease. A dead
+  /// machine resets no connection, but a member that still runs has refused them by then. If their connection has never
+  /// answered, they get one more lease, unless the member is in `excluded`: an attempt to connect that fails proves
+  /// that they were not delivered, and they go to the new primary. Called often, on the strand.
   void end_writes_to_down_members(Instant now, const std::set<NodeId>& excluded);
   /// Disconnects the removed members that have answered their last operation.
   void disconnect_former_members();
@@ -75,6 +83,8 @@ class Forwarder {
   struct PeerRecord {
     bool is_out_of_reach = false;
     bool is_cut_off = false;
+    bool hides_protocol = false;          ///< the connection is open, but the transport does not tell its version
+    std::optional<Instant> probed_at{};   ///< while a probe opens the connection
     std::optional<Instant> failed_at{};   ///< kept for a lease
     std::optional<Instant> down_since{};  ///< while writes may still wait for this member
     std::optional<Peer> former{};         ///< set from its removal until it is disconnected
@@ -85,15 +95,14 @@ class Forwarder {
   /// Call this under the operation table's lock: `on_broken` must find every operation that was sent over a connection.
   std::error_code send_under_lock(const Destination& way, Operation& operation);
   void end_unsent(const Destination& way, OperationId id, std::error_code error);
-  /// For an edit or a GroupPoll. If the primary's protocol is not known, opens the connection with a read, and routes
-  /// the operation again. Otherwise passes an edit to the EditFallback. Returns false if the operation must fail.
-  bool probe_or_fall_back(const Destination& way, OperationId id);
-  /// Returns the read that opens the connection for `waiting`, or null if that cannot help. `protocol` is the peer's.
-  OperationPtr make_probe(Operation& waiting, std::uint16_t protocol);
-  /// Release 0.3.0 closes the connection at a GroupPoll. So if the peer's version is not known, a read opens the
-  /// connection first. Only a transport that never tells versions relies on the leader's word.
-  bool may_send_group_poll(const Destination& way, bool has_probed);
-  OperationId on_wrong_node(const wire::ReplyHeader& header);
+  /// Checks that the peer knows the request, and gives a write its attempt. Fails with std::errc::not_connected if the
+  /// connection must be opened first, to learn its version.
+  std::error_code prepare(const Destination& way, Operation& operation);
+  /// Opens the connection with a read that every version knows.
+  std::error_code probe(const Destination& way);
+  void on_probed(const Peer& peer);
+  /// For `wrong_node` and `sender_down`. Returns true if the operation must be routed again at once.
+  bool on_refusal(const wire::ReplyHeader& header);
   /// True if the peer's record has this mark.
   bool is_barred(NodeId node, bool PeerRecord::*mark) const;
   /// Calls `change(node, record)` for each record, and drops those that are then empty.
@@ -104,8 +113,12 @@ class Forwarder {
   RetryList& retries_;
   /// Connections that have brought a reply, by their id modulo the size.
   std::array<std::atomic<ConnectionId>, 64> answering_{};
-  std::atomic<bool> is_protocol_untold_ = false;  ///< by the transport, even after a probe
-  std::atomic<bool> has_told_protocol_ = false;
+  OutcomeResolver outcomes_{retries_,
+                            {parts_.operations, parts_.host, parts_.metrics.writes_in_doubt, parts_.scheduler}};
+  PeerProtocols protocols_{parts_.transport, Lane::request};
+  const bool has_terms_ = !parts_.membership.origin().is_static;  ///< static members do not agree on them
+  const std::uint64_t first_attempt_id_ = parts_.scheduler.random();
+  std::atomic<Revision> down_in_ = 0;  ///< the revision of the last `sender_down`
   std::atomic<bool> has_barred_peers_ = false;
   mutable base::Mutex mutex_;  ///< no other lock is taken under it
   std::map<NodeId, PeerRecord> peers_ DHT_GUARDED_BY(mutex_);

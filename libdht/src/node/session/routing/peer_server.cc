@@ -6,6 +6,7 @@
 
 #include <dht/error.h>
 
+#include "map/node_roles.h"
 #include "node/session/operations/operation.h"
 
 namespace dht::node {
@@ -97,6 +98,8 @@ bool PeerServer::serve(const LinkInfo& from, Frame frame, RequestMemory::Reserva
       if (Kind::kTraits.origin == request::Traits::Origin::client &&
           Kind::kTraits.target != request::Traits::Target::node) {
         cost.wait = table.now() - arrived;
+        if (error && !is_refusable && error == wire::kWrongTerm)
+          return send_reply<Kind>(transport, link, wrong_node(id, table.map()->revision));
         // The sender repeats a read by itself, but a write only after this reply.
         if (error && !is_refusable &&
             table.awaits_hand_over(partition, error, std::chrono::milliseconds(deadline_ms) - cost.wait))
@@ -110,13 +113,17 @@ bool PeerServer::serve(const LinkInfo& from, Frame frame, RequestMemory::Reserva
   if constexpr (Kind::kTraits.target == request::Traits::Target::node) {
     parts_.host.hold(from.cluster, message->body, reply_to(table_.now()));
   } else {
-    enum class Fate { taken, wrong_node, overloaded } fate = Fate::wrong_node;
+    enum class Fate { taken, wrong_node, sender_down, overloaded } fate = Fate::wrong_node;
     Revision revision = 0;
     const auto is_late = [&] { return std::is_same_v<Kind, request::Merge> && has_join_ended(from, header.revision); };
     const auto take = [&](Primary& primary) {
       revision = primary.revision();
       if (is_late()) return;
-      fate = Fate::taken;
+      // The write may have waited in a paused sender, which must first confirm that its caller still waits.
+      const bool may_be_late =
+          header.attempt && header.revision < revision && !cluster::is_member(table_.map()->find(from.node));
+      fate = may_be_late ? Fate::sender_down : Fate::taken;
+      if (may_be_late) return;
       primary.run(message->body, std::chrono::milliseconds(header.deadline_ms) - kWaitMargin,
                   reply_to(parked_at.value_or(primary.now())));
     };
@@ -133,6 +140,8 @@ bool PeerServer::serve(const LinkInfo& from, Frame frame, RequestMemory::Reserva
     with_primary(parts_, header.partition, take, wait, Kind::kTraits.origin == request::Traits::Origin::join);
     if (fate == Fate::wrong_node) {
       send_refusal(from.link, frame.type, wrong_node(header.request, revision));
+    } else if (fate == Fate::sender_down) {
+      send_refusal(from.link, frame.type, {header.request, ReplyHeader::Code::sender_down, 0, revision});
     } else if (header.revision > revision) {
       membership_.heard_of(table_.cluster(), header.revision);
     }

@@ -136,6 +136,7 @@ std::optional<replica::WriteOutcome> Primary::write(const WriteRequest& request,
 }
 
 std::optional<replica::TransactionOutcome> Primary::transact(std::span<const TransactionStep> steps,
+                                                             const wire::WriteAttempt& attempt,
                                                              TransactionHandler& handler) {
   ++slot_.operations;
   // The node that began the transaction may be of an older release, or may have joined another cluster since.
@@ -148,7 +149,7 @@ std::optional<replica::TransactionOutcome> Primary::transact(std::span<const Tra
                                          ? shortage_for(added_bytes, std::ranges::any_of(steps, sets_expiry))
                                          : replica::Shortage();
   return measure_growth(shortage.exists ? 0 : added_bytes, [&] {
-    return role_.transactions().transact(steps, table_.operation_time(now_), handler, effects_, shortage);
+    return role_.transactions().transact(steps, table_.operation_time(now_), handler, effects_, shortage, attempt);
   });
 }
 
@@ -195,6 +196,12 @@ void Primary::merge(wire::MergeBatch batch, request::Handler<request::Merge> han
 
 void Primary::drop_copies(ClusterId cluster, request::Handler<request::DropCopies> handler) {
   role_.joins().drop_copies(cluster, without_result(std::move(handler)), effects_);
+}
+
+void Primary::find_outcome(const wire::WriteAttempt& attempt, request::Handler<request::FindOutcome> handler) {
+  if (role_.waits_for_storage() && !reserve_for_wait(0, handler))
+    return effects_.done.push_back({without_result(std::move(handler)), Errc::not_applied});
+  role_.sequencer().find_outcome(attempt, std::move(handler), effects_);
 }
 
 void Primary::list(const request::ListPartition& request, PageHandler handler) {

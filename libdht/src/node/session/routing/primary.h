@@ -46,7 +46,7 @@ class Primary {
   std::optional<replica::WriteOutcome> write(const WriteRequest& request, const WriteOptions& options,
                                              WriteHandler& handler);
   std::optional<replica::TransactionOutcome> transact(std::span<const TransactionStep> steps,
-                                                      TransactionHandler& handler);
+                                                      const wire::WriteAttempt& attempt, TransactionHandler& handler);
 
   // These call their handlers after the unlock.
   /// A read may `wait` so long for a change.
@@ -63,6 +63,7 @@ class Primary {
   void poll(const wire::GroupPoll& request, request::Handler<request::Poll> handler);
   void merge(wire::MergeBatch batch, request::Handler<request::Merge> handler);
   void drop_copies(ClusterId cluster, request::Handler<request::DropCopies> handler);
+  void find_outcome(const wire::WriteAttempt& attempt, request::Handler<request::FindOutcome> handler);
 
  private:
   /// A request that waits for the storage stays in the replica beyond its deadline, for as long as a disk hangs. So its

@@ -21,6 +21,10 @@ class RequestOperation final : public Operation {
   /// Without `keeps_request`, the operation can only be answered.
   RequestOperation(Kind request, request::Handler<Kind>&& on_result, bool keeps_request = true)
       : Operation(Kind::kTraits, request.facts()), handler(std::move(on_result)) {
+    if constexpr (requires { request.attempt; }) {
+      attempt = request.attempt;
+      is_relayed = static_cast<bool>(attempt);
+    }
     if (keeps_request) request_ = std::move(request);
     if constexpr (requires(void (*visit)(std::string_view&)) { request_.for_each_view(visit); }) {
       if (keeps_request) own_bytes();

@@ -24,6 +24,14 @@ void RequestRouter::assign(Operation& operation) const {
   if (!operation.facts.key.empty()) operation.partition = table_.partition_of(operation.facts.key);
 }
 
+bool RequestRouter::is_late(const Operation& operation, Instant now) const {
+  constexpr Duration kSlack = std::chrono::milliseconds(20);  // a write with a deadline of zero gets one attempt
+  if (operation.is_repeatable()) return false;
+  const base::Flow* const flow = operation.timing.flow.get();
+  return now > operation.deadline + kSlack ||
+         (flow != nullptr && flow->has_hung_up && flow->is_abandoned(now, table_.lease()));
+}
+
 void RequestRouter::begin(OperationPtr operation, NodeId primary) {
   assign(*operation);
   operation->timing.began = table_.now();
@@ -31,11 +39,12 @@ void RequestRouter::begin(OperationPtr operation, NodeId primary) {
 }
 
 void RequestRouter::dispatch(OperationPtr operation, NodeId primary) {
+  if (is_late(*operation, operation->timing.began)) return operation->fail(Errc::not_applied);
   const bool is_of_client = operation->traits.origin == Traits::Origin::client;
   if (is_of_client && !reserve_memory(*operation)) return operation->fail(Errc::overloaded);
   const OperationId id = operation->id;
   const std::optional<Forwarder::Destination> way =
-      primary ? forwarder_.destination_of(primary, operation->timing.began) : std::nullopt;
+      primary ? forwarder_.destination_of(primary, operation->partition, operation->timing.began) : std::nullopt;
   if (!(way ? forwarder_.add_and_send(*way, operation) : operations_.add(operation)))
     return operation->fail(Errc::stopped);
   if (!way) route(id);
@@ -71,11 +80,12 @@ void RequestRouter::begin_later(OperationPtr operation, std::error_code error) {
 }
 
 void RequestRouter::route(OperationId id) {
+  const Instant now = table_.now();
   PartitionId partition = 0;
   bool is_lost = false;
   const bool under_way = operations_.visit(id, [&](Operation& operation) {
     const Traits::Target target = operation.traits.target;
-    is_lost = target == Traits::Target::node ||
+    is_lost = is_late(operation, now) || target == Traits::Target::node ||
               (target == Traits::Target::fixed_partition && !table_.map()->is_or_was(operation.in_cluster));
     if (is_lost) return;
     assign(operation);
@@ -108,7 +118,7 @@ void RequestRouter::route(OperationId id) {
     return;
   }
   const std::optional<Forwarder::Destination> way =
-      remote ? forwarder_.destination_of(remote, table_.now()) : std::nullopt;
+      remote ? forwarder_.destination_of(remote, partition, now) : std::nullopt;
   way ? forwarder_.send(*way, id) : retries_.add(id);
 }
 

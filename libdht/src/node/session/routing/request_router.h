@@ -77,13 +77,21 @@ class RequestRouter {
     if (!kIsCostExact<Kind> && (has_ended || touched_bytes != 0)) admission_.learn(*call.flow, touched_bytes);
   }
 
+  /// The deadline of a write counts from the earliest moment at which it may have arrived.
+  template <typename Kind>
+  static Duration stall_of(const Call<Kind>& call, Instant now) noexcept {
+    if constexpr (std::is_same_v<Kind, request::Get>) return {};
+    return call.writes && call.flow != nullptr ? call.flow->stall_at(now) : Duration{0};
+  }
+  /// True for a write whose caller has given up, and may have made later writes since.
+  bool is_late(const Operation& operation, Instant now) const;
   /// Returns a parked operation, which takes the call's handler.
   template <typename Kind>
   OperationPtr operation_of(const Call<Kind>& call, Instant now, bool may_run_again = true) const {
     auto operation = std::make_unique<RequestOperation<Kind>>(call.request, std::move(call.handler), may_run_again);
     operation->id = call.id;
     operation->timing = {call.flow != nullptr ? call.flow->shared_from_this() : nullptr, &parts_.scheduler, now};
-    operation->deadline = now + call.until_deadline;
+    operation->deadline = now + call.until_deadline - stall_of(call, now);
     operation->in_cluster = table_.cluster();
     operation->partition = call.partition;
     return operation;
@@ -165,7 +173,10 @@ OperationId RequestRouter::run_or_dispatch(const Call<Kind>& call, std::chrono::
   auto later = RequestOperation<Kind>::ender(retries_, call.id);
   decltype(call.request.run(std::declval<Primary&>(), time, later)) outcome;
   OperationPtr refused;
+  bool has_run = false;
   const auto serve = [&](Primary& primary) {
+    has_run = stall_of(call, primary.now()) == Duration{0};
+    if (!has_run) return;
     primary.set_operation(call.id);
     outcome = call.request.run(primary, time, later);
     if (call.flow != nullptr) note_cost(call, primary.touched_bytes(), outcome.has_value());
@@ -178,7 +189,7 @@ OperationId RequestRouter::run_or_dispatch(const Call<Kind>& call, std::chrono::
     followers = slot.followers;
   };
   const bool is_open = call.flow == nullptr || admission_.is_open_here(*call.flow, call.writes);
-  const bool has_run = is_open && with_primary(parts_, call.partition, serve, find_holders);
+  if (is_open) with_primary(parts_, call.partition, serve, find_holders);
   if (!has_run || (outcome && outcome->error && table_.awaits_hand_over(call.partition, outcome->error, time))) {
     OperationPtr operation = operation_of(call, table_.now());
     call.flow != nullptr ? admit(std::move(operation), *call.flow, claim_of(call, followers, remote))

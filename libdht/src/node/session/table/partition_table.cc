@@ -155,6 +155,7 @@ std::unique_ptr<Replica> PartitionTable::make_replica(PartitionId partition,
   options.chunk_bytes = chunk_bytes();
   options.max_value_bytes = parts_.max_value_bytes;
   options.journal_budget = &journal_budget_;
+  options.record_budget = &record_budget_;
   options.indexes = indexes_.prefixes.empty() ? nullptr : &indexes_;
   options.scan_meter = &scan_meter_;
   options.large_values = parts_.large_values;
@@ -165,6 +166,13 @@ std::unique_ptr<Replica> PartitionTable::make_replica(PartitionId partition,
   replica->note_written_keys(notes_written_keys_);
   replica->set_min_copies(map()->copies.minimum);
   return replica;
+}
+
+void PartitionTable::sweep_records() {
+  if (record_budget_.used_bytes == 0) return;
+  for_each_slot([](PartitionId, PartitionSlot& slot) {
+    if (slot.replica) slot.replica->records().sweep();
+  });
 }
 
 void PartitionTable::note_written_keys(bool note) {

@@ -97,6 +97,7 @@ class PartitionTable final : public replica::ReplicaRunner {
     const std::vector<std::string>& index_prefixes;
     std::atomic<std::uint64_t>& index_bytes;
     base::LargeValues* large_values = nullptr;
+    std::uint64_t max_record_bytes = 0;
   };
   using PrimaryStep = Function<void(PrimaryRole&, ReplicaActions&)>;
 
@@ -220,6 +221,8 @@ class PartitionTable final : public replica::ReplicaRunner {
   const replica::IndexContext& indexes() const noexcept { return indexes_; }
   replica::ScanMeter& scan_meter() noexcept { return scan_meter_; }
   const replica::JournalBudget& journal_budget() const noexcept { return journal_budget_; }
+  /// See `WriteRecords::sweep`.
+  void sweep_records();
 
   /// See Table::expect.
   void expect(std::span<const std::string_view> keys) noexcept;
@@ -270,6 +273,7 @@ class PartitionTable final : public replica::ReplicaRunner {
   const ClusterId id_;
   const PartitionId size_;
   replica::JournalBudget journal_budget_{parts_.max_journal_bytes, parts_.max_journal_bytes / 2 / size_};
+  replica::RecordBudget record_budget_{parts_.scheduler, parts_.max_record_bytes, size_};
   replica::IndexContext indexes_{parts_.index_prefixes, parts_.index_bytes};
   replica::ScanMeter scan_meter_;
   MemberBits member_bits_;

@@ -13,6 +13,8 @@ class SessionHost {
  public:
   /// Routes an operation in the node's current session, which may have replaced the caller's.
   virtual void route_in_current_session(OperationId id) = 0;
+  /// The same in the session of `cluster`, if the node still has it.
+  virtual void route_in(ClusterId cluster, OperationId id) = 0;
   /// Passes a parked transaction to the EditFallback.
   virtual void run_edit_fallback(OperationId id) = 0;
   /// Makes the node call `ClusterSession::tick` soon.

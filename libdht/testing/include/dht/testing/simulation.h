@@ -110,6 +110,13 @@
 // Then a new node must be able to join, and members to leave. The properties of leaver runs hold, and for these
 // requests also `answered once` and `lawful answers`.
 //
+// In a *failover run* members and clients write, each write to a key of its own. Half of the runs have one fault in a
+// healthy cluster. The others have many, and often old connections or tiny budgets for write records.
+//
+//   true outcomes        no write is applied twice, a success has its true result, and a refused write is never applied
+//   known outcomes       after one fault, each surviving sender that waits learns the outcome, if the result is small
+//   no late write        a write that is absent after a takeover stays absent when the paused primary continues
+//
 // In three runs of ten each node has two event loops, as in dhtd: one for its membership and one for its data. They
 // fall behind independently. A member whose data loop stands still is failed over within four leases, or five if it
 // leads.
@@ -134,18 +141,17 @@
 namespace dht::testing {
 
 enum class RunKind : std::uint8_t {
-  /// About 20 % liveness, 8 % room, 4 % damage, 4 % twin, 4 % disk, 3 % leaver and 2 % request runs, unless `faults` or
-  /// `nodes`
-  /// is set.
+  /// About 20 % liveness runs, 8 % room runs, and 2 to 4 % of each later kind, unless `faults` or `nodes` is set.
   any,
   chaos,
   liveness,
-  room,      ///< always of small sizes; `any` draws no room run if `on_new_process` is set
-  damage,    ///< bits flip on the disks; always of small sizes
-  twins,     ///< copies of data directories start beside the originals, and wall clocks jump; always of small sizes
-  leavers,   ///< former members keep running beside an empty or tiny table; always of small sizes
-  requests,  ///< joins, leaves and step-asides reach nodes in every state, and fail; always of small sizes
-  disks,     ///< one disk does anything, beside power cuts and late boots; always of small sizes
+  room,       ///< always of small sizes; `any` draws no room run if `on_new_process` is set
+  damage,     ///< bits flip on the disks; always of small sizes
+  twins,      ///< copies of data directories start beside the originals, and wall clocks jump; always of small sizes
+  leavers,    ///< former members keep running beside an empty or tiny table; always of small sizes
+  requests,   ///< joins, leaves and step-asides reach nodes in every state, and fail; always of small sizes
+  disks,      ///< one disk does anything, beside power cuts and late boots; always of small sizes
+  failovers,  ///< primaries fail under writes, whose senders must learn the outcomes; always of small sizes
 };
 
 enum class RunSizes : std::uint8_t {

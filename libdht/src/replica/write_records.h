@@ -1,0 +1,89 @@
+// WriteRecords: the ids and results of the latest writes in the history of one copy, and the time since which none is
+// missing. See libdht/doc/internals/outcomes.md.
+//
+// Records are appended to blocks, and searched only for a write in doubt. The clock is read once for each block.
+//
+// Thread rule: guarded by the replica's lock. The budget may be used from any thread.
+#pragma once
+
+#include <atomic>
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <string_view>
+#include <vector>
+
+#include <dht/scheduler.h>
+
+#include "base/ring_queue.h"
+#include "request/find_outcome.h"
+#include "wire/changes.h"
+
+namespace dht::replica {
+
+inline constexpr std::size_t kLargestRecordedResult = 2048;
+inline constexpr Duration kRecordRetention = std::chrono::seconds(30);
+
+/// What the copies on one node share.
+struct RecordBudget {
+  const Scheduler& clock;
+  const std::uint64_t limit_bytes;
+  const std::uint32_t partitions;
+  std::atomic<std::uint64_t> used_bytes = 0;
+};
+
+/// Writes the record of a write of this kind of request: the id, and the result unless it is large.
+template <typename Kind>
+void put_record(auto& out, std::uint64_t id, const typename Kind::Result& result) {
+  wire::EncodedSize counter;
+  Kind::put_result(counter, result);
+  out.put(id);
+  if (counter.size() <= kLargestRecordedResult) Kind::put_result(out, result);
+}
+
+class WriteRecords {
+ public:
+  /// Without a budget nothing is kept.
+  explicit WriteRecords(RecordBudget* budget) : budget_(budget) { note_loss(); }
+  ~WriteRecords();
+  WriteRecords(const WriteRecords&) = delete;
+  WriteRecords& operator=(const WriteRecords&) = delete;
+
+  /// Call this for each change that enters the history.
+  void add(const wire::WriteRecord& record) {
+    if (!record) return note_loss();
+    if (!record->empty()) append(*record);
+  }
+  /// Call this if the history is replaced, or a part of it is lost.
+  void clear();
+  /// Call this at a takeover. The present records then count as new, because their senders are about to ask.
+  void renew();
+  /// Frees the records that are older than kRecordRetention. Call it at that interval.
+  void sweep();
+
+  /// A record that is found may not be committed yet.
+  request::Outcome find(std::uint64_t id) const;
+
+ private:
+  struct Block {
+    std::vector<char> bytes{};  ///< records with their lengths, and then zeros
+    Instant closed_at{};        ///< no record is newer; not set while the block takes records
+  };
+
+  void append(std::string_view record);
+  bool open_block(std::size_t least_bytes);
+  void close_block(Instant now);
+  void drop_blocks_until(Instant time);
+  void drop_block();
+  void note_loss();
+
+  wire::FixedWriter room_{nullptr, 0};  ///< the rest of the open block
+  RecordBudget* const budget_;
+  base::RingQueue<Block> blocks_;
+  bool has_open_block_ = false;
+  std::uint64_t held_bytes_ = 0;
+  Instant complete_since_{};
+  Instant renewed_at_{Duration::min()};
+};
+
+}  // namespace dht::replica
