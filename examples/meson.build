@@ -37,7 +37,7 @@ endif
 
 # Classes to copy from, each in a header, with tests that show how to test such a class.
 class_names = ['session_store', 'rate_limiter', 'leader_election', 'job_queue', 'live_config', 'service_registry',
-               'coroutine_service', 'manual_testing', 'metered_transport']
+               'coroutine_service', 'manual_testing', 'metered_transport', 'payment']
 class_sources = sqlite_dep.found() ? ['sqlite_storage_test.cc'] : []
 foreach name : class_names
   class_sources += name + '_test.cc'
