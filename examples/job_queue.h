@@ -10,7 +10,14 @@
 //
 // Jobs are taken in no particular order. A job may be done twice: its worker may be slow instead of dead.
 //
-// Errors of the table are thrown, as std::system_error. Every call may then be repeated.
+// Errors of the table are thrown, as std::system_error. After `outcome_unknown` the call may have taken effect, or may
+// still do so. A repeated call then means:
+//
+//   add     False may mean that the first call added the job. If a worker finishes the job between the two writes,
+//           the job is added and done twice.
+//   take    The first call may have locked a job, which then waits until that lock expires.
+//   keep    False may mean that the first call renewed the lock. Stop anyway: the job is done again after the expiry.
+//   finish  False may mean that the first call removed the job.
 //
 // Thread rule: as for dht::Table.
 #pragma once

@@ -135,8 +135,7 @@ CommandError proxy_failure(const std::string& address, long status, const NodeRe
   if (request.method == "GET" || request.is_repeatable)
     return {ExitCode::unavailable, cause + " Try again, or check the proxy and --server.", status};
   return {ExitCode::outcome_unknown,
-          cause + " The node may have applied the request, or may still do so. Check the result before you retry.",
-          status};
+          cause + " The node may have applied the request, or may still do so. A retry may apply it twice.", status};
 }
 
 }  // namespace

@@ -36,8 +36,8 @@ http::HttpFailure describe_table_error(std::error_code error, const ClusterAdmin
   }
   if (error == dht::Errc::outcome_unknown) {
     return {504, "outcome_unknown",
-            "It is not known whether the write was carried out: no answer came from the primary. Read the key to find "
-            "out."};
+            "It is not known whether the write was carried out: no answer came from the primary. It may still be "
+            "applied, so retry only with a condition on the version."};
   }
   if (error == dht::Errc::precondition_failed) {
     return {412, "precondition_failed", "The entry does not meet the condition of the request; nothing was changed."};

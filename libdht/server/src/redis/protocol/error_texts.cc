@@ -41,7 +41,8 @@ std::string error_text(std::error_code error) {
   if (error == Errc::different_slots) return fmt::format("{}. Nothing was changed. {}", kCrossSlot, kHashTagAdvice);
   if (error == Errc::out_of_memory) return "OOM command not allowed when used memory > 'maxmemory'.";
   if (error == Errc::outcome_unknown) {
-    return "OUTCOMEUNKNOWN the write was done or was not: no answer came from the primary. Read the keys to find out.";
+    return "OUTCOMEUNKNOWN the write was done or was not: no answer came from the primary. It may still be applied, so "
+           "a retry may apply it twice.";
   }
   const bool is_final = error == Errc::invalid_argument || error == Errc::too_large;
   return (is_final ? "ERR" : "TRYAGAIN") + (" the command was not carried out: " + cause_of(error));
