@@ -112,6 +112,8 @@ void Dispatcher::route(Position at, Instant now) {
   if (request.may_write && now > request.deadline) return;  // `on_timer` is overdue, and will end it
   while (Link* const link = choose(at, now)) {
     if (request.payload.empty()) return end(at, {});
+    // An old server cannot relay a question, but its routes will name the next primary.
+    if (request.asks_about != 0 && !link->takes_attempts) return pool_.probe(*link, kCheckInterval, now);
     ++request.attempt;
     wire::RequestHeader header{wire_number(at->first, request), server_deadline_ms(request, now)};
     const bool is_named =
@@ -124,6 +126,7 @@ void Dispatcher::route(Position at, Instant now) {
     if (request.affinity) *request.affinity = {link->peer.address, link->connection};
     request.link = link;
     if (is_named) request.named = header.attempt;
+    request.sent_in = pool_.cluster();
     request.sent_at = now;
     request.is_recalled = false;
     ++link->in_flight;
@@ -206,13 +209,22 @@ Dispatcher::Requests::node_type Dispatcher::on_reply(const Address& from, Frame 
   if (!link.is_node_ready && header->error_code() == Errc::not_applied)
     pool_.drain(link, {Errc::not_applied, "has no contact with a majority of the voters"}, now);
   if (at->second.asks_about != 0) {
-    const auto reply = request::decode_reply<request::FindOutcome>(frame.payload);
-    const bool is_sound = type == MessageType::outcome_reply && reply && !header->error_code();
-    take_outcome(remove(at).mapped(), is_sound ? reply->result : request::Outcome{}, now);
+    on_answer(at, frame, now);
     return {};
   }
   if (header->error != 0 && at->second.named && on_failed_attempt(at, header->error_code(), now)) return {};
   return remove(at);
+}
+
+void Dispatcher::on_answer(Position at, Frame frame, Instant now) {
+  const bool is_answer = MessageType{frame.type} == MessageType::outcome_reply;
+  const auto reply = is_answer ? request::decode_reply<request::FindOutcome>(frame.payload) : std::nullopt;
+  const std::error_code error = reply ? reply->header.error_code() : Errc::corrupt;
+  if (error == Errc::overloaded || error == Errc::not_applied) {
+    at->second.resend_at = now + kCheckInterval;
+    return take_off_link(at->second);
+  }
+  take_outcome(remove(at).mapped(), reply && !error ? reply->result : request::Outcome{}, now);
 }
 
 bool Dispatcher::on_failed_attempt(Position at, std::error_code error, Instant now) {
@@ -255,7 +267,7 @@ void Dispatcher::take_outcome(const Request& question, const request::Outcome& o
   write.inquiry = Inquiry::closed;
   if (outcome.state == request::Outcome::State::applied) {
     ended_.push_back({std::move(remove(at).mapped()), {}, outcome.reply()});
-  } else if (outcome.proves_absence(now - write.sent_at)) {
+  } else if (outcome.proves_absence(now - write.sent_at) && question.sent_in == write.sent_in) {
     take_back(write);
     wake_by(now);
   } else if (write.link == nullptr) {

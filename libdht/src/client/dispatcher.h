@@ -69,6 +69,7 @@ class Dispatcher {
   void ask_about(Position at);
   /// For a write that gets no reply any more.
   void lose_reply(Position at);
+  void on_answer(Position at, Frame frame, Instant now);
   void take_outcome(const Request& question, const request::Outcome& outcome, Instant now);
   /// For a request that is certainly not applied.
   void take_back(Request& request);

@@ -50,6 +50,7 @@ struct Request {
   std::size_t counted_bytes = 0;
   Link* link = nullptr;  ///< null while the request is not in flight
   Instant sent_at{};
+  ClusterId sent_in{};
   Instant resend_at{Duration::min()};  ///< the next attempt is not earlier
   std::uint16_t attempt = 0;
   std::uint8_t silence_timeouts = 0;  ///< how often a read was taken from a server that did not answer

@@ -51,6 +51,7 @@ class ServerPool {
   /// The link gets no further requests, and is closed once none is in flight.
   void drain(Link& link, Status cause, Instant now);
 
+  ClusterId cluster() const noexcept { return cluster_; }
   Revision revision() const noexcept { return revision_; }
   /// The primary term of the key's partition by the present routes. Zero if an attempt would be of no use.
   Epoch term_of(std::string_view key) const noexcept { return has_terms_ ? routes_.terms[partition_of(key)] : 0; }

@@ -23,12 +23,11 @@ std::size_t extra_bytes(const typename Kind::Result& result) {
   return full.size() - empty.size();
 }
 
-OperationId start_on(RequestHost& host, const auto& kind, std::chrono::milliseconds deadline, auto done) {
+OperationId start_on(RequestHost& host, auto& kind, std::chrono::milliseconds deadline, auto done) {
   return kind.start(host.table(), deadline, std::move(done));
 }
 
-OperationId start_on(RequestHost& host, const request::FindOutcome& question, std::chrono::milliseconds deadline,
-                     auto done) {
+OperationId start_on(RequestHost& host, request::FindOutcome& question, std::chrono::milliseconds deadline, auto done) {
   if (auto* const finder = host.outcome_finder(question.key))
     return finder->find_outcome(question, deadline, std::move(done));
   done(Errc::access_denied, request::Outcome{});

@@ -72,7 +72,9 @@ void Connection::receive() {
 
 void Connection::read() {
   DHT_ASSERT(leftover_.empty() && input_.empty());
-  const bool ends_stall = client_->input_stall.load() != dht::Duration{0} && stream_.is_past_mark();
+  // The rest of a late request may have waited at the client, behind a full window.
+  const bool ends_stall = client_->input_stall.load() != dht::Duration{0} && stream_.is_past_mark() &&
+                          session_->incomplete_bytes() == 0 && session_->phase() != Phase::body;
   const ClientStream::ReadResult result = stream_.read_some(buffer_);
   if (ends_stall && result.bytes != 0) client_->input_stall = dht::Duration{0};
   received(result);
@@ -86,6 +88,7 @@ void Connection::note_stall(dht::Duration stall) {
   const bool has_older_input = !stream_.is_past_mark() || !leftover_.empty() || session_->phase() != Phase::idle;
   client_->input_stall = has_older_input ? std::max(stall, client_->input_stall.load()) : stall;
   stream_.mark_input();
+  stall_sweeps_ = 0;
 }
 
 void Connection::end_input(std::error_code error) {
@@ -429,6 +432,10 @@ void Connection::sweep() {
   // A session that took no input for lack of memory is not told when other connections free theirs.
   if ((readable_ || !leftover_.empty()) && !input_ended_ && session_->wants_input()) join_round();
   const Timeouts& timeouts = worker_.options().timeouts;
+  // A client that streams may never pause between two requests. One that has gone would have been noticed by now.
+  if (client_->input_stall.load() != dht::Duration{0} && !client_->has_hung_up && stream_.is_past_mark() &&
+      timeouts.sweep_period() * ++stall_sweeps_ >= kLongestStallMark)
+    client_->input_stall = dht::Duration{0};
   if (lingering_) {
     if (timeouts.sweep_period() * ++linger_sweeps_ >= timeouts.linger) close();
     return;

@@ -107,6 +107,7 @@ class Connection final : public SessionHost, public TurnAccount, private activit
   static constexpr std::size_t kReadInOneRound = 16 * 1024;
   /// After this much output a connection begins no further request until the others had their turn.
   static constexpr std::size_t kWrittenInOneRound = 256 * 1024;
+  static constexpr std::chrono::seconds kLongestStallMark{10};
 
   std::shared_ptr<Connection> shared() { return {shared_from_this(), this}; }
   State state() const noexcept override { return {stream_.moved_bytes(), total_cpu(), session_->has_subscription()}; }
@@ -170,6 +171,7 @@ class Connection final : public SessionHost, public TurnAccount, private activit
   bool input_ended_ = false;
   bool lingering_ = false;
   unsigned linger_sweeps_ = 0;
+  unsigned stall_sweeps_ = 0;
   ListPosition place_;
   RoundPacer::ReadCount read_count_;
 

@@ -11,7 +11,6 @@
 #include <fmt/format.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
-#include <poll.h>
 #include <sys/socket.h>
 
 #include "base/assert.h"
@@ -51,12 +50,15 @@ constexpr std::chrono::microseconds kFirstTurnCost{20};
 /// By default Linux lets a thread sleep this much longer than the thread asks for.
 constexpr std::chrono::microseconds kTimerSlack{50};
 
-/// The loop has stood still if its timer is this late.
-constexpr std::chrono::milliseconds kShortestStall{250};
+/// A stall is overrated by this time at most.
+constexpr std::chrono::milliseconds kPulseInterval{125};
+constexpr std::chrono::milliseconds kShortestStall = 3 * kPulseInterval;
 
-bool has_waiting_connection(tcp::acceptor& acceptor) {
-  pollfd watched{.fd = acceptor.native_handle(), .events = POLLIN, .revents = 0};
-  return ::poll(&watched, 1, 0) != 0;
+/// Linux reports the length of a listening socket's queue in this field, as `ss` shows it.
+std::size_t count_waiting_connections(tcp::acceptor& acceptor) {
+  tcp_info info{};
+  socklen_t size = sizeof info;
+  return ::getsockopt(acceptor.native_handle(), IPPROTO_TCP, TCP_INFO, &info, &size) == 0 ? info.tcpi_unacked : 0;
 }
 
 /// True if the client disconnected before it was accepted, or if no client waits. Neither is a failure of the server.
@@ -75,7 +77,8 @@ Worker::Worker(asio::io_context& loop, SharedWorkerState& service)
       read_buffer_(kReadBuffer),
       sweep_timer_(loop),
       farewell_(loop),
-      pulse_(std::make_shared<dht::base::LoopPulse>(service.options.timeouts.sweep_period() + kShortestStall)) {
+      pulse_(std::make_shared<dht::base::LoopPulse>(kShortestStall)),
+      pulse_timer_(loop) {
   pulse_->last = dht::net::read_clock();
   DHT_ASSERT(poller_ != nullptr);
   service_.accepting_workers.fetch_add(1, std::memory_order_relaxed);
@@ -102,6 +105,7 @@ void Worker::add(std::vector<tcp::acceptor> acceptors, Protocols protocols) {
 }
 
 void Worker::start() {
+  renew_pulse();
   for (ListeningSocket& door : doors_)
     accept(door);
   schedule_sweep();
@@ -230,9 +234,9 @@ bool Worker::accept_waiting(ListeningSocket& door, std::error_code& error) {
 void Worker::admit(SocketHandle socket, ListeningSocket& door) {
   const auto connection = std::make_shared<Connection>(std::move(socket), *this, door.protocols);
   connection->set_place(connections_.insert(connections_.begin(), connection));
-  if (door.stall != dht::Duration{0}) {
+  if (door.stalled_connections != 0) {
     connection->note_stall(door.stall);
-    if (!has_waiting_connection(door.acceptor)) door.stall = {};
+    door.stalled_connections = std::min(door.stalled_connections - 1, count_waiting_connections(door.acceptor));
   }
   connection->start();
   if (finishing_) connection->announce_end();
@@ -329,15 +333,19 @@ void Worker::renew_pulse() {
   if (const dht::Duration stall = pulse_->stall_at(now); stall != dht::Duration{0}) {
     for (const auto& connection : connections_)
       connection->note_stall(stall);
-    for (ListeningSocket& door : doors_)
-      door.stall =
-          door.accepted || has_waiting_connection(door.acceptor) ? std::max(door.stall, stall) : dht::Duration{0};
+    for (ListeningSocket& door : doors_) {
+      door.stall = door.stalled_connections != 0 ? door.stall + stall : stall;
+      door.stalled_connections = count_waiting_connections(door.acceptor) + (door.accepted ? 1 : 0);
+    }
   }
   pulse_->last = now;
+  pulse_timer_.expires_after(kPulseInterval);
+  pulse_timer_.async_wait([this](std::error_code stopped) {
+    if (!stopped) renew_pulse();
+  });
 }
 
 void Worker::schedule_sweep() {
-  renew_pulse();
   sweep_timer_.expires_after(service_.options.timeouts.sweep_period());
   sweep_timer_.async_wait([this](std::error_code stopped) {
     if (stopped) return;
@@ -348,7 +356,6 @@ void Worker::schedule_sweep() {
 
 /// Takes several steps, because it may close many connections that hold much memory.
 void Worker::sweep() {
-  renew_pulse();
   for (dht::base::TimeSlice slice; !unswept_.empty(); unswept_.pop_back()) {
     if (slice.is_over()) return asio::post(loop_, [this] { sweep(); });
     if (const auto connection = unswept_.back().lock(); connection) connection->sweep();

@@ -157,7 +157,8 @@ class Worker {
     const Protocols& protocols;
     asio::steady_timer pause;
     std::optional<SocketHandle> accepted;  ///< an accepted connection that waits because there are too many connections
-    dht::Duration stall{};                 ///< set until the connections that have waited during a stall are accepted
+    std::size_t stalled_connections = 0;   ///< the next so many have waited during `stall`
+    dht::Duration stall{};
   };
 
   void schedule_step_after_poll();
@@ -206,6 +207,7 @@ class Worker {
   asio::steady_timer sweep_timer_;
   asio::steady_timer farewell_;
   const std::shared_ptr<dht::base::LoopPulse> pulse_;
+  asio::steady_timer pulse_timer_;
   bool finishing_ = false;
   std::atomic<bool> was_asked_{false};  ///< another worker has asked this worker to close an idle connection
 };

@@ -97,7 +97,7 @@ void Sequencer::find_outcome(const wire::WriteAttempt& attempt, request::Handler
 }
 
 bool Sequencer::fence(std::uint64_t id) {
-  constexpr std::size_t kMostFencedIds = 256;
+  constexpr std::size_t kMostFencedIds = 1024;
   const auto place = std::ranges::lower_bound(fenced_ids_, id);
   if (place != fenced_ids_.end() && *place == id) return true;
   if (fenced_ids_.size() == kMostFencedIds) return false;

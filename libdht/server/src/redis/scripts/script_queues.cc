@@ -7,6 +7,7 @@
 #include "admin/key_locator.h"
 #include "base/accounting/memory_budgets.h"
 #include "base/accounting/request_memory.h"
+#include "base/table/time_budget.h"
 #include "redis/protocol/error_texts.h"
 #include "redis/scripts/script_messages.h"
 
@@ -78,13 +79,21 @@ class ScriptQueues::Round : public std::enable_shared_from_this<Round> {
         job->fail(dht::Errc::stopped);
       } else if (now > end_of_task || is_full_) {
         break;
-      } else if (job->foreign && !job->foreign->is_for(service_.admin.id(), *service_.admin.map())) {
+      } else if (is_late(*job)) {
         job->fail(dht::Errc::not_applied);
       } else if (job->has_time(now)) {
         attempt(*interpreter, *job, now);
       }
     }
     go_on(transaction_.commit(), now, interpreter == nullptr);
+  }
+
+  /// True if this node has stood still, and the script's caller has given up meanwhile.
+  bool is_late(const ScriptJob& job) const {
+    if (job.foreign) return !job.foreign->is_for(service_.admin.id(), *service_.admin.map());
+    const auto& client = job.run.request().client;
+    return client && client->has_hung_up &&
+           client->is_abandoned(dht::base::now_on(table_.time_source()), service_.admin.lease());
   }
 
   void attempt(Interpreter& interpreter, ScriptJob& job, dht::Instant& now) {

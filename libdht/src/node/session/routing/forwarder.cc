@@ -68,7 +68,6 @@ std::optional<Forwarder::Destination> Forwarder::destination_of(NodeId primary, 
                        now,
                        map.least_protocol,
                        holders.primary_term,
-                       partition,
                        !holders.backups.empty()};
   });
 }
@@ -136,9 +135,12 @@ void Forwarder::end_unsent(const Destination& way, OperationId id, std::error_co
   if (error == std::errc::not_connected) error = probe(way);
   if (!error) return retries_.add(id);
   bool is_edit = false;
-  parts_.operations.visit(id, [&is_edit](const Operation& one) {
+  bool is_question = false;
+  parts_.operations.visit(id, [&](const Operation& one) {
+    is_question = one.traits.type == wire::MessageType::outcome;
     is_edit = one.traits.type == wire::MessageType::transact && one.facts.protocol > kBaseProtocol && !one.is_relayed;
   });
+  if (error == Errc::overloaded && is_question) return retries_.add(id);
   if (error == Errc::incompatible && is_edit) return parts_.host.run_edit_fallback(id);
   if (error != Errc::unreachable) {
     if (auto operation = parts_.operations.take(id)) operation->fail(error);
@@ -159,9 +161,13 @@ std::error_code Forwarder::probe(const Destination& way) {
     if (probed_at) return {};
     probed_at = way.now;
   }
-  const std::string count =
-      request::encode_request({kProbeNumber, 1, way.partition, way.revision},
-                              request::ListPartition{.page_bytes = 1, .page_entries = 1, .only_counts = true});
+  // The peer refuses the partition of another primary at once, whatever its disk and its backups do.
+  const ClusterMapPtr map = table_.map();
+  PartitionId partition = 0;
+  while (partition + 1 < table_.size() && map->partitions[partition].primary == way.peer.node)
+    ++partition;
+  const std::string count = request::encode_request(
+      {kProbeNumber, 1, partition}, request::ListPartition{.page_bytes = 1, .page_entries = 1, .only_counts = true});
   const SendResult sent =
       parts_.transport.send(way.peer, Lane::request, {static_cast<std::uint16_t>(wire::MessageType::list), count});
   if (sent.error) note_failed_connection(way.peer.node);

@@ -42,7 +42,6 @@ class Forwarder {
     Instant now{};
     std::uint16_t least_protocol = kBaseProtocol;
     Epoch term = 0;
-    PartitionId partition = 0;
     bool has_backups = false;
   };
 
