@@ -243,6 +243,18 @@ void add_messages(WireSamples& all, MessageType type) {
     case MessageType::poll:
       add_with_body("poll", sample_of(decode_request<Poll>, {kRequest, {kPollRequest}}));
       break;
+    case MessageType::outcome:
+      add("outcome", sample_of(decode_request<FindOutcome>, {kRequest, {kKey, {71, 72}}}));
+      add("write.attempt",
+          sample_of(decode_request<Write>, {{73, 74, 75, 76, {71, 72}}, {{WriteRequest::Kind::erase, kKey, ""}}}));
+      all["stream_piece.record"] = {std::string(encode_briefly(sample_piece(PieceKind::none, {}), "record").bytes()),
+                                    [](std::string_view bytes) {
+                                      CHECK((decode_stream_piece(bytes).value_or(StreamPiece{}).record() == "record"));
+                                    }};
+      break;
+    case MessageType::outcome_reply:
+      add("outcome_reply", sample_of(decode_reply<FindOutcome>, {kDone, {Outcome::State::applied, 71ms, "result"}}));
+      break;
     case MessageType::group_poll:
       add("group_poll", sample_of(decode_request<request::GroupPoll>,
                                   {kRequest, {{71, 72, true, kStamp, 73, 74, {{"a/", 75}}, {76}}}}));
@@ -319,6 +331,9 @@ void add_client_messages(WireSamples& all) {
                                       }});
   add("routes_reply", MessageType::routes_reply,
       {encode(reply), [=](std::string_view bytes) { CHECK((decode_routes_reply(bytes) == reply)); }});
+  const RoutesReply with_terms{.routes = Routes{"rule", {}, {Routes::kNoPrimary}, {74}}, .takes_attempts = true};
+  add("routes_reply.terms", MessageType::routes_reply,
+      {encode(with_terms), [=](std::string_view bytes) { CHECK((decode_routes_reply(bytes) == with_terms)); }});
   add("cancel", MessageType::cancel, sample_of(decode_request_header, kRequest));
   add("goodbye", MessageType::goodbye, sample_of(decode_reply_header, kDone));
   const ChangeQuery query{.prefix = kKey, .cursor = "cursor", .token = "token", .catches_up = true, .wait = 71ms};

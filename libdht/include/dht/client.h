@@ -5,7 +5,7 @@
 //   client.put("key", "value");
 //
 // The client connects at its first operation. It sends each request to the key's primary, or to any other server if it
-// cannot reach the primary. It sends a read again until its deadline, but a write only after a server has refused it.
+// cannot reach the primary. It sends a read again until its deadline, but a write only if it is certainly not applied.
 //
 // Errors besides those of Table, none of which changes anything. `explain` names the server and the cause.
 // - unreachable: no server has answered.

@@ -85,6 +85,32 @@ void WriteRecords::sweep() {
   drop_blocks_until(now - kRecordRetention);
 }
 
+std::string WriteRecords::snapshot() const {
+  constexpr std::size_t kMostBytes = std::size_t{64} * 1024;
+  std::size_t first = blocks_.size();
+  for (std::size_t bytes = 0; first > 0 && bytes < kMostBytes;)
+    bytes += blocks_[--first].bytes.size();
+  const Instant since = first == 0 ? complete_since_ : std::max(complete_since_, blocks_[first - 1].closed_at);
+  const Duration complete_for = budget_ == nullptr ? Duration{0} : budget_->clock.now() - since;
+  return wire::encode_fixed([&](auto& out) {
+    out.put(static_cast<std::int64_t>(complete_for.count()));
+    for (std::size_t i = first; i < blocks_.size(); ++i) {
+      wire::FixedReader block({blocks_[i].bytes.data(), blocks_[i].bytes.size()});
+      for (std::string_view record = block.get_bytes(); !record.empty(); record = block.get_bytes())
+        out.put_bytes(record);
+    }
+  });
+}
+
+void WriteRecords::restore(std::string_view snapshot) {
+  wire::FixedReader in(snapshot);
+  const Duration complete_for = std::clamp(Duration(in.get<std::int64_t>()), Duration{0}, kRecordRetention);
+  complete_since_ = complete_since_ - complete_for / 10 * 9;  // the primary's clock may be faster
+  while (in.left() > 0)
+    add(in.get_bytes());
+  if (!in.ok()) note_loss();
+}
+
 request::Outcome WriteRecords::find(std::uint64_t id) const {
   using State = request::Outcome::State;
   if (budget_ == nullptr) return {};

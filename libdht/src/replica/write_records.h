@@ -10,6 +10,7 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <string>
 #include <string_view>
 #include <vector>
 
@@ -60,6 +61,11 @@ class WriteRecords {
   void renew();
   /// Frees the records that are older than kRecordRetention. Call it at that interval.
   void sweep();
+
+  /// The newest records, for a new copy. After a failover it may become the primary before the senders have asked.
+  std::string snapshot() const;
+  /// Takes a snapshot of the same history. Call it after `clear`.
+  void restore(std::string_view snapshot);
 
   /// A record that is found may not be committed yet.
   request::Outcome find(std::uint64_t id) const;

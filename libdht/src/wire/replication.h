@@ -5,6 +5,7 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <string>
 #include <vector>
@@ -89,6 +90,11 @@ struct StreamPiece {
   JournalMark mark{};                 ///< set if the journal records the changes
   /// The feeds, if they have changed. In a piece with `starts`, and in `copied`, nullopt means that there is no feed.
   std::optional<JournalState> journal{};
+  /// Only where a copy or a comparison begins: see `WriteRecords::snapshot`.
+  std::shared_ptr<const std::string> past_records{};
+
+  /// What a connection of kOutcomeProtocol carries beside the changes.
+  WriteRecord record() const noexcept { return past_records ? WriteRecord(*past_records) : changes.record(); }
 
   bool operator==(const StreamPiece&) const = default;
 };

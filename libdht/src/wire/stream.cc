@@ -199,7 +199,10 @@ std::optional<StreamPiece> decode_stream_piece(std::string_view bytes) {
   if ((kind & kHasJournalPart) != 0 && !decode_journal_part(in.get_bytes(), message.mark, message.journal)) in.fail();
   WriteRecord record;
   if ((kind & kHasNoRecord) != 0) record.emplace();
-  if ((kind & kHasRecord) != 0) record = in.get_bytes();
+  if ((kind & kHasRecord) != 0) {
+    record = in.get_bytes();
+    if (message.start != PieceKind::none) message.past_records = std::make_shared<const std::string>(*record);
+  }
   message.changes = Changes::read(in, record);
   if (has_ranges(message.start)) message.ranges = read_list(in, get_digest);
   if (!in.complete()) decoded.reset();

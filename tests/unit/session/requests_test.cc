@@ -167,14 +167,11 @@ TEST_CASE("Forwarder: an edit waits for its connection, and falls back only if t
   std::optional<std::error_code> answer;
   TransactionHandler handler = [&answer](std::error_code error, const TransactionResult&) { answer = error; };
   one.session.requests().submit(request::Transact{{&step, 1}}, 5s, handler, {});
-  one.deliver_to(two);
   CHECK(one.fallbacks == 0);
-  CHECK(two.entries_in(1) == 0);
+  CHECK(one.transport.sent.at(0).type == static_cast<std::uint16_t>(wire::MessageType::list));
   SUBCASE("a new primary") { one.transport.protocol = kWatchProtocol; }
   SUBCASE("one of release 0.2.0") { one.transport.protocol = kBaseProtocol; }
   SUBCASE("a transport that does not tell") {}
-  REQUIRE(one.routed_elsewhere.size() == 1);
-  one.session.requests().route(one.routed_elsewhere.front());
   one.deliver_to(two);
   const bool is_new = one.transport.protocol == kWatchProtocol;
   CHECK(one.fallbacks == (is_new ? 0 : 1));

@@ -230,6 +230,7 @@ void FollowerRole::note_applied(wire::StreamPiece&& piece) {
   if (piece.start == wire::PieceKind::copy || piece.start == wire::PieceKind::compare) {
     copy_.history.begin_copy(piece.seq, std::move(piece.starts));
     copy_.records.clear();
+    if (piece.past_records) copy_.records.restore(*piece.past_records);
   } else if (!piece.starts.empty()) {
     copy_.history.adopt(std::move(piece.starts));
   }

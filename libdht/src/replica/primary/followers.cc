@@ -286,7 +286,8 @@ void Followers::send_copy(StreamSender& stream, wire::PieceKind start, ReplicaAc
        {.start = start,
         .seq = copy_.history.seq(),
         .starts = copy_.history.starts(),
-        .merges = copy_.last_merged_batches()},
+        .merges = copy_.last_merged_batches(),
+        .past_records = std::make_shared<const std::string>(copy_.records.snapshot())},
        effects);
   feed(stream, effects);
 }

@@ -39,8 +39,7 @@ SendResult ReplicationStreams::send_piece(NodeId follower, const wire::StreamPie
   if (!peer.node) return {Errc::unreachable};
   constexpr auto kType = static_cast<std::uint16_t>(wire::MessageType::stream_piece);
   const std::string_view changes = piece.changes.encoded();
-  const wire::WriteRecord record =
-      protocols_.of(peer) >= wire::kOutcomeProtocol ? piece.changes.record() : std::nullopt;
+  const wire::WriteRecord record = protocols_.of(peer) >= wire::kOutcomeProtocol ? piece.record() : std::nullopt;
   if (changes.size() < kLeastSharedBytes || !wire::ends_with_changes(piece)) {
     return transport_.send(peer, Lane::replication, {kType, wire::encode_briefly(piece, record).bytes()});
   }
