@@ -40,9 +40,16 @@ std::uint32_t crc16(std::string_view bytes) noexcept {
         static_cast<std::uint32_t>(kCrc[7][at(0) ^ (crc >> 8)] ^ kCrc[6][at(1) ^ (crc & 0xff)] ^ kCrc[5][at(2)] ^
                                    kCrc[4][at(3)] ^ kCrc[3][at(4)] ^ kCrc[2][at(5)] ^ kCrc[1][at(6)] ^ kCrc[0][at(7)]);
   }
-  for (std::size_t i = 0; i < bytes.size(); ++i)
-    crc = ((crc << 8) & 0xffff) ^ kCrc[0][at(i) ^ (crc >> 8)];
-  return crc;
+  if (bytes.size() >= 4) {
+    crc = static_cast<std::uint32_t>(kCrc[3][at(0) ^ (crc >> 8)] ^ kCrc[2][at(1) ^ (crc & 0xff)] ^ kCrc[1][at(2)] ^
+                                     kCrc[0][at(3)]);
+    bytes.remove_prefix(4);
+  }
+  if (bytes.size() >= 2) {
+    crc = static_cast<std::uint32_t>(kCrc[1][at(0) ^ (crc >> 8)] ^ kCrc[0][at(1) ^ (crc & 0xff)]);
+    bytes.remove_prefix(2);
+  }
+  return bytes.empty() ? crc : ((crc << 8) & 0xffff) ^ kCrc[0][at(0) ^ (crc >> 8)];
 }
 
 /// Returns the part of the key that is hashed: the text between the first '{' and the next '}'. If there is no such

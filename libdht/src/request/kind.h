@@ -102,9 +102,10 @@ wire::EncodedMessage encode_reply(const wire::ReplyHeader& header, const typenam
 template <typename Kind>
 std::optional<Request<Kind>> decode_request(std::string_view bytes) {
   FixedReader in(bytes);
-  Request<Kind> request{wire::get_request_header(in), Kind::read(in)};
-  if constexpr (requires { request.body.attempt; }) request.body.attempt = request.header.attempt;
-  return wire::checked(std::move(request), in);
+  std::optional request = Request<Kind>{wire::get_request_header(in), Kind::read(in)};
+  if constexpr (requires { request->body.attempt; }) request->body.attempt = request->header.attempt;
+  if (!in.complete()) request.reset();
+  return request;
 }
 
 template <typename Kind>

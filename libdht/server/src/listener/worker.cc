@@ -50,10 +50,6 @@ constexpr std::chrono::microseconds kFirstTurnCost{20};
 /// By default Linux lets a thread sleep this much longer than the thread asks for.
 constexpr std::chrono::microseconds kTimerSlack{50};
 
-/// A stall is overrated by this time at most.
-constexpr std::chrono::milliseconds kPulseInterval{125};
-constexpr std::chrono::milliseconds kShortestStall = 3 * kPulseInterval;
-
 /// Linux reports the length of a listening socket's queue in this field, as `ss` shows it.
 std::size_t count_waiting_connections(tcp::acceptor& acceptor) {
   tcp_info info{};
@@ -77,7 +73,7 @@ Worker::Worker(asio::io_context& loop, SharedWorkerState& service)
       read_buffer_(kReadBuffer),
       sweep_timer_(loop),
       farewell_(loop),
-      pulse_(std::make_shared<dht::base::LoopPulse>(kShortestStall)),
+      pulse_(std::make_shared<dht::base::LoopPulse>()),
       pulse_timer_(loop) {
   pulse_->last = dht::net::read_clock();
   DHT_ASSERT(poller_ != nullptr);
@@ -339,7 +335,7 @@ void Worker::renew_pulse() {
     }
   }
   pulse_->last = now;
-  pulse_timer_.expires_after(kPulseInterval);
+  pulse_timer_.expires_after(dht::base::LoopPulse::kInterval);
   pulse_timer_.async_wait([this](std::error_code stopped) {
     if (!stopped) renew_pulse();
   });

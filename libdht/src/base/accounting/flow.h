@@ -33,15 +33,16 @@ class KeySampler {
 
 /// Tells whether the event loop of a server has stood still. A timer of the loop sets `last`, by the node's clock.
 struct LoopPulse {
-  explicit LoopPulse(Duration longest) noexcept : longest_gap(longest) {}
+  /// A stall is overrated by this time at most.
+  static constexpr Duration kInterval = std::chrono::milliseconds(125);
+  static constexpr Duration kShortestStall = 3 * kInterval;
 
   /// The time since the loop last ran its timers, if they are overdue. Otherwise zero.
   Duration stall_at(Instant now) const noexcept {
     const Duration gap = now - last.load();
-    return gap > longest_gap ? gap : Duration{0};
+    return gap > kShortestStall ? gap : Duration{0};
   }
 
-  const Duration longest_gap;
   std::atomic<Instant> last{};
 };
 
@@ -69,7 +70,9 @@ struct Flow : std::enable_shared_from_this<Flow> {
   Duration stall_at(Instant now) const noexcept {
     // The pulse comes first: the loop sets `input_stall` before it renews the pulse.
     const Duration ongoing = pulse ? pulse->stall_at(now) : Duration{0};
-    return std::max(ongoing, input_stall.load());
+    if (ongoing != Duration{0}) [[unlikely]]
+      return std::max(ongoing, input_stall.load());
+    return input_stall.load();
   }
   /// True if the client has given up during a stall, and may have repeated its writes on another node since.
   bool is_abandoned(Instant now, Duration lease) const noexcept { return has_hung_up && stall_at(now) > lease; }

@@ -1,5 +1,6 @@
 #include "replica/primary/key_operations.h"
 
+#include <array>
 #include <string>
 #include <utility>
 #include <vector>
@@ -191,10 +192,11 @@ std::optional<WriteOutcome> KeyOperations::apply_write(WriteJob& job, const Stor
   const StorageChange change = job.change();
   sequencer_.note_written(job.key(), job.existed ? read.entry->version : 0, effects);
   const WriteOutcome outcome{{}, {change.version, job.existed}};
-  const wire::EncodedMessage record([&](auto& out) {
-    if (job.attempt.id != 0) put_record<request::Write>(out, job.attempt.id, outcome.result);
-  });
-  const auto written = sequencer_.make_change({&change, 1}, ChangeCause::client, effects, {}, record.bytes());
+  std::array<char, 32> record_bytes;
+  wire::FixedWriter record(record_bytes.data(), record_bytes.size());
+  if (job.attempt.id != 0) put_record<request::Write>(record, job.attempt.id, outcome.result);
+  const auto written = sequencer_.make_change({&change, 1}, ChangeCause::client, effects, {},
+                                              {record_bytes.data(), record_bytes.size() - record.left()});
   if (written && written->error) return WriteOutcome{Errc::not_applied, {}};
   if (!sequencer_.may_answer()) return WriteOutcome{Errc::outcome_unknown, {}};
   if (written && !sequencer_.pending().contains(copy_.history.seq())) return outcome;
