@@ -4,6 +4,7 @@
 // Writes complete inline if possible. A write goes to a queue for the writer's thread if it is long, if it must wait
 // for compaction, or if the size of the value that it replaces must be read from disk. While the queue is not empty,
 // all further writes and syncs go to the queue, too. So they stay in order.
+// The replaced entries of the first write in the queue are read in parallel, before the writer's thread gets it.
 //
 // An inline write goes to the OpenBatch and to the EntryCache. Only the owner uses the cache. So a queued write removes
 // its keys from the cache at once, and nothing is cached while the queue is not empty.
@@ -50,6 +51,7 @@ struct SharedStorageParts {
   ThreadPool& scanners;  ///< apart from `readers`, so that a client's read never queues behind the scans of copies
   ThreadPool& counter;   ///< apart from `scanners`, because clients wait for those
   ThreadPool& watcher;   ///< measures the disk
+  ThreadPool& finders;   ///< read the entries that writes replace; apart from `readers`, which clients wait for
 };
 
 class DurablePartition : public std::enable_shared_from_this<DurablePartition> {
@@ -99,6 +101,7 @@ class DurablePartition : public std::enable_shared_from_this<DurablePartition> {
     StorageChange change;  ///< its views are not valid any more: see `view`
     std::string key;
     std::string value;
+    std::optional<ReplacedEntry> replaced{};  ///< set by `find_all_replaced`
   };
   struct Queued {
     enum class Kind : unsigned char { apply, drop, sync };
@@ -149,6 +152,11 @@ class DurablePartition : public std::enable_shared_from_this<DurablePartition> {
   std::optional<StorageWriteResult> complete_write(StorageWriteHandler& later);
   void enqueue(Queued queued);
 
+  /// Passes the first call of the queue to the storage's threads.
+  void begin(Queued& first);
+  /// Reads the entries that `changes` replace, once RocksDB has all earlier changes of the partition.
+  void find_all_replaced(std::span<OwnedChange> changes);
+
   // These functions run on the writer's thread.
   void work();
   Outcome run(const Queued& queued);
@@ -172,6 +180,7 @@ class DurablePartition : public std::enable_shared_from_this<DurablePartition> {
   /// have left changes in the open batch.
   std::uint64_t unwritten_ = ~std::uint64_t{0};
   std::deque<Queued> queue_;
+  std::atomic<std::size_t> finding_ = 0;  ///< the unfinished calls of `find_all_replaced`
   bool closed_ = false;
 };
 

@@ -1,4 +1,5 @@
 // DurablePartition: writes, syncs and the queue.
+#include <algorithm>
 #include <limits>
 #include <new>
 #include <utility>
@@ -182,8 +183,34 @@ void DurablePartition::write_drop() {
 
 void DurablePartition::enqueue(Queued queued) {
   queue_.push_back(std::move(queued));
-  // If the queue was not empty, the writer's thread is already at work on it.
-  if (queue_.size() == 1) engine_.writer.submit([core = shared_from_this()] { core->work(); });
+  // If the queue was not empty, a thread is already at work on it.
+  if (queue_.size() == 1) begin(queue_.front());
+}
+
+/// Only `work` removes a call from the queue, so `first` stays valid.
+void DurablePartition::begin(Queued& first) {
+  if (first.changes.empty()) return engine_.writer.submit([core = shared_from_this()] { core->work(); });
+  // A long call leaves half of the threads to the other partitions.
+  const std::size_t tasks = std::min(first.changes.size(), engine_.finders.size() / 2);
+  finding_ = tasks;
+  std::span rest(first.changes);
+  for (std::size_t left = tasks; left > 0; --left) {
+    const std::span part = rest.first(rest.size() / left);
+    rest = rest.subspan(part.size());
+    engine_.finders.submit([core = shared_from_this(), part] { core->find_all_replaced(part); });
+  }
+}
+
+/// After an error the storage has failed or ends, so `work` writes nothing.
+void DurablePartition::find_all_replaced(std::span<OwnedChange> changes) {
+  std::unique_lock lock(mutex_);
+  const OpenBatch::Number batch = last_write_.batch;
+  lock.unlock();
+  if (await_written(batch, engine_.finders)) {
+    for (OwnedChange& change : changes)
+      find_replaced(order_(change.key), change.key, ReadScope::disk, change.replaced);
+  }
+  if (--finding_ == 0) engine_.writer.submit([core = shared_from_this()] { core->work(); });
 }
 
 void DurablePartition::work() {
@@ -200,7 +227,7 @@ void DurablePartition::work() {
     std::unique_lock lock(mutex_);
     const Queued done = std::move(queue_.front());
     queue_.pop_front();
-    const bool is_last = queue_.empty();
+    Queued* const following = queue_.empty() ? nullptr : &queue_.front();
     const bool needs_sync = done.kind == Queued::Kind::sync && outcome == Outcome::done && !is_synced(done.purpose);
     const OpenBatch::Number batch = last_write_.batch;
     lock.unlock();
@@ -210,15 +237,16 @@ void DurablePartition::work() {
       calls_.complete(done.call, StorageWriteResult{outcome == Outcome::failed ? failure() : std::error_code()});
     }
     // Stop if the queue was empty at the unlock: a call that the owner has queued since then has its own task.
-    if (is_last) return;
+    if (following == nullptr) return;
+    if (!following->changes.empty()) return begin(*following);
   }
 }
 
 DurablePartition::Outcome DurablePartition::run(const Queued& queued) {
   if (failed()) return Outcome::failed;
   if (queued.kind == Queued::Kind::sync) return Outcome::done;
-  // RocksDB must have the earlier changes, because the replaced entries are read there.
-  if (const Outcome earlier = engine_.batches.write_all(); earlier != Outcome::done) return earlier;
+  const Outcome room = engine_.batches.is_full() ? engine_.batches.write_all() : Outcome::done;
+  if (room != Outcome::done) return room;
   if (queued.kind == Queued::Kind::apply) {
     if (const Outcome applied = run_apply(queued); applied != Outcome::done) return applied;
   } else {
@@ -236,11 +264,13 @@ DurablePartition::Outcome DurablePartition::run_apply(const Queued& queued) {
   changes.reserve(queued.changes.size());
   for (const OwnedChange& change : queued.changes)
     changes.push_back(change.view());
-  // No lock is needed: only this thread writes while the queue is not empty. Without the lock the owner need not wait
-  // for the disk.
+  // No lock is needed: only this thread writes while the queue is not empty.
   WriteBatchBuilder maker(name_, record_.statistics, changes);
-  const auto find = [this](ScanCursor position, std::string_view key, std::optional<ReplacedEntry>& found) {
-    return find_replaced(position, key, ReadScope::disk, found);
+  auto next = queued.changes.begin();  // the builder asks in this order, and skips repeated keys
+  const auto find = [&](ScanCursor /*position*/, std::string_view key, std::optional<ReplacedEntry>& found) {
+    next = std::ranges::find(next, queued.changes.end(), key, &OwnedChange::key);
+    found = next->replaced;
+    return true;
   };
   if (!maker.look_up(order_, find)) return Outcome::failed;
   const std::lock_guard writing(writing_mutex_);

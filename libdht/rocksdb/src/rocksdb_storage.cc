@@ -86,8 +86,9 @@ RocksdbStorage::RocksdbStorage(const RocksdbOptions& options, const Tuning& tuni
       scanners_(std::max(std::clamp(options.read_threads, 1U, 2U), options.read_threads / 4)),
       counter_(1),
       watcher_(1),
+      finders_(2 * std::max(1U, options.read_threads)),
       engine_{database_, batches_, entry_caches_, meter_,   reclaimer_, syncer_,
-              writer_,   readers_, scanners_,     counter_, watcher_} {
+              writer_,   readers_, scanners_,     counter_, watcher_,   finders_} {
   detail::BuiltInStorage::mark(*this);
   for (const auto& [name, record] : closed_)
     stored_.push_back(name);

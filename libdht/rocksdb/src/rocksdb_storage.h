@@ -101,6 +101,7 @@ class RocksdbStorage final : public Storage, public base::KeptAfterFork<RocksdbS
   ThreadPool scanners_;
   ThreadPool counter_;
   ThreadPool watcher_;
+  ThreadPool finders_;
   const SharedStorageParts engine_;
 
   std::vector<StoredPartitionId> stored_;

@@ -28,6 +28,7 @@ class ThreadPool {
   /// Ends the present `pause` early, or else the next one.
   void wake();
   bool is_stopping();
+  std::size_t size() const noexcept { return threads_.size(); }
   /// Waits for running tasks. No further task begins.
   void stop() noexcept;
 

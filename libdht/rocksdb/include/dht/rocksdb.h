@@ -32,7 +32,7 @@ struct RocksdbOptions {
   /// newest writes take up to 100 MiB more.
   std::uint64_t cache_bytes = kDefaultCacheBytes;
   /// The number of threads for reads that need the disk. Scans have a quarter as many of their own, and at least
-  /// two.
+  /// two. Writes have twice as many, to read the entries that they replace.
   unsigned read_threads = kDefaultReadThreads;
   /// The most table files that stay open at a time, at least 20. The storage needs about 40 more file descriptors, for
   /// the log and for files that it is writing. Zero: a quarter of what the process may open (ulimit -n). A table file

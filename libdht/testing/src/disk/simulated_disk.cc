@@ -154,8 +154,9 @@ class SimulatedDisk::Opened final : public Storage, private SimulatedSyncer::Dev
   std::optional<Result> after(Duration time, bool is_sync, Function<Result()> result, Function<void(Result)> later,
                               LateCalls& calls) {
     if (!is_in_use()) return std::nullopt;
-    const Contents::Delay delay =
-        is_sync || contents_->delay.calls == DiskCalls::all ? contents_->delay : Contents::Delay{};
+    const Contents::Delay delay = contents_->delay.calls != (is_sync ? DiskCalls::reads : DiskCalls::syncs)
+                                      ? contents_->delay
+                                      : Contents::Delay{};
     if (!delay.hangs && time + delay.extra == Duration{0}) return result();
     Function<void()> answer = [this, result = std::move(result), later = std::move(later)]() mutable {
       if (is_in_use()) later(result());

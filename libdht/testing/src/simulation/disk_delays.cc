@@ -27,10 +27,14 @@ void DiskDelays::heal() {
 }
 
 bool DiskDelays::delay(const std::vector<std::size_t>& places, std::optional<Duration> extra) {
-  const DiskCalls calls = may_delay_all_calls_ && dice_.percent(30) ? DiskCalls::all : DiskCalls::syncs;
+  using enum DiskCalls;
+  const DiskCalls calls = may_delay_all_calls_ ? dice_.pick<DiskCalls>({all, reads, syncs, syncs}) : syncs;
   const Duration length = dice_.any_scale(lease_ / 4, lease_ * 8);
   for (const std::size_t place : places) {
-    trace_.line("fault: the {} of {} {}, until {}", calls == DiskCalls::all ? "storage calls" : "syncs",
+    trace_.line("fault: the {} of {} {}, until {}",
+                calls == all     ? "storage calls"
+                : calls == reads ? "reads"
+                                 : "syncs",
                 world_.name(place), extra ? "take " + in_seconds(Instant{*extra}) + " s longer" : std::string("hang"),
                 in_seconds(world_.timeline().now() + length));
     SimulatedDisk& disk = world_.cluster().disk(place);

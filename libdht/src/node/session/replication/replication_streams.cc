@@ -138,6 +138,7 @@ void ReplicationStreams::end_absence_of(NodeId backup) {
 void ReplicationStreams::on_ack(const Peer& peer, std::string_view payload) {
   const auto ack = wire::decode_stream_ack(payload);
   if (!ack || ack->stream.partition >= table_.size()) return;
+  if (!ack->refused && !ack->position) progress_.note_ack(peer.node);
   bool has_replica = false;
   table_.step(ack->stream.partition, [&](PartitionSlot& slot, ReplicaActions& effects) {
     has_replica = slot.replica != nullptr;
@@ -148,6 +149,7 @@ void ReplicationStreams::on_ack(const Peer& peer, std::string_view payload) {
 
 void ReplicationStreams::on_broken(NodeId follower) {
   protocols_.forget(follower);
+  progress_.note_break(follower);
   step_primaries([follower](PrimaryRole& primary, ReplicaActions& effects) {
     primary.followers().on_follower_unreachable(follower, effects);
   });
@@ -168,6 +170,7 @@ void ReplicationStreams::check(Instant now, Duration disk_allowance) {
     primary.followers().add_followers_silent_since(silent_since, silent_followers_);
   };
   awaiting_.take_each([&](PartitionId partition) { step_primary(partition, check_primary); });
+  progress_.spare_busy(missing, silent_followers_, now, patience);
   if (missing.empty()) return;
   // All streams to a backup share one connection: tell every primary on this node that the backup is out of reach.
   step_primaries([&](PrimaryRole& primary, ReplicaActions& effects) {

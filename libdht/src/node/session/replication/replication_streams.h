@@ -7,6 +7,7 @@
 #include <set>
 #include <string_view>
 
+#include "node/session/replication/backup_progress.h"
 #include "node/session/table/copy_origins.h"
 #include "node/session/table/partition_table.h"
 #include "node/session/table/peer_protocols.h"
@@ -59,6 +60,7 @@ class ReplicationStreams {
   SessionHost& host_;
   PeerProtocols protocols_{transport_, Lane::replication};
   std::set<NodeId> silent_followers_;
+  BackupProgress progress_;
   PartitionSet awaiting_{table_.size()};  ///< the primaries that may wait for a follower
   std::atomic<bool> awaits_followers_ = false;
   std::atomic<bool> has_absent_backups_ = false;

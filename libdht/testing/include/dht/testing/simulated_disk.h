@@ -40,8 +40,9 @@ struct DiskTimes {
   bool group_commit = false;
 };
 
-/// The calls that a fault of a disk delays.
-enum class DiskCalls : std::uint8_t { syncs, all };
+/// The calls that a fault of a disk delays. `reads` are all but syncs, because a write reads the entry that it
+/// replaces.
+enum class DiskCalls : std::uint8_t { syncs, all, reads };
 
 /// A durable storage of your own, to run on simulated disks. It gets every write and sync, and answers every read. The
 /// disk still decides how long calls take and what a fault costs, and compares each result with what was written.
