@@ -59,6 +59,7 @@ RollbackDetector::RollbackDetector(Storage* storage, Scheduler& strand)
           storage, kClaimsRecord, strand,
           [this] {
             claims_in_flight_ = claims_.own;
+            has_unstored_counts_ = false;
             return encode(claims_);
           },
           [this] { stored_claims_ = claims_in_flight_; }) {
@@ -96,10 +97,19 @@ void RollbackDetector::remember(NodeId node, std::uint64_t claims) {
   if (claims == 0) return;
   std::uint64_t& highest = claims_.remembered[node];
   if (claims <= highest) return;
-  highest = claims;
+  // A member makes one claim in each round, and so does this node. Any other step may be a promise or a new process.
+  if (std::exchange(highest, claims) + 1 == claims) {
+    has_unstored_counts_ = true;
+    return;
+  }
   // Each write stores the counts of all members. So in a large cluster delay the write, to cover many heartbeats.
   constexpr std::size_t kMembersPerMs = 50;
   record_.note_change(std::chrono::milliseconds(claims_.remembered.size() / kMembersPerMs));
+}
+
+void RollbackDetector::when_durable(Function<void()> then) {
+  if (std::exchange(has_unstored_counts_, false)) record_.note_change();
+  record_.when_durable(std::move(then));
 }
 
 void RollbackDetector::keep_only(const ClusterMap& map) {

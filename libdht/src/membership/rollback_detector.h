@@ -64,7 +64,7 @@ class RollbackDetector {
   /// True if this directory has never had the count that another node remembers of it.
   bool lacks(std::uint64_t remembered) const noexcept;
 
-  /// Notes how many claims `node` has made.
+  /// Notes how many claims `node` has made. A single further claim is stored only with the next write.
   void remember(NodeId node, std::uint64_t claims);
   /// The highest number of claims that `node` has told, or zero.
   std::uint64_t remembered(NodeId node) const { return claims_.of(node); }
@@ -77,7 +77,7 @@ class RollbackDetector {
   void keep_only(const ClusterMap& map);
 
   /// Calls `then` when all changes so far are on disk.
-  void when_durable(Function<void()> then) { record_.when_durable(std::move(then)); }
+  void when_durable(Function<void()> then);
   /// See DurableRecord.
   void when_durable_or_after(Duration patience, Function<void()> then) {
     record_.when_durable_or_after(patience, std::move(then));
@@ -91,6 +91,7 @@ class RollbackDetector {
   std::vector<wire::ClaimGap> gaps_;
   std::uint64_t claims_in_flight_ = 0;  ///< the own count in the last write
   std::uint64_t stored_claims_ = 0;
+  bool has_unstored_counts_ = false;
   DurableRecord record_;
 };
 
