@@ -74,7 +74,8 @@ RocksdbStorage::RocksdbStorage(const RocksdbOptions& options, const Tuning& tuni
       cache_limit_bytes_(options.cache_bytes),
       database_(options, tuning),
       set_aside_(options),
-      batches_(database_, database_.rocks().GetOptions().write_buffer_size / kBatchesInWriteBuffer),
+      batches_(database_,
+               std::min(database_.rocks().GetOptions().write_buffer_size / kBatchesInWriteBuffer, kLongWriteBytes)),
       closed_(recount_after_damage(database_, batches_, options.log)),
       meter_(directory_, database_, batches_, set_aside_),
       options_(database_.rocks()),
@@ -197,9 +198,14 @@ namespace dht {
 std::unique_ptr<Storage> make_rocksdb_storage(RocksdbOptions options) {
   if (options.max_disk_bytes != 0 && options.max_disk_bytes < kLeastMaxDiskBytes)
     throw std::system_error(Errc::invalid_argument, "RocksdbOptions::max_disk_bytes must be 0, or at least 64 MiB");
+  if (!base::is_write_buffer_size(options.write_buffer_bytes))
+    throw std::system_error(Errc::invalid_argument,
+                            "RocksdbOptions::write_buffer_bytes must be 0, or from 32 to 256 MiB");
   rocks::finish_setting_aside(options.directory);
   try {
-    return std::make_unique<rocks::RocksdbStorage>(options, rocks::Tuning{});
+    return std::make_unique<rocks::RocksdbStorage>(
+        options,
+        rocks::Tuning{.write_buffer_bytes = std::max(options.write_buffer_bytes, base::kUsualWriteBufferBytes)});
   } catch (const rocks::OpenError& error) {
     if (!options.replace_damaged || error.damage().empty()) throw;
     if (options.log)

@@ -200,7 +200,9 @@ rocksdb::Options writing_options(const RocksdbOptions& options, const Tuning& tu
   rocksdb::Options made = looking_options(tuning);
   made.write_buffer_size = tuning.write_buffer_bytes;
   made.target_file_size_base = tuning.table_file_bytes;
-  made.max_bytes_for_level_base = 4 * tuning.table_file_bytes;
+  made.max_bytes_for_level_base = 4 * tuning.table_file_bytes *
+                                  std::max<std::uint64_t>(tuning.write_buffer_bytes, base::kUsualWriteBufferBytes) /
+                                  base::kUsualWriteBufferBytes;
   set_table(made, std::move(block_cache));
   made.memtable_insert_with_hint_prefix_extractor = std::make_shared<PartitionPrefixExtractor>();
   // Each write first reads its key. For a new key this filter saves the search in the write buffer.

@@ -15,6 +15,7 @@
 
 #include <dht/rocksdb.h>
 
+#include "base/accounting/memory_budgets.h"
 #include "failure.h"
 #include "reclaim_policy.h"
 #include "table_damage.h"
@@ -25,11 +26,12 @@ namespace dht::rocks {
 struct Tuning {
   rocksdb::Env* env = rocksdb::Env::Default();
   /// The newest writes stay in memory until they have this size.
-  std::size_t write_buffer_bytes = std::size_t{32} << 20;
-  /// A compaction begins a new table file at this size. The sizes of the levels follow from it.
+  std::size_t write_buffer_bytes = base::kUsualWriteBufferBytes;
+  /// A compaction begins a new table file at this size. The sizes of the levels follow from it, and grow with a larger
+  /// write buffer.
   std::uint64_t table_file_bytes = std::uint64_t{64} << 20;
   /// The largest size of the reserve of disk space. Zero: no reserve.
-  std::uint64_t most_reserve_bytes = std::uint64_t{128} << 20;
+  std::uint64_t most_reserve_bytes = 4 * std::max<std::uint64_t>(write_buffer_bytes, base::kUsualWriteBufferBytes);
   /// Time between two checks of the disk's free space.
   std::chrono::milliseconds check_space_each{1000};
   ReclaimLimits reclaim{};

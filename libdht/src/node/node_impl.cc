@@ -358,7 +358,12 @@ void Node::Impl::stand_alone(ClusterMapPtr alone, StatusHandler done) {
 }
 
 void Node::Impl::found_kept(StatusHandler done) {
-  founding_copy_ = std::make_unique<node::FoundingCopy>(*current(), *founding_, strand_, options_.log);
+  const auto bytes_per_s = [this] {
+    const std::uint64_t pace = node::write_bytes_per_s(parts_.storage->write_pressure());
+    const std::uint64_t fixed = options_.move_bytes_per_s;
+    return pace != 0 && fixed != 0 ? std::min(pace, fixed) : std::max(pace, fixed);
+  };
+  founding_copy_ = std::make_unique<node::FoundingCopy>(*current(), *founding_, strand_, options_.log, bytes_per_s);
   founding_copy_->start([this, done = std::move(done)]() mutable {
     founding_copy_.reset();
     SessionPtr left;

@@ -3,9 +3,9 @@
 //
 // Besides RocksDB's files, the directory has these: `format` has the number of the layout, and `synced` helps to detect
 // damage of the log. The files `reserve.*` reserve disk space for the time when the disk is full: an eighth of the
-// disk, at most 128 MiB. `damaged` names a damaged table file, and `unsynced` says that answered writes may be missing.
-// `closed` marks a clean stop. The folder `set-aside` has damaged files, and `replaced` the time of their replacement.
-// Only one process at a time may use the directory.
+// disk, at most four write buffers. `damaged` names a damaged table file, and `unsynced` says that answered writes may
+// be missing. `closed` marks a clean stop. The folder `set-aside` has damaged files, and `replaced` the time of their
+// replacement. Only one process at a time may use the directory.
 //
 // Thread rule: the function may be called from any thread. The storage follows the thread rule of dht/storage.h. Calls
 // that do not complete inline complete on the storage's own threads.
@@ -29,7 +29,7 @@ struct RocksdbOptions {
   /// but not when only the process crashes.
   bool sync_answers = true;
   /// Memory for caches: up to half for single entries, the rest for blocks of table files and their index. The
-  /// newest writes take up to 100 MiB more.
+  /// write buffers come on top.
   std::uint64_t cache_bytes = kDefaultCacheBytes;
   /// The number of threads for reads that need the disk. Scans have a quarter as many of their own, and at least
   /// two. Writes have twice as many, to read the entries that they replace.
@@ -49,6 +49,9 @@ struct RocksdbOptions {
   bool replace_damaged = false;
   /// The most that the directory may take, for a quota that the system does not show. Zero: the whole disk.
   std::uint64_t max_disk_bytes = 0;
+  /// The size of each of the three write buffers, from 32 to 256 MiB; zero means 32 MiB. The levels and the reserve
+  /// grow in proportion. Larger buffers save compactions, but a start after a crash has more log to replay.
+  std::uint64_t write_buffer_bytes = 0;
 };
 
 /// Opens the storage, or creates it in an empty directory. Throws std::system_error, whose what() says what happened,

@@ -103,7 +103,8 @@ struct ServerOptions {
   bool full_collection_is_oom = false;  ///< --full-collection-error oom
   bool query_plus_is_blank = false;     ///< --query-plus blank
   bool replace_damaged = false;
-  std::uint64_t max_disk_bytes = 0;  ///< zero: the whole disk
+  std::uint64_t max_disk_bytes = 0;      ///< zero: the whole disk
+  std::uint64_t write_buffer_bytes = 0;  ///< zero: 32 MiB
 };
 
 /// Each audit line in `ServerOptions::log` begins with this text. dhtd writes these lines at any --log-level.

@@ -344,6 +344,9 @@ void CommandLineParser::add_storage() {
       "--threads, and at least {}; maximum: {})",
       dht::kDefaultReadThreads, dht::kMostThreads)
       ->check(in_range(1U, dht::kMostThreads));
+  add("--write-buffer", options_.write_buffer_bytes, "BYTES",
+      "With --data-dir: the size of each of three write buffers, from 32M to\n"
+      "256M. Larger ones save disk writes from some GB on (default: 32M)");
   add("--max-disk", options_.max_disk_bytes, "BYTES",
       "With --data-dir: the most that the directory may take, for a quota that\n"
       "df does not show; at least 64M (default: 0, the whole disk)");
@@ -473,7 +476,7 @@ dht::ParsedCommandLine CommandLineParser::parse(std::vector<std::string> argumen
   options.adopts_cluster_lease = values_.was_lease_octal();
   options.slow = parse_time(slow_);
   for (const char* option : {"--sync", "--cache", "--read-threads", "--return-patience", "--scrub-interval",
-                             "--max-disk", "--replace-damaged"}) {
+                             "--max-disk", "--write-buffer", "--replace-damaged"}) {
     if (!options.data_dir.empty() || app_.get_option(option)->empty()) continue;
     warnings.push_back(source_of(option, sources) +
                        " has no effect without --data-dir: this node keeps its entries in memory");

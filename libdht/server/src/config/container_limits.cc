@@ -23,7 +23,6 @@ constexpr std::uint64_t kMebibyte = std::uint64_t{1} << 20;
 /// cgroup v1 writes a number near 2^63 for "no limit".
 constexpr std::uint64_t kNoMemoryLimit = std::uint64_t{1} << 62;
 constexpr std::uint64_t kProcessBytes = 64 * kMebibyte;
-constexpr std::uint64_t kWriteBufferBytes = 100 * kMebibyte;
 /// Larger options count as this much, so that the sum cannot overflow.
 constexpr std::uint64_t kLargestBudget = std::uint64_t{1} << 56;
 
@@ -105,7 +104,9 @@ MemoryNeed memory_need(const dht::ServerOptions& options) {
   const std::uint64_t scripts = base::kScriptEntriesBytes + base::kScriptChangesBytes + base::kScriptCacheBytes +
                                 base::slow_script_bytes(options.max_value_bytes) +
                                 base::quick_script_threads(options.threads) * base::kQuickScriptBytes;
-  MemoryNeed need{.parts = {{"entries", is_durable ? capped(options.cache_bytes) * 3 / 2 + kWriteBufferBytes
+  // Three write buffers, and their filters.
+  const std::uint64_t buffers = std::max(capped(options.write_buffer_bytes), base::kUsualWriteBufferBytes) / 8 * 25;
+  MemoryNeed need{.parts = {{"entries", is_durable ? capped(options.cache_bytes) * 3 / 2 + buffers
                                                    : 2 * capped(options.max_memory_bytes)},
                             {"requests in flight", requests},
                             {"requests behind a hanging disk", is_durable ? requests : 0},

@@ -400,7 +400,8 @@ dht::NodeStorage Service::open_storage(const dht::ServerParts& parts) {
                               .log = log_,
                               .sync_durations = &storage_syncs_,
                               .replace_damaged = options_.replace_damaged,
-                              .max_disk_bytes = options_.max_disk_bytes});
+                              .max_disk_bytes = options_.max_disk_bytes,
+                              .write_buffer_bytes = options_.write_buffer_bytes});
 }
 
 dht::NodeOptions Service::node_options() {

@@ -1,4 +1,4 @@
-// The memory budgets of watches, write records and scripts. The parts that enforce them and the server's sum of all
+// The memory budgets of a node. The parts that enforce them and the server's sum of all
 // budgets (config/container_limits.h) take the sizes from here.
 //
 // Thread rule: plain values and functions.
@@ -25,6 +25,19 @@ constexpr WatchBudgets watch_budgets(std::uint64_t history_bytes, std::uint64_t 
 
 constexpr std::uint64_t write_record_budget(std::uint64_t wanted_bytes, std::uint64_t max_memory_bytes) noexcept {
   return max_memory_bytes == 0 ? wanted_bytes : std::min(wanted_bytes, max_memory_bytes / 50);
+}
+
+/// The decoded hashes, sets and sorted sets that clients read repeatedly.
+constexpr std::uint64_t collection_cache_budget(std::uint64_t max_memory_bytes) noexcept {
+  return write_record_budget(std::uint64_t{16} << 20U, max_memory_bytes);
+}
+
+/// The limits of `RocksdbOptions::write_buffer_bytes`. The log of three large buffers must be replayed within the
+/// patience of the other members.
+inline constexpr std::uint64_t kUsualWriteBufferBytes = std::uint64_t{32} << 20U;
+inline constexpr std::uint64_t kLargestWriteBufferBytes = std::uint64_t{256} << 20U;
+constexpr bool is_write_buffer_size(std::uint64_t bytes) noexcept {
+  return bytes == 0 || (bytes >= kUsualWriteBufferBytes && bytes <= kLargestWriteBufferBytes);
 }
 
 /// The entries that all running scripts have read.

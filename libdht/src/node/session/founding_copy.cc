@@ -1,10 +1,12 @@
 #include "node/session/founding_copy.h"
 
+#include <algorithm>
 #include <chrono>
 #include <utility>
 
 #include <fmt/format.h>
 
+#include "base/accounting/pacer.h"
 #include "replica/copies.h"
 
 namespace dht::node {
@@ -44,10 +46,15 @@ void FoundingCopy::copy_next() {
     }
     to_ = table_.open_storage(partition_);
     const auto post = [&scheduler = strand_](Function<void()> step) { scheduler.post(std::move(step)); };
+    const auto resume = [this, post](Function<void()> step) {
+      post([this, step = std::move(step)]() mutable { pause_before(std::move(step)); });
+    };
+    resumed_at_ = strand_.now();
     return replica::copy_as_marked(
-        *from, *to_, left_.cluster(), post,
+        *from, *to_, left_.cluster(), resume,
         [this, post](std::error_code error) { post([this, error] { finish_copy(error); }); },
         [this](std::uint64_t chunk_bytes) {
+          unpaced_bytes_ += chunk_bytes;
           return is_force_removed_ || has_room(chunk_bytes, cluster::CopyPurpose::rescue);
         });
   }
@@ -58,6 +65,19 @@ void FoundingCopy::copy_next() {
                      left_out_));
   }
   end();
+}
+
+/// Like a copy for a learner, this one takes at most a third of the time.
+void FoundingCopy::pause_before(Function<void()> step) {
+  constexpr Duration kLongestWork = std::chrono::milliseconds(50);
+  const std::uint64_t bytes = std::exchange(unpaced_bytes_, 0);
+  if (!table_.is_durable() || bytes == 0) return step();
+  Duration pause = 2 * std::min(strand_.now() - resumed_at_, kLongestWork);
+  if (const std::uint64_t rate = bytes_per_s_(); rate != 0) pause = std::max(pause, base::time_at_rate(bytes, rate));
+  timer_ = strand_.call_later(pause, [this, step = std::move(step)]() mutable {
+    resumed_at_ = strand_.now();
+    step();
+  });
 }
 
 bool FoundingCopy::has_room(std::uint64_t bytes, cluster::CopyPurpose purpose) const {

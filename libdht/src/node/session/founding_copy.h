@@ -15,9 +15,11 @@ namespace dht::node {
 class FoundingCopy {
  public:
   /// `left` must be drained. Its entries are dropped partition by partition, unless they are on a disk with room. Both
-  /// sessions must exist until `done` is called or the node ends.
-  FoundingCopy(ClusterSession& left, ClusterSession& founded, Scheduler& strand, const LogSink& log)
-      : left_(left), table_(founded.table()), strand_(strand), log_(log) {
+  /// sessions must exist until `done` is called or the node ends. `bytes_per_s` limits a copy on disk, unless it is
+  /// zero.
+  FoundingCopy(ClusterSession& left, ClusterSession& founded, Scheduler& strand, const LogSink& log,
+               Function<std::uint64_t()> bytes_per_s)
+      : left_(left), table_(founded.table()), strand_(strand), log_(log), bytes_per_s_(std::move(bytes_per_s)) {
     founded.origins().add(left.cluster());
   }
 
@@ -26,6 +28,7 @@ class FoundingCopy {
 
  private:
   void copy_next();
+  void pause_before(Function<void()> step);
   bool has_room(std::uint64_t bytes, cluster::CopyPurpose purpose) const;
   bool waits_for_room(std::uint64_t bytes);
   void finish_copy(std::error_code error);
@@ -36,6 +39,9 @@ class FoundingCopy {
   PartitionTable& table_;
   Scheduler& strand_;
   const LogSink& log_;
+  Function<std::uint64_t()> bytes_per_s_;
+  std::uint64_t unpaced_bytes_ = 0;
+  Instant resumed_at_{};
   /// Such a node may have the only copy of an entry, so it drops no original early and leaves nothing out.
   const bool is_force_removed_ = left_.map()->find(table_.self()) != nullptr;
   bool has_dropped_followers_ = false;
