@@ -1,5 +1,6 @@
 dht_replica_sources = files(
   'change_index.cc',
+  'collection_cache.cc',
   'copies.cc',
   'follower/follower_role.cc',
   'follower/stream_receiver.cc',

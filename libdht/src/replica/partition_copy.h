@@ -19,6 +19,7 @@
 
 #include "base/accounting/large_values.h"
 #include "base/model/hybrid_clock.h"
+#include "replica/collection_cache.h"
 #include "replica/journal.h"
 #include "replica/replication_log.h"
 #include "replica/scan_meter.h"
@@ -48,6 +49,7 @@ struct ReplicaOptions {
   ScanMeter* scan_meter = nullptr;
   base::LargeValues* large_values = nullptr;
   RecordBudget* record_budget = nullptr;
+  CollectionBudget* collection_budget = nullptr;
 
   /// Call this for each value that a client reads or writes.
   void note_value(std::string_view key, std::string_view value) const {
@@ -125,6 +127,7 @@ struct PartitionCopy {
   // These outlast the terms of a primary.
   Journal journal{options.journal_budget, options.scan_seed};
   WriteRecords records{options.record_budget};
+  CollectionCache collections{options.collection_budget};  ///< valid only in the term in which it was filled
   Seq committed = 0;
   ScanCursor next_to_evict = 0;
   /// A primary notes the key of each change that it numbers, whatever its cause, in `ReplicaActions::written_keys`. A

@@ -51,6 +51,7 @@ class Replica final : public CopyOwner {
   bool fill_index(std::size_t max_bytes) { return copy_.storage.fill_index(max_bytes); }
   Journal& journal() noexcept { return copy_.journal; }
   WriteRecords& records() noexcept { return copy_.records; }
+  CollectionCache& collections() noexcept { return copy_.collections; }
   /// What this node tells the leader about the partition. The node repeats it with each heartbeat.
   PartitionReport report() const;
 

@@ -84,6 +84,7 @@ struct RedisService : RedisParts {
   DatabaseMarker database_marker{};
   UnsupportedLog unsupported{log_sink};
   std::atomic<dht::TableCursor> random_key_cursor = 0;  ///< where the next RANDOMKEY looks
+  std::atomic<bool> has_large_hashes = false;           ///< HGET has met one
 
   // Counted since the start.
   std::atomic<std::uint64_t> connections = 0;

@@ -134,6 +134,7 @@ class TransactionRun {
 
   /// Copies the steps with their keys and values, for a transaction that must wait.
   void own_bytes();
+  std::span<const TransactionStep> steps() const noexcept { return steps_; }
   /// The keys of all steps, each once.
   std::span<KeyState> keys() noexcept { return keys_.empty() ? std::span(&only_key_, 1) : std::span(keys_); }
   std::span<const KeyState> keys() const noexcept {

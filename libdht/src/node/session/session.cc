@@ -151,9 +151,9 @@ Instant ClusterSession::tick(Instant now) {
     if (const auto news = parts_.memory.news()) log_(news->level, news->line);
     next_sweep_ = now + kSweepInterval;
   }
-  if (now >= next_record_sweep_) {
-    table_.sweep_records();
-    next_record_sweep_ = now + replica::kRecordRetention;
+  if (now >= next_cache_sweep_) {
+    table_.sweep_caches();
+    next_cache_sweep_ = now + replica::kRecordRetention;
   }
   if (now >= next_parked_check_) {
     table_.forget_parked([this](OperationId id) { return !parts_.operations.visit(id, [](Operation&) {}); });

@@ -8,6 +8,7 @@
 #include <memory>
 #include <set>
 
+#include "base/accounting/memory_budgets.h"
 #include "node/session/join_source.h"
 #include "node/session/map_follower.h"
 #include "node/session/operations/woken_reads.h"
@@ -64,7 +65,7 @@ class ClusterSession final : private EffectRunner {
       : parts_(parts),
         table_({parts.self, parts.scheduler, parts.storage, parts.drops, parts.partitioner, parts.membership,
                 parts.max_journal_bytes, parts.max_value_bytes, parts.index_prefixes, parts.memory.index_bytes(),
-                parts.large_values, parts.max_record_bytes},
+                parts.large_values, parts.max_record_bytes, base::collection_cache_budget(parts.memory.max_bytes())},
                std::move(map), *this) {}
   ~ClusterSession() { table_.close_replicas(); }
   ClusterSession(const ClusterSession&) = delete;
@@ -157,7 +158,7 @@ class ClusterSession final : private EffectRunner {
   const std::shared_ptr<WokenReads> woken_ =
       std::make_shared<WokenReads>(parts_.scheduler, parts_.request_memory, parts_.operations);
   Instant next_sweep_{};
-  Instant next_record_sweep_{};
+  Instant next_cache_sweep_{};
   Instant next_parked_check_{};
   Instant next_expiry_run_{};
   std::unique_ptr<Scheduler::Timer> drain_timer_;

@@ -28,6 +28,7 @@ void PrimaryRole::activate(ReplicaActions& effects) {
   copy_.history.begin_term(record.primary_term);
   copy_.journal.begin_term(record.floor);
   sequencer_.begin_term();
+  copy_.collections.clear();
   copy_.is_complete = true;
   copy_.patched_from.reset();
   copy_.clock.raise_floor(record.floor);

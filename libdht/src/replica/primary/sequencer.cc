@@ -59,6 +59,7 @@ UnsyncedChanges::Ticket Sequencer::number_and_send(std::span<const StorageChange
                                                    bool is_stored, ReplicaActions& effects) {
   copy_.history.extend(copy_.history.seq() + 1, changes);
   copy_.records.add(record);
+  copy_.collections.forget(changes);
   UnsyncedChanges::Ticket ticket;
   if (!is_stored || !stored_.is_idle()) ticket = stored_.begin(copy_.history.seq());
   if (is_stored && ticket.seq != 0) stored_.end(ticket);

@@ -41,6 +41,7 @@ void Transactions::run_in_turn(std::span<const TransactionStep> steps, const Ope
 
 std::optional<TransactionOutcome> Transactions::read_entries(TransactionJob& job, TransactionHandler& handler,
                                                              ReplicaActions& effects) {
+  if (job.next == 0 && copy_.collections.fill(job.run)) job.next = 1;
   while (!job.is_read()) {
     const base::TransactionRun::KeyState& state = job.run.keys()[job.next];
     auto read = state.needs_value ? copy_.storage.get(state.key) : copy_.storage.get_version(state.key);
@@ -96,6 +97,7 @@ std::optional<TransactionOutcome> Transactions::run_steps(TransactionJob& job, T
       copy_.options.note_value(state.key, state.entry ? state.entry->value.view() : "");
   }
   if (job.shortage.exists && job.run.has_read_too_much()) return TransactionOutcome{.error = Errc::out_of_memory};
+  copy_.collections.note_read(job.run);
   std::optional<ShortageCheck> check;
   if (job.shortage.exists) check.emplace(job.shortage, job.run);
   const std::error_code error = job.run.run(upper_bound_ms(job.time.cluster), copy_.options.max_value_bytes,

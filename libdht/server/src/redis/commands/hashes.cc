@@ -29,18 +29,20 @@ bool has_remote_primary(const KeyCall& call) {
   return partition < map->partitions.size() && map->partitions[partition].primary != admin.id();
 }
 
-/// A get is cheaper than a transaction, unless the whole hash would come from another node.
+/// A get is cheaper than a transaction, unless the whole hash would come from another node, or is large.
 bool run_hget(const CommandCall& call, Replier& replier) {
-  if (has_remote_primary(call)) return false;
+  constexpr std::size_t kLargeHashBytes = 4096;
+  if (call.service.has_large_hashes || has_remote_primary(call)) return false;
   check_entry(call.service.limits, call.key());
-  call.table().get(call.key(), {call.service.deadline()},
-                   [name = std::string(call[2]), replier = std::move(replier)](
-                       std::error_code error, const std::optional<dht::Entry>& entry) mutable {
-                     const auto hash =
-                         Collection::in(entry ? std::optional(entry->value.view()) : std::nullopt, ValueType::hash);
-                     if (error || !hash) return replier.send_error(error ? error : dht::Errc::wrong_type);
-                     replier.send([&](ReplyWriter& out) { write_field(out, hash->find(name)); });
-                   });
+  call.table().get(
+      call.key(), {call.service.deadline()},
+      [&has_large = call.service.has_large_hashes, name = std::string(call[2]), replier = std::move(replier)](
+          std::error_code error, const std::optional<dht::Entry>& entry) mutable {
+        const auto hash = Collection::in(entry ? std::optional(entry->value.view()) : std::nullopt, ValueType::hash);
+        if (error || !hash) return replier.send_error(error ? error : dht::Errc::wrong_type);
+        if (hash->items().size() >= kLargeHashBytes) has_large = true;
+        replier.send([&](ReplyWriter& out) { write_field(out, hash->find(name)); });
+      });
   return true;
 }
 

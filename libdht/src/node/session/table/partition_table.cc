@@ -156,6 +156,7 @@ std::unique_ptr<Replica> PartitionTable::make_replica(PartitionId partition,
   options.max_value_bytes = parts_.max_value_bytes;
   options.journal_budget = &journal_budget_;
   options.record_budget = &record_budget_;
+  options.collection_budget = &collection_budget_;
   options.indexes = indexes_.prefixes.empty() ? nullptr : &indexes_;
   options.scan_meter = &scan_meter_;
   options.large_values = parts_.large_values;
@@ -168,10 +169,12 @@ std::unique_ptr<Replica> PartitionTable::make_replica(PartitionId partition,
   return replica;
 }
 
-void PartitionTable::sweep_records() {
-  if (record_budget_.used_bytes == 0) return;
+void PartitionTable::sweep_caches() {
+  if (record_budget_.used_bytes == 0 && collection_budget_.used_bytes == 0) return;
   for_each_slot([](PartitionId, PartitionSlot& slot) {
-    if (slot.replica) slot.replica->records().sweep();
+    if (!slot.replica) return;
+    slot.replica->records().sweep();
+    slot.replica->collections().sweep();
   });
 }
 

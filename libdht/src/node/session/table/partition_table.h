@@ -98,6 +98,7 @@ class PartitionTable final : public replica::ReplicaRunner {
     std::atomic<std::uint64_t>& index_bytes;
     base::LargeValues* large_values = nullptr;
     std::uint64_t max_record_bytes = 0;
+    std::uint64_t max_collection_bytes = 0;
   };
   using PrimaryStep = Function<void(PrimaryRole&, ReplicaActions&)>;
 
@@ -221,8 +222,8 @@ class PartitionTable final : public replica::ReplicaRunner {
   const replica::IndexContext& indexes() const noexcept { return indexes_; }
   replica::ScanMeter& scan_meter() noexcept { return scan_meter_; }
   const replica::JournalBudget& journal_budget() const noexcept { return journal_budget_; }
-  /// See `WriteRecords::sweep`.
-  void sweep_records();
+  /// See `WriteRecords::sweep` and `CollectionCache::sweep`.
+  void sweep_caches();
 
   /// See Table::expect.
   void expect(std::span<const std::string_view> keys) noexcept;
@@ -274,6 +275,7 @@ class PartitionTable final : public replica::ReplicaRunner {
   const PartitionId size_;
   replica::JournalBudget journal_budget_{parts_.max_journal_bytes, parts_.max_journal_bytes / 2 / size_};
   replica::RecordBudget record_budget_{parts_.scheduler, parts_.max_record_bytes, size_};
+  replica::CollectionBudget collection_budget_{parts_.max_collection_bytes};
   replica::IndexContext indexes_{parts_.index_prefixes, parts_.index_bytes};
   replica::ScanMeter scan_meter_;
   MemberBits member_bits_;
