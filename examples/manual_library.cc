@@ -72,7 +72,7 @@ void put_get_erase(dht::Table& table) {
 
 void handle_errors(dht::Table& table) {
   std::error_code error;
-  table.put("order:7", "paid", {.deadline = 2s}, error);
+  table.put("order:7", "paid", {.deadline = 3s}, error);
   if (error == dht::Errc::outcome_unknown) {
     std::cerr << "perhaps written\n";
   } else if (error) {

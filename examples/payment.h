@@ -8,7 +8,7 @@
 // `settle` changes it to "void". Both need the ticket's first version, and a version never returns. So only one of
 // them succeeds, however late a request arrives. If the ticket expires, only the knowledge of the result is lost.
 //
-// A program that must survive its own crash stores the ticket's key and version before it pays.
+// A program that must survive its own crash stores `ticket()` before it pays, and resumes with it.
 //
 // Thread rule: as for dht::Table.
 #pragma once
@@ -19,6 +19,7 @@
 #include <string>
 #include <string_view>
 #include <system_error>
+#include <utility>
 
 #include <dht/table.h>
 
@@ -31,44 +32,57 @@ class Payment {
   };
   static constexpr std::chrono::hours kTicketTtl{24};
 
+  struct Ticket {
+    std::string key;
+    dht::Version version = 0;
+  };
+
   /// `account` must not be empty or have braces. Throws std::system_error if the table fails. Nothing is paid then.
   Payment(dht::Table& table, std::string_view account, std::uint32_t amount)
+      : Payment(table, account, amount, write_ticket(table, account)) {}
+  /// Resumes the payment that has this ticket.
+  Payment(dht::Table& table, std::string_view account, std::uint32_t amount, Ticket ticket)
       : table_(table),
         amount_(amount),
         balance_key_("{" + std::string(account) + "}balance"),
-        ticket_key_("{" + std::string(account) + "}ticket:" + random_id()),
-        is_unused_(dht::Precondition::matches(table.put(ticket_key_, "new", {.ttl = kTicketTtl}).version)) {}
+        ticket_(std::move(ticket)) {}
 
-  /// May be repeated.
+  const Ticket& ticket() const { return ticket_; }
+  /// Why the last `pay` had to settle. A balance that is no integer, for example, fails every new Payment, too.
+  std::error_code error() const { return error_; }
+
+  /// May be repeated. The balance may become negative.
   Result pay() {
-    std::error_code error;
-    table_.transact({Step::put(ticket_key_, "used", is_unused_, kTicketTtl), Step::add(balance_key_, -amount_)}, error);
-    return error ? settle() : Result::paid;
+    const auto is_unused = dht::Precondition::matches(ticket_.version);
+    table_.transact({Step::put(ticket_.key, "used", is_unused, kTicketTtl), Step::add(balance_key_, -amount_)}, error_);
+    return error_ ? settle() : Result::paid;
   }
 
   /// Voids the ticket unless it is used. A mere read would not do, because the payment may still be in flight.
   /// May be repeated.
   Result settle() {
     std::error_code error;
-    if (table_.try_compare_and_set(ticket_key_, is_unused_.version, "void", kTicketTtl, error) != 0)
+    if (table_.try_compare_and_set(ticket_.key, ticket_.version, "void", kTicketTtl, error) != 0)
       return Result::not_paid;
-    const auto ticket = table_.get(ticket_key_, error);
-    if (error || !ticket) return Result::unknown;
-    if (ticket->value == "used") return Result::paid;
-    return ticket->value == "void" ? Result::not_paid : Result::unknown;
+    const auto entry = table_.get(ticket_.key, error);
+    if (error || !entry) return Result::unknown;
+    if (entry->value == "used") return Result::paid;
+    return entry->value == "void" ? Result::not_paid : Result::unknown;
   }
 
  private:
   using Step = dht::TransactionStep;
 
-  static std::string random_id() {
+  static Ticket write_ticket(dht::Table& table, std::string_view account) {
     std::random_device random;
-    return std::to_string(std::uniform_int_distribution<std::uint64_t>()(random));
+    const std::uint64_t id = std::uniform_int_distribution<std::uint64_t>()(random);
+    const std::string key = "{" + std::string(account) + "}ticket:" + std::to_string(id);
+    return {key, table.put(key, "new", {.ttl = kTicketTtl}).version};
   }
 
   dht::Table& table_;
   const std::int64_t amount_;
   const std::string balance_key_;  // the braces put both keys into one hash slot, which a transaction needs
-  const std::string ticket_key_;
-  const dht::Precondition is_unused_;
+  const Ticket ticket_;
+  std::error_code error_;
 };

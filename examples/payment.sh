@@ -4,29 +4,35 @@
 #
 #   sh payment.sh ACCOUNT AMOUNT NODE...      for example: sh payment.sh anna 20 db1:9876 db2:9876
 #
-# Exit codes: 0 paid; 1 not paid, and never will be, so run the script again; 2 bad usage; 4 unknown.
+# It first prints TICKET=ID:VERSION. After a crash or an unknown result, run it again with this variable set.
+# CURL_CONFIG may name a file with options of curl, such as cacert and oauth2-bearer. The balance may become negative.
+#
+# Exit codes: 0 paid; 1 not paid, and never will be (stderr has the cause); 2 bad usage; 4 unknown.
 set -u
 
 usage() { echo "Usage: sh payment.sh ACCOUNT AMOUNT NODE..." >&2; exit 2; }
 paid() { echo "paid"; exit 0; }
 not_paid() { echo "not paid"; exit 1; }
-request() { curl --silent --fail --globoff --max-time 10 "$@"; }
+request() { curl --config "${CURL_CONFIG:-/dev/null}" --silent --show-error --fail --globoff --max-time 10 "$@"; }
 
 [ $# -ge 3 ] || usage
 account=$1 amount=$2
 shift 2
 case $account in '' | *[!A-Za-z0-9_-]*) usage ;; esac
 case $amount in '' | 0* | *[!0-9]*) usage ;; esac
-ticket="{$account}ticket:$(od -An -N16 -tx1 /dev/urandom | tr -d ' ')"
+: "${TICKET:=$(od -An -N16 -tx1 /dev/urandom | tr -d ' '):}"
+case $TICKET in *[!0-9a-f:]*) usage ;; ?*:*) ;; *) usage ;; esac
+ticket="{$account}ticket:${TICKET%:*}" version=${TICKET#*:}
 ttl=86400
 
 # 1. Write the ticket. The condition keeps a late copy of this request from overwriting the result.
 for node; do
-  version=$(request -i -X PUT -H 'If-None-Match: *' -d new "$node/kv/$ticket?ttl=$ttl" |
+  [ -n "$version" ] || version=$(request -i -X PUT -H 'If-None-Match: *' -d new "$node/kv/$ticket?ttl=$ttl" |
     sed -n 's/^[Ee][Tt]ag: "\([0-9]*\)".*/\1/p')
   [ -z "$version" ] || break
 done
 [ -n "$version" ] || not_paid
+echo "TICKET=${TICKET%:*}:$version"
 
 # 2. Use the ticket and pay, in one transaction.
 status=$(request -o /dev/null -w '%{http_code}' --data-binary @- "$node/batch?atomic" <<END
@@ -44,5 +50,5 @@ for node; do
     void) not_paid ;;
   esac
 done
-echo "unknown: repeat step 3 later, with the ticket $ticket and the version $version"
+echo "unknown: run the script again later, with this TICKET"
 exit 4

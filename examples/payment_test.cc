@@ -54,3 +54,11 @@ TEST_CASE_FIXTURE(OpenPayment, "an expired ticket allows no second payment") {
 }
 
 }  // namespace
+
+TEST_CASE_FIXTURE(OpenPayment, "a program resumes a payment with its ticket") {
+  CHECK(payment.pay() == paid);
+  Payment resumed{table, "anna", 20, payment.ticket()};
+  CHECK(resumed.pay() == paid);
+  CHECK(resumed.error() == dht::Errc::precondition_failed);
+  CHECK(table.get("{anna}balance")->value == "80");
+}

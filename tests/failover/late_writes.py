@@ -22,6 +22,7 @@ def put(key, value=b"pending"):
 REQUESTS = {
     "put": put,
     "large": lambda key: put(key, b"x" * 500_000),
+    "backlog": lambda key: encode("SET", key, "x" * 1000) * 400,
     "set": lambda key: encode("SET", key, "pending"),
     "pipeline": lambda key: encode("GET", key) + encode("APPEND", key, "x") * 3,
     "exec": lambda key: encode("MULTI") + encode("SET", key, "pending") + encode("EXEC"),

@@ -41,11 +41,12 @@ class Payment(ToolTest):
         self.addCleanup(proxy.shutdown)
         return f"{HOST}:{proxy.server_port}"
 
-    def pay(self, *nodes, code, balance, amount="20"):
-        done = subprocess.run(["sh", SCRIPT, "anna", amount, *map(address, nodes)], capture_output=True,
-                              timeout=PATIENCE, check=False)
+    def pay(self, *nodes, code, balance, amount="20", ticket="TICKET="):
+        done = subprocess.run(["env", ticket, "sh", SCRIPT, "anna", amount, *map(address, nodes)],
+                              capture_output=True, timeout=PATIENCE, check=False)
         self.assertEqual(done.returncode, code, done)
         self.assertEqual(int(self.server.request("GET", "/kv/{anna}balance").body), balance)
+        return done.stdout.splitlines()
 
     def test_the_first_node_that_answers_takes_the_payment(self):
         self.pay(NOWHERE, code=NO, balance=100)
@@ -61,7 +62,8 @@ class Payment(ToolTest):
         self.pay(self.server, code=0, balance=80)
 
     def test_the_result_is_unknown_if_no_node_answers(self):
-        self.pay(self.dying_proxy(delivers=True), code=OUTCOME_UNKNOWN, balance=80)
+        ticket, _ = self.pay(self.dying_proxy(delivers=True), code=OUTCOME_UNKNOWN, balance=80)
+        self.pay(self.server, ticket=ticket, code=0, balance=80)
 
 
 if __name__ == "__main__":

@@ -45,6 +45,7 @@ class WatchedSocket {
   /// True if there is unread input. Does not read the input.
   bool has_input() const noexcept;
   std::size_t unread_bytes() const noexcept;
+  int handle() const noexcept { return handle_; }
   /// True if an event has reported that the peer has closed its side, even if there is unread input.
   bool has_peer_closed() const noexcept { return watch_ && (*watch_)->has_peer_closed; }
   /// Returns the number of bytes written. `error` is would_block if the socket takes no more bytes now.

@@ -5,6 +5,7 @@
 
 #include <asio/error.hpp>
 #include <asio/post.hpp>
+#include <poll.h>
 
 #include <dht/asio.h>
 
@@ -28,6 +29,11 @@ Connection::Connection(SocketHandle socket, Worker& worker, std::span<const std:
       session_(protocol_->open(*this)) {
   set_flow(client_);
   client_->pulse = worker.pulse();
+  // `close` sets `has_hung_up`, so it does not matter if the handle is reused.
+  client_->polls_hang_up = [handle = socket_.handle()] {
+    pollfd request{.fd = handle, .events = POLLRDHUP, .revents = 0};
+    return ::poll(&request, 1, 0) > 0;
+  };
 }
 
 void Connection::start() {
@@ -65,6 +71,7 @@ void Connection::receive() {
   advancing_ = true;  // `end_round` writes the answers, so they need not wake the connection
   if (!open_) return;
   if (lingering_) return linger_read();
+  if (read_ahead_timer_) return read_ahead();
   // Do not read while there is leftover input: `advance` parses the leftover input first.
   has_read_ = readable_ && leftover_.empty() && session_->wants_input() && !input_ended_;
   if (has_read_) read();
@@ -72,15 +79,15 @@ void Connection::receive() {
 
 void Connection::read() {
   DHT_ASSERT(leftover_.empty() && input_.empty());
-  // The rest of a late request may have waited at the client, behind a full window.
-  const bool ends_stall = client_->input_stall.load() != dht::Duration{0} && stream_.is_past_mark() &&
-                          session_->incomplete_bytes() == 0 && session_->phase() != Phase::body;
+  const bool ends_stall = client_->input_stall.load() != dht::Duration{0} && stream_.is_past_mark();
   const ClientStream::ReadResult result = stream_.read_some(buffer_);
   if (ends_stall && result.bytes != 0) client_->input_stall = dht::Duration{0};
   received(result);
   input_ = {buffer_.data(), result.bytes};
   reads_more_ = result.has_more;
   if (result.error && result.error != asio::error::would_block) end_input(result.error);
+  // A stall may have interrupted the round, so that `note_stall` is still to come.
+  if (result.has_more && client_->pulse->stall_at(dht::net::read_clock()) != dht::Duration{0}) begin_read_ahead();
 }
 
 void Connection::note_stall(dht::Duration stall) {
@@ -88,7 +95,40 @@ void Connection::note_stall(dht::Duration stall) {
   const bool has_older_input = !stream_.is_past_mark() || !leftover_.empty() || session_->phase() != Phase::idle;
   client_->input_stall = has_older_input ? std::max(stall, client_->input_stall.load()) : stall;
   stream_.mark_input();
-  stall_sweeps_ = 0;
+  begin_read_ahead();
+}
+
+/// Behind a full window, more late input and the client's close may wait. So no request begins until they have arrived.
+void Connection::begin_read_ahead() {
+  constexpr std::size_t kSmallestFullWindow = 16 * 1024;
+  if (!open_ || read_ahead_timer_ || socket_.unread_bytes() < kSmallestFullWindow) return;
+  leftover_.append(std::exchange(input_, {}));
+  reads_more_ = false;
+  read_ahead_timer_ = std::make_unique<asio::steady_timer>(worker_.loop(), dht::base::LoopPulse::kInterval);
+  read_ahead_timer_->async_wait([self = shared()](std::error_code /*error*/) {
+    self->read_ahead_timer_.reset();
+    if (!self->open_) return;
+    self->read_ahead();
+    self->stream_.mark_input();
+    self->readable_ = true;
+    self->join_round();
+  });
+  join_round();
+}
+
+/// The next `read` detects an error, or the end of the input.
+void Connection::read_ahead() {
+  constexpr std::size_t kLargestSocketBuffers = std::size_t{10} << 20U;
+  const auto buffer = worker_.read_buffer();
+  while (leftover_.size() < kLargestSocketBuffers && !memory_.is_exceeded() &&
+         worker_.memory().used_bytes() < worker_.memory().limit_bytes() / 4) {
+    const ClientStream::ReadResult result = stream_.read_some(buffer);
+    received(result);
+    leftover_.append(buffer.data(), result.bytes);
+    memory_.hold(session_->held_bytes() + leftover_.size() + stream_.held_bytes());
+    if (!result.has_more) break;
+  }
+  readable_ = false;
 }
 
 void Connection::end_input(std::error_code error) {
@@ -172,7 +212,8 @@ void Connection::handle(std::string_view& bytes) {
 
 /// Parses leftover input. Returns false if there is none, or if the session takes no input now.
 bool Connection::feed_leftover() {
-  if (leftover_taken_ == leftover_.size() || !session_->wants_input()) return false;
+  if (leftover_taken_ == leftover_.size() || !session_->wants_input() || read_ahead_timer_) return false;
+  choose_protocol(leftover_.front());
   std::string_view rest = std::string_view(leftover_).substr(leftover_taken_);
   handle(rest);
   leftover_taken_ = leftover_.size() - rest.size();
@@ -432,10 +473,6 @@ void Connection::sweep() {
   // A session that took no input for lack of memory is not told when other connections free theirs.
   if ((readable_ || !leftover_.empty()) && !input_ended_ && session_->wants_input()) join_round();
   const Timeouts& timeouts = worker_.options().timeouts;
-  // A client that streams may never pause between two requests. One that has gone would have been noticed by now.
-  if (client_->input_stall.load() != dht::Duration{0} && !client_->has_hung_up && stream_.is_past_mark() &&
-      timeouts.sweep_period() * ++stall_sweeps_ >= kLongestStallMark)
-    client_->input_stall = dht::Duration{0};
   if (lingering_) {
     if (timeouts.sweep_period() * ++linger_sweeps_ >= timeouts.linger) close();
     return;

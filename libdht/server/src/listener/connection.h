@@ -22,6 +22,8 @@
 #include <string>
 #include <string_view>
 
+#include <asio/steady_timer.hpp>
+
 #include "base/ring_queue.h"
 #include "listener/client_stream.h"
 #include "listener/hoarding_detector.h"
@@ -107,7 +109,6 @@ class Connection final : public SessionHost, public TurnAccount, private activit
   static constexpr std::size_t kReadInOneRound = 16 * 1024;
   /// After this much output a connection begins no further request until the others had their turn.
   static constexpr std::size_t kWrittenInOneRound = 256 * 1024;
-  static constexpr std::chrono::seconds kLongestStallMark{10};
 
   std::shared_ptr<Connection> shared() { return {shared_from_this(), this}; }
   State state() const noexcept override { return {stream_.moved_bytes(), total_cpu(), session_->has_subscription()}; }
@@ -123,6 +124,8 @@ class Connection final : public SessionHost, public TurnAccount, private activit
   void received(const ClientStream::ReadResult& result);
   void handle(std::string_view& bytes);
   bool feed_leftover();
+  void begin_read_ahead();
+  void read_ahead();
   void run_tasks();
   void advance();
   void write_and_continue();
@@ -171,7 +174,7 @@ class Connection final : public SessionHost, public TurnAccount, private activit
   bool input_ended_ = false;
   bool lingering_ = false;
   unsigned linger_sweeps_ = 0;
-  unsigned stall_sweeps_ = 0;
+  std::unique_ptr<asio::steady_timer> read_ahead_timer_;  ///< while it runs, input is read but not parsed
   ListPosition place_;
   RoundPacer::ReadCount read_count_;
 

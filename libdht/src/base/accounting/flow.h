@@ -8,6 +8,7 @@
 #include <algorithm>
 #include <atomic>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -75,7 +76,9 @@ struct Flow : std::enable_shared_from_this<Flow> {
     return input_stall.load();
   }
   /// True if the client has given up during a stall, and may have repeated its writes on another node since.
-  bool is_abandoned(Instant now, Duration lease) const noexcept { return has_hung_up && stall_at(now) > lease; }
+  bool is_abandoned(Instant now, Duration lease) const {
+    return stall_at(now) > lease && (has_hung_up || (polls_hang_up && polls_hang_up()));
+  }
 
   Tenant tenant = nullptr;
   std::int64_t turn_bytes = 0;
@@ -89,6 +92,8 @@ struct Flow : std::enable_shared_from_this<Flow> {
   std::shared_ptr<const LoopPulse> pulse;    ///< set before the first operation
   std::atomic<Duration> input_stall{};       ///< the stall that the present input has waited for
   std::atomic<bool> has_hung_up = false;     ///< the client has closed its side
+  /// Asks the socket, because a stalled loop has not seen its events yet. Set before the first operation.
+  std::function<bool()> polls_hang_up;
 
  private:
   static inline constinit thread_local Flow* of_this_thread = nullptr;

@@ -92,8 +92,7 @@ class ScriptQueues::Round : public std::enable_shared_from_this<Round> {
   bool is_late(const ScriptJob& job) const {
     if (job.foreign) return !job.foreign->is_for(service_.admin.id(), *service_.admin.map());
     const auto& client = job.run.request().client;
-    return client && client->has_hung_up &&
-           client->is_abandoned(dht::base::now_on(table_.time_source()), service_.admin.lease());
+    return client && client->is_abandoned(dht::base::now_on(table_.time_source()), service_.admin.lease());
   }
 
   void attempt(Interpreter& interpreter, ScriptJob& job, dht::Instant& now) {

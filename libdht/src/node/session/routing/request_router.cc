@@ -28,8 +28,7 @@ bool RequestRouter::is_late(const Operation& operation, Instant now) const {
   constexpr Duration kSlack = std::chrono::milliseconds(20);  // a write with a deadline of zero gets one attempt
   if (operation.is_repeatable()) return false;
   const base::Flow* const flow = operation.timing.flow.get();
-  return now > operation.deadline + kSlack ||
-         (flow != nullptr && flow->has_hung_up && flow->is_abandoned(now, table_.lease()));
+  return now > operation.deadline + kSlack || (flow != nullptr && flow->is_abandoned(now, table_.lease()));
 }
 
 void RequestRouter::begin(OperationPtr operation, NodeId primary) {
