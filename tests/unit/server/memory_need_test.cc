@@ -40,16 +40,17 @@ TEST_CASE("the manual's table has every memory budget with its size") {
 
 TEST_CASE("the warning begins below the sum of the budgets, and advises a size that fits") {
   dht::ServerOptions options = completed({.threads = 4, .max_memory_bytes = 400 * kMiB, .lua = true});
-  CHECK(warning_for_memory_limit(options, {.memory_bytes = 1318 * kMiB}).empty());
-  CHECK(warning_for_memory_limit(options, {.memory_bytes = 1317 * kMiB}) ==
-        "the control group of this process has 1317 MiB of memory. The node may need 1318 MiB (entries 800, requests "
-        "in flight 40, results of recent writes 8, watch history 50, watched prefixes 100, scripts 256, program 64), "
+  CHECK(warning_for_memory_limit(options, {.memory_bytes = 1326 * kMiB}).empty());
+  CHECK(warning_for_memory_limit(options, {.memory_bytes = 1325 * kMiB}) ==
+        "the control group of this process has 1325 MiB of memory. The node may need 1326 MiB (entries 800, requests "
+        "in flight 40, results of recent writes 8, decoded collections 8, watch history 50, watched prefixes 100, "
+        "scripts 256, program 64), "
         "and would then be killed. "
         "Raise the limit, or set --max-memory to at most 399M");
   options.max_memory_bytes = 399 * kMiB;
-  CHECK(warning_for_memory_limit(options, {.memory_bytes = 1317 * kMiB}).empty());
+  CHECK(warning_for_memory_limit(options, {.memory_bytes = 1325 * kMiB}).empty());
   options.max_memory_bytes = std::uint64_t{1} << 63U;
-  CHECK_FALSE(warning_for_memory_limit(options, {.memory_bytes = 1317 * kMiB}).empty());
+  CHECK_FALSE(warning_for_memory_limit(options, {.memory_bytes = 1325 * kMiB}).empty());
 }
 
 TEST_CASE("the advised size does not depend on the size that was given") {
