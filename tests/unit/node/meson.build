@@ -1,6 +1,7 @@
 # unit tests of libdht/src/node
 unit_node = executable('unit_node',
   files(
+    'backup_progress_test.cc',
     'cluster_broker_test.cc',
     'copy_queue_test.cc',
     'copy_throttle_test.cc',

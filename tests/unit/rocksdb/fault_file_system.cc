@@ -102,9 +102,9 @@ void FaultFileSystem::release() {
   released_.notify_all();
 }
 
-bool FaultFileSystem::is_holding() const {
+bool FaultFileSystem::is_holding(unsigned actions) const {
   const std::lock_guard lock(mutex_);
-  return holding_ > 0;
+  return holding_ >= actions;
 }
 
 std::uint64_t FaultFileSystem::syncs() const {

@@ -40,8 +40,8 @@ class FaultFileSystem final : public rocksdb::FileSystemWrapper {
   /// From now on `action` waits on files whose names end in `ending`, until `release`.
   void hold(Action action, std::string ending);
   void release();
-  /// Whether an action is being held.
-  bool is_holding() const;
+  /// Whether at least so many actions are being held.
+  bool is_holding(unsigned actions = 1) const;
   /// How many syncs there were.
   std::uint64_t syncs() const;
   /// How many actions `fail` has made fail.

@@ -1,9 +1,11 @@
 // Slow disks: no call blocks until the disk is ready, and waiting calls keep their order.
+#include <array>
 #include <atomic>
 #include <mutex>
 #include <thread>
 #include <vector>
 
+#include "damaged_files.h"
 #include "trial.h"
 
 namespace dht::testing {
@@ -38,6 +40,62 @@ TEST_CASE("a get from memory completes inline, and a get from disk later") {
   CHECK(partition->get("key 7", nullptr)->entry);
   REQUIRE_FALSE(put(*partition, "new", "w"));
   CHECK(partition->get("new", nullptr)->entry->value.view() == "w");
+}
+
+TEST_CASE("replaced entries are read in parallel, and a crash leaves a prefix with all that was synced") {
+  constexpr PartitionId kPartitions = 4;
+  constexpr unsigned kWrites = 200;
+  const auto key_of = [](unsigned write, unsigned part) { return std::to_string(write % 70 * 2 + part); };
+  for (unsigned crash_after = 10; crash_after <= kWrites; crash_after += 38) {
+    std::array<std::atomic<unsigned>, kPartitions> synced{};
+    Trial trial;
+    trial.open();
+    for (PartitionId id = 0; id < kPartitions; ++id) {
+      const auto partition = trial.partition(id);
+      for (int key = 0; key < 140; ++key)
+        REQUIRE_FALSE(put(*partition, std::to_string(key), std::string(2000, 'v'), "0"));
+    }
+    REQUIRE(trial.rocks().Flush({}).ok());
+    trial.close();
+    trial.open();
+    std::vector<std::unique_ptr<PartitionStorage>> partitions;
+    for (PartitionId id = 0; id < kPartitions; ++id)
+      partitions.push_back(trial.partition(id));
+    trial.files().hold(Action::read, ".sst");
+    for (unsigned write = 1; write <= kWrites; ++write) {
+      const std::string value = std::to_string(write), first = key_of(write, 0), second = key_of(write, 1);
+      const std::array<StorageChange, 2> changes{
+          {{.key = first, .value = value, .version = 2}, {.key = second, .value = value, .version = 2}}};
+      for (PartitionId id = 0; id < kPartitions; ++id) {
+        partitions[id]->apply(changes, value, [](StorageWriteResult) {});
+        partitions[id]->sync(SyncPurpose::answer, [&most = synced[id], write](StorageWriteResult result) {
+          for (unsigned seen = most; !result.error && seen < write && !most.compare_exchange_weak(seen, write);) {
+          }
+        });
+      }
+    }
+    require_eventually([&] { return trial.files().is_holding(kPartitions + 1); });
+    trial.files().release();
+    require_eventually([&] { return synced[0] >= crash_after; });
+    trial.files().freeze();
+    partitions.clear();
+    trial.crash(true);
+
+    trial.open();
+    for (PartitionId id = 0; id < kPartitions; ++id) {
+      const auto partition = trial.partition(id);
+      const auto kept = std::stoul(std::string(partition->state()));
+      CHECK(kept >= synced[id]);
+      std::map<std::string, std::string> expected;
+      for (unsigned write = 1; write <= kept; ++write)
+        expected[key_of(write, 0)] = expected[key_of(write, 1)] = std::to_string(write);
+      for (int key = 0; key < 140; ++key) {
+        const auto& [name, value] = *expected.try_emplace(std::to_string(key), 2000, 'v').first;
+        REQUIRE(get(*partition, name).entry->value.view() == value);
+      }
+      CHECK(partition->statistics().entries == 140);
+    }
+  }
 }
 
 TEST_CASE("writes that wait for the disk keep their order, and syncs come after them") {

@@ -53,6 +53,14 @@ TEST_CASE("the warning begins below the sum of the budgets, and advises a size t
   CHECK_FALSE(warning_for_memory_limit(options, {.memory_bytes = 1325 * kMiB}).empty());
 }
 
+TEST_CASE("larger write buffers count for the memory, and have limits") {
+  const auto with = [](std::uint64_t mib) { return completed({.data_dir = "data", .write_buffer_bytes = mib * kMiB}); };
+  CHECK(warning_for_memory_limit(with(128), {.memory_bytes = 1728 * kMiB}).empty());
+  CHECK_FALSE(warning_for_memory_limit(with(128), {.memory_bytes = 1727 * kMiB}).empty());
+  CHECK_THROWS_WITH(with(31), "--write-buffer must be from 32M to 256M");
+  CHECK_THROWS_WITH(with(257), "--write-buffer must be from 32M to 256M");
+}
+
 TEST_CASE("the advised size does not depend on the size that was given") {
   for (const std::uint64_t given_mib : {0U, 400U, 4000U}) {
     CHECK(warning_for_memory_limit(completed({.max_memory_bytes = given_mib * kMiB}), {.memory_bytes = 512 * kMiB})
