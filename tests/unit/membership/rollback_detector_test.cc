@@ -70,6 +70,20 @@ struct GuardBench {
 
 }  // namespace
 
+TEST_CASE_FIXTURE(GuardBench, "one further claim of another node costs no sync of its own") {
+  guard->remember(NodeId{2}, 5);
+  scheduler.run_for(1s);
+  guard->remember(NodeId{2}, 6);
+  scheduler.run_for(1s);
+  CHECK(on_disk().of(NodeId{2}) == 5);
+  SUBCASE("the own claim stores it") { claim(); }
+  SUBCASE("so does a wait") {
+    guard->when_durable([] {});
+  }
+  scheduler.run_for(1s);
+  CHECK(on_disk().of(NodeId{2}) == 6);
+}
+
 TEST_CASE("claims are decoded as they were encoded, and no bytes mean no claims") {
   for (const ClaimCounts& claims :
        {ClaimCounts{}, ClaimCounts{.own = 9}, ClaimCounts{.own = 1, .remembered = {{{2}, 3}, {{4}, ~0ULL}}}}) {
