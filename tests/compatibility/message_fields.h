@@ -34,6 +34,8 @@ inline auto fields(const request::Get& m) { return std::tie(m.key, m.changed_fro
 inline auto fields(const request::Write& m) {
   return std::tie(m.request.kind, m.request.key, m.request.value, m.precondition, m.ttl);
 }
+inline auto fields(const request::FindOutcome& m) { return std::tie(m.key, m.about); }
+inline auto fields(const request::Outcome& m) { return std::tie(m.state, m.complete_for, m.result); }
 inline auto fields(const request::Merge& m) { return std::tie(m.batch); }
 inline auto fields(const request::DropCopies& m) { return std::tie(m.cluster); }
 inline auto fields(const request::Transact& m) { return std::tie(m.owned); }
