@@ -72,6 +72,9 @@ TEST_CASE("a cut that is repaired at any moment delays no key by three leases, a
 
 TEST_CASE("a member that returns is not excluded for connections that its outage has ended without notice") {
   ClusterOptions options = in_memory(3);
+  for (const std::uint64_t seed : {1U, 3U, 6U, 7U}) {
+    SUBCASE(std::to_string(seed).c_str()) { options.seed = seed; }
+  }
   options.network.patience = 10s;
   SickCluster sick(std::move(options));
   Cluster& cluster = sick.cluster;

@@ -101,7 +101,8 @@ void LinkProbes::probe(NodeId peer, Link& link) {
                        });
   hello.is_padded = true;
   const Peer as_guest{.address = as_member.address};
-  connections_[peer] = as_guest.address;
+  // A guest connection that no probe has opened may be from an outage, which has ended it without notice.
+  if (connections_.insert_or_assign(peer, as_guest.address).second) member_.transport().disconnect(as_guest);
   member_.calls().call(as_guest, std::move(hello), member_.lease(),
                        [this, peer, as_guest, number = link.probe](std::error_code error, const wire::Answer& answer) {
                          if (error == Errc::stopped) return;
