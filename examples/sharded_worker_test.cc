@@ -32,7 +32,7 @@ struct ThreeWorkers {
   ThreeWorkers() {
     for (std::size_t i = 0; i < 3; ++i) {
       workers.emplace_back(cluster.node(i).placement(), [this, i](const Shard& shard) {
-        on_start(cluster.node(i), shard);
+        on_start(cluster.table(i), shard);
         return std::make_unique<ListedJob>(jobs.at(i), shard.owned);
       });
     }
@@ -92,7 +92,7 @@ TEST_CASE_FIXTURE(ThreeWorkers, "a job reads its checkpoint and lists its keys a
   std::set<std::string> expected;
   for (int i = 0; expected.size() < 3; ++i) {
     const std::string key = "checkpoint:" + std::to_string(i);
-    cluster.node(0).put(key, "7");
+    cluster.table(0).put(key, "7");
     if (cluster.node(0).placement().partition_of(key) == moved) expected.insert(key);
   }
   std::string checkpoint;

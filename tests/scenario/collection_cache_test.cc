@@ -29,7 +29,7 @@ struct OftenReadHash {
       REQUIRE(hash.get("name") == expected);
   }
 
-  dht::testing::Cluster cluster{{.node = {.partitions = 3, .replicas = 3}, .durable = true}};
+  dht::testing::Cluster cluster{{.node = {.partitions = 4, .replicas = 3}, .durable = true}};
   dht::Table& table = cluster.add_client();
   dht::Hash hash{table, "key"};
   std::size_t primary = 0;

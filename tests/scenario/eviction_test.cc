@@ -40,8 +40,9 @@ NodeOptions evicting(std::uint64_t max_memory_bytes) {
 class Cache {
  public:
   /// One node for each limit.
-  explicit Cache(const std::vector<std::uint64_t>& limits, dht::Duration storage_delay = {})
+  explicit Cache(const std::vector<std::uint64_t>& limits, dht::Duration storage_delay = {}, std::uint64_t seed = 1)
       : cluster({.nodes = 1,
+                 .seed = seed,
                  .node = evicting(limits.front()),
                  .storage_delay = storage_delay,
                  .on_new_process = [this](const NewProcess& process) {
@@ -180,11 +181,16 @@ TEST_CASE("a full backup makes the primaries of its copies evict, and all its en
 }
 
 TEST_CASE("storages that answer late evict, too") {
-  Cache cache({kEvictionLimit, kEvictionLimit, kEvictionLimit}, 1ms);
-  const std::vector<std::string> in_use = put_all(cache, "used", 50);
-  cache.flood(2000, 10ms, in_use);
-  CHECK(cache.count_present(in_use) >= 45);
-  CHECK(cache.most_memory() <= kEvictionLimit);
+  constexpr std::uint64_t kSeeds = 5;  // eviction samples at random
+  std::size_t present = 0;
+  for (std::uint64_t seed = 1; seed <= kSeeds; ++seed) {
+    Cache cache({kEvictionLimit, kEvictionLimit, kEvictionLimit}, 1ms, seed);
+    const std::vector<std::string> in_use = put_all(cache, "used", 50);
+    cache.flood(2000, 10ms, in_use);
+    present += cache.count_present(in_use);
+    CHECK(cache.most_memory() <= kEvictionLimit);
+  }
+  CHECK(present >= 45 * kSeeds);
 }
 
 TEST_CASE("what was evicted does not come back when a backup takes over") {

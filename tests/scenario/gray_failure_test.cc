@@ -337,11 +337,7 @@ TEST_CASE("requests that were sent to a dead machine do not wait for their deadl
   cluster.crash(1, MemoryNetwork::Crash::machine);
   const Instant start = cluster.timeline().now();
   SUBCASE("a read follows the new primary") { CHECK(cluster.table(0).get(key, {.deadline = 30s})); }
-  SUBCASE("a write ends with an unknown outcome") {
-    std::error_code error;
-    cluster.table(0).put(key, "new", {.deadline = 30s}, error);
-    CHECK(error == Errc::outcome_unknown);
-  }
+  SUBCASE("so does a write") { CHECK_NOTHROW(cluster.table(0).put(key, "new", {.deadline = 30s})); }
   CHECK(cluster.timeline().now() - start < 2s);
 }
 

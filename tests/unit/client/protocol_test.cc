@@ -137,7 +137,10 @@ TEST_CASE("a result that does not fit the steps of its transaction is an unknown
 }
 
 TEST_CASE("damaged routes are refused, or have only valid indices") {
-  const wire::RoutesReply reply{.routes = wire::routes_in(*map_of(1))};
+  wire::RoutesReply reply{.routes = wire::routes_in(*map_of(1)), .takes_attempts = true};
+  CHECK((wire::decode_routes_reply(wire::encode(reply) + "a later field") == reply));
+  reply.takes_attempts = false;
+  reply.routes->terms.clear();
   const std::string bytes = wire::encode(reply);
   CHECK((wire::decode_routes_reply(bytes + "a later field") == reply));
   std::mt19937 random(1);

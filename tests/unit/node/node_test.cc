@@ -10,6 +10,8 @@
 #include <dht/node.h>
 #include <dht/testing/cluster.h>
 
+#include "wire/message_type.h"
+
 namespace dht {
 namespace {
 
@@ -126,14 +128,14 @@ TEST_CASE("a write that waits for the next connection attempt is sent when that 
   CHECK(cluster.table(1).get(key)->value.view() == "v");
 }
 
-TEST_CASE("a write whose connection breaks fails at once as outcome_unknown, and is not repeated") {
+TEST_CASE("a write whose connections keep breaking ends as outcome_unknown, and is not repeated") {
   Cluster cluster{{.nodes = 2}};
   const std::string key = key_of(cluster, 1);
   cluster.table(0).put(key, "v");
   int frames = 0;
-  cluster.network().set_filter([&](const Address&, const Address& to, Lane lane, Frame) {
+  cluster.network().set_filter([&](const Address&, const Address& to, Lane lane, Frame frame) {
     const bool is_request = lane == Lane::request && to == cluster.address(1);
-    frames += is_request;
+    frames += is_request && wire::MessageType{frame.type} == wire::MessageType::write;
     return !is_request;
   });
   std::error_code error;

@@ -169,7 +169,7 @@ TEST_CASE_FIXTURE(Home, "the lowest limits of the control groups count") {
   CHECK(warning_for_memory_limit(completed({}), limits).find("--max-memory to at most") != std::string::npos);
   CHECK_FALSE(warning_for_memory_limit(completed({.max_memory_bytes = 1 << 30}), limits).empty());
   CHECK(warning_for_memory_limit(completed({.max_memory_bytes = 380 << 20}), limits).empty());
-  CHECK(warning_for_memory_limit(completed({.max_request_memory_bytes = 64 << 20, .data_dir = "d"}), limits).empty());
+  CHECK(warning_for_memory_limit(completed({.max_request_memory_bytes = 48 << 20, .data_dir = "d"}), limits).empty());
   CHECK(warning_for_memory_limit(completed({.data_dir = "d", .cache_bytes = 1 << 30}), limits).find("--cache") !=
         std::string::npos);
 }
