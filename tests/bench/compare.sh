@@ -7,6 +7,7 @@
 #   memory cluster durable hashes scripts pubsub client watches listings heavy
 # These parts only print their figures, and take up to minutes each:
 #   single forwarded copies connections threads idle start disk peers large tail move growth eviction ends tls export
+#   production
 # --write libdht/doc/performance.md rewrites the page's tables and its chart.
 # --dhtd names a dhtd that is built already. Paths are absolute, or begin at the root of the repository.
 # --redis-server names a server in place of valkey-server.
@@ -25,5 +26,5 @@ case " $*" in
   *) ninja -C $build apps/dhtd/dhtd >/dev/null ;;
 esac
 ninja -C $build tests/bench/bench_ruler tests/bench/bench_mixed_load tests/bench/bench_turn_load \
-  tests/bench/bench_client >/dev/null
+  tests/bench/bench_zipf_load tests/bench/bench_client >/dev/null
 exec python3 -B tests/bench/compare/compare.py $build "$@"

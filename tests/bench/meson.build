@@ -70,6 +70,9 @@ if benchmark_dep.found()
     bench_ruler = executable('bench_ruler', 'compare/ruler.cc')
     bench_mixed_load = executable('bench_mixed_load', 'compare/mixed_load/mixed_load.cc', 'compare/mixed_load/speech.cc')
     bench_turn_load = executable('bench_turn_load', 'compare/turn_load.cc')
+    if crypto_dep.found()
+      executable('bench_zipf_load', 'compare/zipf_load.cc', dependencies: [crypto_dep, fmt_dep, threads_dep])
+    endif
     bench_client = hiredis_dep.found() ? executable('bench_client', 'client_bench.cc',
                                                     dependencies: [dht_dep, fmt_dep, hiredis_dep]) : []
     brief_parts = ['single', 'forwarded', 'copies', 'connections', 'threads', 'idle', 'start', 'tail', 'move', 'growth',

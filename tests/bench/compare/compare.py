@@ -22,6 +22,7 @@ import moves
 import one_node
 import page
 import peers
+import production
 import security
 import strings
 import structures
@@ -45,6 +46,8 @@ class Bench:
         self.keys = 2_000 if brief else 1_000_000
         self.turn_keys = 2_000 if brief else 100_000
         self.etcd_keys = 200 if brief else 5_000
+        self.zipf_keys = 200 if brief else 30_000
+        self.zipf_seconds = 0.02 if brief else 1
         self.turns = 2 if brief else TURNS
         self.turn_seconds = 0.01 if brief else 0.07
         self.moved_keys = 2_000 if brief else 300_000
@@ -98,7 +101,7 @@ def parts_of(prefix, *modules):
 
 
 PAGE_PARTS = parts_of("tables_", strings, structures, client, watches, listings, heavy)
-PARTS = PAGE_PARTS | parts_of("part_", one_node, durable, peers, moves, ends, security, listings)
+PARTS = PAGE_PARTS | parts_of("part_", one_node, durable, peers, moves, ends, security, listings, production)
 
 
 def run_page_part(bench, part, path, seconds):

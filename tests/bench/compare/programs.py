@@ -52,6 +52,7 @@ class Programs:
         self.ruler_program = f"{build}/tests/bench/bench_ruler"
         self.mixed_load = f"{build}/tests/bench/bench_mixed_load"
         self.turn_load = f"{build}/tests/bench/bench_turn_load"
+        self.zipf_load = f"{build}/tests/bench/bench_zipf_load"
 
     @contextlib.contextmanager
     def ruler(self, *how):

@@ -1,0 +1,214 @@
+// Blocking clients of dhtd, Valkey and etcd over TLS, for servers that the benchmark has started itself. So they do not
+// check certificates. Each failure throws.
+//
+// Thread rule: one thread at a time.
+#pragma once
+
+#include <array>
+#include <cstddef>
+#include <memory>
+#include <stdexcept>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include <fmt/format.h>
+#include <gnutls/gnutls.h>
+#include <unistd.h>
+
+namespace tls_clients {
+
+class Stream {
+ public:
+  /// Takes over `socket`. `alpn` may be empty.
+  Stream(int socket, std::string alpn) {
+    constexpr unsigned kPatienceMs = 30'000;
+    check(gnutls_certificate_allocate_credentials(&credentials_));
+    check(gnutls_init(&session_, GNUTLS_CLIENT));
+    check(gnutls_set_default_priority(session_));
+    check(gnutls_credentials_set(session_, GNUTLS_CRD_CERTIFICATE, credentials_));
+    const gnutls_datum_t name{reinterpret_cast<unsigned char*>(alpn.data()), static_cast<unsigned>(alpn.size())};
+    if (!alpn.empty()) check(gnutls_alpn_set_protocols(session_, &name, 1, 0));
+    gnutls_transport_set_int(session_, socket);
+    gnutls_record_set_timeout(session_, kPatienceMs);
+    check(gnutls_handshake(session_));
+  }
+  ~Stream() {
+    ::close(gnutls_transport_get_int(session_));
+    gnutls_deinit(session_);
+    gnutls_certificate_free_credentials(credentials_);
+  }
+  Stream(const Stream&) = delete;
+  Stream& operator=(const Stream&) = delete;
+
+  void send(std::string_view bytes) {
+    while (!bytes.empty())
+      bytes.remove_prefix(check(gnutls_record_send(session_, bytes.data(), bytes.size())));
+  }
+  std::string read(std::size_t count) {
+    while (input_.size() < count)
+      receive();
+    std::string bytes = input_.substr(0, count);
+    input_.erase(0, count);
+    return bytes;
+  }
+  /// Reads up to `end`, inclusive. The bytes must begin with `beginning`.
+  std::string expect(std::string_view beginning, std::string_view end = "\r\n") {
+    while (input_.find(end) == std::string::npos)
+      receive();
+    if (!input_.starts_with(beginning)) throw std::runtime_error("a request has failed: " + input_.substr(0, 500));
+    return read(input_.find(end) + end.size());
+  }
+
+ private:
+  static std::size_t check(ssize_t result) {
+    if (result < 0) throw std::runtime_error(gnutls_strerror(static_cast<int>(result)));
+    return static_cast<std::size_t>(result);
+  }
+  void receive() {
+    const ssize_t result = gnutls_record_recv(session_, buffer_.data(), buffer_.size());
+    if (result == 0) throw std::runtime_error("a server has closed a connection");
+    if (result != GNUTLS_E_AGAIN) input_.append(buffer_.data(), check(result));  // as after a session ticket
+  }
+
+  gnutls_certificate_credentials_t credentials_ = nullptr;
+  gnutls_session_t session_ = nullptr;
+  std::array<char, 16384> buffer_{};
+  std::string input_;
+};
+
+class Client {
+ public:
+  virtual ~Client() = default;
+  /// Returns the size of the response's payload.
+  virtual std::size_t get(std::string_view key) = 0;
+  virtual void put(std::string_view key, std::string_view value) = 0;
+};
+
+class HttpClient final : public Client {
+ public:
+  HttpClient(int socket, std::string token) : stream_(socket, {}), token_(std::move(token)) {}
+  std::size_t get(std::string_view key) override { return call("GET", key, {}); }
+  void put(std::string_view key, std::string_view value) override { call("PUT", key, value); }
+
+ private:
+  std::size_t call(std::string_view method, std::string_view key, std::string_view body) {
+    constexpr std::string_view kLength = "Content-Length: ";
+    stream_.send(fmt::format("{} /kv/{} HTTP/1.1\r\nHost: 127.0.0.1\r\nAuthorization: Bearer {}\r\n{}{}\r\n\r\n{}",
+                             method, key, token_, kLength, body.size(), body));
+    const std::string head = stream_.expect("HTTP/1.1 2", "\r\n\r\n");
+    const std::size_t at = head.find(kLength);
+    return at == std::string::npos ? 0 : stream_.read(std::stoul(head.substr(at + kLength.size()))).size();
+  }
+
+  Stream stream_;
+  const std::string token_;
+};
+
+/// A write waits for the disks of the primary and of one replica.
+class RedisClient final : public Client {
+ public:
+  RedisClient(int socket, std::string_view password) : stream_(socket, {}) {
+    stream_.send(command({"AUTH", password}));
+    stream_.expect("+OK");
+  }
+  std::size_t get(std::string_view key) override {
+    stream_.send(command({"GET", key}));
+    const std::string head = stream_.expect("$");
+    return head[1] == '-' ? 0 : stream_.read(std::stoul(head.substr(1)) + 2).size() - 2;
+  }
+  void put(std::string_view key, std::string_view value) override {
+    stream_.send(command({"SET", key, value}) + command({"WAITAOF", "1", "1", "0"}));
+    for (const std::string_view line : {"+OK", "*2", ":1", ":"})
+      stream_.expect(line);
+  }
+
+ private:
+  static std::string command(std::initializer_list<std::string_view> words) {
+    std::string bytes = fmt::format("*{}\r\n", words.size());
+    for (const std::string_view word : words)
+      bytes += fmt::format("${}\r\n{}\r\n", word.size(), word);
+    return bytes;
+  }
+
+  Stream stream_;
+};
+
+/// Just enough gRPC for etcd's linearizable reads and its puts. A message must fit into one frame of 16 KiB.
+class GrpcClient final : public Client {
+ public:
+  explicit GrpcClient(int socket) : stream_(socket, "h2") {
+    constexpr std::size_t kWindowBytes = 2'000'000'000;  // for the life of the connection
+    stream_.send("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n" + frame(kSettings, 0, 0, {}) +
+                 frame(kWindowUpdate, 0, 0, big_endian(kWindowBytes, 4)));
+  }
+  std::size_t get(std::string_view key) override { return call("/etcdserverpb.KV/Range", field(1, key)); }
+  void put(std::string_view key, std::string_view value) override {
+    if (call("/etcdserverpb.KV/Put", field(1, key) + field(2, value)) == 0)
+      throw std::runtime_error("etcd has refused a put");
+  }
+
+ private:
+  static constexpr char kData = 0, kHeaders = 1, kReset = 3, kSettings = 4, kPing = 6, kGoAway = 7, kWindowUpdate = 8;
+  static constexpr char kEndOrAck = 1, kEndHeaders = 4;
+
+  static std::string big_endian(std::size_t number, std::size_t size) {
+    std::string bytes(size, '\0');
+    for (; size > 0; number >>= 8U)
+      bytes[--size] = static_cast<char>(number);
+    return bytes;
+  }
+  /// As in Protocol Buffers, and for less than 127 bytes also as in HPACK.
+  static std::string with_length(std::string_view text) {
+    std::string bytes;
+    std::size_t rest = text.size();
+    for (; rest >= 0x80; rest >>= 7U)
+      bytes += static_cast<char>(rest | 0x80U);
+    return (bytes + static_cast<char>(rest)).append(text);
+  }
+  static std::string field(unsigned number, std::string_view text) {
+    return static_cast<char>(number << 3U | 2U) + with_length(text);
+  }
+  static std::string frame(char type, char flags, std::size_t id, const std::string& payload) {
+    return big_endian(payload.size(), 3) + type + flags + big_endian(id, 4) + payload;
+  }
+  /// POST, https and the path. The first call enters three further fields into HPACK's table.
+  std::string headers(std::string_view path) const {
+    std::string block = "\x83\x87\x04" + with_length(path);
+    if (next_id_ != 1) return block + "\xc0\xbf\xbe";
+    const auto entered = [](auto name, auto value) { return '\x40' + with_length(name) + with_length(value); };
+    return block + entered(":authority", "127.0.0.1") + entered("content-type", "application/grpc") +
+           entered("te", "trailers");
+  }
+
+  /// A call that fails has no payload.
+  std::size_t call(std::string_view path, const std::string& message) {
+    stream_.send(frame(kHeaders, kEndHeaders, next_id_, headers(path)) +
+                 frame(kData, kEndOrAck, next_id_, big_endian(message.size(), 5) + message));
+    next_id_ += 2;
+    for (std::size_t payload_bytes = 0;;) {
+      const std::string head = stream_.read(9);
+      const auto byte = [&head](std::size_t at) { return std::size_t{static_cast<unsigned char>(head[at])}; };
+      const std::string payload = stream_.read(byte(0) << 16U | byte(1) << 8U | byte(2));
+      const char type = head[3];
+      const bool is_end_or_ack = (byte(4) & 1U) != 0;
+      if (type == kReset || type == kGoAway) throw std::runtime_error("etcd has ended a call");
+      if (type == kHeaders && is_end_or_ack) return payload_bytes;
+      if (type == kData) payload_bytes += payload.size();
+      if ((type == kSettings || type == kPing) && !is_end_or_ack)
+        stream_.send(frame(type, kEndOrAck, 0, type == kPing ? payload : ""));
+    }
+  }
+
+  Stream stream_;
+  std::size_t next_id_ = 1;
+};
+
+inline std::unique_ptr<Client> open(std::string_view protocol, int socket, const std::string& token) {
+  if (protocol == "http") return std::make_unique<HttpClient>(socket, token);
+  if (protocol == "redis") return std::make_unique<RedisClient>(socket, token);
+  if (protocol == "grpc") return std::make_unique<GrpcClient>(socket);
+  throw std::runtime_error("protocol= must be http, redis or grpc");
+}
+
+}  // namespace tls_clients
