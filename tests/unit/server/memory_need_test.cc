@@ -64,7 +64,7 @@ TEST_CASE("larger write buffers count for the memory, and have limits") {
 TEST_CASE("the advised size does not depend on the size that was given") {
   for (const std::uint64_t given_mib : {0U, 400U, 4000U}) {
     CHECK(warning_for_memory_limit(completed({.max_memory_bytes = given_mib * kMiB}), {.memory_bytes = 512 * kMiB})
-              .ends_with("at most 174M"));
+              .ends_with("at most 172M"));
   }
 }
 
