@@ -20,8 +20,8 @@ account=$1 amount=$2
 shift 2
 case $account in '' | *[!A-Za-z0-9_-]*) usage ;; esac
 case $amount in '' | 0* | *[!0-9]*) usage ;; esac
+echo "${TICKET:-0:1}" | grep -Eqx '[0-9a-f]+:[0-9]+' || usage
 : "${TICKET:=$(od -An -N16 -tx1 /dev/urandom | tr -d ' '):}"
-case $TICKET in *[!0-9a-f:]*) usage ;; ?*:*) ;; *) usage ;; esac
 ticket="{$account}ticket:${TICKET%:*}" version=${TICKET#*:}
 ttl=86400
 

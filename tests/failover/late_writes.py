@@ -1,6 +1,6 @@
 """Writes wait in the sockets of a paused node. When it continues, they must not replace later ones.
 
-Usage: late_writes.py DHTD
+Usage: late_writes.py DHTD [OPTION...]
 """
 import contextlib
 import signal
@@ -54,7 +54,7 @@ def check_pause(servers, paused, other, least_s, hangs_up):
 
 def main():
     with Servers(sys.argv[1]) as servers:
-        other, _, paused = servers.start_cluster(3, "--lua", "--threads=1", "--partitions=16")
+        other, _, paused = servers.start_cluster(3, "--lua", "--threads=1", "--partitions=16", *sys.argv[2:])
         with paused.redis() as idle:
             check_pause(servers, paused, other, 2, hangs_up=True)
             check_pause(servers, paused, other, 6, hangs_up=False)

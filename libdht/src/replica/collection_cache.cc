@@ -44,6 +44,8 @@ void CollectionCache::note_read(base::TransactionRun& run) {
   auto found = items_.find(state.key);
   if (found == items_.end() || !found->second.index->is_open()) {
     const std::size_t own_bytes = kCachedItemBytes + state.key.size();
+    // A read of another type closes the index.
+    if (found != items_.end()) budget_->used_bytes -= std::exchange(found->second.counted_bytes, own_bytes) - own_bytes;
     if (budget_->used_bytes + own_bytes + entry.value.size() > budget_->limit_bytes) return;
     if (found == items_.end()) {
       const StoredEntry head{.version = entry.version, .copy_of = entry.copy_of, .expires_at_ms = entry.expires_at_ms};

@@ -79,15 +79,28 @@ void Connection::receive() {
 
 void Connection::read() {
   DHT_ASSERT(leftover_.empty() && input_.empty());
-  const bool ends_stall = client_->input_stall.load() != dht::Duration{0} && stream_.is_past_mark();
+  const bool ends_stall = client_->input_stall.load() != dht::Duration{0} && is_past_late_input();
   const ClientStream::ReadResult result = stream_.read_some(buffer_);
-  if (ends_stall && result.bytes != 0) client_->input_stall = dht::Duration{0};
+  if (ends_stall && result.bytes != 0) {
+    client_->input_stall = dht::Duration{0};
+    has_backlog_ = false;
+  }
   received(result);
   input_ = {buffer_.data(), result.bytes};
   reads_more_ = result.has_more;
   if (result.error && result.error != asio::error::would_block) end_input(result.error);
   // A stall may have interrupted the round, so that `note_stall` is still to come.
   if (result.has_more && client_->pulse->stall_at(dht::net::read_clock()) != dht::Duration{0}) begin_read_ahead();
+}
+
+/// The read-ahead may have ended within a late request. But a client that streams may never pause between two requests.
+bool Connection::is_past_late_input() {
+  constexpr std::chrono::seconds kLongestRest{3};
+  if (!stream_.is_past_mark()) return false;
+  if (!has_backlog_ || (session_->incomplete_bytes() == 0 && session_->phase() != Phase::body)) return true;
+  const dht::Instant now = dht::net::read_clock();
+  if (!passed_mark_at_) passed_mark_at_ = now;
+  return !client_->has_hung_up && now - *passed_mark_at_ >= kLongestRest;
 }
 
 void Connection::note_stall(dht::Duration stall) {
@@ -104,6 +117,8 @@ void Connection::begin_read_ahead() {
   if (!open_ || read_ahead_timer_ || socket_.unread_bytes() < kSmallestFullWindow) return;
   leftover_.append(std::exchange(input_, {}));
   reads_more_ = false;
+  has_backlog_ = true;
+  passed_mark_at_.reset();
   read_ahead_timer_ = std::make_unique<asio::steady_timer>(worker_.loop(), dht::base::LoopPulse::kInterval);
   read_ahead_timer_->async_wait([self = shared()](std::error_code /*error*/) {
     self->read_ahead_timer_.reset();

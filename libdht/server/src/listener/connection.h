@@ -126,6 +126,7 @@ class Connection final : public SessionHost, public TurnAccount, private activit
   bool feed_leftover();
   void begin_read_ahead();
   void read_ahead();
+  bool is_past_late_input();
   void run_tasks();
   void advance();
   void write_and_continue();
@@ -175,6 +176,8 @@ class Connection final : public SessionHost, public TurnAccount, private activit
   bool lingering_ = false;
   unsigned linger_sweeps_ = 0;
   std::unique_ptr<asio::steady_timer> read_ahead_timer_;  ///< while it runs, input is read but not parsed
+  bool has_backlog_ = false;                              ///< the last stall may have filled the window
+  std::optional<dht::Instant> passed_mark_at_;
   ListPosition place_;
   RoundPacer::ReadCount read_count_;
 

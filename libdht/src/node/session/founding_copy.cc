@@ -67,7 +67,7 @@ void FoundingCopy::copy_next() {
   end();
 }
 
-/// Like a copy for a learner, this one takes at most a third of the time.
+/// Like a copy for a learner, this one rests twice as long as it has worked, within a limit.
 void FoundingCopy::pause_before(Function<void()> step) {
   constexpr Duration kLongestWork = std::chrono::milliseconds(50);
   const std::uint64_t bytes = std::exchange(unpaced_bytes_, 0);

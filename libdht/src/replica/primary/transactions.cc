@@ -110,6 +110,8 @@ std::optional<TransactionOutcome> Transactions::run_steps(TransactionJob& job, T
     copy_.options.note_value(change.key, change.value);
   }
   outcome.result.touched_bytes = job.run.read_bytes() + changed_bytes;
+  // A cached collection gives its answer without a read.
+  if (outcome.result.touched_bytes == 0) outcome.result.touched_bytes = base::value_bytes_in(outcome.result);
   effects.touched_bytes += outcome.result.touched_bytes;
   if (copy_.storage.must_refuse(changed_bytes)) return TransactionOutcome{.error = Errc::overloaded};
   if (changes.empty()) return answer_unchanged(job, std::move(outcome), handler);
