@@ -16,10 +16,14 @@ using Kind = Operation::Kind;
 using Outcome = Operation::Outcome;
 using Demand = Step::Demand;
 
+/// Stands for the versions of a value of which an old copy has brought back another attempt.
+constexpr Version kOfSeveralAttempts = UINT64_MAX;
+
 bool is_loss(const Operation& operation) { return operation.kind == Kind::loss; }
 
 /// The entries of a history. Each value is written once and has one version. No two puts get the same version, unless
 /// an entry was lost: the clock was then lost, too. An entry that a joining node brings may have any version.
+/// After a loss, an old copy may have an attempt that a failover had discarded, and that was therefore sent again.
 class Entries {
  public:
   Entries(std::span<const Operation> history, bool one_clock) {
@@ -30,11 +34,15 @@ class Entries {
       if (operation.kind == Kind::merge && find(operation.entry->value.view()) == kNobodys)
         add(operation.entry->value.view());
     }
+    const bool has_loss = std::ranges::any_of(history, is_loss);
+    for (const Operation& operation : history) {
+      if (has_loss && operation.kind == Kind::merge) of_old_copies_.insert(operation.entry->version);
+    }
     for (const Operation& operation : history) {
       if (operation.entry) learn(operation.entry->value.view(), operation.entry->version);
       if (operation.kind == Kind::put) learn(operation.value, operation.version);
     }
-    if (!one_clock || std::any_of(history.begin(), history.end(), is_loss)) return;
+    if (!one_clock || has_loss) return;
     std::set<Version> given;
     for (const Operation& operation : history) {
       if (operation.kind == Kind::put) note_given(operation.value, given);
@@ -60,8 +68,12 @@ class Entries {
     const EntryNumber number = find(value);
     if (number == kNobodys || version == 0) return;
     const Version before = std::exchange(versions_[number], version);
-    if (before != 0 && before != version)
+    if (before == 0 || before == version) return;
+    if (before == kOfSeveralAttempts || of_old_copies_.contains(before) || of_old_copies_.contains(version)) {
+      versions_[number] = kOfSeveralAttempts;
+    } else {
       contradiction_ = fmt::format("the value \"{}\" has two versions, {} and {}", value, before, version);
+    }
   }
 
   void note_given(std::string_view value, std::set<Version>& given) {
@@ -72,6 +84,7 @@ class Entries {
 
   std::map<std::string, EntryNumber, std::less<>> numbers_;
   std::vector<Version> versions_{0};
+  std::set<Version> of_old_copies_;
   std::optional<std::string> contradiction_;
 };
 
@@ -197,13 +210,13 @@ bool KeyModel::holds(const Step& step, const KeyState& state) const noexcept {
     case Demand::not_entry:
       return entry != step.entry;
     case Demand::version:
-      return entry != kAbsent && versions_[entry] == step.version;
+      return entry != kAbsent && (versions_[entry] == step.version || versions_[entry] == kOfSeveralAttempts);
     case Demand::not_version:
       return entry == kAbsent || versions_[entry] != step.version;
     case Demand::older:
       break;
   }
-  return entry == kAbsent || versions_[entry] < step.version;
+  return entry == kAbsent || versions_[entry] < step.version || versions_[entry] == kOfSeveralAttempts;
 }
 
 std::optional<KeyState> KeyModel::apply(const Step& step, const KeyState& state) const noexcept {

@@ -169,6 +169,15 @@ TEST_CASE("a loss that is certain has removed the entry, and an uncertain one ma
   CHECK(is_good({put({1, 2}, "a"), loss({3, 0}), get_nothing({5, 6})}));
 }
 
+TEST_CASE("only an old copy, after a loss, may bring back another attempt of a write") {
+  Operation old_copy = merge({5, 6}, "a");
+  Operation read = get({7, 8}, "a");
+  read.entry->version = --old_copy.entry->version;
+  CHECK(is_good({put({1, 2}, "a"), loss({3, 4}), old_copy, read}));
+  CHECK_FALSE(is_good({put({1, 2}, "a"), erase({3, 4}), old_copy, read}));
+  CHECK_FALSE(is_good({put({1, 2}, "a"), loss({3, 0}), read}));
+}
+
 TEST_CASE("an optional operation with an end may still be needed by a later one") {
   // The last read needs the merge, which must have taken effect before the failed erase began.
   CHECK(is_good({put({1, 2}, "a"), merge({3, 4}, "m"), failed(erase({5, 6}, if_is("a"))), get({7, 8}, "m")}));
