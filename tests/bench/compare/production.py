@@ -4,7 +4,7 @@ import os
 import ssl
 import subprocess
 import time
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import ExitStack
 from functools import partial
 from pathlib import Path
@@ -123,7 +123,8 @@ class Load:
 
 def measure(bench: Any, value_bytes: int) -> Iterator[tuple[int, dict[str, list[tuple[float, float, float]]]]]:
     """Yields the percentage of reads, and each side's turns."""
-    starts = {"cached": Contender.run_dhtd, "etcd": Contender.run_etcd, bench.programs.redis_name: Contender.run_valkey}
+    starts: dict[str, Callable[[Contender], None]] = {
+        "cached": Contender.run_dhtd, "etcd": Contender.run_etcd, bench.programs.redis_name: Contender.run_valkey}
     is_large = value_bytes > 1000  # small values would stay in the write buffer
     if is_large:
         starts["uncached"] = lambda server: server.run_dhtd("--cache=8M")
