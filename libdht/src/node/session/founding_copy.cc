@@ -69,10 +69,10 @@ void FoundingCopy::copy_next() {
 
 /// Like a copy for a learner, this one rests twice as long as it has worked, within a limit.
 void FoundingCopy::pause_before(Function<void()> step) {
-  constexpr Duration kLongestWork = std::chrono::milliseconds(50);
+  constexpr Duration kLongestCountedChunk = std::chrono::milliseconds(50);
   const std::uint64_t bytes = std::exchange(unpaced_bytes_, 0);
   if (!table_.is_durable() || bytes == 0) return step();
-  Duration pause = 2 * std::min(strand_.now() - resumed_at_, kLongestWork);
+  Duration pause = 2 * std::min(strand_.now() - resumed_at_, kLongestCountedChunk);
   if (const std::uint64_t rate = bytes_per_s_(); rate != 0) pause = std::max(pause, base::time_at_rate(bytes, rate));
   timer_ = strand_.call_later(pause, [this, step = std::move(step)]() mutable {
     resumed_at_ = strand_.now();
