@@ -79,7 +79,10 @@ class Run:
         is_set_up = (directory / "build.ninja").exists()
         if is_set_up and options_file.exists() and options_file.read_text(encoding="utf-8") == options:
             # With options, Meson 1.0 would reset the optimization to that of the build type.
-            return self._prepare(f"setup {build.name}", ["meson", "setup", "--reconfigure", build.directory])
+            # Ninja then regenerates its file once more. If it compiles in that same call, the next call may compile
+            # again, and so link programs that tests are using.
+            return (self._prepare(f"setup {build.name}", ["meson", "setup", "--reconfigure", build.directory])
+                    and self._prepare(f"regenerate {build.name}", ["ninja", "-C", build.directory, "build.ninja"]))
         if not self._prepare(f"setup {build.name}",
                              ["meson", "setup", *(["--wipe"] if is_set_up else []), build.directory, *build.options]):
             return False
