@@ -10,3 +10,7 @@ extern "C" const char* __tsan_default_suppressions() {
          "race:std::__cxx11::basic_string*::_M_\n";
 }
 #endif
+
+// For the leak sanitizer: RocksDB does not free its new, empty write buffer if the disk fails during the switch to it.
+extern "C" const char* __lsan_default_suppressions();
+extern "C" const char* __lsan_default_suppressions() { return "leak:rocksdb::DBImpl::SwitchMemtable\n"; }
