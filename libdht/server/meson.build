@@ -168,6 +168,7 @@ server_runtime_sources = files(
   'src/listener/bind.cc',
   'src/listener/client_stream.cc',
   'src/listener/connection.cc',
+  'src/listener/connection_stalls.cc',
   'src/listener/listener.cc',
   'src/listener/socket_handle.cc',
   'src/listener/syn_filter.cc',

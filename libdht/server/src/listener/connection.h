@@ -124,6 +124,7 @@ class Connection final : public SessionHost, public TurnAccount, private activit
   void received(const ClientStream::ReadResult& result);
   void handle(std::string_view& bytes);
   bool feed_leftover();
+  void watch_stalls();
   void begin_read_ahead();
   void read_ahead();
   bool is_past_late_input();

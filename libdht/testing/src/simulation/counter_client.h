@@ -16,7 +16,7 @@ namespace dht::testing::simulation {
 /// What is known of one counter. All clients share it.
 struct Counter {
   std::string key{};
-  std::int64_t attempted = 0;  ///< without those that were answered as not applied
+  std::int64_t attempted = 0;  ///< without refused increments
   std::int64_t acknowledged = 0;
   std::set<std::int64_t> results{};
 };

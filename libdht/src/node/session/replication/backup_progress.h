@@ -1,4 +1,4 @@
-// BackupProgress: tells a backup that works through a queue from one that is stuck. A single stream may wait long
+// BackupProgress: distinguishes a slow backup from a stuck one. A single stream may wait long
 // behind the reads of other partitions. Giving the backup up would then cost copies, and cause even more reads.
 //
 // Thread rule: may be used from any thread.
