@@ -8,13 +8,13 @@ import collections
 import contextlib
 import random
 import signal
-import ssl
 import subprocess
 import time
 
-from harness import HOST, free_ports, require, say
+from harness import free_ports, require, say
 from harness.nodes import Servers, join_option
 from harness.resp import error_code
+from harness.site import Site
 from harness.workers import Workers
 
 CLIENT_THREADS, THREADS_OF_A_PROTOCOL = 8, 6
@@ -22,20 +22,14 @@ CLIENT_THREADS, THREADS_OF_A_PROTOCOL = 8, 6
 
 def add_nodes(servers, cluster):
     """Returns the credentials for counting_client."""
-    ports = free_ports(3)
     if cluster == "memory":
+        ports = free_ports(3)
         for name, port in zip("abc", ports, strict=True):
             servers.add_node(name, port, "--threads=1", join_option(ports))
         return []
-    site = servers.directory / "site"
-    subprocess.run([servers.dhtd, "make-cluster", site, *(f"{HOST}:{port}" for port in ports)], check=True,
-                   stdout=subprocess.DEVNULL)
-    token, authority = ((site / "operator" / name).read_text().strip() for name in ("admin.token", "authority.pem"))
-    for name, port in zip("abc", ports, strict=True):
-        servers.add_node(name, port, "--config=dhtd.conf", "--threads=1", f"--zone={name}", on_disk=True,
-                         access={"token": token, "tls": ssl.create_default_context(cadata=authority)},
-                         wrapper=("env", "-C", site / f"{HOST}-{port}"))
-    return [token, authority]
+    site = Site(servers)
+    site.add_nodes("--threads=1")
+    return [site.token, site.authority.read_text()]
 
 
 def add_over_http(connection, key, endings):

@@ -1,7 +1,6 @@
 """The cluster of `dhtd make-cluster`, beside etcd and Valkey. Each has three processes, TLS and synced writes."""
 import contextlib
 import os
-import ssl
 import subprocess
 import time
 from collections.abc import Callable, Iterator
@@ -13,42 +12,24 @@ from typing import Any
 import turns
 from harness import HOST, free_ports
 from harness.clients import request
+from harness.site import Site
 from page import Table
 from servers import Failed, Server
-
-
-class Credentials:
-    """What `make-cluster` writes. The other servers use the certificate of its first host."""
-
-    def __init__(self, server: Server, dhtd: str) -> None:
-        self.ports, site = free_ports(3), server.directory / "site"
-        subprocess.run([dhtd, "make-cluster", site, *(f"{HOST}:{port}" for port in self.ports)], check=True,
-                       stdout=subprocess.DEVNULL)
-        self.folders = [site / f"{HOST}-{port}" for port in self.ports]
-        self.token = (site / "operator/admin.token").read_text().strip()
-        self.certificate, self.key, self.authority = (
-            self.folders[0] / f"{name}.pem" for name in ("certificate", "key", "authority"))
-        self.tls = ssl.create_default_context(cafile=self.authority)
 
 
 class Contender(Server):
     def __init__(self, programs: Any) -> None:
         super().__init__(os.path.abspath(programs.dhtd), parent=os.path.abspath(programs.build))
         self.programs = programs
-        self.site = Credentials(self, self.dhtd)
+        self.site = Site(self)  # the other servers use its credentials, too
         self.load_options: list[str] = []
 
     def take_load(self, protocol: str, ports: list[int]) -> None:
         self.load_options = [f"protocol={protocol}", "ports=" + ",".join(map(str, ports)), f"token={self.site.token}"]
 
     def run_dhtd(self, *options: str) -> None:
-        site = self.site
-        for name, port, folder in zip("abc", site.ports, site.folders, strict=True):
-            self.add_node(name, port, "--config=dhtd.conf", "--threads=1", f"--zone={name}", *options, on_disk=True,
-                          access={"token": site.token, "tls": site.tls},
-                          wrapper=(*self.settings["wrapper"], "env", "-C", folder)).start()
-        self.wait_until_safe(self.all)
-        self.take_load("http", site.ports)
+        self.wait_until_safe([node.start() for node in self.site.add_nodes("--threads=1", *options)])
+        self.take_load("http", self.site.ports)
 
     def run_valkey(self) -> None:
         site = self.site

@@ -1,0 +1,27 @@
+"""The cluster of `dhtd make-cluster`, on free ports of 127.0.0.1."""
+import ssl
+import subprocess
+
+from . import HOST, free_ports
+
+
+class Site:
+    def __init__(self, servers, count=3):
+        self.servers, self.ports, self.directory = servers, free_ports(count), servers.directory / "site"
+        subprocess.run([servers.dhtd, "make-cluster", self.directory, *(f"{HOST}:{port}" for port in self.ports)],
+                       check=True, stdout=subprocess.DEVNULL)
+        self.token = (self.directory / "operator/admin.token").read_text().strip()
+        self.certificate, self.key, self.authority = (
+            self.folder(self.ports[0]) / f"{name}.pem" for name in ("certificate", "key", "authority"))
+        self.tls = ssl.create_default_context(cafile=self.authority)
+
+    def folder(self, port):
+        return self.directory / f"{HOST}-{port}"
+
+    def add_nodes(self, *options):
+        """Returns the nodes a, b, c and so on, each in its own zone. They are not started yet."""
+        wrapper = self.servers.settings.get("wrapper", ())
+        return [self.servers.add_node(name, port, "--config=dhtd.conf", f"--zone={name}", *options, on_disk=True,
+                                      access={"token": self.token, "tls": self.tls},
+                                      wrapper=(*wrapper, "env", "-C", self.folder(port)))
+                for name, port in zip("abcdefgh", self.ports, strict=False)]
