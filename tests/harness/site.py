@@ -6,8 +6,8 @@ from . import HOST, free_ports
 
 
 class Site:
-    def __init__(self, servers, count=3):
-        self.servers, self.ports, self.directory = servers, free_ports(count), servers.directory / "site"
+    def __init__(self, servers):
+        self.servers, self.ports, self.directory = servers, free_ports(3), servers.directory / "site"
         subprocess.run([servers.dhtd, "make-cluster", self.directory, *(f"{HOST}:{port}" for port in self.ports)],
                        check=True, stdout=subprocess.DEVNULL)
         self.token = (self.directory / "operator/admin.token").read_text().strip()
@@ -18,10 +18,14 @@ class Site:
     def folder(self, port):
         return self.directory / f"{HOST}-{port}"
 
+    def add_node(self, name, port, *options):
+        """Returns a node that is not started yet. A further node uses the files of the first one."""
+        folder = self.folder(port if port in self.ports else self.ports[0])
+        return self.servers.add_node(name, port, "--config=dhtd.conf", f"--advertise={HOST}:{port}", *options,
+                                     on_disk=True, access={"token": self.token, "tls": self.tls},
+                                     wrapper=(*self.servers.settings.get("wrapper", ()), "env", "-C", folder))
+
     def add_nodes(self, *options):
-        """Returns the nodes a, b, c and so on, each in its own zone. They are not started yet."""
-        wrapper = self.servers.settings.get("wrapper", ())
-        return [self.servers.add_node(name, port, "--config=dhtd.conf", f"--zone={name}", *options, on_disk=True,
-                                      access={"token": self.token, "tls": self.tls},
-                                      wrapper=(*wrapper, "env", "-C", self.folder(port)))
-                for name, port in zip("abcdefgh", self.ports, strict=False)]
+        """The nodes a, b and c, each in its own zone."""
+        return [self.add_node(name, port, f"--zone={name}", *options)
+                for name, port in zip("abc", self.ports, strict=True)]

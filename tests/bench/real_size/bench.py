@@ -9,7 +9,7 @@ from cluster import FIRST_NODES, Cluster
 from harness.nodes import Node, Servers
 from load import CONNECTION_ERROR, WRONG_VALUE, Load, Request, p99
 from report import Figures, Verdict, note, print_figures
-from settings import COPIES, DEFAULT_CACHE_BYTES, MB, Settings
+from settings import MB, Settings
 from table import Table
 
 
@@ -50,7 +50,7 @@ class Bench:
     @property
     def share_bytes(self) -> float:
         """The keys and values of one serving node."""
-        return self.table.keys.bytes * COPIES / len(self.cluster.serving)
+        return self.table.keys.bytes * self.settings.copies / len(self.cluster.serving)
 
     def sent_meter(self) -> Meter:
         return Meter(self.cluster.sent_bytes, self.usual_sent)
@@ -71,8 +71,8 @@ class Bench:
         self.verdict.expect(not wrong, f"{name}: {len(wrong)} values of the sample are wrong, first {wrong[:3]}")
         self.servers.check()
         memory = self.cluster.take_peak_memory()
-        self.verdict.expect(self.settings.is_brief or memory <= 2 * DEFAULT_CACHE_BYTES,
-                            f"{name}: a node has {memory >> 20} MiB resident, more than twice --cache")
+        self.verdict.expect(self.settings.is_brief or memory <= self.settings.most_resident_bytes,
+                            f"{name}: a node has {memory >> 20} MiB resident, more than its budgets")
         longest = max((request.seconds for request in requests), default=0.0)
         self.figures[name] = Figures(seconds, sent_bytes, written_bytes, memory, p99(requests), longest, failed,
                                      self.cluster.take_lapsed_leases())

@@ -1,5 +1,6 @@
 """Starts and stops the nodes, keeps the load on the serving nodes, and waits for the cluster's states."""
 import contextlib
+import functools
 import resource
 import threading
 import time
@@ -7,6 +8,7 @@ from collections.abc import Callable, Sequence
 
 from harness import free_port, free_ports
 from harness.nodes import Node, Servers, join_option
+from harness.site import Site
 from harness.workers import repeating
 from load import Load
 from traffic import PeerTraffic
@@ -20,10 +22,11 @@ STABLE_SECONDS = 0.4
 
 class Cluster:
 
-    def __init__(self, servers: Servers, options: Sequence[str], load: Load) -> None:
+    def __init__(self, servers: Servers, site: Site | None, options: Sequence[str], load: Load) -> None:
         self.nodes: list[Node] = servers.all
         self._servers = servers
-        self._seed_ports = free_ports(FIRST_NODES)
+        self._add_node = site.add_node if site else functools.partial(servers.add_node, on_disk=True)
+        self._seed_ports = site.ports if site else free_ports(FIRST_NODES)
         self._options = [*options, join_option(self._seed_ports)]
         # A node serves from when it is ready until it is told to stop or to leave. The values are its logged lapses.
         self._serving: dict[Node, int] = {}
@@ -120,7 +123,7 @@ class Cluster:
 
     def _add(self, port: int) -> Node:
         name = f"node-{len(self.nodes)}"
-        return self._servers.add_node(name, port, *self._options, f"--zone={name}", on_disk=True)
+        return self._add_node(name, port, *self._options, f"--zone={name}")
 
     def _admit(self, node: Node) -> None:
         self._servers.wait_for(f"{node.name} is ready", node.is_ready)

@@ -14,6 +14,7 @@ import time
 from collections.abc import Sequence
 
 import entries
+from access import Access
 from harness import require
 from harness.resp import Connection, error_code
 
@@ -37,12 +38,13 @@ class Request:
 class Client(threading.Thread):
     """Sends each request to a random node. No other client writes this client's keys."""
 
-    def __init__(self, index: int, keys: entries.Keys, results: queue.SimpleQueue[Request]) -> None:
+    def __init__(self, index: int, keys: entries.Keys, access: Access, results: queue.SimpleQueue[Request]) -> None:
         super().__init__(daemon=True)
         self.ports: Sequence[int] = ()
         # Held during a request, so that `close_unused` returns only when a removed node has no request in flight.
         self._lock = threading.Lock()
         self._index = index
+        self._access = access
         self._constant = keys.read_by_load
         self._results = results
         self._random = random.Random(index)
@@ -86,7 +88,7 @@ class Client(threading.Thread):
     def _call(self, port: int, expected: Sequence[object], *command: bytes | str) -> str | None:
         try:
             if port not in self._connections:
-                self._connections[port] = Connection(port, TIMEOUT_SECONDS)
+                self._connections[port] = self._access.connect(port, TIMEOUT_SECONDS)
             reply = self._connections[port].call(*command)
         except OSError as error:
             if connection := self._connections.pop(port, None):
@@ -95,11 +97,11 @@ class Client(threading.Thread):
         return None if reply in expected else error_code(reply) or WRONG_VALUE
 
 
-def serve(pipe: multiprocessing.connection.Connection, keys: entries.Keys) -> None:
+def serve(pipe: multiprocessing.connection.Connection, keys: entries.Keys, access: Access) -> None:
     """Answers a list of ports with an empty list, and None with the finished requests. Ends with the pipe."""
     signal.signal(signal.SIGINT, signal.SIG_IGN)
     results: queue.SimpleQueue[Request] = queue.SimpleQueue()
-    clients = [Client(index, keys, results) for index in range(CLIENTS)]
+    clients = [Client(index, keys, access, results) for index in range(CLIENTS)]
     for client in clients:
         client.start()
     with contextlib.suppress(EOFError, ConnectionError):
@@ -117,10 +119,10 @@ def serve(pipe: multiprocessing.connection.Connection, keys: entries.Keys) -> No
 class Load:
     """Controls the load's process. The load is idle until `use` names nodes."""
 
-    def __init__(self, keys: entries.Keys) -> None:
+    def __init__(self, keys: entries.Keys, access: Access) -> None:
         context = multiprocessing.get_context("spawn")
         self._pipe, other_end = context.Pipe()
-        self._process = context.Process(target=serve, args=(other_end, keys), daemon=True)
+        self._process = context.Process(target=serve, args=(other_end, keys, access), daemon=True)
         self._process.start()
         other_end.close()
 

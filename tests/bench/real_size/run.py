@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
-"""Takes three durable nodes through restarts, a kill, a long absence, a join, a leave and an export, under a load of
-200 requests a second that checks its values. Values do not compress. Seven of eight have 1 kB; the others have 32 kB,
-and are four fifths of the bytes. The load and the overwrites use values of 1 kB.
+"""Takes three durable nodes through restarts, a kill, a long absence, a new disk, a join, a leave and an export,
+under a load of 200 requests a second that checks its values. Values do not compress. Seven of eight have 1 kB; the
+others have 32 kB, and are four fifths of the bytes. The load and the overwrites use values of 1 kB.
 
     seconds        until all copies are in place, in even shares
     sent MB        TCP payload between the nodes. That of "restart" includes the overwrites
@@ -16,7 +16,8 @@ Then one node gets millions of entries of 16 bytes, and is read with several siz
 --millions without a number leaves its part out.
 
 The exit code is 1 after a wrong value, a failed request that no kill explains, a node that ends by itself or badly,
-memory over twice the default --cache, a catch-up of over three times the missed bytes, a node that writes over twice
+memory over twice the default --cache and the added write buffers,
+a catch-up of over three times the missed bytes, a node that writes over twice
 its data after a join, bytes that grow faster than the data, a read of a small entry that takes over 32 KiB, or a missed
 target of --pace.
 """
@@ -24,10 +25,12 @@ import contextlib
 import signal
 import sys
 
+from access import Access
 from bench import Bench
 from cluster import Cluster
 from entries import Keys
 from harness.nodes import Servers
+from harness.site import Site
 from load import Load
 from pace import pace
 from report import Figures, Verdict, print_heading, report_growth
@@ -58,11 +61,15 @@ def run_steps(bench: Bench) -> None:
 
 
 def run_size(settings: Settings, gigabytes: float, verdict: Verdict) -> dict[str, Figures]:
-    table = Table(Keys(gigabytes * 1e9, settings.has_large_values))
-    timeout = LEAST_TIMEOUT_SECONDS + table.keys.bytes / SLOWEST_BYTES_PER_SECOND
+    keys = Keys(gigabytes * 1e9, settings.has_large_values)
+    timeout = LEAST_TIMEOUT_SECONDS + keys.bytes / SLOWEST_BYTES_PER_SECOND
     logs = settings.logs / f"{gigabytes:g}GB" if settings.logs else None
-    with contextlib.closing(Load(table.keys)) as load, Servers(settings.dhtd, logs=logs, patience=timeout) as servers:
-        bench = Bench(settings, table, servers, Cluster(servers, settings.node_options, load), load, verdict)
+    with Servers(settings.dhtd, logs=logs, patience=timeout) as servers:
+        site = Site(servers) if settings.is_production else None
+        access = Access(site.token, site.authority) if site else Access()
+        load = servers.enter_context(contextlib.closing(Load(keys, access)))
+        cluster = Cluster(servers, site, settings.node_options, load)
+        bench = Bench(settings, Table(keys, access), servers, cluster, load, verdict)
         print_heading(f"{gigabytes:g} GB")
         run_steps(bench)
     return bench.figures

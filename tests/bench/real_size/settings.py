@@ -5,8 +5,8 @@ from collections.abc import Sequence
 from pathlib import Path
 
 MB = 10**6
-COPIES = 2
 DEFAULT_CACHE_BYTES = 256 << 20
+DEFAULT_WRITE_BUFFER_MIB = 32
 DEFAULT_RETURN_PATIENCE_SECONDS = 20
 MISSED_BYTES = 24 * MB
 
@@ -28,10 +28,20 @@ class Settings:
     is_brief: bool
     has_large_values: bool
     logs: Path | None
+    is_production: bool
+    write_buffer_mib: int
+
+    @property
+    def copies(self) -> int:
+        return 3 if self.is_production else 2
+
+    @property
+    def most_resident_bytes(self) -> int:
+        return 2 * DEFAULT_CACHE_BYTES + 3 * ((self.write_buffer_mib - DEFAULT_WRITE_BUFFER_MIB) << 20)
 
     @property
     def node_options(self) -> Sequence[str]:
-        return BRIEF_OPTIONS if self.is_brief else ()
+        return (f"--write-buffer={self.write_buffer_mib}M", *(BRIEF_OPTIONS if self.is_brief else ()))
 
     @property
     def return_patience(self) -> int:
@@ -52,6 +62,8 @@ def parse_settings(description: str, steps: Sequence[str]) -> Settings:
     parser.add_argument("--millions", type=float, nargs="*", metavar="N",
                         help=f"numbers of entries of 16 bytes (default: 3 30; with --brief: {BRIEF_MILLIONS})")
     parser.add_argument("--brief", action="store_true", help="a small cache, a long lease, and no verdict on times")
+    parser.add_argument("--production", action="store_true", help="the cluster of make-cluster, with three copies")
+    parser.add_argument("--write-buffer", type=int, default=DEFAULT_WRITE_BUFFER_MIB, metavar="MIB", help="of each node")
     parser.add_argument("--small-values", action="store_true", help="only values of 1 kB: five times the entries")
     parser.add_argument("--steps", nargs="*", choices=steps, default=steps, help="steps after the fill (default: all)")
     parser.add_argument("--pace", action="store_true", help="also compare a join without load and a join under load")
@@ -66,5 +78,5 @@ def parse_settings(description: str, steps: Sequence[str]) -> Settings:
     if options.brief:
         # --brief does not wait for the compactions after the absence, and they must not count for the join.
         chosen.sort(key=lambda step: step in ("absence", "export", "pace"))
-    return Settings(options.dhtd, options.dht, gigabytes, millions, chosen, options.brief,
-                    not options.small_values, options.logs)
+    return Settings(options.dhtd.resolve(), options.dht, gigabytes, millions, chosen, options.brief,
+                    not options.small_values, options.logs, options.production, options.write_buffer)

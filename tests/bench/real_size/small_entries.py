@@ -4,6 +4,7 @@ import random
 from collections.abc import Callable, Iterator, Sequence
 from pathlib import Path
 
+from access import Access
 from harness import free_port, require, resp
 from harness.nodes import Node, Servers
 from report import Verdict, note
@@ -33,13 +34,14 @@ def fill(node: Node, numbers: range) -> None:
         pairs = (b"$12\r\n%b\r\n$4\r\n%b\r\n" % (key(n), value(n)) for n in range(first, first + KEYS_OF_COMMAND))
         return b"*%d\r\n$4\r\nMSET\r\n%b" % (1 + 2 * KEYS_OF_COMMAND, b"".join(pairs))
 
-    for _, reply in pipeline([node.port], numbers[::KEYS_OF_COMMAND], command):
+    for _, reply in pipeline(Access(), [node.port], numbers[::KEYS_OF_COMMAND], command):
         require(reply == "OK", f"MSET answers {reply!r}")
 
 
 def bytes_of_read(node: Node, numbers: Sequence[int], expected: Callable[[int], bytes | None]) -> int:
     before = node.read_bytes()
-    for number, reply in pipeline([node.port], numbers, lambda number: bytes(resp.encode("GET", key(number)))):
+    for number, reply in pipeline(Access(), [node.port], numbers,
+                                  lambda number: bytes(resp.encode("GET", key(number)))):
         require(reply == expected(number), f"GET {key(number)!r} answers {reply!r}")
     return int(node.read_bytes() - before) // len(numbers)
 

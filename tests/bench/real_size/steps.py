@@ -1,4 +1,5 @@
 """The steps, and the limits of what each step may send and write."""
+import shutil
 import time
 from collections.abc import Callable
 
@@ -22,6 +23,7 @@ def fill(bench: Bench) -> None:
         bench.table.fill(bench.cluster.ports)
         step.end = time.monotonic()
         wait_until_quiet(bench)
+        note(f"a node has up to {max(map(table_bytes, bench.cluster.serving)) / MB:.0f} MB of table files")
     bench.cluster.set_load(True)
     bench.measure_usual("load alone")
 
@@ -80,6 +82,17 @@ def absence(bench: Bench) -> None:
             space.wait_until_freed()
 
 
+def new_disk(bench: Bench) -> None:
+    """A killed node returns with an empty directory."""
+    with bench.measure("new_disk") as step:
+        node = step.killed = bench.cluster.nodes[2]
+        bench.cluster.kill(node)
+        shutil.rmtree(node.data_directory)
+        bench.cluster.start(node)
+        step.end = bench.cluster.wait_until_settled()
+        wait_until_quiet(bench)
+
+
 def join(bench: Bench) -> None:
     old_nodes, data, space = bench.cluster.serving, bench.share_bytes, SpaceWatch(bench)
     meters = [bench.written_meter(node) for node in old_nodes]
@@ -114,4 +127,4 @@ def export(bench: Bench) -> None:
 
 
 STEPS: dict[str, Callable[[Bench], None]] = {
-    step.__name__: step for step in (restart, kill, absence, join, leave, export)}
+    step.__name__: step for step in (restart, kill, absence, new_disk, join, leave, export)}

@@ -6,6 +6,7 @@ import random
 from collections.abc import Callable, Iterator, Sequence
 
 import entries
+from access import Access
 from harness import require, resp
 
 # Many writes in flight share each sync, so the fill needs no --sync none.
@@ -16,11 +17,11 @@ ATTEMPTS = 10
 SAMPLE_KEYS = 1000
 
 
-def pipeline(ports: Sequence[int], numbers: Sequence[int],
+def pipeline(access: Access, ports: Sequence[int], numbers: Sequence[int],
              command: Callable[[int], bytes]) -> Iterator[tuple[int, object]]:
     """Yields each number with the reply to its command. Every connection always has one batch in flight."""
     with contextlib.ExitStack() as stack:
-        links = [stack.enter_context(resp.Connection(port, TIMEOUT_SECONDS))
+        links = [stack.enter_context(access.connect(port, TIMEOUT_SECONDS))
                  for port in [*ports] * CONNECTIONS_PER_NODE]
         in_flight: collections.deque[tuple[Sequence[int], resp.Connection]] = collections.deque()
 
@@ -41,7 +42,8 @@ def pipeline(ports: Sequence[int], numbers: Sequence[int],
 class Table:
     """Knows the value of every key, except for the keys that the load writes."""
 
-    def __init__(self, keys: entries.Keys) -> None:
+    def __init__(self, keys: entries.Keys, access: Access) -> None:
+        self.access = access
         self.keys = keys
         # The codes of the errors that were answered. The owner clears the counter.
         self.errors: collections.Counter[str] = collections.Counter()
@@ -77,7 +79,7 @@ class Table:
         """Counts and repeats failed commands, so that the table's contents stay known."""
         for _ in range(ATTEMPTS):
             failed = []
-            for number, reply in pipeline(ports, numbers, command):
+            for number, reply in pipeline(self.access, ports, numbers, command):
                 if reply != "OK" and (code := resp.error_code(reply)):
                     self.errors[code] += 1
                     failed.append(number)

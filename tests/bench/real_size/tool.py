@@ -22,7 +22,8 @@ def output_of(bench: Bench, server: Node, *arguments: str) -> Generator[bytes, N
     command = [str(bench.settings.dht), "--server", server.address, *arguments]
     give_up = time.monotonic() + bench.servers.patience
     with (tempfile.TemporaryFile() as errors,
-          subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=errors) as process):
+          subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=errors,
+                           env=os.environ | bench.table.access.environment) as process):
         assert process.stdout
         try:
             while True:
