@@ -36,6 +36,7 @@ from servers import LOAD_CORE, Failed
 
 # Limits for the page's parts, with the default number of turns.
 ALL_SECONDS, PART_SECONDS = 280, 100
+PRODUCTION_SECONDS = 900  # in addition, because its turns must be long enough for compactions
 TURNS = 15
 
 
@@ -45,7 +46,6 @@ class Bench:
         self.mixed = MixedLoad(programs.mixed_load)
         self.keys = 2_000 if brief else 1_000_000
         self.turn_keys = 2_000 if brief else 100_000
-        self.etcd_keys = 200 if brief else 5_000
         self.zipf_keys = 200 if brief else 30_000
         self.zipf_seconds = 0.02 if brief else 1
         self.turns = 2 if brief else TURNS
@@ -100,8 +100,8 @@ def parts_of(prefix, *modules):
             for module in modules for name, part in vars(module).items() if name.startswith(prefix)}
 
 
-PAGE_PARTS = parts_of("tables_", strings, structures, client, watches, listings, heavy)
-PARTS = PAGE_PARTS | parts_of("part_", one_node, durable, peers, moves, ends, security, listings, production)
+PAGE_PARTS = parts_of("tables_", strings, structures, client, watches, listings, heavy, production)
+PARTS = PAGE_PARTS | parts_of("part_", one_node, durable, peers, moves, ends, security, listings)
 
 
 def run_page_part(bench, part, path, seconds):
@@ -128,7 +128,9 @@ def run_parts(bench, names, path):
         print(f"== {name}: {PARTS[name].__doc__}", flush=True)
         begun = time.monotonic()
         try:
-            if name in PAGE_PARTS:
+            if name == "production":
+                run_page_part(bench, PARTS[name], path, PRODUCTION_SECONDS * bench.patience)
+            elif name in PAGE_PARTS:
                 run_page_part(bench, PARTS[name], path, min(left, PART_SECONDS * bench.patience))
             else:
                 PARTS[name](bench)
@@ -136,7 +138,7 @@ def run_parts(bench, names, path):
             traceback.print_exc()
             failed.append(name)
         seconds = time.monotonic() - begun
-        left -= seconds if name in PAGE_PARTS else 0
+        left -= seconds if name in PAGE_PARTS and name != "production" else 0
         print(f"== {name} took {seconds:.0f} s", flush=True)
     return failed
 

@@ -23,5 +23,5 @@ def machine_table(bench: Any) -> str:
     return (f"| | |\n|---|---|\n| machine | {virtual}{os.cpu_count()} cores, {cpu.get('model name', '')}{speed}, "
             f"{platform.freedesktop_os_release()['PRETTY_NAME']} |\n"
             f"| other servers | {', '.join(f'{name} {version_of(path)}' for name, path in programs.items())} |\n"
-            f"| keys | {bench.turn_keys:,}, but {bench.etcd_keys:,} in the rows with three members of etcd |\n"
+            f"| keys | {bench.turn_keys:,}, but {bench.zipf_keys:,} in the production cluster |\n"
             f"| a turn of requests | {bench.turn_seconds * 1000:.0f} ms |\n")

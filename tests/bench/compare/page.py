@@ -6,7 +6,8 @@ from collections.abc import Sequence
 
 from turns import cells
 
-CHARTED = {"memory": "One node in memory", "cluster": "Three nodes in memory", "durable": "One node on disk",
+CHARTED = {"production": "The production cluster", "memory": "One node in memory",
+           "cluster": "Three nodes in memory", "durable": "One node on disk",
            "hashes": "Hashes", "scripts": "Scripts", "pubsub": "Pub/sub"}
 TICKS = (0.05, 0.1, 0.2, 0.5, 1, 2, 5, 10, 20)
 

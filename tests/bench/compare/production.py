@@ -121,7 +121,7 @@ def measure(bench: Any, value_bytes: int) -> Iterator[tuple[int, dict[str, list[
             yield reads, turns.alternate(sides, bench.pairs)
 
 
-def part_production(bench: Any) -> None:
+def tables_production(bench: Any) -> Iterator[Table]:
     """The cluster of make-cluster with zipfian keys, beside etcd over gRPC and Valkey with synced replicas."""
     tables = Table("production"), Table("production-rates", "requests per second"), Table("production-p99", "p99 in ms")
     for value_bytes in (100, 4000):
@@ -132,4 +132,4 @@ def part_production(bench: Any) -> None:
                     for name, their_turns in theirs.items():
                         table.add(f"{value_bytes:,} B, {reads} % reads, {state}", name,
                                   [turn[figure] for turn in our_turns], [turn[figure] for turn in their_turns])
-    print(*(table.text for table in tables), sep="\n")
+    yield from tables

@@ -112,13 +112,6 @@ class Programs:
             yield server
 
     @contextlib.contextmanager
-    def etcd(self, count, disk="/dev/shm"):
-        """A cluster without snapshots. By default its files are in memory: Debian's etcd always waits for the disk."""
-        with Server(parent=disk) as server:
-            server.start_etcd(count, "--enable-v2", "--log-level", "error", "--snapshot-count", "1000000000")
-            yield server
-
-    @contextlib.contextmanager
     def nginx(self, directory):
         """Serves a constant at /constant and the files of `directory`."""
         with Server() as server:

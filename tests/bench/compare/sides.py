@@ -20,15 +20,13 @@ def command(*words: object) -> str:
     return str(encode(*words).decode())
 
 
-def http(method: str, path: str, body: str = "", fields: str = "") -> str:
+def http(method: str, path: str, body: str = "") -> str:
     length = f"Content-Length: {len(body)}\r\n" if body else ""
-    return f"{method} {path} HTTP/1.1\r\nHost: localhost\r\n{fields}{length}\r\n{body}"
+    return f"{method} {path} HTTP/1.1\r\nHost: localhost\r\n{length}\r\n{body}"
 
 
 GET, SET = command("GET", KEY), command("SET", KEY, VALUE)
 HTTP_GET, HTTP_PUT = http("GET", f"/kv/{KEY}"), http("PUT", f"/kv/{KEY}", VALUE)
-ETCD_GET = http("GET", f"/v2/keys/{KEY}?quorum=true")
-ETCD_PUT = http("PUT", f"/v2/keys/{KEY}", f"value={VALUE}", "Content-Type: application/x-www-form-urlencoded\r\n")
 
 
 def key_name(number: int) -> str:

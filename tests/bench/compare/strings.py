@@ -8,8 +8,7 @@ from typing import Any
 from harness import require
 from harness.resp import Connection
 from page import Table
-from sides import (ETCD_GET, ETCD_PUT, GET, HTTP_GET, HTTP_PUT, SET, VALUE, Side, at_any_port, command, fill, key_name,
-                   labelled, measure)
+from sides import GET, HTTP_GET, HTTP_PUT, SET, VALUE, Side, at_any_port, command, fill, key_name, labelled, measure
 
 HASH_SLOTS = 16384
 WAIT = command("WAIT", 1, 0)
@@ -51,11 +50,11 @@ def primaries(cluster_port: int) -> tuple[list[int], Callable[[str], int]]:
 
 
 def tables_cluster(bench: Any) -> Iterator[Table]:
-    """Three nodes with two copies, three primaries with a replica each, and three members of etcd."""
+    """Three nodes with two copies, and three primaries with a replica each."""
     table, other = Table("cluster"), bench.programs.redis_name
     waiting = f"{other}, `WAIT 1`"
     with (bench.programs.nodes(3, copies=2, redis_option="--redis-cluster-port") as nodes,
-          bench.programs.redis_shards(3) as redis, bench.programs.etcd(3) as etcd):
+          bench.programs.redis_shards(3) as redis):
         def add(ours: dict[str, Side], theirs: dict[str, Side], depth: int = 1) -> None:
             cpu, _ = measure(bench, ours | theirs, depth=depth)
             for label in ours:
@@ -72,12 +71,9 @@ def tables_cluster(bench: Any) -> Iterator[Table]:
         def writers(keys: str) -> dict[str, Side]:
             return {other: shard(keys, SET), waiting: shard(keys, SET, trailer=WAIT)}
 
-        few = at_any_port(bench.etcd_keys)
         fill(bench, primary(sharded, SET))
         fill(bench, shard(sharded, SET))
-        fill(bench, Side(etcd, few, ETCD_PUT), depth=1)
         add({"HTTP, 90 % reads": any_node(HTTP_GET, HTTP_PUT)}, {other: shard(sharded, GET, SET)})
-        add({"HTTP, 90 % reads": Side(nodes, few, HTTP_GET, HTTP_PUT)}, {"etcd": Side(etcd, few, ETCD_GET, ETCD_PUT)})
         add({"HTTP PUT": any_node(HTTP_PUT), "Redis SET": primary(sharded, SET)}, writers(sharded))
         for depth in (1, 16):
             add({"Redis GET": primary(sharded, GET)}, {other: shard(sharded, GET)}, depth)
@@ -102,20 +98,14 @@ def tables_durable(bench: Any) -> Iterator[Table]:
     tables = Table("durable"), Table("rates", "requests per second")
     programs, keys = bench.programs, at_any_port(bench.turn_keys)
     with (programs.nodes(1, copies=2, disk=programs.build) as node, programs.kvrocks(programs.build) as kvrocks,
-          programs.redis("--appendonly", "yes", "--appendfsync", "always", disk=programs.build) as redis,
-          programs.etcd(1, disk=programs.build) as etcd):
-        def add(label: str, request: str, theirs: dict[str, Side], connections: int = 64, depth: int = 1) -> None:
-            results = measure(bench, {"dhtd": Side(node, keys, request)} | theirs, connections, depth)
-            for table, samples in zip(tables, results, strict=True):
-                for name in theirs:
-                    table.add(labelled(label, depth, connections), name, samples["dhtd"], samples[name])
-
+          programs.redis("--appendonly", "yes", "--appendfsync", "always", disk=programs.build) as redis):
         writers = {"Kvrocks": Side(kvrocks, keys, SET), programs.redis_name: Side(redis, keys, SET)}
         for server in (node, redis):
             fill(bench, Side(server, keys, SET))
         fill_in_batches(kvrocks.port, bench.turn_keys)
         for connections, depth in ((1, 1), (64, 1), (64, 16)):
-            add("Redis SET", SET, writers, connections, depth)
-        for connections in (1, 64):
-            add("HTTP PUT", HTTP_PUT, {"etcd": Side(etcd, keys, ETCD_PUT)}, connections)
+            results = measure(bench, {"dhtd": Side(node, keys, SET)} | writers, connections, depth)
+            for table, samples in zip(tables, results, strict=True):
+                for name in writers:
+                    table.add(labelled("Redis SET", depth, connections), name, samples["dhtd"], samples[name])
         yield from tables
