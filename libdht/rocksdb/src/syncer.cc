@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/threads.h"
+#include "base/wake_batch.h"
 
 namespace dht::rocks {
 
@@ -32,7 +33,8 @@ void Syncer::stop() noexcept {
 
 void Syncer::submit(OpenBatch::Number batch, Done done) {
   std::unique_lock lock(mutex_);
-  const bool is_news = waiting_.empty() && !is_claimed_;
+  ++waiting_count_;
+  const bool is_news = !is_claimed_ && waiting_count_ == (busy_threads_ == 0 ? 1 : kRequestsForSecondThread);
   waiting_.add(batch, std::move(done));
   lock.unlock();
   if (is_news) changed_.notify_one();
@@ -46,9 +48,11 @@ void Syncer::run() {
     requests.empty() ? changed_.wait(lock, has_news) : void(changed_.wait_for(lock, kTryWriteAgainAfter, has_news));
     if (stopping_) return;
     is_claimed_ = true;
+    ++busy_threads_;
     lock.unlock();
     serve(requests);
     lock.lock();
+    --busy_threads_;
   }
 }
 
@@ -63,6 +67,7 @@ void Syncer::serve(storage::SyncQueue& requests) {
     const std::lock_guard lock(mutex_);
     if (stopping_) return;
     requests.take_all_from(waiting_);
+    waiting_count_ = 0;
     is_claimed_ = false;
   }
   batches_.write_all(SyncNumber::append);  // only once for each sync, see `kMostNumbersOfOneSync`
@@ -71,6 +76,7 @@ void Syncer::serve(storage::SyncQueue& requests) {
   const OpenBatch::Number synced = database_.synced();
   const std::lock_guard completing(completing_);
   syncing.unlock();
+  const base::WakeBatch wakes;
   requests.complete(synced, error);
 }
 

@@ -1,7 +1,8 @@
 // Syncer: makes writes durable. One batch and one sync of the log serve all requests that wait. Requests that come
 // during a sync wait for the next sync.
 //
-// Two threads take turns. While one syncs, the other completes the last requests, and inserts the next changes.
+// If many requests wait, two threads take turns. While one syncs, the other completes the last requests, and inserts
+// the next changes.
 //
 // Thread rule: may be used from any thread. `done` is called on one of the syncer's threads, but never on both at once.
 #pragma once
@@ -31,6 +32,9 @@ class Syncer {
   void submit(OpenBatch::Number batch, Done done);
 
  private:
+  /// For fewer, the second thread costs more in context switches than it saves.
+  static constexpr std::size_t kRequestsForSecondThread = 64;
+
   void run();
   void serve(storage::SyncQueue& requests);
   void stop() noexcept;
@@ -40,6 +44,8 @@ class Syncer {
   std::mutex mutex_;
   std::condition_variable changed_;
   storage::SyncQueue waiting_;
+  std::size_t waiting_count_ = 0;
+  int busy_threads_ = 0;     ///< each of them looks at `waiting_` before it sleeps
   bool is_claimed_ = false;  ///< a thread is about to take `waiting_`
   bool stopping_ = false;
   std::mutex syncing_;  ///< taken before `mutex_` and `completing_`

@@ -21,6 +21,7 @@ dht_base_sources = files(
   'model/transaction_run.cc',
   'model/types.cc',
   'mutex.cc',
+  'wake_batch.cc',
   'table/collections.cc',
   'table/prefixed_table.cc',
   'table/table.cc',

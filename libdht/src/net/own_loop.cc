@@ -8,6 +8,9 @@
 #include <cerrno>
 #include <cstddef>
 #include <cstdint>
+#include <memory>
+#include <mutex>
+#include <shared_mutex>
 #include <utility>
 #include <vector>
 
@@ -17,6 +20,7 @@
 #include <unistd.h>
 
 #include "base/assert.h"
+#include "base/wake_batch.h"
 
 namespace dht::net {
 namespace {
@@ -35,7 +39,9 @@ class EpollPoller final : public asio::execution_context::service, public Poller
     throw std::system_error(error, "epoll");
   }
 
-  void at_end_of_turn(Function<void()> task) override { queue(tasks_, std::move(task)); }
+  void at_end_of_turn(Function<void()> task) override {
+    epoll_.get_executor().running_in_this_thread() ? queue(tasks_, std::move(task)) : hand_over(std::move(task));
+  }
   void last_in_turn(Function<void()> task) override { queue(long_tasks_, std::move(task)); }
 
   Position add(int handle, Function<void()> on_readable, std::error_code& error) override {
@@ -72,6 +78,41 @@ class EpollPoller final : public asio::execution_context::service, public Poller
   static constexpr std::uint32_t kFailureEvents = EPOLLHUP | EPOLLERR;
   /// Further events stay in the kernel until timers and posted tasks have run.
   static constexpr int kEventsInTurn = 128;
+
+  /// The tasks of other threads. A batched wake-up may outlive the loop.
+  struct Inbox {
+    std::mutex mutex;
+    std::shared_mutex posting;  ///< keeps the loop alive; taken after `mutex`
+    std::vector<Function<void()>> tasks;
+    bool is_posted = false;
+    bool is_closed = false;
+  };
+
+  void hand_over(Function<void()> task) {
+    std::shared_ptr<Inbox> inbox = inbox_;
+    {
+      const std::lock_guard lock(inbox->mutex);
+      if (inbox->is_closed) return;
+      inbox->tasks.push_back(std::move(task));
+      if (inbox->is_posted) return;
+    }
+    base::WakeBatch::add([this, inbox = std::move(inbox)] {
+      std::unique_lock lock(inbox->mutex);
+      if (inbox->tasks.empty() || std::exchange(inbox->is_posted, true)) return;
+      const std::shared_lock posting(inbox->posting);
+      lock.unlock();  // the woken loop needs it at once
+      asio::post(epoll_.get_executor(), [this] { run_inbox(); });
+    });
+  }
+
+  void run_inbox() noexcept {
+    {
+      const std::lock_guard lock(inbox_->mutex);
+      inbox_->is_posted = false;
+      tasks_.swap(inbox_->tasks);
+    }
+    run_turn();
+  }
 
   std::error_code control(int operation, Watch& watch, std::uint32_t events) {
     epoll_event event{.events = events, .data = {.ptr = &watch}};
@@ -130,9 +171,15 @@ class EpollPoller final : public asio::execution_context::service, public Poller
     handlers.reserve(watches_.size());
     for (Watch& watch : watches_)
       handlers.push_back({.on_readable = std::move(watch.on_readable), .on_writable = std::move(watch.on_writable)});
+    std::vector<Function<void()>> dropped;
+    const std::lock_guard lock(inbox_->mutex);
+    const std::lock_guard posting(inbox_->posting);
+    inbox_->is_closed = true;
+    dropped.swap(inbox_->tasks);
   }
 
   asio::posix::basic_stream_descriptor<asio::io_context::executor_type> epoll_;
+  const std::shared_ptr<Inbox> inbox_ = std::make_shared<Inbox>();
   std::list<Watch> watches_;
   std::array<epoll_event, kEventsInTurn> events_{};
   std::vector<Function<void()>> tasks_;

@@ -193,7 +193,7 @@ void Connection::post(dht::Function<void()> task) {
   }
   if (!is_first) return;
   if (runs_here()) return note_tasks();
-  asio::post(worker_.loop(), [self = shared()] { self->note_tasks(); });
+  worker_.poller().at_end_of_turn([self = shared()] { self->note_tasks(); });
 }
 
 void Connection::note_tasks() {
