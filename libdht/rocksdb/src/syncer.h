@@ -5,6 +5,7 @@
 // the next changes.
 //
 // Thread rule: may be used from any thread. `done` is called on one of the syncer's threads, but never on both at once.
+// It must not block, because the messages of the earlier handlers wait for it.
 #pragma once
 
 #include <array>

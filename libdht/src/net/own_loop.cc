@@ -109,6 +109,7 @@ class EpollPoller final : public asio::execution_context::service, public Poller
     {
       const std::lock_guard lock(inbox_->mutex);
       inbox_->is_posted = false;
+      DHT_ASSERT(tasks_.empty());
       tasks_.swap(inbox_->tasks);
     }
     run_turn();

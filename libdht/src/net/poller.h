@@ -32,6 +32,7 @@ class Poller {
   static Poller* of(asio::execution_context& loop);
 
   /// Runs `task` after the other handlers of the present turn. Posts it if no turn runs, or the turn is ending.
+  /// The tasks of another thread keep their order, but not with those of `asio::post`: see base::WakeBatch.
   virtual void at_end_of_turn(Function<void()> task) = 0;
   /// The same, but after the tasks of `at_end_of_turn` so far, so that a long task delays no reply to a peer.
   virtual void last_in_turn(Function<void()> task) = 0;

@@ -16,6 +16,7 @@
 #include <doctest/doctest.h>
 #include <unistd.h>
 
+#include "base/wake_batch.h"
 #include "net/connection_strand.h"
 #include "net/watched_socket.h"
 
@@ -27,6 +28,31 @@ struct TurningLoop {
   asio::executor_work_guard<asio::io_context::executor_type> work = asio::make_work_guard(loop);
   ConnectionStrand strand{loop.get_executor()};
 };
+
+#ifdef __linux__
+TEST_CASE_FIXTURE(TurningLoop, "a batch wakes the loop once at its end, and holds up no other thread") {
+  std::string order;
+  {
+    const base::WakeBatch batch;
+    strand.at_end_of_turn([&] { order += 'a'; });
+    std::thread([&] { strand.at_end_of_turn([&] { order += 'b'; }); }).join();
+    loop.poll();
+    strand.at_end_of_turn([&] { order += 'c'; });
+    strand.at_end_of_turn([&] { order += 'd'; });
+    loop.poll();
+    CHECK(order == "ab");
+  }
+  CHECK(loop.poll() == 1);
+  CHECK(order == "abcd");
+}
+
+TEST_CASE("a loop that ends during a batch destroys its tasks") {
+  const auto held = std::make_shared<int>();
+  const base::WakeBatch batch;
+  std::make_unique<TurningLoop>()->strand.at_end_of_turn([held] { FAIL("the loop has ended"); });
+  CHECK(held.use_count() == 1);
+}
+#endif
 
 TEST_CASE("a program's io_context gets no shortcuts, whatever its concurrency hint") {
   asio::io_context loop(1);
