@@ -28,7 +28,9 @@ class Contender(Server):
         self.load_options = [f"protocol={protocol}", "ports=" + ",".join(map(str, ports)), f"token={self.site.token}"]
 
     def run_dhtd(self, *options: str) -> None:
-        self.wait_until_safe([node.start() for node in self.site.add_nodes("--threads=1", *options)])
+        # The connections are idle during the turns of the other servers.
+        nodes = self.site.add_nodes("--threads=1", "--idle-timeout=1h", *options)
+        self.wait_until_safe([node.start() for node in nodes])
         self.take_load("http", self.site.ports)
 
     def run_valkey(self) -> None:
