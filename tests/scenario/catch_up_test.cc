@@ -153,6 +153,18 @@ TEST_CASE("the repair does not wait for a member that returns and leaves at once
   CHECK(cluster.timeline().now() - returned < 10s);
 }
 
+TEST_CASE("the private copy of a node that leaves keeps the rate, too") {
+  ClusterOptions options = durable(2);
+  options.node.move_bytes_per_s = 100'000;
+  Cluster cluster(std::move(options));
+  put_all(cluster, 0, 2000, std::string(1000, 'v'));
+  const Instant begun = cluster.timeline().now();
+  REQUIRE_FALSE(cluster.leave_and_wait(1));  // the other member has all copies already
+  const std::uint64_t kept = cluster.node(1).status().statistics.bytes;
+  CHECK(kept > 900'000);
+  CHECK(cluster.timeline().now() - begun > 8s);
+}
+
 TEST_CASE("a join keeps the rate that the nodes were given") {
   ClusterOptions options = durable(1);
   options.node.move_bytes_per_s = 100'000;
