@@ -33,9 +33,8 @@ void Syncer::stop() noexcept {
 
 void Syncer::submit(OpenBatch::Number batch, Done done) {
   std::unique_lock lock(mutex_);
-  ++waiting_count_;
-  const bool is_news = !is_claimed_ && waiting_count_ == (busy_threads_ == 0 ? 1 : kRequestsForSecondThread);
   waiting_.add(batch, std::move(done));
+  const bool is_news = !is_claimed_ && waiting_.size() == (busy_threads_ == 0 ? 1 : kRequestsForSecondThread);
   lock.unlock();
   if (is_news) changed_.notify_one();
 }
@@ -67,7 +66,6 @@ void Syncer::serve(storage::SyncQueue& requests) {
     const std::lock_guard lock(mutex_);
     if (stopping_) return;
     requests.take_all_from(waiting_);
-    waiting_count_ = 0;
     is_claimed_ = false;
   }
   batches_.write_all(SyncNumber::append);  // only once for each sync, see `kMostNumbersOfOneSync`

@@ -45,7 +45,6 @@ class Syncer {
   std::mutex mutex_;
   std::condition_variable changed_;
   storage::SyncQueue waiting_;
-  std::size_t waiting_count_ = 0;
   int busy_threads_ = 0;     ///< each of them looks at `waiting_` before it sleeps
   bool is_claimed_ = false;  ///< a thread is about to take `waiting_`
   bool stopping_ = false;

@@ -1,5 +1,5 @@
-// WakeBatch: while one exists, its thread wakes no event loop. A loop that woke for the first of many tasks would send
-// its messages one by one.
+// WakeBatch: while one exists, the tasks that its thread gives to a Poller wake no loop. A loop that woke for the first
+// of many tasks would send its messages one by one.
 //
 // Thread rule: an object stays on its thread, and must not exist while that thread waits for a loop.
 #pragma once

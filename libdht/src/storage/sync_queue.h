@@ -3,6 +3,7 @@
 // Thread rule: one object, one thread.
 #pragma once
 
+#include <cstddef>
 #include <system_error>
 #include <vector>
 
@@ -18,6 +19,7 @@ class SyncQueue {
   using Done = Function<void(std::error_code)>;
 
   bool empty() const noexcept { return requests_.empty(); }
+  std::size_t size() const noexcept { return requests_.size(); }
   void add(BatchNumber batch, Done done);
   void take_all_from(SyncQueue& other);
   /// Completes the requests for the batches up to `synced`. An error completes all requests.
