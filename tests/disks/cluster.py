@@ -1,18 +1,17 @@
 """A cluster with the files of `dhtd make-cluster`, under a checked load."""
 import os
 import random
-import ssl
 import subprocess
 import time
 
-from harness import HOST, free_ports, require
+from harness import require
 from harness.nodes import Servers
+from harness.site import Site
 from harness.workers import Workers
 from load import Load, check_read, encode, random_value, results_of, write_line
 
 # The lease must not end by accident on a busy machine. The scrub finds the damage that no read meets.
-NODE_OPTIONS = ("--config=dhtd.conf", "--threads=1", "--cache=16M", "--partitions=16", "--lease=3000",
-                "--scrub-interval=5")
+NODE_OPTIONS = ("--threads=1", "--cache=16M", "--partitions=16", "--lease=3000", "--scrub-interval=5")
 PAUSE_S = 0.5
 
 
@@ -38,15 +37,7 @@ class Cluster(Servers):
 
     def start(self, *options, count=3):
         """Returns the nodes. Each has entries in a table file and in its log."""
-        ports = free_ports(count)
-        site = self._operator.parent
-        subprocess.run([self.dhtd, "make-cluster", site, *(f"{HOST}:{port}" for port in ports)], check=True,
-                       stdout=subprocess.DEVNULL)
-        access = {"token": (self._operator / "admin.token").read_text().strip(),
-                  "tls": ssl.create_default_context(cafile=self._operator / "authority.pem")}
-        for name, port in zip("abcde", ports, strict=False):
-            self.add_node(name, port, *NODE_OPTIONS, f"--zone={name}", *options, on_disk=True, access=access,
-                          wrapper=("env", "-C", site / f"{HOST}-{port}"))
+        Site(self, count).add_nodes(*NODE_OPTIONS, *options)
         self.start_stopped()
         self.wait_until_whole()
         self.write({f"key-{number}": random_value(200) for number in range(1000)})

@@ -134,7 +134,7 @@ class Servers(contextlib.ExitStack):
         command = [program, "--bind", HOST, "--port", port, "--save", "", "--dir", self.directory, *options]
         return self.wait_until_listening(self.launch(f"redis-{len(self.all)}", command, port))
 
-    def start_etcd(self, count, *options, relays=None):
+    def start_etcd(self, count, relays=None):
         """Returns the ports for clients. The members connect to the keys of `relays`, and listen on its values."""
         ports = free_ports(count)
         relays = relays or {port: port for port in free_ports(count)}
@@ -144,7 +144,7 @@ class Servers(contextlib.ExitStack):
             self.launch(name, ["etcd", "--name", name, "--data-dir", self.directory / name, "--listen-client-urls", url,
                                "--advertise-client-urls", url, "--listen-peer-urls", f"http://{HOST}:{listened}",
                                "--initial-advertise-peer-urls", peer,
-                               "--initial-cluster", ",".join(map("=".join, peers.items())), *options], port)
+                               "--initial-cluster", ",".join(map("=".join, peers.items()))], port)
         self.wait_for("etcd is healthy", lambda: all(
             b"true" in request("GET", "/health", port=port, excused=OSError).body for port in ports))
         return ports

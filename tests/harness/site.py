@@ -6,8 +6,8 @@ from . import HOST, free_ports
 
 
 class Site:
-    def __init__(self, servers):
-        self.servers, self.ports, self.directory = servers, free_ports(3), servers.directory / "site"
+    def __init__(self, servers, count=3):
+        self.servers, self.ports, self.directory = servers, free_ports(count), servers.directory / "site"
         subprocess.run([servers.dhtd, "make-cluster", self.directory, *(f"{HOST}:{port}" for port in self.ports)],
                        check=True, stdout=subprocess.DEVNULL)
         self.token = (self.directory / "operator/admin.token").read_text().strip()
@@ -26,6 +26,6 @@ class Site:
                                      wrapper=(*self.servers.settings.get("wrapper", ()), "env", "-C", folder))
 
     def add_nodes(self, *options):
-        """The nodes a, b and c, each in its own zone."""
+        """The nodes a, b, c and so on, each in its own zone."""
         return [self.add_node(name, port, f"--zone={name}", *options)
-                for name, port in zip("abc", self.ports, strict=True)]
+                for name, port in zip("abcde"[:len(self.ports)], self.ports, strict=True)]
