@@ -16,10 +16,9 @@ Then one node gets millions of entries of 16 bytes, and is read with several siz
 --millions without a number leaves its part out.
 
 The exit code is 1 after a wrong value, a failed request that no kill explains, a node that ends by itself or badly,
-memory over twice the default --cache and the added write buffers,
-a catch-up of over three times the missed bytes, a node that writes over twice
-its data after a join, bytes that grow faster than the data, a read of a small entry that takes over 32 KiB, or a missed
-target of --pace.
+memory over twice the default --cache and the added write buffers, a catch-up of over three times the missed bytes, a
+node that writes over twice its data after a join, bytes that grow faster than the data, a read of a small entry that
+takes over 32 KiB, or a missed target of --pace.
 """
 import contextlib
 import signal

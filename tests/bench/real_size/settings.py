@@ -63,7 +63,8 @@ def parse_settings(description: str, steps: Sequence[str]) -> Settings:
                         help=f"numbers of entries of 16 bytes (default: 3 30; with --brief: {BRIEF_MILLIONS})")
     parser.add_argument("--brief", action="store_true", help="a small cache, a long lease, and no verdict on times")
     parser.add_argument("--production", action="store_true", help="the cluster of make-cluster, with three copies")
-    parser.add_argument("--write-buffer", type=int, default=DEFAULT_WRITE_BUFFER_MIB, metavar="MIB", help="of each node")
+    parser.add_argument("--write-buffer", type=int, default=DEFAULT_WRITE_BUFFER_MIB, metavar="MIB",
+                        help="of each node")
     parser.add_argument("--small-values", action="store_true", help="only values of 1 kB: five times the entries")
     parser.add_argument("--steps", nargs="*", choices=steps, default=steps, help="steps after the fill (default: all)")
     parser.add_argument("--pace", action="store_true", help="also compare a join without load and a join under load")
