@@ -45,14 +45,13 @@ void FoundingCopy::copy_next() {
       continue;
     }
     to_ = table_.open_storage(partition_);
-    const auto post = [&scheduler = strand_](Function<void()> step) { scheduler.post(std::move(step)); };
-    const auto resume = [this, post](Function<void()> step) {
-      post([this, step = std::move(step)]() mutable { pause_before(std::move(step)); });
+    const auto resume = [this, &scheduler = strand_](Function<void()> step) {
+      scheduler.post([this, step = std::move(step)]() mutable { pause_before(std::move(step)); });
     };
     resumed_at_ = strand_.now();
     return replica::copy_as_marked(
         *from, *to_, left_.cluster(), resume,
-        [this, post](std::error_code error) { post([this, error] { finish_copy(error); }); },
+        [this, resume](std::error_code error) { resume([this, error] { finish_copy(error); }); },
         [this](std::uint64_t chunk_bytes) {
           unpaced_bytes_ += chunk_bytes;
           return is_force_removed_ || has_room(chunk_bytes, cluster::CopyPurpose::rescue);
