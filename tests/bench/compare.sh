@@ -3,11 +3,11 @@
 #
 #   sh tests/bench/compare.sh [--brief] [--turns N] [--write PAGE] [--dhtd FILE] [--redis-server FILE] [PART...]
 #
-# Without PART, the parts of that page run, for at most twenty minutes after the build:
+# Without PART, the parts of RESULTS.md run, for at most twenty minutes after the build:
 #   memory cluster durable hashes scripts pubsub client watches listings heavy production
 # These parts only print their figures, and take up to minutes each:
 #   single forwarded copies connections threads idle start disk peers large tail move growth eviction ends tls export
-# --write libdht/doc/performance.md rewrites the page's tables and its chart.
+# --write tests/bench/RESULTS.md rewrites the page's tables and its chart.
 # --dhtd names a dhtd that is built already. Paths are absolute, or begin at the root of the repository.
 # --redis-server names a server in place of valkey-server.
 #

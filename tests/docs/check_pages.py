@@ -99,7 +99,7 @@ def main():
     examples = [plain(file.read_text(encoding="utf-8")) for pattern in ("*.cc", "*.h")
                 for file in (root / "examples").glob(pattern)]
     limits = {root / "README.md": MOST_README_LINES, root / "CHANGELOG.md": sys.maxsize}
-    limits |= dict.fromkeys(manual, MOST_LINES)
+    limits |= dict.fromkeys([*manual, root / "tests/bench/RESULTS.md"], MOST_LINES)
     faults = [(page, fault) for page, most in limits.items() for fault in faults_of(page, examples, most)]
     listed = {file for file, _ in links_of(index)} | {index}
     faults += [(page, "the index does not list it") for page in manual if page not in listed]

@@ -35,8 +35,9 @@ from programs import Programs
 from servers import LOAD_CORE, Failed
 
 # Limits for the page's parts, with the default number of turns.
-ALL_SECONDS, PART_SECONDS = 280, 100
-PRODUCTION_SECONDS = 900  # in addition, because its turns must be long enough for compactions
+PART_SECONDS = 100
+LONG_PART_SECONDS = {"production": 900}  # its turns must be long enough for compactions
+ALL_SECONDS = 280 + sum(LONG_PART_SECONDS.values())
 TURNS = 15
 
 
@@ -128,17 +129,16 @@ def run_parts(bench, names, path):
         print(f"== {name}: {PARTS[name].__doc__}", flush=True)
         begun = time.monotonic()
         try:
-            if name == "production":
-                run_page_part(bench, PARTS[name], path, PRODUCTION_SECONDS * bench.patience)
-            elif name in PAGE_PARTS:
-                run_page_part(bench, PARTS[name], path, min(left, PART_SECONDS * bench.patience))
+            if name in PAGE_PARTS:
+                limit = LONG_PART_SECONDS.get(name, PART_SECONDS) * bench.patience
+                run_page_part(bench, PARTS[name], path, min(left, limit))
             else:
                 PARTS[name](bench)
         except (Exception, SystemExit):  # the harness fails with SystemExit
             traceback.print_exc()
             failed.append(name)
         seconds = time.monotonic() - begun
-        left -= seconds if name in PAGE_PARTS and name != "production" else 0
+        left -= seconds if name in PAGE_PARTS else 0
         print(f"== {name} took {seconds:.0f} s", flush=True)
     return failed
 

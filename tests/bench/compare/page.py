@@ -1,4 +1,4 @@
-"""The generated parts of performance.md: each table below a line `<!-- table NAME -->`, and the chart."""
+"""The generated parts of RESULTS.md: each table below a line `<!-- table NAME -->`, and the chart."""
 import html
 import math
 import re

@@ -39,13 +39,13 @@ for _, member in ipairs(ARGV) do removed = removed + redis.call('zrem', KEYS[1],
 return removed"""
 
 
-def refill(servers: Sequence[Server], keys: int, name: str, pairs: Sequence[tuple[object, object]]) -> None:
-    words = [word for pair in pairs for word in pair]
+def refill(servers: Sequence[Server], keys: int, name: str, items: Sequence[tuple[object, ...]]) -> None:
+    words = [word for item in items for word in item]
     for server in servers:
         with Connection(server.port) as connection:
             connection.call("FLUSHALL")
             replies = connection.pipeline((name, key_name(number), *words) for number in range(keys))
-            require(set(replies) == {len(pairs)}, f"{name} got {set(replies)}")
+            require(set(replies) == {len(items)}, f"{name} got {set(replies)}")
 
 
 def costs(bench: Any, servers: Sequence[Server], keys: int, request: str, depth: int = 1) -> list[list[float]]:
@@ -54,7 +54,7 @@ def costs(bench: Any, servers: Sequence[Server], keys: int, request: str, depth:
 
 
 def tables_hashes(bench: Any) -> Iterator[Table]:
-    """HSET and HGET of the middle field on one node, with values of 16 bytes."""
+    """Reads and writes of the middle item of a collection on one node, with values of 16 bytes."""
     table = Table("hashes")
     with bench.programs.nodes(1) as node, bench.programs.redis() as redis:
         for fields, depths in ((10, (1, 16)), (1_000, (1,)), (10_000, (1,))):
@@ -65,6 +65,13 @@ def tables_hashes(bench: Any) -> Iterator[Table]:
                 for depth in depths:
                     table.add(labelled(f"`{name}`, {fields:,} fields", depth), bench.programs.redis_name,
                               *costs(bench, (node, redis), keys, request, depth))
+        members = [f"member:{number}" for number in range(10_000)]
+        keys = max(bench.turn_keys // len(members), 1)
+        for read, write, items in (("SISMEMBER", "SADD", [(member,) for member in members]),
+                                   ("ZSCORE", "ZADD", list(enumerate(members)))):
+            refill((node, redis), keys, write, items)
+            table.add(f"`{read}`, {len(members):,} members", bench.programs.redis_name,
+                      *costs(bench, (node, redis), keys, command(read, KEY, members[len(members) // 2])))
         yield table
 
 

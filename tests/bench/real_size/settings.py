@@ -41,7 +41,9 @@ class Settings:
 
     @property
     def node_options(self) -> Sequence[str]:
-        return (f"--write-buffer={self.write_buffer_mib}M", *(BRIEF_OPTIONS if self.is_brief else ()))
+        is_default = self.write_buffer_mib == DEFAULT_WRITE_BUFFER_MIB  # older releases lack the option
+        buffer = () if is_default else (f"--write-buffer={self.write_buffer_mib}M",)
+        return (*buffer, *(BRIEF_OPTIONS if self.is_brief else ()))
 
     @property
     def return_patience(self) -> int:
