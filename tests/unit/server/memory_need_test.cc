@@ -57,8 +57,8 @@ TEST_CASE("larger write buffers count for the memory, and have limits") {
   const auto with = [](std::uint64_t mib) { return completed({.data_dir = "data", .write_buffer_bytes = mib * kMiB}); };
   CHECK(warning_for_memory_limit(with(128), {.memory_bytes = 1728 * kMiB}).empty());
   CHECK_FALSE(warning_for_memory_limit(with(128), {.memory_bytes = 1727 * kMiB}).empty());
-  CHECK_THROWS_WITH(with(31), "--write-buffer must be from 32M to 256M");
-  CHECK_THROWS_WITH(with(257), "--write-buffer must be from 32M to 256M");
+  CHECK_THROWS_WITH(with(31), "--write-buffer must be from 32M to 256M, not 32505856 bytes");
+  CHECK_THROWS_WITH(with(257), "--write-buffer must be from 32M to 256M, not 269484032 bytes");
 }
 
 TEST_CASE("the advised size does not depend on the size that was given") {

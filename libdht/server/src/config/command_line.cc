@@ -330,8 +330,9 @@ void CommandLineParser::add_storage() {
   begin_group("Storage on disk");
   add("--data-dir", options_.data_dir, "DIR",
       "Store entries in this directory, so that they survive a restart. It is\n"
-      "created if it is missing. An eighth of the disk, at most 128M, is\n"
-      "reserved in case the disk fills up (default: in memory only)")
+      "created if it is missing. An eighth of the disk, at most four write\n"
+      "buffers, is reserved in case the disk fills up (default: in memory\n"
+      "only)")
       ->check([](const std::string& text) { return text.empty() ? "the name of the directory is empty" : ""; });
   add_choice("--sync", options_.sync_answers, "WHEN", {{"always", true}, {"none", false}},
              "always: acknowledge a write after fsync. none: do not wait; the last\n"
@@ -346,7 +347,7 @@ void CommandLineParser::add_storage() {
       ->check(in_range(1U, dht::kMostThreads));
   add("--write-buffer", options_.write_buffer_bytes, "BYTES",
       "With --data-dir: the size of each of three write buffers, from 32M to\n"
-      "256M. Larger ones save disk writes from some GB on (default: 32M)");
+      "256M. Larger ones save disk writes from some GB on (default, or 0: 32M)");
   add("--max-disk", options_.max_disk_bytes, "BYTES",
       "With --data-dir: the most that the directory may take, for a quota that\n"
       "df does not show; at least 64M (default: 0, the whole disk)");

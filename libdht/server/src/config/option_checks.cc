@@ -140,7 +140,8 @@ void check_ranges(const dht::ServerOptions& options) {
   if (options.max_disk_bytes != 0 && options.max_disk_bytes < dht::kLeastMaxDiskBytes)
     throw std::invalid_argument("--max-disk must be at least 64M");
   if (!dht::base::is_write_buffer_size(options.write_buffer_bytes))
-    throw std::invalid_argument("--write-buffer must be from 32M to 256M");
+    throw std::invalid_argument(
+        fmt::format("--write-buffer must be from 32M to 256M, not {} bytes", options.write_buffer_bytes));
   if (const std::string_view bad = http::find_bad_host(options.allowed_hosts);
       !options.allowed_hosts.empty() && !bad.empty())
     throw std::invalid_argument(fmt::format("'{}' in --allowed-hosts is not a host name", bad));
