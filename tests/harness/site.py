@@ -1,4 +1,5 @@
 """The cluster of `dhtd make-cluster`, on free ports of 127.0.0.1."""
+import os
 import ssl
 import subprocess
 
@@ -7,6 +8,7 @@ from . import HOST, free_ports
 
 class Site:
     def __init__(self, servers, count=3):
+        servers.dhtd = os.path.abspath(servers.dhtd)  # each node runs in its own folder
         self.servers, self.ports, self.directory = servers, free_ports(count), servers.directory / "site"
         subprocess.run([servers.dhtd, "make-cluster", self.directory, *(f"{HOST}:{port}" for port in self.ports)],
                        check=True, stdout=subprocess.DEVNULL)
