@@ -112,8 +112,10 @@ void Database::open_rocks_as(Opening opening, DirectoryState state, const Rocksd
   made.listeners.push_back(compaction_writes_);
   made.sst_partitioner_factory = file_boundaries_;
   if (reserve_.bytes() != 0) fit_to_reserve(made, reserve_.bytes());
-  if (options.max_disk_bytes != 0)
-    made.allow_fallocate = false;  // a quota of btrfs counts such space even after its release
+  if (options.max_disk_bytes != 0) {
+    made.allow_fallocate = false;          // a quota of btrfs counts such space even after its release
+    made.disable_auto_compactions = true;  // until the reclaimer has checked that they fit
+  }
   made.create_if_missing = state == DirectoryState::founded;
   if (opening == Opening::lenient) make_lenient(made);
   rocks_ = open_rocks(directory_, made);

@@ -17,7 +17,10 @@ bool is_close(std::uint64_t a, std::uint64_t b) noexcept { return std::max(a, b)
 }  // namespace
 
 MutableOptions::MutableOptions(rocksdb::DB& database)
-    : database_(database), largest_(sizes_in(database.GetOptions())), sizes_(largest_) {}
+    : database_(database),
+      largest_(sizes_in(database.GetOptions())),
+      sizes_(largest_),
+      is_suspended_(database.GetOptions().disable_auto_compactions) {}
 
 // The results of SetOptions are ignored: the options hold even if RocksDB cannot write the file OPTIONS, which
 // nothing reads.
