@@ -165,6 +165,20 @@ TEST_CASE("the private copy of a node that leaves keeps the rate, too") {
   CHECK(cluster.timeline().now() - begun > 8s);
 }
 
+TEST_CASE("a stop does not wait for the pauses of a private copy") {
+  ClusterOptions options = durable(2);
+  options.node.move_bytes_per_s = 100'000;
+  Cluster cluster(std::move(options));
+  put_all(cluster, 0, 2000, std::string(1000, 'v'));
+  const PendingStatus leave = cluster.leave(1);
+  cluster.run_for(3s);
+  REQUIRE_FALSE(leave.is_done());
+  CHECK(cluster.node(1).status().outage.starts_with("This node is no longer a member"));
+  cluster.node(1).step_aside([](const Status&) {});
+  REQUIRE(cluster.run_until([&] { return leave.is_done(); }, 2s));
+  CHECK(cluster.node(1).status().statistics.bytes > 900'000);
+}
+
 TEST_CASE("a join keeps the rate that the nodes were given") {
   ClusterOptions options = durable(1);
   options.node.move_bytes_per_s = 100'000;

@@ -237,7 +237,10 @@ void Node::Impl::leave_for_good(StatusHandler handler) {
 
 void Node::Impl::step_aside(StatusHandler handler) {
   broker_->expect_stop(true);
-  strand_.post([this] { current()->retained().expect_stop(true); });
+  strand_.post([this] {
+    current()->retained().expect_stop(true);
+    if (founding_copy_) founding_copy_->hurry();
+  });
   membership_->step_aside([this, handler = std::move(handler)](Status status) mutable {
     if (status && status.code != Errc::stopped) {
       broker_->expect_stop(false);
@@ -364,6 +367,7 @@ void Node::Impl::found_kept(StatusHandler done) {
     return pace != 0 && fixed != 0 ? std::min(pace, fixed) : std::max(pace, fixed);
   };
   founding_copy_ = std::make_unique<node::FoundingCopy>(*current(), *founding_, strand_, options_.log, bytes_per_s);
+  if (current()->retained().is_about_to_stop()) founding_copy_->hurry();
   founding_copy_->start([this, done = std::move(done)]() mutable {
     founding_copy_.reset();
     SessionPtr left;

@@ -138,6 +138,8 @@ NodeStatus Node::Impl::status() const {
   status.symptoms = view.symptoms;
   status.outage = view.outage;
   if (status.outage.empty() && is_informed && lacks_members(map)) status.outage = describe_lack_of_members(map);
+  if (status.outage.empty() && map.find(id_) == nullptr)
+    status.outage = "This node is no longer a member, and is completing its leave. Ask a member for the status.";
   if (!takes_clients()) status.outage = kHasLeft;
   status.possible_loss = view.possible_loss;
   return status;

@@ -70,7 +70,7 @@ void FoundingCopy::copy_next() {
 void FoundingCopy::pause_before(Function<void()> step) {
   constexpr Duration kLongestCountedChunk = std::chrono::milliseconds(50);
   const std::uint64_t bytes = std::exchange(unpaced_bytes_, 0);
-  if (!table_.is_durable() || bytes == 0) return step();
+  if (!is_paced_ || bytes == 0) return step();
   Duration pause = 2 * std::min(strand_.now() - resumed_at_, kLongestCountedChunk);
   if (const std::uint64_t rate = bytes_per_s_(); rate != 0) pause = std::max(pause, base::time_at_rate(bytes, rate));
   timer_ = strand_.call_later(pause, [this, step = std::move(step)]() mutable {

@@ -25,6 +25,8 @@ class FoundingCopy {
 
   /// `done` may destroy this object.
   void start(Function<void()> done);
+  /// Ends the pauses, because a stop of the process waits for this copy.
+  void hurry() noexcept { is_paced_ = false; }
 
  private:
   void copy_next();
@@ -40,6 +42,7 @@ class FoundingCopy {
   Scheduler& strand_;
   const LogSink& log_;
   Function<std::uint64_t()> bytes_per_s_;
+  bool is_paced_ = table_.is_durable();
   std::uint64_t unpaced_bytes_ = 0;
   Instant resumed_at_{};
   /// Such a node may have the only copy of an entry, so it drops no original early and leaves nothing out.

@@ -23,6 +23,7 @@ class RetainedCopies {
   /// Call this with true if this process will soon end and start again. From then on, copies that the map takes from
   /// this node stay on its disk. Call it with false if the process continues.
   void expect_stop(bool expected);
+  bool is_about_to_stop() const noexcept { return is_about_to_stop_; }
   /// For a replica that has lost its role. Returns true if it stays as an old copy. If no primary is alive, the copy
   /// may be the last one. An old copy stays until `drop_old_copies`, however long it waits for its turn.
   bool retain(Replica& replica, const ClusterMap& map, ReplicaActions& effects);
