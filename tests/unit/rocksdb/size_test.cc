@@ -6,7 +6,9 @@
 #include <thread>
 #include <vector>
 
+#include "database.h"
 #include "many_files.h"
+#include "mutable_options.h"
 
 namespace dht::testing {
 namespace {
@@ -150,6 +152,15 @@ TEST_CASE("the compaction that frees space gives up its rate before writes have 
   const auto partition = trial.partition(1);
   for (std::uint64_t i = 0; i < 48 * trial.tuning.write_buffer_bytes / kValueBytes; ++i)
     REQUIRE_FALSE(put(*partition, "more " + std::to_string(i), noise(i, kValueBytes)));
+}
+
+TEST_CASE("under a quota, compactions begin only when their sizes fit the room") {
+  Trial trial;
+  trial.options.max_disk_bytes = kLeastMaxDiskBytes;
+  rocks::Database database(trial.options, rocks::Tuning{});
+  CHECK(database.rocks().GetOptions().disable_auto_compactions);
+  rocks::MutableOptions(database.rocks()).suspend_compactions(false);
+  CHECK_FALSE(database.rocks().GetOptions().disable_auto_compactions);
 }
 
 TEST_CASE("a search for expired entries does not read the markers that a hot lock has left") {
