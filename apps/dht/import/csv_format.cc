@@ -23,6 +23,8 @@ class CsvSplitter {
   /// From now on, blanks around a field are no part of it, unless they are in quotes.
   void trim_fields() noexcept { trims_ = true; }
   std::uint64_t line() const noexcept { return row_line_; }
+  /// The first line with a field in quotes, or zero.
+  std::uint64_t quoted_line() const noexcept { return quoted_line_; }
 
   template <typename Take>
   void feed(std::string_view text, Take take) {
@@ -58,6 +60,7 @@ class CsvSplitter {
     const bool is_blank = c == ' ' || c == '\t';
     if (c == '"' && (state_ == State::after_quote || (state_ == State::plain && field_.empty()))) {
       if (std::exchange(state_, State::quoted) == State::after_quote) field_.push_back(c);
+      if (quoted_line_ == 0) quoted_line_ = line_;
     } else if (state_ != State::plain) {
       if (!is_blank) refuse_file("line {} has text after a closing quote. Write a quote in a field twice", row_line_);
       state_ = State::after_field;
@@ -88,6 +91,7 @@ class CsvSplitter {
   std::size_t row_bytes_ = 0;
   std::uint64_t line_ = 1;
   std::uint64_t row_line_ = 1;
+  std::uint64_t quoted_line_ = 0;
 };
 
 std::string plain_title(std::string_view field) {
@@ -123,6 +127,11 @@ class CsvFormat final : public EntryFormat {
   void finish() override {
     rows_.finish(std::bind_front(&CsvFormat::take, this));
     if (titles_.empty()) refuse_file("its title row is inside quotes");
+    if (separator_ != '\t' || rows_.quoted_line() == 0) return;
+    sink_.report.notices.insert(fmt::format(
+        "Warning: quotes around a field are removed, first in line {}, and lines between them are one field. If "
+        "the quotes belong to the values, convert the file to CSV, and import it with --if always.",
+        rows_.quoted_line()));
   }
 
  private:

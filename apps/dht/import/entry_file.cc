@@ -94,7 +94,8 @@ void EntryFile::take_text(std::string_view text, bool is_last) {
   if (!is_json && reading_ != JsonReading::by_look) refuse_file("it is no JSON. Leave --format out");
   if (!format_) {
     refuse_file(
-        "it is not an export, and neither JSON nor CSV with a title row. If it is CSV, add the first line key,value");
+        "it is not an export, and neither JSON nor CSV with a title row. If it is CSV with other titles, rename two of "
+        "them to key and value. If it has no titles, put the line key,value at its top");
   }
   format_->feed(std::exchange(beginning_, {}));
 }

@@ -50,6 +50,11 @@ bool is_encoded(const http::Request& request) noexcept {
          std::ranges::any_of(std::array{"\x1f\x8b", "\xff\xfe", "\xfe\xff"}, begins_with);
 }
 
+bool is_json_array(std::string_view body) noexcept {
+  const std::size_t first = body.find_first_not_of(" \t\r\n\xef\xbb\xbf");  // blanks, and a byte order mark
+  return first != std::string_view::npos && body[first] == '[';
+}
+
 void run_atomic_batch(dht::Table& table, const ClusterAdmin& admin, const http::Limits& limits,
                       access::Database database, std::string_view body, http::Responder responder) {
   auto batch = std::make_unique<AtomicBatch>(AtomicBatch{.lines = {}, .responder = std::move(responder)});
@@ -103,6 +108,11 @@ void run_batch(dht::Table& table, const ClusterAdmin& admin, const http::Limits&
         {415, "unsupported_encoding",
          "No line of the batch was carried out: the body is compressed, or UTF-16. Send plain UTF-8."},
         "Accept-Encoding: identity\r\n");
+  }
+  if (is_json_array(request.body)) {
+    return responder.fail({400, "bad_request",
+                           "No line of the batch was carried out: the body is a JSON array. Send one object in each "
+                           "line, as jq -c '.[]' prints them."});
   }
   const access::Database database = request.database.value_or(access::Database());
   if (is_atomic) return run_atomic_batch(table, admin, limits, database, request.body, std::move(responder));

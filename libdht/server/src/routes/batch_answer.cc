@@ -17,7 +17,12 @@ void append_batch_answer(std::string& out, dht::TransactionStep::Action action, 
     out.append("{\"status\":204}\n");
     return;
   }
-  if (result.version == 0) return append_batch_answer(out, no_such_key());
+  if (result.version == 0) {
+    // With this version as its condition, a later put succeeds only if the key is still absent.
+    append_batch_answer(out, no_such_key());
+    out.insert(out.rfind('}'), R"(,"version":"0")");
+    return;
+  }
   const bool is_new = action == dht::TransactionStep::Action::put && !result.existed;
   out.append(is_new ? "{\"status\":201," : "{\"status\":200,");
   append_version_fields(out, result.version, result.value ? result.ttl : std::nullopt);

@@ -24,6 +24,7 @@ using http::Responder;
 
 constexpr std::string_view kStrictPrefix = "/kv/";
 constexpr std::chrono::milliseconds kLongestWait = std::chrono::hours(1);
+constexpr std::chrono::milliseconds kTtlReadDeadline{500};
 constexpr const char* kMalformedCondition =
     "If-Match and If-None-Match take * without quotes, or entity tags in quotes, as an ETag field gave them.";
 
@@ -52,8 +53,8 @@ std::optional<http::HttpFailure> read_parameters(const http::Request& request, b
   }
   if (request.method == Method::post) parameters.add = reader.integer("add", Integer::min(), Integer::max());
   if (!is_strict) return reader.failure();
-  // A request with one of these does not come here, but the message for a misspelt one should name them.
-  for (const std::string_view name : {"field", "member"})
+  // A request with one of these comes here only as fields=false, but the message for a misspelt one names them.
+  for (const std::string_view name : {"field", "member", "fields", "members"})
     reader.text(name);
   reader.refuse_others();
   return reader.failure();
@@ -166,8 +167,16 @@ void EntryHandler::wait(std::string_view key, std::chrono::milliseconds time, co
   };
   *operation = table.wait_for_change(
       key, *known, time,
-      [answer, responder = std::move(responder)](
-          std::error_code error, const std::optional<dht::Entry>& entry) mutable { answer(responder, error, entry); });
+      [&table, answer, existed = *known != 0, kept = std::string(key), responder = std::move(responder)](
+          std::error_code error, const std::optional<dht::Entry>& entry) mutable {
+        if (error != dht::Errc::unchanged || !existed) return answer(responder, error, entry);
+        // Only a read gives the TTL for the 304.
+        table.get(kept, {kTtlReadDeadline},
+                  [answer, to = std::move(responder)](std::error_code failure,
+                                                      const std::optional<dht::Entry>& read) mutable {
+                    answer(to, failure ? dht::Errc::unchanged : failure, read);
+                  });
+      });
 }
 
 void EntryHandler::read_then_write(dht::Table& table, const dht::TransactionStep& step, EntityConditions conditions,
@@ -177,9 +186,9 @@ void EntryHandler::read_then_write(dht::Table& table, const dht::TransactionStep
                  [this, &table, context, kept = dht::TransactionStep(step), key = std::string(step.key),
                   value = std::string(step.value), conditions = std::move(conditions),
                   responder = std::move(responder)](std::error_code error, const dht::TransactionResult& read) mutable {
-                   const auto precondition = error ? std::nullopt : conditions.precondition_at(read.steps[0].version);
-                   if (!precondition)
-                     return send_error(responder, error ? error : dht::Errc::precondition_failed, context);
+                   if (error) return send_error(responder, error, context);
+                   const auto precondition = conditions.precondition_at(read.steps[0].version);
+                   if (!precondition) return responder.fail(conditions.failure());
                    kept.key = key;
                    kept.value = value;
                    kept.condition = *precondition;
@@ -225,9 +234,9 @@ void EntryHandler::send_entry_if(const EntityConditions& conditions, Responder& 
                                  const std::optional<dht::Entry>& entry, AnswerContext context) const {
   const dht::Version version = entry ? entry->version : 0;
   if (!error && (entry || !context.is_strict) && !conditions.does_match(version))
-    error = dht::Errc::precondition_failed;
-  if (!error && conditions.is_known(version))
-    return responder.send({304, ContentType::none, version, http::kNoCache, {}});
+    return responder.fail(conditions.failure());
+  if (!error && entry && conditions.is_known(version))
+    return responder.send({304, ContentType::none, version, ttl_header(entry->ttl).append(http::kNoCache), {}});
   send_entry(responder, error, entry, context);
 }
 

@@ -2,6 +2,7 @@
 
 #include "base/integer_text.h"
 #include "http/text.h"
+#include "routes/table_errors.h"
 
 namespace dhtd {
 namespace {
@@ -72,6 +73,13 @@ std::optional<dht::Precondition> EntityConditions::precondition_at(dht::Version 
 }
 
 bool EntityConditions::is_well_formed() const noexcept { return is_tag_list(if_match) && is_tag_list(if_none_match); }
+
+http::HttpFailure EntityConditions::failure() const {
+  http::HttpFailure failure = precondition_failed();
+  if (if_match.find("W/") != std::string::npos)
+    failure.message += " A weak tag never matches. A compressing proxy adds W/ to an ETag, so send the tag without it.";
+  return failure;
+}
 
 bool has_empty_condition(const http::Request& request) noexcept {
   return request.field(Field::if_match) == "" || request.field(Field::if_none_match) == "";

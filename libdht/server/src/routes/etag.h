@@ -10,6 +10,7 @@
 #include <dht/entry.h>
 
 #include "http/request.h"
+#include "http/responder.h"
 
 namespace dhtd {
 
@@ -39,6 +40,8 @@ struct EntityConditions {
   std::optional<dht::Precondition> precondition_at(dht::Version version) const;
   /// True if both fields are `*`, a list of tags in quotes, or absent.
   bool is_well_formed() const noexcept;
+  /// The response if the conditions do not hold.
+  http::HttpFailure failure() const;
 
   std::string if_match;
   std::string if_none_match;

@@ -27,15 +27,14 @@ struct ElementRequest {
 
 ElementRequest read_element_request(http::Method method, ParameterReader& reader) {
   ElementRequest wanted{.name = reader.text("field")};
-  if (!wanted.name) {
-    wanted.name = reader.text("member");
-    const bool lists_fields = !wanted.name && http::is_read(method) && reader.flag("fields");
-    if (!lists_fields) wanted.type = dht::ValueType::set;
-    if (!wanted.name && !lists_fields && !(http::is_read(method) && reader.flag("members")))
-      reader.refuse("name one element, as in ?field=NAME or ?member=NAME. Only a GET takes ?fields or ?members.");
-  }
+  const bool lists_fields = http::is_read(method) && reader.flag("fields");
+  const bool lists_members = http::is_read(method) && reader.flag("members");
+  if (!wanted.name && !lists_fields) wanted = {.type = dht::ValueType::set, .name = reader.text("member")};
+  if (int{wanted.name.has_value()} + int{lists_fields} + int{lists_members} != 1)
+    reader.refuse("name one element, as in ?field=NAME or ?member=NAME. Only a GET takes ?fields or ?members.");
   if (method == http::Method::put || method == http::Method::post) {
     if (const auto ttl = reader.seconds("ttl", dht::Ttl::kLongest)) wanted.ttl = *ttl;
+    if (reader.flag("keep-ttl")) reader.refuse("a field or member keeps the entry's expiry without 'keep-ttl'.");
   }
   if (method == http::Method::post && wanted.type == dht::ValueType::hash)
     wanted.add = reader.integer("add", INT64_MIN, INT64_MAX);
@@ -64,9 +63,9 @@ std::error_code send_elements(const ElementRequest& wanted, const EntityConditio
   if (wanted.name && !value) {
     responder.fail({404, "no_such_element", "The entry has no field or member with this name."});
   } else if (!conditions.does_match(entry.version)) {
-    return dht::Errc::precondition_failed;
+    responder.fail(conditions.failure());
   } else if (conditions.is_known(entry.version)) {
-    responder.send({304, http::ContentType::none, entry.version, http::kNoCache, {}});
+    responder.send({304, http::ContentType::none, entry.version, ttl_header(entry.ttl).append(http::kNoCache), {}});
   } else if (value) {
     responder.send({200, http::ContentType::bytes, entry.version, ttl_header(entry.ttl), *value});
   } else {
@@ -97,8 +96,9 @@ void send_edited(const dht::StepResult& edited, http::Method method, bool is_sum
 
 bool asks_for_elements(std::string_view query) noexcept {
   while (!query.empty()) {
-    const std::string_view name = http::take_query_item(query).name;
-    if (name == "field" || name == "fields" || name == "member" || name == "members") return true;
+    const auto [name, value] = http::take_query_item(query);
+    if (name == "field" || name == "member" || ((name == "fields" || name == "members") && value != "false"))
+      return true;
   }
   return false;
 }

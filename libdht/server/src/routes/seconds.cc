@@ -25,7 +25,7 @@ std::optional<milliseconds> to_milliseconds(double seconds, milliseconds longest
 std::optional<milliseconds> parse_seconds(std::string_view text, milliseconds longest) noexcept {
   double seconds = 0;
   const char* const end = text.data() + text.size();
-  const auto parsed = std::from_chars(text.data(), end, seconds, std::chars_format::fixed);
+  const auto parsed = std::from_chars(text.data(), end, seconds);
   if (parsed.ec == std::errc() && parsed.ptr == end) return to_milliseconds(seconds, longest);
   const auto time = dht::parse_duration(text, /*bare_unit=*/std::chrono::microseconds(0));
   if (!time || time->count() <= 0) return std::nullopt;

@@ -39,9 +39,7 @@ http::HttpFailure describe_table_error(std::error_code error, const ClusterAdmin
             "It is not known whether the write was carried out: no answer came from the primary. It may still be "
             "applied, so retry only with a condition on the version."};
   }
-  if (error == dht::Errc::precondition_failed) {
-    return {412, "precondition_failed", "The entry does not meet the condition of the request; nothing was changed."};
-  }
+  if (error == dht::Errc::precondition_failed) return precondition_failed();
   if (error == dht::Errc::out_of_memory) {
     return {
         507, "out_of_memory",
@@ -99,6 +97,10 @@ http::HttpFailure describe_watch_error(const dht::Status& status, const ClusterA
 
 http::HttpFailure token_revoked() {
   return {401, "unauthorized", "The answer ends here, because the token was revoked or has other rights now."};
+}
+
+http::HttpFailure precondition_failed() {
+  return {412, "precondition_failed", "The entry does not meet the condition of the request; nothing was changed."};
 }
 
 http::HttpFailure no_such_key() { return {404, "no_such_key", "There is no entry with this key."}; }

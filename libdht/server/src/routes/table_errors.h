@@ -21,6 +21,7 @@ http::HttpFailure describe_table_error(std::error_code error, const ClusterAdmin
 http::HttpFailure describe_table_error(std::error_code error, const ClusterAdmin& admin, KeyGroup group);
 
 http::HttpFailure no_such_key();
+http::HttpFailure precondition_failed();
 /// Ends a long answer.
 http::HttpFailure token_revoked();
 /// For an error of `Table::read_changes`, with the page's refusal as the message.
