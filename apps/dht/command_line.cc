@@ -21,6 +21,7 @@
 #include "command_error.h"
 #include "file.h"
 #include "man_flag.h"
+#include "server_list.h"
 #include "token.h"
 #include "usage_error.h"
 
@@ -195,7 +196,8 @@ void ToolParser::add_common_options() {
   default_from("DHT_SERVER", server.address);
   default_from("DHT_TLS_AUTHORITY", server.tls_authority_file);
   option("-s,--server", server.address, "HOST:PORT",
-         "The node to ask, or several nodes of one cluster, with commas between\nthem; https://HOST:PORT for TLS "
+         "The node to ask, or several nodes of one cluster, with commas between\nthem; or a URL, such as "
+         "https://HOST/PATH\n"
          "(default: $DHT_SERVER, or localhost:9876)");
   option("--token-file", server.token_file, "FILE", "Read the token from this file (default: the token in $DHT_TOKEN)");
   option("--tls-authority", server.tls_authority_file, "FILE",
@@ -322,6 +324,10 @@ void ToolParser::add_cluster_commands() {
   command("forget", run_forget, "Force-remove members that will never return",
           "Entries that have no other copy are lost. The command returns when the missing copies are restored.");
   option("NAME", call_.names, "", "The members")->required()->check(check_not_empty);
+
+  command("recover", run_recover, "Go on without a lost majority, from the node at --server",
+          "If the missing voters still run, there are two clusters afterwards. Read recovery.md in the manual first.");
+  flag("--force", call_.force, "Do it. Without this flag the command only says what would happen");
 
   command("raise-protocol", run_raise_protocol, "Prepare the cluster for watches and consistent exports",
           "From then on no member can go back to release 0.2.0. The first watch with a token that may write does the "
@@ -475,22 +481,10 @@ void ToolParser::add_file_commands() {
 
 void ToolParser::finish_server_options() {
   ServerOptions& server = call_.server;
-  for (const std::string& address : split_at(',', server.address)) {
-    if (const std::string fault = check_address(address); !fault.empty())
-      throw CommandError(ExitCode::bad_usage, fault + ". Check --server and DHT_SERVER.");
-    const std::string typed = in_lower_case(without_leading_blanks(address));
-    const bool uses_tls =
-        typed.starts_with("https://") || (!typed.starts_with("http://") && !server.tls_authority_file.empty());
-    if (std::exchange(server.uses_tls, uses_tls) != uses_tls && !server.nodes.empty())
-      throw CommandError(ExitCode::bad_usage, "Only some nodes of --server would use TLS. Give all the same scheme.");
-    std::string node = to_string(*dht::parse_address(address));
-    if (std::ranges::count(server.nodes, node) == 0) server.nodes.push_back(std::move(node));
-  }
-  server.address = server.nodes.front();
-  if (server.nodes.size() == 1) server.nodes.clear();
-  const bool concerns_one_node = call_.is_salvage || chosen_ == run_join || (chosen_ == run_leave && !call_.name) ||
-                                 (chosen_ == run_plan_leave && call_.names.empty()) ||
-                                 (chosen_ == run_plan_join && !call_.peer.empty());
+  parse_server_list(server);
+  const bool concerns_one_node =
+      call_.is_salvage || chosen_ == run_join || chosen_ == run_recover || (chosen_ == run_leave && !call_.name) ||
+      (chosen_ == run_plan_leave && call_.names.empty()) || (chosen_ == run_plan_join && !call_.peer.empty());
   if (concerns_one_node && !server.nodes.empty()) {
     throw CommandError(ExitCode::bad_usage,
                        "Nothing was changed: this command concerns the node at --server, so name only one.");

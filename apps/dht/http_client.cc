@@ -145,6 +145,10 @@ HttpClient::HttpClient(ServerOptions server) : server_(std::move(server)), curl_
 }
 
 NodeAnswer HttpClient::send(const NodeRequest& request) {
+  // A node would take a path such as /db for the beginning of a key.
+  if (!was_admitted_ && has_node_ && request.target.starts_with("/kv") &&
+      server_.address.find('/') != std::string::npos)
+    probe(server_.address);
   // When a token is replaced, the files of the node and of this command do not change at the same moment.
   constexpr double kTokenPatienceS = 5;
   for (std::optional<Stopwatch> refused;;) {
@@ -286,6 +290,14 @@ NodeAnswer HttpClient::send_once(const NodeRequest& request, bool& has_passed_on
   NodeAnswer& answer = transfer.answer;
   curl_easy_getinfo(curl, CURLINFO_RESPONSE_CODE, &answer.status);
   if (is_proxy_failure(answer)) throw proxy_failure(server_.address, answer.status, request);
+  if (const char* place = nullptr;
+      curl_easy_getinfo(curl, CURLINFO_REDIRECT_URL, &place) == CURLE_OK && place != nullptr) {
+    throw CommandError(ExitCode::refused,
+                       fmt::format("A proxy redirects the request to {}. If that is a login, dht cannot pass it. "
+                                   "Otherwise correct --server.",
+                                   place),
+                       answer.status);
+  }
   if (answer.status / 100 != 2 && answer.status != 304) throw to_command_error(answer.status, answer.body);
   return std::move(answer);
 }
@@ -340,12 +352,15 @@ Json parse_json(std::string_view text) {
 CommandError to_command_error(long status, std::string_view json) {
   const Json failure = parse_json(json);
   std::string message = text_field(failure, "message");
-  if (message.empty()) {
-    return {exit_code_of(status, ""),
-            fmt::format("The answer has the status {}, and does not come from a dhtd. Check --server.", status),
-            status};
-  }
   const std::string error = text_field(failure, "error");
+  if (message.empty() || error.empty()) {
+    const char* const cause = status == 413 ? "A proxy may limit the size of a request. Raise its limit."
+                              : status == 401 || status == 403 || status == 200
+                                  ? "A proxy may ask for a login, which dht cannot pass. Check --server."
+                                  : "Check --server, and any proxy in front of the node.";
+    return {exit_code_of(status, ""),
+            fmt::format("The answer has the status {}, and does not come from a dhtd. {}", status, cause), status};
+  }
   if (status == 401) message += " dht takes the token from DHT_TOKEN or --token-file.";
   if (error == "tls_required") message += " dht also uses TLS with --tls-authority.";
   return {exit_code_of(status, error), message, status, error == "no_such_route"};

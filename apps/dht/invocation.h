@@ -15,7 +15,7 @@
 namespace dht_tool {
 
 struct ServerOptions {
-  std::string address = "localhost:" + std::to_string(dht::kDefaultPort);  ///< HOST:PORT, without a scheme
+  std::string address = "localhost:" + std::to_string(dht::kDefaultPort);  ///< HOST:PORT[/PATH], without a scheme
   std::vector<std::string> nodes{};  ///< if the user has named several; `address` is then the first
   bool uses_tls = false;
   std::string tls_authority_file;

@@ -33,6 +33,7 @@ void run_stop_next(const Invocation& call);
 void run_join(const Invocation& call);
 void run_leave(const Invocation& call);
 void run_forget(const Invocation& call);
+void run_recover(const Invocation& call);
 void run_raise_protocol(const Invocation& call);
 void run_set_copies(const Invocation& call);
 

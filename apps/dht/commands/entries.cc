@@ -1,4 +1,6 @@
 // The commands for entries: get, put, del, expire, add, ls and watch.
+#include <algorithm>
+#include <array>
 #include <limits>
 #include <string>
 #include <thread>
@@ -27,9 +29,43 @@ namespace {
 
 /// Short, because only the end of a wait shows that the node is still there.
 constexpr int kWatchSeconds = 5;
+constexpr std::string_view kEntryPath = "/kv/";
+
+/// True if a proxy that normalizes paths could turn the key into another one.
+bool is_fragile_in_path(const std::string& key) {
+  const auto has = [path = '/' + key + '/'](const char* part) { return path.find(part) != std::string::npos; };
+  return std::ranges::any_of(std::array{"//", "/./", "/../", "\\", ";", "%", "?", "#"}, has);
+}
+
+/// A node has no such route, but a proxy that decodes and normalizes the path makes it /healthz.
+bool keeps_paths(HttpClient& client) try {
+  client.send({.target = "/any%2F%2E%2E%2Fhealthz"});
+  return false;
+} catch (const CommandError& error) {
+  if (error.is_temporary()) throw;
+  return error.lacks_route();
+}
+
+/// `request` has no key yet. Nodes up to release 0.5.0 take it only in the path.
+NodeAnswer send_for_key(HttpClient& client, const std::string& key, NodeRequest request) {
+  if (is_fragile_in_path(key)) {
+    try {
+      NodeRequest in_query = request;
+      add_parameter(in_query.target, "key", key);
+      return client.send(in_query);
+    } catch (const CommandError& error) {
+      if (std::string_view(error.what()) != "The key is empty.") throw;
+    }
+    if (!keeps_paths(client))
+      throw CommandError(ExitCode::refused,
+                         "Nothing was changed: a proxy would alter this key. Upgrade the node, or ask it directly.");
+  }
+  request.target.insert(kEntryPath.size(), percent_encode(key));
+  return client.send(request);
+}
 
 NodeRequest entry_request(const char* method, const Invocation& call) {
-  NodeRequest request{.method = method, .target = "/kv/" + percent_encode(call.key)};
+  NodeRequest request{.method = method, .target = std::string(kEntryPath)};
   add_database(request.target, call);
   add_parameter(request.target, "ttl", call.ttl);
   if (call.keep_ttl) add_parameter(request.target, "keep-ttl", "true");
@@ -39,8 +75,8 @@ NodeRequest entry_request(const char* method, const Invocation& call) {
 }
 
 /// Sends a request whose answer must describe an entry. Throws if the answer has no version, unless it is a 304.
-NodeAnswer ask_for_entry(HttpClient& client, const NodeRequest& request) {
-  NodeAnswer answer = client.send(request);
+NodeAnswer ask_for_entry(HttpClient& client, const Invocation& call, const NodeRequest& request) {
+  NodeAnswer answer = send_for_key(client, call.key, request);
   const bool has_version =
       !answer.version.empty() && answer.version.find_first_not_of("0123456789") == std::string::npos;
   if (!has_version && answer.status != 304) throw to_command_error(answer.status, "");
@@ -62,8 +98,8 @@ void print_result_of_write(std::string line) try { print_line(std::move(line)); 
 }
 
 /// Like `ask_for_entry`, but an absent entry is not an error.
-NodeAnswer ask_for_entry_or_absence(HttpClient& client, const NodeRequest& request) try {
-  return ask_for_entry(client, request);
+NodeAnswer ask_for_entry_or_absence(HttpClient& client, const Invocation& call, const NodeRequest& request) try {
+  return ask_for_entry(client, call, request);
 } catch (const CommandError& error) {
   if (error.code() != ExitCode::negative_answer) throw;
   return {.version = "0"};
@@ -85,7 +121,7 @@ NodeAnswer wait_for_change(HttpClient& client, const Invocation& call, const std
     NodeAnswer answer;
     std::string answering_cluster;
     try {
-      answer = ask_for_entry_or_absence(client, request);
+      answer = ask_for_entry_or_absence(client, call, request);
       answering_cluster = fetch_cluster_id(client);
     } catch (const CommandError& error) {
       if (!std::exchange(has_failed, true)) unavailable = {};
@@ -134,7 +170,7 @@ void delete_prefix(const Invocation& call) try {
 
 void run_get(const Invocation& call) {
   HttpClient client(call.server);
-  const NodeAnswer answer = ask_for_entry(client, entry_request("GET", call));
+  const NodeAnswer answer = ask_for_entry(client, call, entry_request("GET", call));
   if (call.json) return print_line(entry_to_json(call.key, answer, /*with_value=*/true));
   if ((call.as_table || ::isatty(STDOUT_FILENO) == 1) && print_as_table(answer.body)) return;
   write_standard_output(answer.body);
@@ -147,20 +183,21 @@ void run_put(const Invocation& call) {
   NodeRequest request = entry_request("PUT", call);
   request.body = value;
   HttpClient client(call.server);
-  const NodeAnswer answer = ask_for_entry(client, request);
+  const NodeAnswer answer = ask_for_entry(client, call, request);
   if (call.json) print_result_of_write(entry_to_json(call.key, answer, /*with_value=*/false));
 }
 
 void run_del(const Invocation& call) {
   if (!call.prefix.empty()) return delete_prefix(call);
   if (call.key.empty()) throw CommandError(ExitCode::bad_usage, "KEY is required, or --prefix. See 'dht del --help'.");
-  const NodeAnswer answer = HttpClient(call.server).send(entry_request("DELETE", call));
+  HttpClient client(call.server);
+  const NodeAnswer answer = send_for_key(client, call.key, entry_request("DELETE", call));
   if (answer.status != 204) throw to_command_error(answer.status, "");
 }
 
 void run_expire(const Invocation& call) try {
   HttpClient client(call.server);
-  const NodeAnswer answer = ask_for_entry(client, entry_request("PATCH", call));
+  const NodeAnswer answer = ask_for_entry(client, call, entry_request("PATCH", call));
   if (call.json) print_result_of_write(entry_to_json(call.key, answer, /*with_value=*/false));
 } catch (const CommandError& error) {
   explain_old_node(error, "expire");
@@ -170,7 +207,7 @@ void run_add(const Invocation& call) {
   NodeRequest request = entry_request("POST", call);
   add_parameter(request.target, "add", call.amount);
   HttpClient client(call.server);
-  print_result_of_write(ask_for_entry(client, request).body);
+  print_result_of_write(ask_for_entry(client, call, request).body);
 }
 
 void run_ls(const Invocation& call) {

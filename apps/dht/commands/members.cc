@@ -1,4 +1,4 @@
-// The commands that change the cluster: join, leave, forget, raise-protocol and set-copies.
+// The commands that change the cluster: join, leave, forget, recover, raise-protocol and set-copies.
 #include <algorithm>
 #include <functional>
 #include <future>
@@ -22,6 +22,12 @@ namespace {
 
 using ShowProgress = std::function<void(const ClusterStatus&)>;
 
+/// A load balancer may pass each request to another node, which then refuses this one.
+std::string target_for_node(std::string target, const std::string& node_id) {
+  add_parameter(target, "node-id", node_id);
+  return target;
+}
+
 /// Sends a request to `node`, and shows its progress until the node answers. `sender` is the client that has
 /// identified the node: behind a load balancer, a new connection may lead to another node.
 void post_with_progress(HttpClient& sender, const ServerOptions& node, const std::string& target, std::string_view body,
@@ -40,7 +46,7 @@ void post_with_progress(HttpClient& sender, const ServerOptions& node, const std
   answer.get();
 }
 
-void join_or_leave(HttpClient& sender, const ServerOptions& node, const char* target, std::string_view body,
+void join_or_leave(HttpClient& sender, const ServerOptions& node, const std::string& target, std::string_view body,
                    ProgressBar bar) {
   bar.show(0, 0);
   post_with_progress(sender, node, target, body, [&bar](const ClusterStatus& status) {
@@ -117,7 +123,8 @@ void run_join(const Invocation& call) {
                     "unencrypted. Its option --tls decides, and not the scheme.",
                     name));
   }
-  join_or_leave(client, call.server, "/dht/join", call.peer, ProgressBar("Joining", "partitions", call.quiet));
+  join_or_leave(client, call.server, target_for_node("/dht/join", status.json().at("id")), call.peer,
+                ProgressBar("Joining", "partitions", call.quiet));
   if (call.quiet) return;
   // PEER may be another name of the node.
   const bool is_own_peer = call.peer == call.server.address || ClusterStatus::fetch(client).members().size() == 1;
@@ -152,7 +159,7 @@ void run_leave(const Invocation& call) {
                                                       "leave' with the member's own address as --server.",
                                                       node.address, member.name));
   }
-  join_or_leave(sender, node, call.force ? "/dht/leave?force=true" : "/dht/leave", {},
+  join_or_leave(sender, node, target_for_node(call.force ? "/dht/leave?force=true" : "/dht/leave", member.id), {},
                 ProgressBar("Leaving", "partitions", call.quiet));
   if (call.quiet) return;
   if (call.force) print_notice("Copies for which no member had room were dropped, if any: see 'dht status'.");
@@ -168,6 +175,24 @@ void run_forget(const Invocation& call) {
   write_standard_output(
       HttpClient(call.server).send({.method = "POST", .target = "/dht/forget?name=" + percent_encode(names)}).body);
   wait_for_copies(call);
+}
+
+void run_recover(const Invocation& call) {
+  HttpClient client(call.server);
+  const ClusterStatus status = ClusterStatus::fetch(client);
+  if (status.has_majority())
+    throw CommandError(ExitCode::refused, "Nothing was changed: the cluster has a majority, and needs no recovery.");
+  if (!call.force) {
+    const char* const effect =
+        status.members().empty()
+            ? "has no data, and would bootstrap an empty cluster. If the data of all members is lost for good"
+            : "would decide alone, and writes that it has missed would be lost. If the missing voters can never run "
+              "again";
+    throw CommandError(ExitCode::refused,
+                       fmt::format("Nothing was changed: \"{}\" {}, add --force.", status.name(), effect));
+  }
+  const std::string target = target_for_node("/dht/recover?force=true", status.json().at("id"));
+  write_standard_output(client.send({.method = "POST", .target = target}).body);
 }
 
 void run_raise_protocol(const Invocation& call) {

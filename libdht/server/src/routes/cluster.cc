@@ -37,11 +37,10 @@ const char* const kRecoverUsage =
     "writes. To recover: POST /dht/recover?force=true.";
 const char* const kFoundedAlone =
     "This node had no cluster, and has founded a new one alone. It is empty, and the other nodes that look for a "
-    "cluster "
-    "join it.";
+    "cluster join it.";
 const char* const kRecovered =
-    "This node decides alone now. The other members that run follow it within seconds, with their copies: see GET "
-    "/dht/status. When all of them are ready, remove the members that are lost for good: POST "
+    "This node decides alone now. The other members that run follow it within seconds, with their copies: see 'dht "
+    "status'. When all of them are ready, remove the members that are lost for good: 'dht forget NAME NAME', or POST "
     "/dht/forget?name=NAME,NAME.";
 const char* const kSingleCopyWarning =
     "Nothing was changed: this would delete all backups, and the loss of any member would then lose entries. To do it, "
@@ -49,6 +48,9 @@ const char* const kSingleCopyWarning =
 const char* const kForcedLeaveHint =
     ". To leave anyway, add force=true (dht: --force). Partitions then lack a copy until there is room. Last copies "
     "are never dropped, so the leave waits for their room.";
+const char* const kOtherNode =
+    "Nothing was changed: the request has reached another node than it names. Use the node's own address, and not that "
+    "of a load balancer.";
 const char* const kRaised =
     "The cluster uses protocol version 3 or later: it has watches and consistent exports, and no member can go back to "
     "release 0.2.0.";
@@ -76,6 +78,11 @@ bool asks_for_upgrade(const http::Request& request, std::string_view protocol) n
 }
 
 void ClusterHandler::handle(HttpOperation operation, const http::Request& request, Responder responder) {
+  const bool concerns_this_node =
+      operation == HttpOperation::join || operation == HttpOperation::leave || operation == HttpOperation::recover;
+  if (const auto meant = http::query_value(request.query, "node-id");
+      concerns_this_node && meant && meant != to_string(admin_.id()))
+    return responder.fail({409, "conflict", kOtherNode});
   switch (operation) {
     case HttpOperation::peers:
       return peers(std::move(responder));

@@ -30,6 +30,16 @@ bool is_denied(const Route& route, const http::Request& request) noexcept {
          (route.is_of_program && request.account->refusal_reason() == access::RefusalReason::tls_required);
 }
 
+/// Returns the query without the parameter `name`.
+std::string query_without(std::string_view name, std::string_view query) {
+  std::string others;
+  while (!query.empty()) {
+    const std::string_view item = query.substr(0, query.find('&'));
+    if (http::take_query_item(query).name != name) others.append(others.empty() ? "" : "&").append(item);
+  }
+  return others;
+}
+
 }  // namespace
 
 const Route& HttpRouter::route_of(const http::Request& request) const {
@@ -76,6 +86,8 @@ void HttpRouter::handle(const http::Request& request, http::Responder responder)
     warn_of_first_plus(request);
   }
   if (route.is_of_program) return parts_.program_routes->handle(route, request, std::move(responder));
+  if (!request.query.empty() && request.path == "/kv/" && http::query_value(request.query, "key"))
+    return handle_with_key_in_query(request, std::move(responder));
   if (!request.query.empty() && route.takes_database() && request.query.find("db=") != std::string_view::npos)
     return serve_in_database(route, request, std::move(responder));
   serve(route.operation, request, std::move(responder));
@@ -85,6 +97,16 @@ void HttpRouter::handle(const http::Request& request, http::Responder responder)
 void HttpRouter::handle_with_blanks(http::Request request, http::Responder responder) {
   const std::string query = http::with_plus_as_blank(request.query);
   request.query = query;
+  handle(request, std::move(responder));
+}
+
+/// Proxies normalize a path, but leave a query alone.
+void HttpRouter::handle_with_key_in_query(http::Request request, http::Responder responder) {
+  std::string path(request.path);
+  http::append_listed_key(path, http::query_value(request.query, "key").value_or(""));
+  const std::string others = query_without("key", request.query);
+  request.path = path;
+  request.query = others;
   handle(request, std::move(responder));
 }
 
@@ -108,11 +130,7 @@ void HttpRouter::serve_in_database(const Route& route, http::Request request, ht
   ParameterReader reader(request.query);
   const auto number = reader.integer("db", 0, access::Database::kCount - 1);
   if (reader.failure()) return responder.fail(*reader.failure());
-  std::string others;
-  for (std::string_view rest = request.query; !rest.empty();) {
-    const std::string_view item = rest.substr(0, rest.find('&'));
-    if (http::take_query_item(rest).name != "db") others.append(others.empty() ? "" : "&").append(item);
-  }
+  const std::string others = query_without("db", request.query);
   request.query = others;
   if (number) {
     request.database = access::Database(static_cast<unsigned>(*number));

@@ -58,6 +58,7 @@ class HttpRouter final : public http::RequestHandler {
   const Route& route_of(const http::Request& request) const;
   void deny(const Route& route, const http::Request& request, http::Responder& responder);
   void handle_with_blanks(http::Request request, http::Responder responder);
+  void handle_with_key_in_query(http::Request request, http::Responder responder);
   void warn_of_first_plus(const http::Request& request);
   void serve_in_database(const Route& route, http::Request request, http::Responder responder);
   void serve(HttpOperation operation, const http::Request& request, http::Responder&& responder);

@@ -7,6 +7,7 @@ const LISTING_SECONDS = 120;
 const WAIT_SECONDS = 20;
 const KEYS_PER_PAGE = 100;
 const MOST_VALUE_BYTES = 16 * 1024;
+const PROXY_LOGIN = { message: 'A proxy asks for a login, or redirects. This page sends no cookie and no password.' };
 
 /** An error that the node, or a proxy in front of it, has answered. */
 export class Refusal extends Error {
@@ -19,14 +20,15 @@ export class Refusal extends Error {
 
 export const explain = (error) => (error instanceof Refusal ? error.message : 'No answer from the node.');
 
-/** A 5xx without an error code of dhtd comes from a proxy, so it tells nothing about the node or the request. */
+/** A response without an error code of dhtd comes from a proxy, so it tells nothing about the node or the request. */
 async function refusalOf(response) {
   const { status } = response;
   const body = await response.json().catch(() => null);
   const hasCode = typeof body?.error === 'string' && /^[a-z_]+$/.test(body.error) && typeof body.message === 'string';
   if (hasCode) return new Refusal(status, body);
+  if (status === 401 || status === 403) return new Refusal(0, PROXY_LOGIN);
   const message = `The response has the status ${status} without an error code of dhtd, so a proxy may have sent it.`;
-  return status >= 500 ? new Refusal(status, { message }) : new Error(message);
+  return new Refusal(status, { message });
 }
 
 async function request(path, { seconds = ANSWER_SECONDS, signal, headers, ...options } = {}) {
@@ -37,9 +39,12 @@ async function request(path, { seconds = ANSWER_SECONDS, signal, headers, ...opt
     headers: { ...headers, ...(token && { Authorization: `Bearer ${token}` }) },
     credentials: 'omit', // Otherwise a 401 opens the browser's own dialog for a password.
     cache: 'no-store',
+    redirect: 'manual',
     signal: signal ? AbortSignal.any([signal, timeout]) : timeout,
   });
   if (response.status >= 400) throw await refusalOf(response);
+  const isPage = response.headers.get('Content-Type')?.startsWith('text/html');
+  if (isPage || response.type === 'opaqueredirect') throw new Refusal(0, PROXY_LOGIN);
   return response;
 }
 
@@ -74,9 +79,9 @@ export const ABSENT = { version: '0' };
 export async function readEntry(db, key, known, signal) {
   const segment = percentEncode(key);
   try {
-    // Browsers remove these two segments from a path, even if the dots are percent-encoded.
-    if (segment === '.' || segment === '..') return await readByBatch(db, segment, signal);
-    return await readByPath(db, segment, known, signal);
+    // Browsers and proxies normalize a path, even if it is percent-encoded.
+    const isFragile = /(^|%2F)\.{0,2}($|%2F)|%(5C|3B|25|3F|23)/.test(segment);
+    return await readAt(isFragile ? `kv/?key=${segment}&db=${db}` : `kv/${segment}?db=${db}`, known, signal);
   } catch (error) {
     if (error.code === 'no_such_key') return ABSENT;
     throw error;
@@ -85,8 +90,8 @@ export async function readEntry(db, key, known, signal) {
 
 const endAfter = (ttl) => (ttl === null ? null : Date.now() + Number(ttl) * 1000);
 
-async function readByPath(db, segment, known, signal) {
-  const { status, headers, body } = await request(`kv/${segment}?db=${db}${known ? `&wait=${WAIT_SECONDS}` : ''}`, {
+async function readAt(target, known, signal) {
+  const { status, headers, body } = await request(`${target}${known ? `&wait=${WAIT_SECONDS}` : ''}`, {
     headers: known && { 'If-None-Match': `"${known.version}"` },
     seconds: WAIT_SECONDS + ANSWER_SECONDS,
     signal,
@@ -96,15 +101,6 @@ async function readByPath(db, segment, known, signal) {
   const value = await readBeginning(body);
   const size = Number(headers.get('Content-Length') ?? value.length);
   return { version: headers.get('ETag').match(/\d+/)[0], end, size, value };
-}
-
-async function readByBatch(db, key, signal) {
-  const body = JSON.stringify({ op: 'get', key });
-  const line = await (await request(`batch?db=${db}`, { method: 'POST', body, signal })).json();
-  if (line.error) throw new Refusal(line.status, line);
-  const whole = bytesField(line, 'value');
-  const value = whole.slice(0, MOST_VALUE_BYTES);
-  return { version: line.version, end: endAfter(line.ttl ?? null), size: whole.length, value };
 }
 
 async function readBeginning(body) {
