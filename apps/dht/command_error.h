@@ -18,7 +18,8 @@ enum class ExitCode {
   outcome_unknown = 4,  ///< a change may have been made or not
   refused = 5,          ///< a repeated command would fail again
   bad_file = 6,
-  backup_shrank = 7,  ///< the backup is made, but is so much smaller that no old one was deleted
+  backup_shrank = 7,    ///< the backup is made, but is so much smaller that no old one was deleted
+  backup_degraded = 8,  ///< the backup is made, but members are missing, so no old one was deleted
 };
 
 class CommandError : public std::runtime_error {

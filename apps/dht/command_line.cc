@@ -52,7 +52,8 @@ constexpr const char* kFooter =
     "  5  refused: token, certificate, limit or conflict\n"
     "  6  a file is damaged, or cannot be read or written\n"
     "  7  the backup is made, but has less than half the entries of\n"
-    "     an older one, so nothing was deleted";
+    "     an older one, so nothing was deleted\n"
+    "  8  the backup is made with --allow-fewer, and nothing was deleted";
 
 std::string check_not_empty(const std::string& text) { return text.empty() ? "it must not be empty" : ""; }
 
@@ -438,6 +439,9 @@ void ToolParser::add_file_commands() {
   option("--prefix", call_.prefix, "TEXT", "Only keys of database 0 that begin with this text");
   flag("--all-databases", call_.all_databases, "Apply --prefix, or the token's prefix, to all databases");
   add_least_members("Wait up to --timeout for at least N members, up or down");
+  flag("--allow-fewer", call_.allows_fewer_members,
+       "With only a majority of --members: write the file, delete nothing,\nand exit with 8")
+      ->needs("--members");
   flag("--force", call_.force, "Also delete old backups if the new one has less than half their entries");
   option("--metrics-file", call_.metrics_file, "FILE",
          "Write the new file's time and size for Prometheus' node exporter");

@@ -69,6 +69,7 @@ struct Invocation {
 
   std::string wait;
   std::uint32_t least_members = 1;
+  bool allows_fewer_members = false;
   std::optional<double> started_before_s;  ///< since 1970
   std::string peer;                        ///< HOST:PORT, without a scheme
   bool peer_has_https = false;

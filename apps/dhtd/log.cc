@@ -1,6 +1,7 @@
 #include "log.h"
 
 #include <algorithm>
+#include <cstdlib>
 
 #include <fmt/chrono.h>
 #include <fmt/format.h>
@@ -8,6 +9,7 @@
 #include <spdlog/details/null_mutex.h>
 #include <spdlog/logger.h>
 #include <spdlog/sinks/base_sink.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <dht/text.h>
@@ -21,12 +23,13 @@ struct LevelForms {
   dht::LogLevel level;
   spdlog::level::level_enum in_spdlog;
   std::string_view name;
+  const char* journal_prefix;  ///< see sd-daemon(3)
 };
 
-constexpr LevelForms kLevels[] = {{dht::LogLevel::debug, spdlog::level::debug, "debug"},
-                                  {dht::LogLevel::info, spdlog::level::info, "info"},
-                                  {dht::LogLevel::warning, spdlog::level::warn, "warning"},
-                                  {dht::LogLevel::error, spdlog::level::err, "error"}};
+constexpr LevelForms kLevels[] = {{dht::LogLevel::debug, spdlog::level::debug, "debug", "<7>"},
+                                  {dht::LogLevel::info, spdlog::level::info, "info", "<6>"},
+                                  {dht::LogLevel::warning, spdlog::level::warn, "warning", "<4>"},
+                                  {dht::LogLevel::error, spdlog::level::err, "error", "<3>"}};
 
 const LevelForms& forms_of(dht::LogLevel level) { return *std::ranges::find(kLevels, level, &LevelForms::level); }
 
@@ -35,6 +38,14 @@ std::string timestamp(std::chrono::system_clock::time_point at) {
   const auto milliseconds = std::chrono::duration_cast<std::chrono::milliseconds>(at - seconds).count();
   return fmt::format("{:%Y-%m-%dT%H:%M:%S}.{:03}Z", fmt::gmtime(std::chrono::system_clock::to_time_t(seconds)),
                      milliseconds);
+}
+
+/// The variable alone proves nothing, because a child with another stderr inherits it.
+bool logs_to_journal() {
+  const char* const journal = std::getenv("JOURNAL_STREAM");
+  struct stat stream {};
+  return journal != nullptr && ::fstat(STDERR_FILENO, &stream) == 0 &&
+         fmt::format("{}:{}", stream.st_dev, stream.st_ino) == journal;
 }
 
 /// `flush` waits at most this long until all lines are written.
@@ -52,11 +63,13 @@ class LogWriterSink final : public spdlog::sinks::base_sink<spdlog::details::nul
  private:
   void sink_it_(const spdlog::details::log_msg& message) override {
     const dht::LogLevel level = std::ranges::find(kLevels, message.level, &LevelForms::in_spdlog)->level;
-    writer_.write(format_log_line(format_, level, message.time, {message.payload.data(), message.payload.size()}));
+    writer_.write((is_journal_ ? forms_of(level).journal_prefix : "") +
+                  format_log_line(format_, level, message.time, {message.payload.data(), message.payload.size()}));
   }
   void flush_() override { writer_.flush(kLastLines); }
 
   const LogFormat format_;
+  const bool is_journal_ = logs_to_journal();
   LogWriter writer_;
 };
 

@@ -122,7 +122,9 @@ int run(const dht::ParsedCommandLine& parsed) {
 int main(int argc, char** argv) {
   open_standard_streams();
   const std::vector<std::string> arguments(argv + 1, argv + argc);
-  if (!arguments.empty() && arguments.front().starts_with("make-")) return dht::run_make_command(arguments);
+  const std::string first = arguments.empty() ? "" : arguments.front();
+  if (first.starts_with("make-") || first == "add-host" || first == "remove-host" || first == "renew-certificates")
+    return dht::run_make_command(arguments);
   const auto parsed = dht::parse_command_line(argc, argv);
   std::fputs((parsed.manual ? dhtd::man_page("dhtd", *parsed.manual, {}, "dht(1)") + "\n" : parsed.out).c_str(),
              stdout);

@@ -76,7 +76,7 @@ ALLOWED = {
     "redis": {"base", "contracts", "codec", "facade", "pubsub", "admin", "access", "metrics", "listener"},
     "lua": {"base", "contracts", "redis"},
     "native": {"base", "contracts", "facade", "wire", "client_server", "admin", "metrics", "listener"},
-    "config": {"base", "contracts", "facade", "server", "node", "access", "http"},
+    "config": {"base", "contracts", "facade", "server", "node", "access", "http", "doctor", "gnutls"},
     "lifecycle": {"base", "contracts", "asio", "facade", "rocksdb", "server", "pubsub", "net", "node",
                   *SERVER_PARTS},
     "tool": {"contracts"},

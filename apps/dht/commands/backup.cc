@@ -26,6 +26,7 @@ struct NewBackup {
   std::string summary;
   FileReport report;
   std::string_view why_plain;  ///< empty if the backup is of one instant
+  std::size_t members = 0;
 };
 
 /// Takes a snapshot if it may. Otherwise makes a plain export, and returns the reason.
@@ -66,10 +67,11 @@ NewBackup write_backup(HttpClient& client, const Invocation& call, const Cluster
   if (!stored.report().is_verified)
     throw CommandError(ExitCode::bad_file, fmt::format("The disk has not kept all entries of {}.", path.string()));
   file.commit();
-  return {path, stored.summary(), stored.report(), why_plain};
+  return {path, stored.summary(), stored.report(), why_plain, status.members().size()};
 }
 
-NewBackup make_backup(const Invocation& call, const BackupDirectory& directory) {
+NewBackup make_backup(Invocation call, const BackupDirectory& directory) {
+  if (call.allows_fewer_members) call.least_members = call.least_members / 2 + 1;
   HttpClient client(call.server);
   for (unsigned attempt = 1;; ++attempt) {
     bool has_begun = false;
@@ -141,9 +143,9 @@ void drop_concurrent_clusters(std::vector<BackupFile>& older, const BackupFile& 
 }
 
 /// Returns the sentence for exit code 7, or an empty text.
-std::string rotate(const Invocation& call, BackupDirectory& directory, const std::filesystem::path& new_path) {
+std::string rotate(const Invocation& call, BackupDirectory& directory, const NewBackup& made) {
   std::vector<BackupFile> older = directory.list();
-  const auto found = std::ranges::find(older, new_path, &BackupFile::path);
+  const auto found = std::ranges::find(older, made.path, &BackupFile::path);
   if (found == older.end()) throw CommandError(ExitCode::bad_file, "It cannot be read any more.");
   const BackupFile backup = std::move(*found);
   older.erase(found);
@@ -166,6 +168,7 @@ std::string rotate(const Invocation& call, BackupDirectory& directory, const std
         largest->cluster == backup.cluster ? "add --force, or move the large backups away"
                                            : "check --server, and move the backups of that other cluster id away");
   }
+  if (made.members < call.least_members) return {};
   std::erase_if(older, [&](const BackupFile& one) { return one.cluster != backup.cluster; });
   move_dips_to_the_end(older, backup);
   for (; call.keep != 0 && older.size() >= call.keep; older.pop_back()) {
@@ -187,11 +190,16 @@ void run_backup(const Invocation& call) {
   std::string shrinkage;
   try {
     print_line(backup.path);
-    shrinkage = rotate(call, directory, backup.path);
+    shrinkage = rotate(call, directory, backup);
   } catch (const CommandError& error) {
     throw CommandError(error.code(), fmt::format("The backup {} is made. {}", backup.path.string(), error.what()));
   }
   if (!shrinkage.empty()) throw CommandError(ExitCode::backup_shrank, shrinkage);
+  if (backup.members >= call.least_members) return;
+  throw CommandError(ExitCode::backup_degraded,
+                     fmt::format("No old backup was deleted, because the cluster has only {} of {} members. Add the "
+                                 "missing ones, or lower --members.",
+                                 backup.members, call.least_members));
 }
 
 }  // namespace dht_tool

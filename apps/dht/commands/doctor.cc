@@ -40,9 +40,10 @@ void run_doctor(const Invocation& call) {
                        fmt::format("Checked {}, and found {}.", checked, counted(findings.size(), "risk", "risks")));
   }
   if (report.at("safe") != true) {
-    throw CommandError(ExitCode::unavailable,
-                       "No risk was found, but a part of the cluster is not checked. Check again when all members are "
-                       "ready and run this release.");
+    throw CommandError(
+        ExitCode::unavailable,
+        "A part of the cluster is not checked, so its risks are unknown. Check again when all members are "
+        "ready and run this release.");
   }
   if (!call.quiet && !call.json) print_line(fmt::format("Checked {}, and found nothing unsafe.", checked));
 }

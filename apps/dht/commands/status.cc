@@ -33,6 +33,7 @@ std::string first_line(const ClusterStatus& status, const std::string& fault) {
   } else if (fault.empty() && !status.warnings("certificate_expiring").empty()) {
     risks.emplace_back("a certificate expires soon");
   }
+  if (!status.warnings("certificate_refused").empty()) risks.emplace_back("a certificate is refused");
   if (!status.copy_faults("different").empty()) risks.emplace_back("copies differ");
   if (!status.warnings("slow_disk").empty()) risks.emplace_back("a disk is slow");
   if (full != 0) risks.push_back(fmt::format("puts are refused: {} full", counted(full, "member is", "members are")));
@@ -144,8 +145,9 @@ struct NextStop {
 };
 
 NextStop choose_next_stop(const ClusterStatus& status, const Invocation& call) {
-  if (const auto expired = status.warnings("certificate_expired"); !expired.empty())
-    return {.obstacle = expired.front()};
+  for (const char* kind : {"certificate_expired", "certificate_refused"}) {
+    if (const auto messages = status.warnings(kind); !messages.empty()) return {.obstacle = messages.front()};
+  }
   const std::vector<CopyFaultRow> damages = status.copy_faults("damaged");
   for (const CopyFaultRow& damage : damages) {
     if (damage.stage == "replaceable" && awaits_restart(status.member(damage.member), call))
@@ -190,7 +192,11 @@ void run_status(const Invocation& call) {
   print_section("Faults of copies", status.copy_fault_messages());
   print_section("Symptoms", status.symptoms());
   print_section("Warnings", status.warnings());
-  if (fault.empty()) print_room_for_loss(status);
+  if (status.warnings("no_fault_tolerance").empty()) {
+    if (status.json().contains("fault_tolerance") && status.members().size() > 1)
+      print_line("\n" + status.json().at("fault_tolerance").value("message", ""));
+    if (fault.empty()) print_room_for_loss(status);
+  }
   print_copies_in_memory(status);
   if (const int protocol = status.json().value("protocol", 2); protocol > 2)
     print_line(fmt::format("\nThe cluster uses protocol version {}: no member can go back to release {}.", protocol,

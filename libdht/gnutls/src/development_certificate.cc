@@ -59,7 +59,8 @@ class CertificateDraft {
 
   gnutls_x509_crt_t get() const noexcept { return certificate_.get(); }
 
-  void add_host(const std::string& host) {
+  void add_host(std::string host) {
+    if (host.ends_with('.')) host.pop_back();  // clients compare a name without it
     unsigned char address[16];
     const unsigned size = inet_pton(AF_INET, host.c_str(), address) == 1    ? 4
                           : inet_pton(AF_INET6, host.c_str(), address) == 1 ? 16

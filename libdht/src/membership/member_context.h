@@ -3,6 +3,7 @@
 // Thread rule: the membership's strand; `map` from any thread.
 #pragma once
 
+#include <atomic>
 #include <chrono>
 #include <cstdint>
 #include <map>
@@ -55,10 +56,11 @@ struct MemberOptions {
   bool forwards_after_last_leave = false;
   /// The node's strand, if it is not that of the membership.
   Scheduler* data_strand = nullptr;
-  std::vector<Scheduler*> watched_loops{};   ///< see LoopWatchdog
-  DurationHistogram* loop_delays = nullptr;  ///< see NodeMetrics::loop_delay
-  FencedTransport* data_lanes = nullptr;     ///< see Confinement
-  bool discovers_seeds = false;              ///< the names of `join` can be resolved, but not connected to
+  std::vector<Scheduler*> watched_loops{};        ///< see LoopWatchdog
+  DurationHistogram* loop_delays = nullptr;       ///< see NodeMetrics::loop_delay
+  FencedTransport* data_lanes = nullptr;          ///< see Confinement
+  bool discovers_seeds = false;                   ///< the names of `join` can be resolved, but not connected to
+  const std::atomic<bool>* was_member = nullptr;  ///< true if the node has had a cluster, whatever its storage says
 };
 
 /// In a cluster of up to this size, each node greets all other nodes and stores their counts of claims. In a larger
@@ -80,7 +82,10 @@ class MemberContext {
     return options_.storage != nullptr ? options_.storage->replacement() : ReplacementStatus{};
   }
   /// False for a node that has had a cluster, although it knows nothing of it.
-  bool may_bootstrap() const noexcept { return !replacement().is_unreadable && !replacement().has_old_files; }
+  bool may_bootstrap() const noexcept {
+    return !replacement().is_unreadable && !replacement().has_old_files &&
+           !(options_.was_member && *options_.was_member);
+  }
   /// True if an earlier process of the node has stored a membership.
   bool has_past() const noexcept { return options_.past.has_value(); }
   /// True if `map` names this node as the leader, but means an earlier process of the node. This process must first be

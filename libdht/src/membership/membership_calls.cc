@@ -121,7 +121,8 @@ wire::Answer ClusterMembership::greet(const wire::Call& hello) {
   }
   if (search_.is_seeking()) {
     if (!member_.may_bootstrap())
-      return refusal_for_now(Errc::no_cluster, "the node has a damaged data directory, and waits for its cluster");
+      return refusal_for_now(Errc::no_cluster,
+                             "the node has a damaged or empty data directory, and waits for its cluster");
     search_.bootstrap().add_to(greeting);
     return greeting;
   }

@@ -86,4 +86,5 @@ struct dht::detail::Inspection {
   node::MemberQueries queries;
   base::LargeValues large_values{};
   std::atomic<std::chrono::milliseconds> lease{};  ///< of the cluster; cheaper to read than the map
+  std::atomic<bool> was_member = false;            ///< forbids a bootstrap; the server sets it before its loops run
 };

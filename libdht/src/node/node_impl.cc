@@ -140,6 +140,7 @@ std::unique_ptr<Membership> Node::Impl::make_membership() {
     options.watched_loops = parts_.watched_loops;
     options.watched_loops.insert(options.watched_loops.begin(), parts_.scheduler);
     options.loop_delays = &metrics_.loop_delay;
+    options.was_member = &inspection_.was_member;
   }
   return cluster::make_cluster_membership(std::move(options), control_,
                                           control_lane_.emplace(*parts_.transport, *parts_.scheduler, options_));

@@ -105,6 +105,7 @@ struct ServerOptions {
   bool replace_damaged = false;
   std::uint64_t max_disk_bytes = 0;      ///< zero: the whole disk
   std::uint64_t write_buffer_bytes = 0;  ///< zero: 32 MiB
+  std::string member_file{};             ///< empty: a node with an empty directory may always bootstrap
 };
 
 /// Each audit line in `ServerOptions::log` begins with this text. dhtd writes these lines at any --log-level.
@@ -148,7 +149,7 @@ using Environment = std::function<std::optional<std::string>(const std::string& 
 /// default the environment is that of the process.
 ParsedCommandLine parse_command_line(const std::vector<std::string>& arguments, const Environment& environment = {});
 
-/// Runs `make-cluster`, `make-token`, `make-secret` or `make-certificate`, which write the files that the options name.
+/// Runs a command of dhtd that writes options or credentials, such as `make-cluster`, `add-host` or `make-token`.
 /// `arguments` begins with the command's name. Prints the result or the error, and returns the exit code.
 int run_make_command(std::span<const std::string> arguments);
 

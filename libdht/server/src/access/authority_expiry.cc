@@ -1,8 +1,10 @@
 #include "access/authority_expiry.h"
 
 #include <algorithm>
+#include <array>
 #include <span>
 
+#include <arpa/inet.h>
 #include <gnutls/gnutls.h>
 #include <gnutls/x509.h>
 
@@ -66,6 +68,22 @@ std::optional<std::chrono::sys_seconds> find_authority_expiry(const std::string&
     if (latest != kNoSigner) return latest;
   }
   return std::nullopt;
+}
+
+std::set<std::string> certified_hosts(const std::string& chain) {
+  const CertificateList certificates(chain);
+  std::set<std::string> hosts;
+  for (unsigned index = 0; !certificates.all().empty(); ++index) {
+    std::array<char, 1024> name{};
+    std::array<char, INET6_ADDRSTRLEN> address{};
+    std::size_t size = name.size();
+    const int type = gnutls_x509_crt_get_subject_alt_name(certificates.all()[0], index, name.data(), &size, nullptr);
+    if (type < 0) break;
+    if (type == GNUTLS_SAN_DNSNAME) hosts.emplace(name.data(), size);
+    if (type == GNUTLS_SAN_IPADDRESS)
+      hosts.emplace(inet_ntop(size == 4 ? AF_INET : AF_INET6, name.data(), address.data(), address.size()));
+  }
+  return hosts;
 }
 
 }  // namespace dhtd::access

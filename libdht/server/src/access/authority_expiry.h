@@ -1,10 +1,11 @@
-// find_authority_expiry: tells until when the trusted authorities vouch for a certificate.
+// Reads certificates: until when the trusted authorities vouch for one, and for which hosts it is.
 //
-// Thread rule: a pure function.
+// Thread rule: pure functions.
 #pragma once
 
 #include <chrono>
 #include <optional>
+#include <set>
 #include <string>
 
 namespace dhtd::access {
@@ -13,5 +14,8 @@ namespace dhtd::access {
 /// future ones. Of several that have signed the same certificate, the one that expires last counts. Returns nullopt if
 /// none has signed the chain.
 std::optional<std::chrono::sys_seconds> find_authority_expiry(const std::string& chain, const std::string& authorities);
+
+/// The names and IP addresses of the first certificate. Empty if the text is malformed.
+std::set<std::string> certified_hosts(const std::string& chain);
 
 }  // namespace dhtd::access

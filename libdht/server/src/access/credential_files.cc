@@ -85,7 +85,9 @@ std::string CredentialFiles::apply_certificate(const std::vector<std::string>& t
   if (has_authority && dht::decode_text(texts[2]).empty()) throw std::invalid_argument("the authority's file is empty");
   const dht::TlsCredentials credentials{dht::decode_text(texts[0]), dht::decode_text(texts[1]),
                                         has_authority ? dht::decode_text(texts[2]) : ""};
-  tls_ ? tls_->replace(credentials) : void(tls_ = dht::make_tls_context(credentials));
+  if (tls_) tls_->replace(credentials);
+  has_new_certificate_ = tls_ != nullptr;
+  if (!tls_) tls_ = dht::make_tls_context(credentials);
   authority_expiry_ = access::find_authority_expiry(credentials.certificate, credentials.authorities);
   earliest_expiry_ = std::min(tls_->certificate_expiry(), authority_expiry_.value_or(std::chrono::sys_seconds::max()));
   return {};

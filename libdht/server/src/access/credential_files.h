@@ -1,6 +1,6 @@
 // CredentialFiles: the tokens, the cluster secret and the certificate that the options name, kept up to date.
 //
-// Thread rule: one thread calls `watch_tokens` and `poll`. Only this thread may call `tokens` and
+// Thread rule: one thread calls the methods that are not const. Only this thread may call `tokens` and
 // `authority_expiry`. The other const methods may be called from any thread.
 #pragma once
 
@@ -10,6 +10,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include <dht/gnutls.h>
@@ -30,6 +31,8 @@ class CredentialFiles {
   /// Gives `control` the tokens, now and after each change.
   void watch_tokens(access::AccessControl& control);
   void poll();
+  /// True once after each change of the certificate or the authorities.
+  bool take_certificate_change() noexcept { return std::exchange(has_new_certificate_, false); }
 
   const dht::PeerSecurity& peer_security() const noexcept { return peer_security_; }
   std::optional<std::chrono::sys_seconds> certificate_expiry() const {
@@ -60,6 +63,7 @@ class CredentialFiles {
   dht::PeerSecurity peer_security_;
   std::list<WatchedFiles> files_;
   std::atomic<bool> has_refused_file_ = false;
+  bool has_new_certificate_ = false;
 };
 
 }  // namespace dhtd

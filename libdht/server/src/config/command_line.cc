@@ -17,12 +17,13 @@
 #include <dht/types.h>
 #include <dht/units.h>
 
-#include "access/command_names.h"
-#include "access/make_commands.h"
 #include "base/split.h"
 #include "config/flag_checks.h"
 #include "config/option_checks.h"
 #include "config/option_sources.h"
+#include "config/site/command_names.h"
+#include "config/site/make_commands.h"
+#include "config/start_check.h"
 
 namespace dhtd {
 namespace {
@@ -143,6 +144,7 @@ class CommandLineParser {
   dht::LogLevel log_level_ = dht::LogLevel::info;
   dht::LogFormat log_format_ = dht::LogFormat::text;
   bool wants_manual_ = false;
+  bool only_checks_ = false;
 };
 
 CommandLineParser::CommandLineParser() {
@@ -154,6 +156,8 @@ CommandLineParser::CommandLineParser() {
     throw CLI::CallForHelp();
   };
   app_.add_flag_callback("--man", ask_for_manual, "Print the manual page and exit")->configurable(false);
+  app_.add_flag("--check", only_checks_, "Check the options and credentials, change nothing, and exit")
+      ->configurable(false);
   app_.option_defaults()->multi_option_policy(CLI::MultiOptionPolicy::TakeLast);
   add("--config", config_, "FILE", "Read options from this file");
   add_identity();
@@ -354,6 +358,9 @@ void CommandLineParser::add_storage() {
   app_.add_flag("--replace-damaged", options_.replace_damaged,
                 "With --data-dir and --join: set damaged files aside and join again when\n"
                 "the other copies are verified, at most once a week");
+  add("--member-file", options_.member_file, "FILE",
+      "With --data-dir and --join: a member writes this file, on another disk.\n"
+      "If it exists, a node with an empty directory joins, but never bootstraps");
   add_seconds("--return-patience", options_.return_patience,
               "With --data-dir: how long a member may be down before other members\n"
               "take over its copies and its vote (default: {})",
@@ -463,6 +470,7 @@ dht::ParsedCommandLine CommandLineParser::parse(std::vector<std::string> argumen
     if (argument == "--insecure=" || (option != nullptr && option->get_expected_max() > 0))
       throw std::invalid_argument(fmt::format("'{}' has no value. Give one, or leave the option out.", argument));
   }
+  only_checks_ = std::ranges::count(arguments, "--check") != 0;  // also if another option takes it for its value
   values_.set_home(environment("HOME"));
   std::reverse(arguments.begin(), arguments.end());  // CLI11 takes the last argument first
   app_.parse(std::move(arguments));
@@ -492,6 +500,15 @@ dht::ParsedCommandLine CommandLineParser::parse(std::vector<std::string> argumen
   }
   const std::vector<std::string> ineffective = check_together(options, sources);
   warnings.insert(warnings.end(), ineffective.begin(), ineffective.end());
+  if (only_checks_) {
+    check_start(options, [&](dht::LogLevel level, std::string_view line) {
+      if (level >= dht::LogLevel::warning) warnings.emplace_back(line);
+    });
+    dht::ParsedCommandLine checked{.out = "The options and credentials are valid.\n"};
+    for (const std::string& warning : warnings)
+      checked.err += fmt::format("Warning: {}.\n", dht::escape_controls(warning));
+    return checked;
+  }
   return {.options = std::move(options),
           .warnings = std::move(warnings),
           .log_level = log_level_,

@@ -1,6 +1,7 @@
 #include "config/option_checks.h"
 
 #include <algorithm>
+#include <filesystem>
 #include <stdexcept>
 #include <string_view>
 #include <utility>
@@ -96,6 +97,16 @@ void check_timeout(std::string_view option, std::chrono::milliseconds time) {
   check_range<std::int64_t>(option, time.count(), 1, std::chrono::milliseconds(kLongestTimeout).count(), " ms");
 }
 
+void check_member_file(const dht::ServerOptions& options, const std::string& option) {
+  if (options.data_dir.empty() || options.join.empty())
+    throw std::invalid_argument(option + " needs --data-dir and --join");
+  const auto full = [](const std::string& path) {
+    return std::filesystem::absolute(path + '/').lexically_normal().string();
+  };
+  if (full(options.member_file).starts_with(full(options.data_dir)))
+    throw std::invalid_argument(option + " must be outside of --data-dir, because it must outlast that disk");
+}
+
 void check_ranges(const dht::ServerOptions& options) {
   check_range("--threads", options.threads, 0U, dht::kMostThreads);
   check_range("--weight", options.weight, 1U, dht::kMostWeight);
@@ -186,6 +197,7 @@ std::vector<std::string> check_together(const dht::ServerOptions& options, const
         fmt::format("{} needs --join, because a node with a new directory must find its cluster again",
                     called("--replace-damaged")));
   }
+  if (!options.member_file.empty()) check_member_file(options, called("--member-file"));
   if (options.max_memory_bytes != 0 && !options.data_dir.empty()) {
     throw std::invalid_argument(
         fmt::format("{} cannot be used with {}, which keeps the entries on disk; leave one of the two out",

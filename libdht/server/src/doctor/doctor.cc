@@ -1,8 +1,18 @@
 #include "doctor/doctor.h"
 
+#include <algorithm>
 #include <vector>
 
 namespace dhtd::doctor {
+namespace {
+
+bool is_degraded(const dht::NodeStatus& status) {
+  const auto is_missing = [](const dht::MemberStatus& member) { return !member.lease && !member.is_dispensable; };
+  return !status.ready || std::ranges::any_of(status.members, is_missing) || !status.symptoms.empty() ||
+         !status.copy_faults.empty() || status.unserved + status.under_replicated > 0;
+}
+
+}  // namespace
 
 void Doctor::make_report(dht::Function<void(Report)> handler) {
   ++in_flight_;
@@ -18,57 +28,77 @@ void Doctor::make_report(dht::Function<void(Report)> handler) {
 void Doctor::answer(const std::string& question, dht::Function<void(std::string)> reply) {
   const std::optional<Message> message = decode_message(question);
   if (!message) return reply({});
-  const dht::Instant now = parts_.scheduler.now();
-  if (message->kind == Message::Kind::notice) {
-    parts_.scheduler.post(
-        [this, id = message->facts.id, notice = Notice{message->facts.expiries, now + kNoticeLifetime}] {
-          if (id != parts_.admin.id() && parts_.admin.map()->find(id) != nullptr) notices_.insert_or_assign(id, notice);
-        });
-    return reply({});
-  }
-  parts_.scheduler.post([this, unwanted_at = now + dht::base::kMemberPatience, reply = std::move(reply)]() mutable {
-    if (parts_.scheduler.now() < unwanted_at) reply(encode_message({Message::Kind::answer, parts_.own_facts()}));
+  const dht::Instant unwanted_at = parts_.scheduler.now() + dht::base::kMemberPatience;
+  parts_.scheduler.post([this, unwanted_at, taken = *message, reply = std::move(reply)]() mutable {
+    if (parts_.scheduler.now() < unwanted_at) take_message(taken, std::move(reply));
   });
 }
 
-void Doctor::tick(const std::string& own_name, const Expiries& own) {
-  const std::chrono::sys_seconds wall_time = parts_.wall_clock();
-  std::vector<Member> members{{own_name, {.expiries = own}}};
-  announce(own, check_certificates(members, wall_time));
+void Doctor::take_message(const Message& message, dht::Function<void(std::string)> reply) {
+  if (message.kind == Message::Kind::handshake)
+    return reply(encode_message({.kind = message.kind, .tls_records = parts_.tls.accept(message.tls_records)}));
+  if (message.kind != Message::Kind::notice) {
+    MemberFacts facts = parts_.own_facts();
+    facts.refusals = probes_.refusals();
+    return reply(encode_message({Message::Kind::answer, std::move(facts)}));
+  }
+  reply({});
+  const dht::NodeId sender = message.facts.id;
+  if (sender == parts_.admin.id() || parts_.admin.map()->find(sender) == nullptr) return;
+  notices_.insert_or_assign(sender, Notice{message.facts, parts_.scheduler.now() + kNoticeLifetime});
+  if (message.facts.has_new_certificate) probes_.probe_soon(sender);
+}
 
+void Doctor::tick(const dht::NodeStatus& status, const Expiries& own, bool has_new_certificate) {
+  const std::chrono::sys_seconds wall_time = parts_.wall_clock();
   const dht::ClusterMapPtr map = parts_.admin.map();
+  probes_.tick(map, has_new_certificate);
   std::erase_if(notices_, [&map, now = parts_.scheduler.now()](const auto& entry) {
     return now >= entry.second.valid_until || map->find(entry.first) == nullptr;
   });
-  for (const auto& [id, notice] : notices_)
-    members.push_back({map->find(id)->name, {.expiries = notice.expiries}});
-  Findings warnings = check_certificates(members, wall_time);
+  MemberFacts facts{.id = status.id,
+                    .expiries = own,
+                    .refusals = probes_.refusals(),
+                    .possible_loss = status.possible_loss,
+                    .has_new_certificate = has_new_certificate};
+  std::vector<Member> members{{status.name, facts}};
+  std::string possible_loss;
+  for (const auto& [id, notice] : notices_) {
+    members.push_back({map->find(id)->name, notice.facts});
+    if (notice.facts.possible_loss.empty()) continue;
+    possible_loss = '"' + members.back().name + "\" reports: " + notice.facts.possible_loss;
+    if (id < status.id) facts.possible_loss.clear();  // one sender is enough
+  }
+  announce(facts, check_certificates({members.front()}, wall_time));
+
+  Observations seen{check_certificates(members, wall_time), std::move(possible_loss)};
   const dht::base::Lock lock(mutex_);
-  certificate_warnings_ = std::move(warnings);
+  if (is_degraded(status)) seen.degraded_since = observations_.degraded_since.value_or(wall_time);
+  observations_ = std::move(seen);
 }
 
-Findings Doctor::certificate_warnings() const {
+Observations Doctor::observations() const {
   const dht::base::Lock lock(mutex_);
-  return certificate_warnings_;
+  return observations_;
 }
 
 /// A change, such as a renewal, is announced at once.
-void Doctor::announce(const Expiries& own, const Findings& warnings) {
-  std::string messages;
+void Doctor::announce(const MemberFacts& own, const Findings& warnings) {
+  std::string messages = own.possible_loss;
   for (const Finding& warning : warnings)
     messages += warning.message;
-  const bool has_changed = std::exchange(announced_, messages) != messages;
-  if (!has_changed && warnings.empty()) return;
+  const bool has_changed = std::exchange(announced_, messages) != messages || own.has_new_certificate;
+  if (!has_changed && messages.empty()) return;
   const dht::Instant now = parts_.scheduler.now();
   if (has_changed || now >= next_log_) {
     next_log_ = now + kLogInterval;
     for (const Finding& warning : warnings)
-      parts_.log(warning.kind == kCertificateExpired ? dht::LogLevel::error : dht::LogLevel::warning, warning.message);
+      parts_.log(warning.kind != kCertificateExpiring ? dht::LogLevel::error : dht::LogLevel::warning, warning.message);
   }
   if (parts_.admin.has_cluster() && (has_changed || now >= next_notice_)) {
     next_notice_ = now + kNoticeInterval;
-    const Message notice{Message::Kind::notice, {.id = parts_.admin.id(), .expiries = own}};
-    parts_.members.ask(parts_.admin.map(), encode_message(notice), std::nullopt, [](const auto&) {});
+    parts_.members.ask(parts_.admin.map(), encode_message({Message::Kind::notice, own}), std::nullopt,
+                       [](const auto&) {});
   }
 }
 

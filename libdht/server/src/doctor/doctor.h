@@ -1,7 +1,7 @@
 // Doctor: collects the members' facts for the rules, and answers the doctors of other members.
 //
-// The status must not wait for other members, but an expired certificate on one member makes every restart unsafe. So
-// a member whose certificate is about to expire sends notices to all members. Otherwise no message is sent unasked.
+// The status must not wait for other members, but a bad certificate on one member makes every restart unsafe. So a
+// member sends notices to all members while it knows of such a certificate, or of a possible loss.
 //
 // Thread rule: call `tick` on the scheduler, and the other methods from any thread.
 #pragma once
@@ -17,6 +17,7 @@
 
 #include "admin/cluster_admin.h"
 #include "base/mutex.h"
+#include "doctor/certificate_probes.h"
 #include "doctor/rules.h"
 
 namespace dhtd::doctor {
@@ -36,6 +37,7 @@ class Doctor {
     std::function<MemberFacts()> own_facts;  ///< called on the scheduler
     std::function<std::chrono::sys_seconds()> wall_clock;
     dht::LogSink log;
+    PeerTls tls{};
   };
 
   explicit Doctor(Parts parts) : parts_(std::move(parts)) {}
@@ -45,20 +47,22 @@ class Doctor {
   void make_report(dht::Function<void(Report)> handler);
   void answer(const std::string& question, dht::Function<void(std::string)> reply);
 
-  /// Renews `certificate_warnings`. Logs those of this node, and tells the other members.
-  void tick(const std::string& own_name, const Expiries& own);
-  /// Of all members, as of the last tick.
-  Findings certificate_warnings() const;
+  /// Renews the observations. Logs the warnings of this node, and tells the other members.
+  void tick(const dht::NodeStatus& status, const Expiries& own, bool has_new_certificate);
+  /// As of the last tick.
+  Observations observations() const;
 
  private:
   struct Notice {
-    Expiries expiries;
+    MemberFacts facts;
     dht::Instant valid_until;
   };
 
-  void announce(const Expiries& own, const Findings& warnings);
+  void take_message(const Message& message, dht::Function<void(std::string)> reply);
+  void announce(const MemberFacts& own, const Findings& warnings);
 
   const Parts parts_;
+  CertificateProbes probes_{parts_.tls, parts_.members, parts_.scheduler};
   std::atomic<std::size_t> in_flight_ = 0;
   std::map<dht::NodeId, Notice> notices_;  ///< only of other members in the map
   std::string announced_;                  ///< the messages of this node's warnings
@@ -66,7 +70,7 @@ class Doctor {
   dht::Instant next_log_{};
 
   mutable dht::base::Mutex mutex_;
-  Findings certificate_warnings_ DHT_GUARDED_BY(mutex_);
+  Observations observations_ DHT_GUARDED_BY(mutex_);
 };
 
 }  // namespace dhtd::doctor

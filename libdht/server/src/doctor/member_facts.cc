@@ -24,8 +24,25 @@ enum : std::uint8_t {
   tokens_digest,
   operators_with_prefix,
   option,  ///< FLAG=VALUE
+  lacks_seeds,
+  lacks_memory,
+  lacks_member_file,
+  refusal,  ///< NAME,REASON
+  possible_loss,
+  has_new_certificate,
+  tls_records,
 };
 }  // namespace facts_tag
+
+constexpr std::pair<std::uint8_t, bool MemberFacts::*> kFactFlags[] = {
+    {facts_tag::skips_syncs, &MemberFacts::skips_syncs},
+    {facts_tag::requires_tls, &MemberFacts::requires_tls},
+    {facts_tag::refuses_after_leave, &MemberFacts::refuses_after_leave},
+    {facts_tag::has_refused_file, &MemberFacts::has_refused_file},
+    {facts_tag::lacks_seeds, &MemberFacts::lacks_seeds},
+    {facts_tag::lacks_memory, &MemberFacts::lacks_memory},
+    {facts_tag::lacks_member_file, &MemberFacts::lacks_member_file},
+    {facts_tag::has_new_certificate, &MemberFacts::has_new_certificate}};
 
 /// Release 0.4.0 takes each unknown query for an operator's question. With this kind it makes no report.
 constexpr std::uint64_t kNoReport = 255;
@@ -40,10 +57,10 @@ std::chrono::sys_seconds read_expiry(dht::wire::TaggedReader& in) {
   return std::chrono::sys_seconds(std::chrono::seconds(static_cast<std::int64_t>(std::min(in.u64(), kLatestExpiryS))));
 }
 
-void read_option(dht::wire::TaggedReader& in, MemberFacts& facts) {
-  const std::size_t sign = in.bytes().find('=');
+void read_pair(dht::wire::TaggedReader& in, char separator, std::map<std::string, std::string>& pairs) {
+  const std::size_t sign = in.bytes().find(separator);
   if (sign == std::string_view::npos) return in.fail();
-  facts.options.emplace(in.bytes().substr(0, sign), in.bytes().substr(sign + 1));
+  pairs.emplace(in.bytes().substr(0, sign), in.bytes().substr(sign + 1));
 }
 
 }  // namespace
@@ -58,16 +75,18 @@ std::string encode_message(const Message& message) {
   out.put_id(facts_tag::id, facts.id);
   put_expiry(out, facts_tag::certificate_expiry, facts.expiries.certificate);
   put_expiry(out, facts_tag::authority_expiry, facts.expiries.authority);
-  out.put_bool(facts_tag::skips_syncs, facts.skips_syncs);
-  out.put_bool(facts_tag::requires_tls, facts.requires_tls);
-  out.put_bool(facts_tag::refuses_after_leave, facts.refuses_after_leave);
-  out.put_bool(facts_tag::has_refused_file, facts.has_refused_file);
+  for (const auto& [tag, flag] : kFactFlags)
+    out.put_bool(tag, facts.*flag);
   out.put_u64(facts_tag::scrub_age_ms, facts.scrub_age_ms);
   out.put_u64(facts_tag::scrub_interval_ms, facts.scrub_interval_ms);
   out.put_bytes(facts_tag::tokens_digest, facts.tokens_digest);
   out.put_bytes(facts_tag::operators_with_prefix, facts.operators_with_prefix);
   for (const auto& [flag, value] : facts.options)
     out.put_bytes(facts_tag::option, flag + '=' + value);
+  for (const auto& [name, reason] : facts.refusals)
+    out.put_bytes(facts_tag::refusal, name + ',' + reason);
+  out.put_bytes(facts_tag::possible_loss, facts.possible_loss);
+  out.put_bytes(facts_tag::tls_records, message.tls_records);
   return std::move(out).take();
 }
 
@@ -77,19 +96,21 @@ std::optional<Message> decode_message(std::string_view bytes) {
   MemberFacts& facts = message.facts;
   dht::wire::TaggedReader in(bytes);
   while (in.next()) {
-    if (in.tag() == facts_tag::kind) message.kind = in.enumeration(Message::Kind::notice);
+    if (in.tag() == facts_tag::kind) message.kind = in.enumeration(Message::Kind::handshake);
     if (in.tag() == facts_tag::id) facts.id = in.id<dht::NodeId>();
     if (in.tag() == facts_tag::certificate_expiry) facts.expiries.certificate = read_expiry(in);
     if (in.tag() == facts_tag::authority_expiry) facts.expiries.authority = read_expiry(in);
-    if (in.tag() == facts_tag::skips_syncs) facts.skips_syncs = in.boolean();
-    if (in.tag() == facts_tag::requires_tls) facts.requires_tls = in.boolean();
-    if (in.tag() == facts_tag::refuses_after_leave) facts.refuses_after_leave = in.boolean();
-    if (in.tag() == facts_tag::has_refused_file) facts.has_refused_file = in.boolean();
     if (in.tag() == facts_tag::scrub_age_ms) facts.scrub_age_ms = in.u64();
     if (in.tag() == facts_tag::scrub_interval_ms) facts.scrub_interval_ms = in.u64();
     if (in.tag() == facts_tag::tokens_digest) facts.tokens_digest = in.string();
     if (in.tag() == facts_tag::operators_with_prefix) facts.operators_with_prefix = in.string();
-    if (in.tag() == facts_tag::option) read_option(in, facts);
+    if (in.tag() == facts_tag::option) read_pair(in, '=', facts.options);
+    if (in.tag() == facts_tag::refusal) read_pair(in, ',', facts.refusals);
+    if (in.tag() == facts_tag::possible_loss) facts.possible_loss = in.string();
+    if (in.tag() == facts_tag::tls_records) message.tls_records = in.string();
+    for (const auto& [tag, flag] : kFactFlags) {
+      if (in.tag() == tag) facts.*flag = in.boolean();
+    }
   }
   if (!in.ok()) return std::nullopt;
   return message;

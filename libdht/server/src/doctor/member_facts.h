@@ -34,16 +34,23 @@ struct MemberFacts {
   std::string tokens_digest{};                   ///< empty without --tokens; never shown
   std::string operators_with_prefix{};           ///< the names of such tokens, as `list_names` gives them
   std::map<std::string, std::string> options{};  ///< by flag: the values that all members should share
+  bool lacks_seeds = false;
+  bool lacks_memory = false;
+  bool lacks_member_file = false;
+  std::map<std::string, std::string> refusals{};  ///< by name of a member: why this one refuses its certificate
+  std::string possible_loss{};
+  bool has_new_certificate = false;  ///< or new authorities
 
   bool operator==(const MemberFacts&) const = default;
 };
 
 struct Message {
-  /// A `notice` has only the sender's id and expiries.
-  enum class Kind : std::uint8_t { question, answer, notice };
+  /// A `notice` has only the sender's id, its expiries and the last three facts.
+  enum class Kind : std::uint8_t { question, answer, notice, handshake };
 
   Kind kind = Kind::question;
   MemberFacts facts{};
+  std::string tls_records{};  ///< of a `handshake`
 
   bool operator==(const Message&) const = default;
 };

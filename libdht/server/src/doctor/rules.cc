@@ -46,6 +46,14 @@ constexpr MemberRule kMemberRules[] = {
     {"credentials_refused", [](const MemberFacts& facts) { return facts.has_refused_file; },
      "A changed file of credentials is refused by {}, so the old content stays in use, and a restart may fail. Correct "
      "the file that the log names."},
+    {"no_seeds", [](const MemberFacts& facts) { return facts.lacks_seeds; },
+     "After a restart without data, {} would serve an empty table alone. Restart with the members in --join."},
+    {"low_memory_limit", [](const MemberFacts& facts) { return facts.lacks_memory; },
+     "The memory limit of {} is below the budgets, so the system may kill the process. Raise the limit, or lower the "
+     "budgets that the log names at the start."},
+    {"no_member_file", [](const MemberFacts& facts) { return facts.lacks_member_file; },
+     "The file of --member-file cannot be written on {}, so hosts without their data disks could bootstrap an empty "
+     "cluster. The log has the reason."},
     {"old_scrub", is_scrub_old,
      "The scrub is overdue on {}, so a damaged file may go unnoticed. Run 'dht verify'. If this finding returns, raise "
      "--scrub-rate, and check that --scrub-interval is not 0."}};
@@ -95,6 +103,20 @@ void check_copies(const dht::ClusterMap& map, Findings& findings) {
         {"zone_loss",
          {},
          fmt::format("The cluster would not survive the loss of a zone. {}", fmt::join(zones.advice, " "))});
+  }
+}
+
+void check_names(const dht::ClusterMap& map, Findings& findings) {
+  MembersByValue addresses;
+  for (const dht::NodeRecord& node : map.nodes) {
+    if (node.state != dht::NodeState::down) addresses[node.name].push_back(to_string(node.address));
+  }
+  for (const auto& [name, all] : addresses) {
+    if (all.size() < 2) continue;
+    findings.push_back({"same_name",
+                        {name},
+                        fmt::format("The members at {} have the same name \"{}\". Restart one with another --name.",
+                                    list_names(all), name)});
   }
 }
 
@@ -185,6 +207,7 @@ Report examine(const dht::NodeStatus& status, const std::vector<dht::base::Membe
   if (status.map && !status.search) {
     check_faults(status, report.findings);
     check_copies(*status.map, report.findings);
+    check_names(*status.map, report.findings);
   }
   for (const auto check : {check_members, check_tokens, check_shared_options})
     check(members, report.findings);

@@ -1,9 +1,12 @@
 #include "doctor/warnings.h"
 
 #include <algorithm>
+#include <map>
 #include <utility>
 
 #include <fmt/format.h>
+
+#include "doctor/fault_tolerance.h"
 
 namespace dhtd::doctor {
 namespace {
@@ -41,6 +44,33 @@ std::string describe_expiry(const ExpiringFile& file, const std::vector<std::str
       has_expired ? "New TLS connections" : "After that, new TLS connections", file.cure);
 }
 
+/// Blames the member with the most failing connections: one with a foreign authority also refuses all the others.
+std::optional<Finding> check_refusals(const std::vector<Member>& members) {
+  std::map<std::string, std::pair<int, int>> failures;  // in both directions, and as the refused side
+  for (const auto& [name, facts] : members) {
+    for (const auto& [refused, reason] : facts.refusals) {
+      ++failures[name].first;
+      ++failures[refused].first;
+      ++failures[refused].second;
+    }
+  }
+  if (failures.empty()) return std::nullopt;
+  const std::string& blamed = std::ranges::max_element(failures, {}, [](const auto& one) { return one.second; })->first;
+  std::vector<std::string> refusers;
+  std::string fault = fmt::format("\"{}\" refuses the certificates of other members", blamed);
+  for (const auto& [name, facts] : members) {
+    if (!facts.refusals.contains(blamed)) continue;
+    refusers.insert(std::ranges::lower_bound(refusers, name), name);
+    fault = fmt::format("The certificate of \"{}\" is refused by {}: {}", blamed, list_names(refusers),
+                        facts.refusals.at(blamed));
+  }
+  return Finding{kCertificateRefused,
+                 {blamed},
+                 fault +
+                     ". Only open connections still work, so restart no member. Correct the files of --tls-certificate "
+                     "and --tls-authority."};
+}
+
 }  // namespace
 
 std::string list_names(const std::vector<std::string>& names) {
@@ -70,6 +100,9 @@ Findings check_certificates(const std::vector<Member>& members, std::chrono::sys
       findings.push_back({has_expired ? kCertificateExpired : kCertificateExpiring, names,
                           describe_expiry(file, names, times, has_expired)});
     }
+    // An expired certificate is refused, too.
+    if (auto refused = has_expired && findings.empty() ? check_refusals(members) : std::nullopt)
+      findings.push_back(*std::move(refused));
   }
   return findings;
 }
@@ -83,12 +116,15 @@ Findings all_warnings(const dht::NodeStatus& status, const Findings& certificate
     if (warning.node) finding.members.push_back(node != nullptr ? node->name : to_string(warning.node));
     warnings.push_back(std::move(finding));
   }
+  if (auto tolerance = fault_tolerance(status); tolerance && tolerance->is_exhausted)
+    warnings.push_back({kNoFaultTolerance, {}, std::move(tolerance->message)});
   warnings.insert(warnings.end(), expiring, certificates.end());
   return warnings;
 }
 
 std::vector<std::string_view> warning_kinds() {
-  std::vector<std::string_view> kinds{kCertificateExpired, kCertificateExpiring};
+  std::vector<std::string_view> kinds{kCertificateExpired, kCertificateExpiring, kCertificateRefused,
+                                      kNoFaultTolerance};
   for (int number = 0; number <= static_cast<int>(dht::Warning::kLastKind); ++number)
     kinds.push_back(to_string(static_cast<dht::Warning::Kind>(number)));
   return kinds;

@@ -18,6 +18,8 @@ namespace dhtd::doctor {
 
 inline constexpr std::string_view kCertificateExpired = "certificate_expired";
 inline constexpr std::string_view kCertificateExpiring = "certificate_expiring";
+inline constexpr std::string_view kCertificateRefused = "certificate_refused";
+inline constexpr std::string_view kNoFaultTolerance = "no_fault_tolerance";
 inline constexpr std::chrono::days kExpiryWarningTime{14};
 
 struct Finding {
@@ -28,6 +30,13 @@ struct Finding {
 };
 using Findings = std::vector<Finding>;
 
+/// What a server knows of its cluster beyond the status of its node.
+struct Observations {
+  Findings certificates{};
+  std::string possible_loss{};  ///< as another member reports it
+  std::optional<std::chrono::sys_seconds> degraded_since{};
+};
+
 struct Member {
   std::string name{};
   MemberFacts facts{};
@@ -36,7 +45,7 @@ struct Member {
 /// Such as `"a", "b", "c", "d", "e" and 7 more`.
 std::string list_names(const std::vector<std::string>& names);
 
-/// At most four findings, those of kCertificateExpired first.
+/// The findings of kCertificateExpiring come last.
 Findings check_certificates(const std::vector<Member>& members, std::chrono::sys_seconds now);
 
 /// Merges the node's warnings with the result of `check_certificates`, the most important first.

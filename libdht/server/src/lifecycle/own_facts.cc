@@ -8,6 +8,7 @@
 #include <fmt/ranges.h>
 
 #include "access/shown_text.h"
+#include "config/container_limits.h"
 #include "doctor/warnings.h"
 
 namespace dhtd {
@@ -64,7 +65,8 @@ doctor::Expiries own_expiries(const CredentialFiles& credentials) {
 }
 
 doctor::MemberFacts own_facts(const dht::ServerOptions& options, const CredentialFiles& credentials,
-                              const dht::Storage& storage, const dht::NodeStatus& status) {
+                              const MemberFile& member_file, const dht::Storage& storage,
+                              const dht::NodeStatus& status) {
   return {.id = status.id,
           .expiries = own_expiries(credentials),
           .skips_syncs = storage.is_durable() && !storage.syncs_answers(),
@@ -75,7 +77,10 @@ doctor::MemberFacts own_facts(const dht::ServerOptions& options, const Credentia
           .scrub_interval_ms = status.scrub.interval_ms,
           .tokens_digest = options.tokens_file.empty() ? "" : digest_of_tokens(credentials.tokens()),
           .operators_with_prefix = list_operators_with_prefix(credentials.tokens()),
-          .options = shared_options(options)};
+          .options = shared_options(options),
+          .lacks_seeds = options.join.empty() && status.members.size() > 1,
+          .lacks_memory = !warning_for_memory_limit(options, read_container_limits()).empty(),
+          .lacks_member_file = member_file.is_unwritable()};
 }
 
 }  // namespace dhtd

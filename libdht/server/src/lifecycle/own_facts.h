@@ -8,6 +8,7 @@
 
 #include "access/credential_files.h"
 #include "doctor/member_facts.h"
+#include "lifecycle/member_file.h"
 
 namespace dhtd {
 
@@ -15,6 +16,7 @@ doctor::Expiries own_expiries(const CredentialFiles& credentials);
 
 /// `options` must be `completed`.
 doctor::MemberFacts own_facts(const dht::ServerOptions& options, const CredentialFiles& credentials,
-                              const dht::Storage& storage, const dht::NodeStatus& status);
+                              const MemberFile& member_file, const dht::Storage& storage,
+                              const dht::NodeStatus& status);
 
 }  // namespace dhtd

@@ -142,6 +142,7 @@ Service::Service(const dht::ServerOptions& options, const dht::ServerParts& part
                                                                      .control_scheduler = &membership_scheduler_,
                                                                      .watched_loops = std::move(other_loops),
                                                                      .placement = &placement});
+  node_->inspection().was_member = member_file_.exists();
   auto admin = std::make_unique<NodeClusterAdmin>(*node_, why_no_join(options, bound), [this](std::string_view peers) {
     warn_of_https(options_, "the request to join", peers);
   });
@@ -319,9 +320,10 @@ void Service::open_reports() {
       .admin = *admin_,
       .members = inspection.queries,
       .scheduler = *report_scheduler_,
-      .own_facts = [this] { return own_facts(options_, credentials_, *storage_, admin_->status()); },
+      .own_facts = [this] { return own_facts(options_, credentials_, member_file_, *storage_, admin_->status()); },
       .wall_clock = [] { return std::chrono::floor<std::chrono::seconds>(std::chrono::system_clock::now()); },
-      .log = log_});
+      .log = log_,
+      .tls = {credentials_.peer_security().tls, options_.join}});
   inspection.queries.set_answerer(std::bind_front(&Service::answer_member, this));
 }
 
@@ -363,7 +365,7 @@ std::string Service::metrics_page() const {
                                 .open_descriptors = metrics::count_open_descriptors(),
                                 .started = started_,
                                 .collection_fill_ratio = collection_fill_.ratio(collection_bytes),
-                                .certificate_warnings = doctor_->certificate_warnings()});
+                                .certificate_warnings = doctor_->observations().certificates});
 }
 
 void Service::repeat(std::chrono::milliseconds interval, std::function<void()> task) {
@@ -468,7 +470,8 @@ std::optional<dht::Status> Service::run() {
   });
   repeat(CredentialFiles::kPollInterval, [this] {
     credentials_.poll();
-    doctor_->tick(node_->name(), own_expiries(credentials_));
+    doctor_->tick(admin_->status(), own_expiries(credentials_), credentials_.take_certificate_change());
+    if (node_->has_cluster()) member_file_.write();
   });
   repeat(kLargeValuesPeriod, [this] { node_->inspection().large_values.begin_period(); });
   repeat(kCollectionFillInterval,

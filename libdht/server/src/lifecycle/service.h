@@ -30,6 +30,7 @@
 #include "config/descriptor_budget.h"
 #include "doctor/doctor.h"
 #include "lifecycle/closable_table.h"
+#include "lifecycle/member_file.h"
 #include "lifecycle/stop_sequence.h"
 #include "listener/listener.h"
 #include "lua/script_threads.h"
@@ -93,6 +94,7 @@ class Service {
   // The order matters: members are destroyed from the last to the first, and each member may call the members above it.
   std::optional<lua::ScriptThreads> script_threads_;
   CredentialFiles credentials_;
+  MemberFile member_file_{options_.member_file, log_};
   access::AuditLog audit_;
   std::optional<access::AccessControl> access_;
   metrics::RequestMetrics http_requests_;

@@ -64,6 +64,8 @@ class PageWriter {
 void write_cluster(PageWriter& page, const MetricsSources& sources) {
   using enum dht::NodeState;
   const dht::NodeStatus& status = sources.status;
+  page.gauge("dhtd_cluster_info", "The id of the cluster, while this node is ready.");
+  if (status.ready && status.map) page.value(1, label("id", to_string(status.map->cluster)));
   page.gauge("dhtd_partitions",
              "Partitions of the cluster as this node sees them. A moving one may have a second state.")
       .value(status.healthy, label("state", "healthy"))
@@ -116,7 +118,7 @@ void write_warnings(PageWriter& page, const MetricsSources& sources) {
   using Kind = dht::Warning::Kind;
   const dht::NodeStatus& status = sources.status;
   page.gauge("dhtd_warnings",
-             "Warnings about room, clocks and certificates, in the whole cluster as this node sees it.");
+             "Warnings about redundancy, room, clocks and certificates, in the whole cluster as this node sees it.");
   const doctor::Findings warnings = doctor::all_warnings(status, sources.certificate_warnings);
   for (const std::string_view kind : doctor::warning_kinds())
     page.value(std::ranges::count(warnings, kind, &doctor::Finding::kind), label("kind", kind));

@@ -258,14 +258,14 @@ void ClusterHandler::where(const http::Request& request, Responder responder) {
   responder.send({200, ContentType::json, 0, {}, partition_to_json(status, partition)});
 }
 
-doctor::Findings ClusterHandler::certificate_warnings() const {
-  return doctor_ != nullptr ? doctor_->certificate_warnings() : doctor::Findings();
+doctor::Observations ClusterHandler::observations() const {
+  return doctor_ != nullptr ? doctor_->observations() : doctor::Observations();
 }
 
 void ClusterHandler::safe_to_stop(Responder responder) {
   // The cluster then depends on its open connections, which a restart would close.
-  for (const doctor::Finding& warning : certificate_warnings()) {
-    if (warning.kind == doctor::kCertificateExpired) return responder.fail({503, "not_safe_to_stop", warning.message});
+  for (const doctor::Finding& warning : observations().certificates) {
+    if (warning.kind != doctor::kCertificateExpiring) return responder.fail({503, "not_safe_to_stop", warning.message});
   }
   const std::string reason = why_not_safe_to_stop(current_status(admin_, state_));
   if (!reason.empty()) return responder.fail({503, "not_safe_to_stop", reason});
@@ -277,8 +277,7 @@ void ClusterHandler::status(Responder responder) {
                               std::error_code error, const dht::ClusterStatisticsPtr& statistics) mutable {
     if (error == dht::Errc::stopped) return;  // the responder's destructor answers
     const dht::ClusterStatistics none;
-    const std::string json =
-        to_json(current_status(admin_, state_), statistics ? *statistics : none, certificate_warnings());
+    const std::string json = to_json(current_status(admin_, state_), statistics ? *statistics : none, observations());
     responder.send({200, ContentType::json, 0, {}, json});
   });
 }

@@ -28,7 +28,7 @@ class ClusterHandler {
 
  private:
   dht::StatusHandler audited(const std::string& change, const http::Request& request, dht::StatusHandler handler);
-  doctor::Findings certificate_warnings() const;
+  doctor::Observations observations() const;
   void peers(http::Responder responder);
   void status(http::Responder responder);
   void partitions(http::Responder responder);

@@ -9,8 +9,8 @@
 
 #include <dht/entry.h>
 
+#include "http/failure.h"
 #include "http/request.h"
-#include "http/responder.h"
 
 namespace dhtd {
 

@@ -11,6 +11,7 @@
 #include <dht/zones.h>
 
 #include "admin/diagnosis.h"
+#include "doctor/fault_tolerance.h"
 
 namespace dhtd {
 namespace {
@@ -221,7 +222,7 @@ Json to_json(const dht::SearchView& search) {
 }  // namespace
 
 std::string to_json(const dht::NodeStatus& status, const dht::ClusterStatistics& statistics,
-                    const doctor::Findings& certificate_warnings) {
+                    const doctor::Observations& observed) {
   Json json;
   json["name"] = status.name;
   json["id"] = to_string(status.id);
@@ -244,11 +245,18 @@ std::string to_json(const dht::NodeStatus& status, const dht::ClusterStatistics&
   if (status.search) json["search"] = to_json(*status.search);
   if (!status.other_cluster.empty()) json["other_cluster"] = status.other_cluster;
   json["symptoms"] = symptoms_to_json(status);
-  json["warnings"] = warnings_to_json(doctor::all_warnings(status, certificate_warnings));
+  json["warnings"] = warnings_to_json(doctor::all_warnings(status, observed.certificates));
   json["copy_faults"] = copy_faults_to_json(status);
   json["room_for_loss"] = room_for_loss_to_json(status, statistics);
   if (!status.outage.empty()) json["outage"] = status.outage;
   if (const std::string cause = refusal_cause(status); !cause.empty()) json["refusal_cause"] = cause;
+  if (const auto left = doctor::fault_tolerance(status)) {
+    json["fault_tolerance"] = {{"members", left->members},       {"zones", left->zones},
+                               {"by_voters", left->by_voters},   {"by_copies", left->by_copies},
+                               {"by_minimum", left->by_minimum}, {"message", left->message}};
+  }
+  if (observed.degraded_since) json["degraded_since_s"] = observed.degraded_since->time_since_epoch().count();
+  if (!observed.possible_loss.empty()) json["possible_loss"] = observed.possible_loss;
   if (!status.possible_loss.empty()) json["possible_loss"] = status.possible_loss;
   json["partitions"] = {{"total", status.map == nullptr ? 0 : status.map->settings.partitions},
                         {"healthy", status.healthy},

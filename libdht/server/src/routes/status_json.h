@@ -13,6 +13,6 @@ namespace dhtd {
 
 /// `statistics` is empty if the leader has not answered.
 std::string to_json(const dht::NodeStatus& status, const dht::ClusterStatistics& statistics,
-                    const doctor::Findings& certificate_warnings);
+                    const doctor::Observations& observed);
 
 }  // namespace dhtd

@@ -7,6 +7,7 @@ const threeDigits = new Intl.NumberFormat('en', { maximumSignificantDigits: 3 })
 export const formatCount = new Intl.NumberFormat('en', { maximumFractionDigits: 0 }).format;
 export const formatRate = new Intl.NumberFormat('en', { notation: 'compact' }).format;
 export const formatClock = new Intl.DateTimeFormat('en-GB', { timeStyle: 'medium' }).format;
+export const formatMoment = new Intl.DateTimeFormat('en-GB', { dateStyle: 'medium', timeStyle: 'medium' }).format;
 
 /** Sorts "n2" before "n10". */
 export const compareNames = new Intl.Collator('en', { numeric: true }).compare;

@@ -1,5 +1,5 @@
 // The state of the cluster in a few words.
-import { counted } from './format.js';
+import { counted, formatMoment } from './format.js';
 
 const SYMPTOM_TITLES = {
   slow_disk: 'Slow disk',
@@ -21,6 +21,8 @@ const WARNING_TITLES = {
   copies_differ: 'copies differ',
   certificate_expired: 'a certificate has expired',
   certificate_expiring: 'a certificate expires soon',
+  certificate_refused: 'a certificate is refused',
+  no_fault_tolerance: 'survives no further failure',
 };
 const COPY_FAULT_TITLES = { damaged: 'Damaged file', suspect: 'Keys wait for a member' };
 const MOST_SYMPTOMS_SHOWN = 5;
@@ -83,9 +85,18 @@ export function healthOf(status) {
   const { warnings = [] } = status;
   const title = warnings.map(({ kind }) => WARNING_TITLES[kind]).find(Boolean);
   if (!title) return health;
-  const failsRequests = ['puts_refused', 'certificate_expired'].includes(warnings[0].kind);
+  const failsRequests = ['puts_refused', 'certificate_expired', 'certificate_refused'].includes(warnings[0].kind);
   const tone = health.tone === 'bad' || failsRequests ? 'bad' : 'warning';
   return { ...health, tone, text: `${health.text} · ${title}` };
+}
+
+/** Since when the cluster is degraded, who is missing, and what it still survives unless a warning says that. */
+function describeDegradation({ degraded_since_s: since, members, fault_tolerance: left, warnings }) {
+  if (!since) return '';
+  const missing = left ? members.filter(({ lease, dispensable }) => !lease && !dispensable).map(({ name }) => name) : [];
+  const isWarned = warnings.some(({ kind }) => kind === 'no_fault_tolerance');
+  return [`Degraded since ${formatMoment(since * 1000)}.`, missing.length > 0 && `Not serving: ${missing.join(', ')}.`,
+    !isWarned && left?.message].filter(Boolean).join(' ');
 }
 
 /** A possible loss, differing copies, and the first warning of each kind. A node of version 0.4.0 reports no warnings. */
@@ -95,5 +106,6 @@ export function noticeOf(status) {
   const topicOf = ({ kind, message }) => (kind.startsWith('certificate_') ? message : kind);
   const messages = Array.from(Map.groupBy(warnings, topicOf).values(), ([first, ...others]) =>
     first.message + (others.length > 0 ? ` The same holds for ${counted(others.length, 'more member')}.` : ''));
-  return [possibleLoss, ...differencesOf(status).map(({ message }) => message), ...messages].filter(Boolean).join('\n');
+  const differences = differencesOf(status).map(({ message }) => message);
+  return [describeDegradation(status), possibleLoss, ...differences, ...messages].filter(Boolean).join('\n');
 }

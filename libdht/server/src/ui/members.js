@@ -71,6 +71,7 @@ export function showMembers(status) {
     totals.push(`${formatBytes(clusterTotal(status, 'bytes'))} of data`);
   }
   const { room_for_loss: fits = {} } = status;
-  if (fits.member) totals.push(`room to lose a member${fits.zone ? ' or zone' : ''}`);
+  const survives = !status.warnings?.some(({ kind }) => kind === 'no_fault_tolerance');
+  if (fits.member && survives) totals.push(`room to lose a member${fits.zone ? ' or zone' : ''}`);
   fill(byId('member-totals'), totals.join(' · '));
 }

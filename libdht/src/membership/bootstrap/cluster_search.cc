@@ -21,6 +21,12 @@ constexpr Duration kLogInterval = std::chrono::seconds(30);
 /// The time between two questions to one address, while this node is a member and holds a lease.
 constexpr Duration kMemberInterval = std::chrono::seconds(10);
 constexpr const char* kJustStarted = "This node has just started, and looks for its cluster.";
+constexpr const char* kWasDamaged =
+    "Waiting for its cluster. This node does not bootstrap one, because it has replaced a damaged data directory.";
+constexpr const char* kWasMember =
+    "Waiting for its cluster. This node has been a member (--member-file), but its data directory is empty. Mount the "
+    "data disk, and restart the node. If all disks are lost for good, see \"Recover from a total loss\" in "
+    "recovery.md.";
 
 }  // namespace
 
@@ -194,7 +200,7 @@ void ClusterSearch::publish(const std::string& state, const std::string& details
   if (state.empty()) return;
   const Instant now = member_.scheduler().now();
   if (logged_ == state && now - logged_at_ < kLogInterval) return;
-  member_.log(LogLevel::info, state + details);
+  member_.log(state == kWasMember ? LogLevel::warning : LogLevel::info, state + details);
   logged_ = state;
   logged_at_ = now;
 }
@@ -204,8 +210,8 @@ void ClusterSearch::tell_wait() {
     const NodeRecord* node = peer->map->find(peer->node);
     return publish(fmt::format("This node waits for cluster {} at {}, which has no majority of its voters.",
                                to_string(peer->map->cluster), node == nullptr ? to_string(address) : node->name),
-                   " Start the missing members. If they are lost for good, recover the cluster there (POST "
-                   "/dht/recover?force=true).");
+                   " Start the missing members. If they are lost for good, recover the cluster there ('dht recover', "
+                   "or POST /dht/recover?force=true).");
   }
   const SearchView found = peers_.view();
   std::string silent;
@@ -214,10 +220,7 @@ void ClusterSearch::tell_wait() {
       silent += fmt::format("{}{} ({})", silent.empty() ? "" : ", ", to_string(searched.address), searched.fault);
   }
   if (!silent.empty()) silent = " Unreachable: " + silent + ".";
-  if (!member_.may_bootstrap())
-    return publish(
-        "Waiting for its cluster. This node does not bootstrap one, because it has replaced a damaged data directory.",
-        silent);
+  if (!member_.may_bootstrap()) return publish(member_.replacement().has_old_files ? kWasDamaged : kWasMember, silent);
   if (!peers_.may_found()) {
     return publish(
         "Waiting for a cluster to join. This node does not bootstrap one, because it has only one seed address and no "

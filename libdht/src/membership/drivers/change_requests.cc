@@ -144,6 +144,13 @@ void ChangeRequests::warn_of_options(const ClusterMap& map) {
   const wire::RequestedSettings& own = member_.options().requested;
   const std::uint32_t minimum = map.copies.wanted_minimum;
   if (own.replicas.value_or(map.replicas()) == map.replicas() && own.min_copies.value_or(minimum) == minimum) return;
+  if (minimum == 1 && own.min_copies > 1U) {
+    return member_.log(
+        LogLevel::warning,
+        fmt::format("the cluster now acknowledges a write with a single copy, although this node's options ask for "
+                    "more. When it has enough members, run 'dht set-copies --min {}'",
+                    *own.min_copies));
+  }
   member_.log(LogLevel::warning,
               fmt::format("this node follows the cluster, and not its own options, which are out of date. If the "
                           "cluster's numbers are to stay, change the options to --replicas {} --min-copies {}",

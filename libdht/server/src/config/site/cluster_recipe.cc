@@ -1,4 +1,4 @@
-#include "access/cluster_recipe.h"
+#include "config/site/cluster_recipe.h"
 
 #include <algorithm>
 #include <array>
@@ -12,7 +12,7 @@
 #include "access/token.h"
 #include "base/letter_case.h"
 
-namespace dhtd::access {
+namespace dhtd::site {
 namespace {
 
 // The paths are relative, so that a node can run in its folder on any machine. kInstallScript makes them absolute.
@@ -42,6 +42,10 @@ refuse-after-leave = true
 
 # A node with a damaged file gets new copies from the others by itself. Release 0.5.0 does not know this option.
 replace-damaged = true
+
+# A member writes this file, which must not be on the data disk. Hosts that boot without their data disks then wait,
+# and do not bootstrap an empty cluster. Release 0.5.0 does not know this option.
+member-file = ./member
 
 # Read + in the query of a URL as a blank, because requests, fetch and curl send a blank that way.
 # Clients must send a real plus sign as %2B.
@@ -78,6 +82,10 @@ force=
 if [ "${1:-}" = --force ]; then force=$1 && shift; fi
 case $#:${1:-} in 0: | 1:[!-]*) ;; *) refuse 'the usage is: sh install.sh [--force] [root@HOST]' ;; esac
 for file in dhtd.conf $credentials; do [ -r "$file" ] || refuse "$PWD/$file cannot be read."; done
+if [ -e ../operator/tokens ] && ! cmp -s ../operator/tokens tokens; then
+  refuse "$PWD/tokens differs from operator/tokens, so a revoked token might go on working." \
+    "Make your changes in operator/tokens, and run for each host: cp '${PWD%/*}/operator/tokens' '$PWD/'"
+fi
 
 if [ $# -eq 1 ]; then
   tar -cf - install.sh dhtd.conf $credentials |
@@ -95,6 +103,11 @@ if [ -z "$force" ] && has_data && ! is_same_node; then
   refuse '/var/lib/dhtd has the data of a node with another name or cluster secret. Check the host.' \
     'If that node has run alone, see "Grow a single node into a cluster" in the manual (clustering.md).'
 fi
+if dhtd --help | grep -q -e --check; then
+  dhtd --config dhtd.conf --check >/dev/null || refuse 'dhtd cannot run with the files of this folder.'
+else
+  echo 'This dhtd has no --check, so the files are installed without a check.' >&2
+fi
 
 install -d -m 750 -g dhtd /etc/dhtd
 for file in $credentials; do
@@ -102,14 +115,22 @@ for file in $credentials; do
   install -m 640 -g dhtd "$file" "/etc/dhtd/$file.new"
   mv "/etc/dhtd/$file.new" "/etc/dhtd/$file"
 done
-sed 's|= \./data$|= /var/lib/dhtd|; s|= \./|= /etc/dhtd/|' dhtd.conf >/etc/dhtd.conf.new
+sed 's|= \./data$|= /var/lib/dhtd|; s|= \./member$|= /var/lib/dhtd-member/member|; s|= \./|= /etc/dhtd/|' \
+  dhtd.conf >/etc/dhtd.conf.new
 chmod 644 /etc/dhtd.conf.new
 if [ -e /etc/dhtd.conf ] && ! cmp -s /etc/dhtd.conf.new /etc/dhtd.conf; then
   cp -p /etc/dhtd.conf /etc/dhtd.conf.old
   if has_data; then echo 'The options have changed, and apply at the next start. /etc/dhtd.conf.old has the old ones.'; fi
 fi
 mv /etc/dhtd.conf.new /etc/dhtd.conf
+# The node becomes ready only with the other nodes, so this script must not wait for that.
+if systemctl is-active --quiet dhtd; then seconds=0; else seconds=3; fi
 systemctl enable --quiet --now dhtd
+sleep $seconds
+if ! systemctl is-active --quiet dhtd; then
+  echo "The files are installed on $(uname -n), but the service has ended. Read there: journalctl -u dhtd -p warning" >&2
+  exit 1
+fi
 echo "Installed node $(sed -n 's/^name *= *//p' dhtd.conf)."
 )script";
 
@@ -132,6 +153,46 @@ struct RecipeToken {
 constexpr std::array<RecipeToken, 4> kRecipeTokens{
     {{"admin", "operate", "*"}, {"app", "write", "*"}, {"monitor", "read", "no-key/"}, {"backup", "observe", "*"}}};
 
+std::string next_steps_for(std::span<const ClusterHost> hosts, const std::filesystem::path& directory) {
+  std::string text = fmt::format(
+      "Wrote a folder for each of the {} nodes, and {} with the access tokens.\n"
+      "All folders contain secrets. The certificates are valid for a year.\n\n",
+      hosts.size(), (directory / kOperatorFolder).string());
+  if (std::ranges::any_of(hosts, &ClusterHost::shares_machine)) {
+    text +=
+        "Warning: several nodes share a machine, so the cluster may not survive its loss.\n"
+        "Start each node in its folder, on its machine:\n";
+    for (const ClusterHost& host : hosts)
+      text += start_command(host, directory);
+  } else {
+    text += "Install the package dhtd on each host. Then copy the files and start the nodes:\n";
+    for (const ClusterHost& host : hosts)
+      text += install_command(host, directory);
+    text += "Without the package, copy each folder to its host, and run in it: dhtd --config dhtd.conf\n";
+  }
+  return text + check_commands(hosts.size(), directory);
+}
+
+}  // namespace
+
+std::string start_command(const ClusterHost& host, const std::filesystem::path& directory) {
+  return fmt::format("  (cd {} && exec dhtd --config dhtd.conf) &\n", shell_word(directory / host.name));
+}
+
+std::string install_command(const ClusterHost& host, const std::filesystem::path& directory) {
+  return fmt::format("  sh {} root@{}\n", shell_word(directory / host.name / "install.sh"), host.address.host);
+}
+
+std::string check_commands(std::size_t members, const std::filesystem::path& directory) {
+  return fmt::format("\nThen check the cluster:\n  . {}\n  dht status --wait healthy --members {}\n  dht doctor\n",
+                     shell_word(directory / kOperatorFolder / "env"), members);
+}
+
+void update_install_script(std::string& script) {
+  constexpr std::string_view kSha256InRelease5 = "eff2bb616c0230f0737d3224d5e236d626ee6c6e0e2821521b7b93c0f7de1d1a";
+  if (script.empty() || access::sha256_of(script) == kSha256InRelease5) script = kInstallScript;
+}
+
 std::string shell_word(const std::string& text) {
   const auto is_plain = [](char c) {
     return dht::base::is_alphanumeric(c) || std::string_view("-_./:,@").find(c) != std::string_view::npos;
@@ -143,40 +204,13 @@ std::string shell_word(const std::string& text) {
   return quoted + '\'';
 }
 
-std::string next_steps_for(std::span<const ClusterHost> hosts, const std::filesystem::path& directory) {
-  const auto start_in_folder = [&](const ClusterHost& host) {
-    return fmt::format("  (cd {} && exec dhtd --config dhtd.conf) &\n", shell_word(directory / host.name));
-  };
-  std::string text = fmt::format(
-      "Wrote a folder for each of the {} nodes, and {} with the access tokens.\n"
-      "All folders contain secrets. The certificates are valid for a year.\n\n",
-      hosts.size(), (directory / kOperatorFolder).string());
-  if (std::ranges::any_of(hosts, &ClusterHost::shares_machine)) {
-    text +=
-        "Warning: several nodes share a machine, so the cluster may not survive its loss.\n"
-        "Start each node in its folder, on its machine:\n";
-    for (const ClusterHost& host : hosts)
-      text += start_in_folder(host);
-  } else {
-    text += "Install the package dhtd on each host. Then copy the files and start the nodes:\n";
-    for (const ClusterHost& host : hosts)
-      text += fmt::format("  sh {} root@{}\n", shell_word(directory / host.name / "install.sh"), host.address.host);
-    text += "Without the package, copy each folder to its host, and run in it: dhtd --config dhtd.conf\n";
-  }
-  return text +
-         fmt::format("\nThen check the cluster:\n  . {}\n  dht status --wait healthy --members {}\n  dht doctor\n",
-                     shell_word(directory / kOperatorFolder / "env"), hosts.size());
-}
-
-}  // namespace
-
 ClusterRecipe make_cluster_recipe(std::span<const ClusterHost> hosts, const std::string& directory,
                                   const std::string& absolute_directory) {
   std::string seeds;
   for (const ClusterHost& host : hosts)
     seeds.append(seeds.empty() ? "" : ",").append(to_string(host.address));
   const std::string authority = dht::make_authority();
-  const std::string secret = random_secret() + '\n';
+  const std::string secret = access::random_secret() + '\n';
 
   ClusterRecipe recipe{.next_steps = next_steps_for(hosts, directory)};
   ClusterRecipe::Folder& of_operator = recipe.folders[std::string(kOperatorFolder)];
@@ -185,9 +219,9 @@ ClusterRecipe make_cluster_recipe(std::span<const ClusterHost> hosts, const std:
       fmt::format(fmt::runtime(kOperatorEnvironment), fmt::arg("seeds", shell_word(seeds)),
                   fmt::arg("folder", shell_word(std::filesystem::path(absolute_directory) / kOperatorFolder)));
   for (const auto& [name, role, prefix] : kRecipeTokens) {
-    const std::string token = "dht_" + random_secret();
+    const std::string token = "dht_" + access::random_secret();
     of_operator[fmt::format("{}.token", name)] = token + '\n';
-    of_operator["tokens"] += fmt::format("{} {} {} {}\n", name, role, prefix, sha256_of(token));
+    of_operator["tokens"] += fmt::format("{} {} {} {}\n", name, role, prefix, access::sha256_of(token));
   }
   for (const ClusterHost& host : hosts) {
     const dht::TlsCredentials tls =
@@ -208,4 +242,4 @@ ClusterRecipe make_cluster_recipe(std::span<const ClusterHost> hosts, const std:
   return recipe;
 }
 
-}  // namespace dhtd::access
+}  // namespace dhtd::site

@@ -1,4 +1,4 @@
-#include "access/cluster_hosts.h"
+#include "config/site/cluster_hosts.h"
 
 #include <algorithm>
 #include <array>
@@ -14,10 +14,8 @@
 
 #include "base/letter_case.h"
 
-namespace dhtd::access {
+namespace dhtd::site {
 namespace {
-
-constexpr std::size_t kLeastClusterHosts = 3;
 
 bool is_ipv6_host(std::string_view host) noexcept { return host.find(':') != std::string_view::npos; }
 
@@ -100,4 +98,4 @@ std::vector<ClusterHost> parse_cluster_hosts(std::span<const std::string> words)
   return hosts;
 }
 
-}  // namespace dhtd::access
+}  // namespace dhtd::site

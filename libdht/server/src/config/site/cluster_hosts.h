@@ -10,10 +10,11 @@
 
 #include <dht/types.h>
 
-namespace dhtd::access {
+namespace dhtd::site {
 
 /// The operator's folder stands beside those of the hosts, so no host gets this name.
 inline constexpr std::string_view kOperatorFolder = "operator";
+inline constexpr std::size_t kLeastClusterHosts = 3;
 
 struct ClusterHost {
   std::string name{};  ///< of the node and of its folder: unique, and a plain word for a shell
@@ -26,4 +27,4 @@ struct ClusterHost {
 /// malformed, or if the hosts cannot form a cluster that survives the loss of a node.
 std::vector<ClusterHost> parse_cluster_hosts(std::span<const std::string> words);
 
-}  // namespace dhtd::access
+}  // namespace dhtd::site

@@ -1,4 +1,4 @@
-// The usage of `dhtd make-cluster`, `dhtd make-token`, `dhtd make-secret` and `dhtd make-certificate`.
+// The usage of the commands of dhtd that write options and credentials.
 #pragma once
 
 namespace dhtd {
@@ -6,6 +6,9 @@ namespace dhtd {
 inline constexpr const char* kMakeCommandsUsage =
     "  dhtd make-cluster DIR HOST...            writes a folder with safe options and credentials for each of three\n"
     "                                           or more hosts, and one for the operator. HOST may have a :PORT\n"
+    "  dhtd add-host DIR HOST                   adds a folder to such a directory, and prints the next commands\n"
+    "  dhtd remove-host DIR HOST                takes a host out of it, likewise\n"
+    "  dhtd renew-certificates DIR              signs new certificates for all its hosts, likewise\n"
     "  dhtd make-token FILE NAME ROLE [PREFIX]  prints a new token, and adds it to the file of --tokens.\n"
     "                                           ROLE: read, observe, write or operate. PREFIX: limits its keys\n"
     "  dhtd make-secret FILE                    adds a new secret to the file of --cluster-secret-file\n"

@@ -3,13 +3,14 @@
 // Thread rule: plain values, and a function that touches no file.
 #pragma once
 
+#include <filesystem>
 #include <map>
 #include <span>
 #include <string>
 
-#include "access/cluster_hosts.h"
+#include "config/site/cluster_hosts.h"
 
-namespace dhtd::access {
+namespace dhtd::site {
 
 struct ClusterRecipe {
   using Folder = std::map<std::string, std::string>;  ///< the text of each file, by its name
@@ -22,4 +23,13 @@ struct ClusterRecipe {
 ClusterRecipe make_cluster_recipe(std::span<const ClusterHost> hosts, const std::string& directory,
                                   const std::string& absolute_directory);
 
-}  // namespace dhtd::access
+/// Replaces the script of an earlier release, unless the operator has edited it.
+void update_install_script(std::string& script);
+
+// Parts of `next_steps`.
+std::string shell_word(const std::string& text);
+std::string start_command(const ClusterHost& host, const std::filesystem::path& directory);
+std::string install_command(const ClusterHost& host, const std::filesystem::path& directory);
+std::string check_commands(std::size_t members, const std::filesystem::path& directory);
+
+}  // namespace dhtd::site

@@ -1,4 +1,4 @@
-#include "access/make_commands.h"
+#include "config/site/make_commands.h"
 
 #include <algorithm>
 #include <cerrno>
@@ -8,44 +8,21 @@
 #include <tuple>
 #include <vector>
 
-#include <fcntl.h>
 #include <fmt/format.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include <dht/text.h>
 
-#include "access/cluster_recipe.h"
-#include "access/command_names.h"
 #include "access/credential_files.h"
 #include "access/secret_file.h"
+#include "access/small_files.h"
+#include "config/site/cluster_edits.h"
+#include "config/site/cluster_recipe.h"
+#include "config/site/command_names.h"
 
 namespace dhtd {
 namespace {
-
-constexpr mode_t kOnlyForOwner = 0600;
-constexpr mode_t kReadableForAll = 0644;
-
-/// Appends all of `text` or nothing. `mode` is for a new file.
-void append_to_file(const std::string& path, std::string_view text, mode_t mode) {
-  const int file = ::open(path.c_str(), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, mode);
-  if (file < 0) throw std::system_error(errno, std::generic_category(), path + " cannot be written");
-  const off_t size = ::lseek(file, 0, SEEK_END);
-  errno = ENOSPC;  // a short write sets no error
-  const bool is_written = ::write(file, text.data(), text.size()) == std::ssize(text) && ::fsync(file) == 0;
-  const int error = errno;
-  if (!is_written) std::ignore = ::ftruncate(file, size);
-  ::close(file);
-  if (!is_written) throw std::system_error(error, std::generic_category(), path + " cannot be written");
-}
-
-std::string text_if_exists(const std::string& path) {
-  const std::string text = std::filesystem::exists(path) ? read_small_file(path) : "";
-  dht::TextDecoder decoder;
-  decoder.decode(text);
-  if (decoder.is_utf16()) throw std::invalid_argument(path + " is UTF-16, so no line can be added. Save it as UTF-8");
-  return text;
-}
 
 /// Returns what must be appended to `text` so that `line` is its last line.
 std::string as_next_line(const std::string& text, const std::string& line) {
@@ -139,8 +116,8 @@ void make_certificate(const std::filesystem::path& directory, std::span<const st
 
 void make_cluster(const std::filesystem::path& directory, std::span<const std::string> hosts) {
   namespace fs = std::filesystem;
-  const access::ClusterRecipe recipe =
-      access::make_cluster_recipe(access::parse_cluster_hosts(hosts), directory, fs::absolute(directory));
+  const site::ClusterRecipe recipe =
+      site::make_cluster_recipe(site::parse_cluster_hosts(hosts), directory, fs::absolute(directory));
   std::vector<fs::path> created;
   std::error_code error;
   if (fs::create_directories(directory, error)) created.push_back(directory);
@@ -151,9 +128,9 @@ void make_cluster(const std::filesystem::path& directory, std::span<const std::s
       if (::mkdir(folder.c_str(), S_IRWXU) != 0) {
         error.assign(errno, std::generic_category());
         if (error == std::errc::file_exists)
-          throw std::invalid_argument(folder.string() +
-                                      " exists already. For a new cluster name another directory. To add a host, see "
-                                      "production.md in the manual");
+          throw std::invalid_argument(
+              folder.string() +
+              " exists already. For a new cluster name another directory. To add a host, run 'dhtd add-host'");
         throw std::system_error(error, folder.string() + " cannot be created");
       }
       created.push_back(folder);
@@ -168,6 +145,45 @@ void make_cluster(const std::filesystem::path& directory, std::span<const std::s
       fs::remove(created.back(), error);
     throw;
   }
+}
+
+/// Leaves out what a node that runs in its folder has written, and the operator's further files.
+site::ClusterRecipe read_cluster(const std::filesystem::path& directory) {
+  if (!std::filesystem::is_directory(directory / site::kOperatorFolder))
+    throw std::invalid_argument(directory.string() +
+                                " is no directory of 'dhtd make-cluster'. The directory comes first");
+  site::ClusterRecipe recipe;
+  for (const std::filesystem::path folder : std::filesystem::directory_iterator(directory)) {
+    auto& files = recipe.folders[folder.filename()];
+    for (const char* name : {"dhtd.conf", "install.sh", "tokens", "secret", "certificate.pem", "key.pem",
+                             "authority.pem", "authority-key.pem", "env"}) {
+      if (std::filesystem::exists(folder / name)) files[name] = text_if_exists(folder / name);
+    }
+  }
+  return recipe;
+}
+
+/// Writes all new files before it replaces any, so that a full disk changes nothing.
+void edit_cluster(const std::filesystem::path& directory, const auto& edit, const auto&... host) {
+  site::ClusterRecipe before = read_cluster(directory);
+  site::ClusterRecipe after = before;
+  edit(after, directory, host...);
+  std::vector<std::string> changed;
+  for (const auto& [folder, files] : after.folders) {
+    ::mkdir((directory / folder).c_str(), S_IRWXU);
+    for (const auto& [name, text] : files) {
+      if (const auto old = before.folders[folder].extract(name); old && old.mapped() == text) continue;
+      const std::string& path = changed.emplace_back(directory / folder / name);
+      ::unlink((path + ".new").c_str());
+      append_to_file(path + ".new", text, name == "authority.pem" ? kReadableForAll : kOnlyForOwner);
+    }
+  }
+  for (const std::string& path : changed)
+    std::filesystem::rename(path + ".new", path);
+  for (const auto& [folder, gone] : before.folders) {
+    if (gone.contains("dhtd.conf")) std::filesystem::remove(directory / folder / "dhtd.conf");
+  }
+  fmt::print("{}", after.next_steps);
 }
 
 /// Removes `OPTION VALUE` or `OPTION=VALUE` from `words`, and returns the value.
@@ -199,6 +215,10 @@ bool run_if_well_formed(std::vector<std::string> words) {
     make_certificate(words[1], std::span(words).subspan(2), authority);
   } else if (words[0] == "make-cluster" && words.size() >= 3) {
     make_cluster(words[1], std::span(words).subspan(2));
+  } else if ((words[0] == "add-host" || words[0] == "remove-host") && words.size() == 3) {
+    edit_cluster(words[1], words[0] == "add-host" ? site::add_host : site::remove_host, words[2]);
+  } else if (words[0] == "renew-certificates" && words.size() == 2) {
+    edit_cluster(words[1], site::renew_certificates);
   } else {
     return false;
   }

@@ -21,8 +21,9 @@ namespace dhtd {
 
 /// Nullopt if `word` is a command.
 inline std::optional<std::string> why_no_command(std::string_view word) {
-  constexpr std::array<std::string_view, 6> kCommands{"make-cluster",     "make-token", "make-secret",
-                                                      "make-certificate", "--help",     "--version"};
+  constexpr std::array<std::string_view, 9> kCommands{"make-cluster",       "make-token", "make-secret",
+                                                      "make-certificate",   "add-host",   "remove-host",
+                                                      "renew-certificates", "--help",     "--version"};
   if (std::ranges::count(kCommands, word) != 0) return std::nullopt;
   const std::string typed = dht::base::to_lower(word);
   const auto distance_to = [&typed](std::string_view command) -> std::size_t {
@@ -30,7 +31,9 @@ inline std::optional<std::string> why_no_command(std::string_view word) {
     const bool has_same_noun = typed.ends_with(command.substr(command.rfind('-') + 1));
     return is_part || has_same_noun ? 0 : dht::base::edit_distance(typed, command);
   };
-  const std::string_view nearest = std::ranges::min(kCommands, {}, distance_to);
+  const std::string_view nearest = std::ranges::min(kCommands, {}, [&](std::string_view command) {
+    return std::pair(distance_to(command), dht::base::edit_distance(typed, command));
+  });
   const std::string advice = distance_to(nearest) <= nearest.size() / 4
                                  ? fmt::format("Did you mean '{}'?", nearest)
                                  : "A node starts without a command. To use a running cluster, see 'dht --help'.";

@@ -1,0 +1,196 @@
+#include "config/site/cluster_edits.h"
+
+#include <algorithm>
+#include <functional>
+#include <stdexcept>
+#include <vector>
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <dht/gnutls.h>
+#include <dht/text.h>
+
+#include "access/authority_expiry.h"
+#include "base/split.h"
+#include "config/config_file.h"
+
+namespace dhtd::site {
+namespace {
+
+using Folder = ClusterRecipe::Folder;
+using Hosts = std::vector<ClusterHost>;
+using ValueChange = std::function<std::string(const std::string&)>;
+
+constexpr const char* kConfigName = "dhtd.conf";
+
+std::string option_in(const Folder& folder, std::string_view name) {
+  std::string value;
+  for (const ConfigLine& line : parse_config_file(folder.at(kConfigName))) {
+    if (line.name == name) value = line.value;
+  }
+  return value;
+}
+
+/// Keeps the quotes and the comment of each line. An empty new value makes the line a comment.
+void change_option(Folder& folder, std::string_view name, const ValueChange& change) {
+  std::string& config = folder.at(kConfigName);
+  for (const ConfigLine& line : parse_config_file(config)) {
+    if (line.name != name || line.value.empty()) continue;
+    std::size_t begin = 0;
+    for (int number = 1; number < line.number; ++number)
+      begin = config.find('\n', begin) + 1;
+    const std::string value = change(line.value);
+    value.empty() ? config.insert(begin, "# ")
+                  : config.replace(config.find(line.value, config.find('=', begin)), line.value.size(), value);
+  }
+}
+
+void set_option(Folder& folder, std::string_view name, const std::string& value) {
+  change_option(folder, name, [&value](const std::string& /*before*/) { return value; });
+}
+
+/// The hosts have the names of their folders. `added` comes last.
+Hosts hosts_in(const ClusterRecipe& recipe, const std::string& added = {}) {
+  std::vector<std::string> names;
+  std::vector<std::string> addresses;
+  for (const auto& [name, folder] : recipe.folders) {
+    if (!folder.contains(kConfigName)) continue;
+    try {
+      addresses.push_back(option_in(folder, "advertise"));
+      if (!dht::parse_address(addresses.back())) throw std::invalid_argument("'advertise' must be HOST:PORT");
+    } catch (const std::invalid_argument& error) {
+      throw std::invalid_argument(fmt::format("{}/{}: {}", name, kConfigName, error.what()));
+    }
+    names.push_back(name);
+  }
+  if (names.size() < kLeastClusterHosts)
+    throw std::invalid_argument("the directory has fewer than three folders with a dhtd.conf");
+  if (!added.empty()) addresses.push_back(added);
+  Hosts hosts = parse_cluster_hosts(addresses);
+  for (std::size_t i = 0; i < names.size(); ++i)
+    hosts[i].name = names[i];
+  return hosts;
+}
+
+void certify(ClusterRecipe& recipe, const ClusterHost& host, std::set<std::string> names) {
+  const std::string& authority = recipe.folders.at(std::string(kOperatorFolder))["authority-key.pem"];
+  if (authority.empty()) throw std::invalid_argument("operator/authority-key.pem is missing, and only it can sign");
+  names.insert({host.address.host, "localhost", "127.0.0.1", "::1"});
+  const dht::TlsCredentials made = dht::issue_certificate(dht::decode_text(authority), {names.begin(), names.end()});
+  Folder& folder = recipe.folders.at(host.name);
+  if (!access::find_authority_expiry(made.certificate,
+                                     folder.try_emplace("authority.pem", made.authorities).first->second)) {
+    throw std::invalid_argument(
+        host.name +
+        " would not trust operator/authority-key.pem. First append that authority's "
+        "certificate, operator/authority.pem, to the authority.pem of each host, and install it");
+  }
+  folder["certificate.pem"] = made.certificate;
+  folder["key.pem"] = made.key;
+}
+
+/// Adds `address` to all lists of seeds if it is one of `hosts`, and otherwise removes it.
+void update_seeds(ClusterRecipe& recipe, const Hosts& hosts, const dht::Address& address) {
+  const ValueChange change = [&](const std::string& list) {
+    std::vector<std::string> seeds = dht::base::split_at_commas(list);
+    std::erase_if(seeds, [&](const std::string& seed) {
+      const auto parsed = dht::parse_peer_list(seed);
+      return parsed && (parsed->empty() || parsed->front().address == address);
+    });
+    if (std::ranges::count(hosts, address, &ClusterHost::address) != 0) seeds.push_back(to_string(address));
+    return fmt::format("{}", fmt::join(seeds, ","));
+  };
+  for (const ClusterHost& host : hosts) {
+    change_option(recipe.folders.at(host.name), "join", change);
+    set_option(recipe.folders.at(host.name), "expect", std::to_string(hosts.size()));
+  }
+  constexpr std::string_view kServers = "\nexport DHT_SERVER=";
+  std::string& environment = recipe.folders.at(std::string(kOperatorFolder))["env"];
+  if (environment.find(kServers) == std::string::npos) return;
+  const std::size_t begin = environment.find(kServers) + kServers.size();
+  std::string list = environment.substr(begin, environment.find_first_of(" \r\n", begin) - begin);
+  const std::size_t quotes = std::erase(list, '\'') + std::erase(list, '"');
+  // Anything else is the operator's choice, such as a load balancer.
+  if (dht::parse_peer_list(list).value_or(std::vector<dht::NamedAddress>()).size() > 1)
+    environment.replace(begin, list.size() + quotes, shell_word(change(list)));
+}
+
+void finish_edit(ClusterRecipe& recipe, const Hosts& hosts, const std::string& directory) {
+  for (const ClusterHost& host : hosts) {
+    update_install_script(recipe.folders.at(host.name)["install.sh"]);
+    if (!host.shares_machine) recipe.next_steps += install_command(host, directory);
+  }
+  if (std::ranges::any_of(hosts, &ClusterHost::shares_machine))
+    recipe.next_steps += "Nodes that run in their folders need no install.sh.\n";
+  recipe.next_steps += check_commands(hosts.size(), directory);
+}
+
+constexpr const char* kUpdateOthers =
+    "\nAlso update Prometheus, the clients, and DHT_SERVER and --members of the backup job.\n";
+
+}  // namespace
+
+void add_host(ClusterRecipe& recipe, const std::string& directory, const std::string& host) {
+  const Hosts hosts = hosts_in(recipe, host);
+  const ClusterHost& added = hosts.back();
+  const ClusterHost& model = hosts.front();
+  Folder& folder = recipe.folders[added.name];
+  if (folder.contains(kConfigName)) throw std::invalid_argument("another host has the folder " + added.name);
+  folder = recipe.folders.at(model.name);
+  recipe.next_steps = fmt::format("Wrote the folder {}, with the options of {}.\n", added.name, model.name);
+  for (const char* own : {"zone", "weight", "advertise-redis", "advertise-redis-cluster", "advertise-sentinel"}) {
+    if (!option_in(folder, own).empty()) recipe.next_steps += fmt::format("First set '{}' in its dhtd.conf.\n", own);
+    set_option(folder, own, "");
+  }
+  set_option(folder, "name", added.name);
+  set_option(folder, "advertise", to_string(added.address));
+  set_option(folder, "port", std::to_string(added.address.port));
+  if (option_in(folder, "host") != "::") set_option(folder, "host", added.listen_host);
+  // A name in the certificates of two hosts is that of a load balancer.
+  std::set<std::string> names = access::certified_hosts(folder["certificate.pem"]);
+  const std::set<std::string> of_other = access::certified_hosts(recipe.folders.at(hosts[1].name)["certificate.pem"]);
+  std::erase_if(names, [&](const std::string& name) { return !of_other.contains(name); });
+  certify(recipe, added, names);
+  update_seeds(recipe, hosts, added.address);
+  recipe.next_steps += added.shares_machine ? "\nStart the node:\n" + start_command(added, directory)
+                                            : "\nInstall the package dhtd on the new host. Then copy the files:\n";
+  finish_edit(recipe, hosts, directory);
+  recipe.next_steps += kUpdateOthers;
+}
+
+void remove_host(ClusterRecipe& recipe, const std::string& directory, const std::string& host) {
+  Hosts hosts = hosts_in(recipe);
+  const auto found = std::ranges::find_if(
+      hosts, [&](const ClusterHost& one) { return one.name == host || dht::parse_address(host) == one.address; });
+  if (found == hosts.end())
+    throw std::invalid_argument(fmt::format("no host has the folder or address '{}'", dht::escape_controls(host)));
+  if (hosts.size() <= kLeastClusterHosts)
+    throw std::invalid_argument(
+        "two hosts would not survive the loss of one. First add the successor with 'dhtd add-host'");
+  const ClusterHost removed = *found;
+  hosts.erase(found);
+  update_seeds(recipe, hosts, removed.address);
+  Folder& folder = recipe.folders.at(removed.name);
+  recipe.next_steps = fmt::format(
+      "Removed {0} from the lists of hosts. Delete its folder when the node has stopped.\n\n"
+      "Let the node leave, and stop it. If it is lost for good, run 'dht forget {1}' instead.\n  dht leave {1}\n",
+      removed.name, shell_word(option_in(folder, "name")));
+  if (!removed.shares_machine)
+    recipe.next_steps +=
+        fmt::format("  ssh root@{} systemctl disable --now dhtd\n\nThen copy the files:\n", removed.address.host);
+  folder["dhtd.conf.removed"] = folder.extract(kConfigName).mapped();
+  finish_edit(recipe, hosts, directory);
+  recipe.next_steps += kUpdateOthers;
+}
+
+void renew_certificates(ClusterRecipe& recipe, const std::string& directory) {
+  const Hosts hosts = hosts_in(recipe);
+  for (const ClusterHost& host : hosts)
+    certify(recipe, host, access::certified_hosts(recipe.folders.at(host.name)["certificate.pem"]));
+  recipe.next_steps =
+      fmt::format("Renewed {} certificates. No node needs a restart, and no client needs a change.\n", hosts.size());
+  finish_edit(recipe, hosts, directory);
+}
+
+}  // namespace dhtd::site
