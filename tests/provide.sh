@@ -90,7 +90,8 @@ for step in "$@"; do
     deploy | deploy_long) more=$packages_to_deploy ;;
     lint) more=$packages_to_lint ;;
     manual) more=$packages_for_docs ;;
-    package | pgo | subproject) more="$packages_for_clang $packages_to_consume $packages_to_package $packages_to_boot" ;;
+    package | pgo | first_year | subproject)
+      more="$packages_for_clang $packages_to_consume $packages_to_package $packages_to_boot" ;;
     redis) more='redis-server redis-tools' ;;
     redis_long) more=$packages_for_redis ;;
     tool) more=openssl ;;

@@ -58,6 +58,26 @@ groups:
         annotations:
           summary: "{{ $labels.job }} lacks copies or a voter. Stop no node, and start the members that are down."
 
+      - alert: DhtdNoFaultTolerance
+        expr: max by (job) (dhtd_warnings{kind="no_fault_tolerance"}) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "One more failure can stop {{ $labels.job }}. 'dht status' says what is missing."
+
+      - alert: DhtdClusterChanged
+        expr: count by (job) (group by (job, id) (last_over_time(dhtd_cluster_info[1d]))) > 1
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.job }} has had several cluster ids within a day, so clients may have used an empty table."
+
+      - alert: DhtdCertificateRefused
+        expr: max by (job) (dhtd_warnings{kind="certificate_refused"}) > 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "Members of {{ $labels.job }} refuse a certificate. Restart no member. 'dht status' names it."
+
       # A symptom may come and go while its cause lasts, so the next four rules bridge gaps of two minutes.
       - alert: DhtdDiskSlow
         expr: max_over_time(dhtd_storage_sync_pending_seconds[2m]) > 0

@@ -8,8 +8,9 @@
 # Store the three tokens: the file has only their hashes. Later changes need no restart.
 #
 #   CREDENTIALS=/etc/dhtd
-#   dhtd() { docker run --rm -v dhtd-credentials:/etc/dhtd dhtd "$@"; }
-#   dhtd make-certificate $CREDENTIALS a b c dhtd
+#   AUTHORITY=/data/authority-key.pem
+#   dhtd() { docker run --rm -v dhtd-credentials:/etc/dhtd -v dhtd-authority:/data dhtd "$@"; }
+#   dhtd make-certificate $CREDENTIALS a b c dhtd --keep-authority $AUTHORITY
 #   dhtd make-secret $CREDENTIALS/secret
 #   ADMIN=$(dhtd make-token $CREDENTIALS/tokens admin operate)
 #   APP=$(dhtd make-token $CREDENTIALS/tokens app write)
@@ -20,6 +21,11 @@
 #   curl --cacert authority.pem -u "app:$APP" -X PUT -d hello https://localhost:9876/kv/greeting
 #   curl --cacert authority.pem -u "app:$APP" https://localhost:9878/kv/greeting
 #
+# Keep the volume dhtd-authority, which no node mounts. To renew the certificate without a change at the clients,
+# remove the old one, and repeat make-certificate with --authority in place of --keep-authority:
+#
+#   docker run --rm -v dhtd-credentials:/etc/dhtd --entrypoint sh dhtd -c 'rm /etc/dhtd/*.pem'
+#
 # Restart the nodes one after the other. Before each restart wait until the node, here b, says that this is safe:
 #
 #   curl --cacert authority.pem -u "monitor:$MONITOR" https://localhost:9877/dht/safe-to-stop
@@ -28,9 +34,10 @@
 x-node: &node
   image: dhtd
   # The name dhtd has the addresses of all nodes. All three must find each other before they found a cluster.
+  # They share a machine, and so are one zone.
   command: >-
     --host 0.0.0.0 --join dhtd:9876 --expect 3 --data-dir /data
-    --replicas 3 --min-copies 2 --refuse-after-leave
+    --replicas 3 --min-copies 2 --refuse-after-leave --replace-damaged --zone one-machine
     --full-collection-error oom --query-plus blank
     --tokens /etc/dhtd/tokens
     --cluster-secret-file /etc/dhtd/secret

@@ -35,7 +35,7 @@ spec:
   concurrencyPolicy: Forbid
   jobTemplate:
     spec:
-      # The command retries by itself. After exit code 7 a further attempt would only add another small backup.
+      # The command retries by itself. After exit code 7 or 8 a further attempt would only add another file.
       backoffLimit: 0
       # Without a deadline, a job that hangs or never gets its volume would forbid all later ones.
       activeDeadlineSeconds: 21600
@@ -52,7 +52,7 @@ spec:
             - name: backup
               image: dhtd
               imagePullPolicy: IfNotPresent
-              command: [dht, --token-file=/etc/dhtd/token, backup, /backup, --keep=7, --members=3]
+              command: [dht, --token-file=/etc/dhtd/token, backup, /backup, --keep=7, --members=3, --allow-fewer]
               env:
                 - {name: DHT_SERVER, value: "dhtd-clients:9876"}
                 - {name: DHT_TLS_AUTHORITY, value: /etc/dhtd/authority.pem}

@@ -8,7 +8,10 @@
 # year. Store the three tokens: the file has only their hashes.
 #
 #   CREDENTIALS=~/dhtd-credentials
-#   dhtd make-certificate $CREDENTIALS dhtd '*.dhtd.default.svc' dhtd-clients dhtd-clients.default.svc
+#   AUTHORITY=~/dhtd-authority-key.pem
+#   NAMES="dhtd-clients dhtd-clients.default dhtd-clients.default.svc dhtd-clients.default.svc.cluster.local"
+#   dhtd make-certificate $CREDENTIALS dhtd '*.dhtd.default.svc' '*.dhtd.default.svc.cluster.local' $NAMES \
+#     --keep-authority $AUTHORITY
 #   dhtd make-secret $CREDENTIALS/secret
 #   ADMIN=$(dhtd make-token $CREDENTIALS/tokens admin operate)
 #   APP=$(dhtd make-token $CREDENTIALS/tokens app write)
@@ -19,6 +22,8 @@
 #   kubectl rollout status statefulset/dhtd
 #
 # After a change of the files repeat "create secret". The pods get the files in about a minute, without a restart.
+# Keep the authority's key, and never put it into the Secret. To renew the certificate without a change at the clients,
+# remove $CREDENTIALS/*.pem, and repeat make-certificate with --authority in place of --keep-authority.
 #
 # Give a client authority.pem and its token, but never the Secret dhtd. In the cluster:
 #
@@ -82,13 +87,13 @@ spec:
       # After SIGTERM a node hands its data over. In a rolling update it also waits until the previous pod has caught
       # up, and a kill would stop the service. The node gives up by itself when there is no progress.
       terminationGracePeriodSeconds: 3600
-      # Each pod on a machine of its own, if there are enough.
-      topologySpreadConstraints:
-        - maxSkew: 1
-          topologyKey: kubernetes.io/hostname
-          whenUnsatisfiable: ScheduleAnyway
-          labelSelector:
-            matchLabels: {app: dhtd}
+      # Each pod needs a machine of its own, because two voters on one machine would fail together.
+      affinity:
+        podAntiAffinity:
+          requiredDuringSchedulingIgnoredDuringExecution:
+            - topologyKey: kubernetes.io/hostname
+              labelSelector:
+                matchLabels: {app: dhtd}
       securityContext:
         runAsNonRoot: true
         runAsUser: 10001
@@ -108,7 +113,6 @@ spec:
               valueFrom: {fieldRef: {fieldPath: spec.nodeName}}
           args:
             - --name=$(POD_NAME)
-            # Pods on one machine fail together. Without this option each pod would be a zone of its own.
             - --zone=$(MACHINE)
             - --host=0.0.0.0
             # The service dhtd gives each pod this name.
@@ -122,6 +126,7 @@ spec:
             - --replicas=3
             - --min-copies=2
             - --refuse-after-leave
+            - --replace-damaged
             # phpredis would otherwise hide the error of a full hash, set or sorted set from its caller.
             - --full-collection-error=oom
             # Most HTTP libraries send a blank in a query as +.

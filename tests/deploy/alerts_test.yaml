@@ -261,6 +261,24 @@ tests:
           - {labels: '{alertname="DhtdScrubOverdue", job="overdue"}', value: 1}
           - {labels: '{alertname="DhtdClockWrong", job="clock"}', value: 1}
 
+  - name: DhtdNoFaultTolerance, DhtdClusterChanged and DhtdCertificateRefused
+    interval: 1m
+    input_series:
+      - {series: 'dhtd_warnings{job="two-left", kind="no_fault_tolerance"}', values: 1+0x20}
+      - {series: 'dhtd_warnings{job="restart", kind="no_fault_tolerance"}', values: 1 1 0+0x18}
+      - {series: 'dhtd_warnings{job="wrong-name", kind="certificate_refused"}', values: 1+0x20}
+      - {series: 'dhtd_cluster_info{job="empty", id="1"}', values: 1 stale}
+      - {series: 'dhtd_cluster_info{job="empty", id="2"}', values: _x15 1+0x5}
+      - {series: 'dhtd_cluster_info{job="same", instance="a", id="1"}', values: 1+0x20}
+      - {series: 'dhtd_cluster_info{job="same", instance="b", id="1"}', values: 1+0x20}
+    promql_expr_test:
+      - expr: group by (alertname, job) (max_over_time(ALERTS{alertstate="firing"}[1h]))
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="DhtdNoFaultTolerance", job="two-left"}', value: 1}
+          - {labels: '{alertname="DhtdCertificateRefused", job="wrong-name"}', value: 1}
+          - {labels: '{alertname="DhtdClusterChanged", job="empty"}', value: 1}
+
   - name: DhtdDiskAtRisk
     interval: 1m
     input_series:

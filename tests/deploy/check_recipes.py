@@ -161,6 +161,9 @@ def check_cluster(recipe, nodes, dhtd, machines, directory):
         wait_for_cluster(nodes, machines.addresses, credentials.login("MONITOR"))
         check_health(nodes, machines.addresses)
         check_client_commands(recipe, credentials, f"{machines.addresses[0]}:{nodes[0].port}")
+        trusted = (credentials.directory / "authority.pem").read_text()
+        credentials.renew()
+        require((credentials.directory / "authority.pem").read_text() == trusted, "a renewal locks clients out")
         credentials.run("LATE=$(dhtd make-token $CREDENTIALS/tokens late write)")
         publish(credentials, directory / "dhtd")
         for node, address in zip(nodes, machines.addresses):

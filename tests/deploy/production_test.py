@@ -37,6 +37,10 @@ if [ "$*" = 'disable --now dhtd' ]; then
   kill "$(cat ~/pid)"
   exec flock ~/pid true
 fi
+if [ "$*" = 'is-active --quiet dhtd' ]; then
+  flock -n ~/pid true || exit 0
+  exit 3
+fi
 [ "$*" = 'enable --quiet --now dhtd' ]
 [ ! -e ~/log ] || exit 0
 exec 9>~/pid </dev/null >~/log 2>&1
@@ -61,6 +65,7 @@ def prepare(site, machines, programs):
              "bin/systemctl": SYSTEMCTL.format(command=service_command())}
     for host, address in addresses.items():
         (site / host / "lib/dhtd").mkdir(parents=True)
+        (site / host / "lib/dhtd-member").mkdir()
         files |= {f"{host}/address": address, f"{host}/etc/hosts": names, f"{host}/etc/group": "dhtd:x:0:\n",
                   f"{host}/etc/nsswitch.conf": "hosts: files\ngroup: files\n", f"{host}/etc/dhtd.conf": ""}
     for name, text in files.items():
@@ -118,6 +123,8 @@ def follow_page(site, type_command):
         if "cp cluster/operator/tokens" in command:  # a reader is slower than the nodes' reload
             type_command("for host in a b c; do until dht -s $host:9876 --token-file cluster/operator/shop.token "
                          "put 'shop:red wine' 1; do sleep 0.2; done; done")
+        if command == "dht leave d":
+            check_promises(site, type_command)
         if command.startswith("dht restore"):
             require(example.endswith((site / "a/etc/dhtd.conf").read_text(encoding="utf-8")),
                     "examples/deploy/dhtd.conf is not what host a gets")
@@ -144,7 +151,6 @@ def check_promises(site, type_command):
                              ("app", "POST", "/dht/leave", 403)):
         require(ask(*request)[0] == status, f"{request} does not get {status}")
     require("at least 2" in type_command("dht status"), "one copy is enough for a write")
-    type_command("dht leave d")
     require(ask("app", "PUT", "/kv/lost", "d")[0] == 503, "a removed node takes writes")
 
 
@@ -180,7 +186,6 @@ def main():
         site = pathlib.Path(directory, "production")
         with terminal(site, prepare(site, machines, sys.argv[1:])) as type_command:
             follow_page(site, type_command)
-            check_promises(site, type_command)
             check_wrong_host_is_refused(type_command)
         site = pathlib.Path(directory, "move")
         with terminal(site, prepare(site, machines, sys.argv[1:])) as type_command:

@@ -1,4 +1,4 @@
-"""Sends every documented request through examples/deploy/haproxy.cfg and through nginx with its defaults, and Redis
+"""Sends every documented request through examples/deploy/haproxy.cfg and through nginx.conf, and Redis
 commands through haproxy-redis.cfg.
 
 Usage: proxied_requests.py DHTD
@@ -28,11 +28,42 @@ NGINX = """daemon off; master_process off; pid nginx.pid; error_log stderr; even
 http {{
   access_log off; client_body_temp_path nginx-body; proxy_temp_path nginx-proxy;
   fastcgi_temp_path nginx-other; uwsgi_temp_path nginx-other; scgi_temp_path nginx-other;
-  server {{
-    listen 127.0.0.1:{port} ssl; ssl_certificate certificate.pem; ssl_certificate_key key.pem;
-    location / {{ proxy_pass https://127.0.0.1:{node_port}; }}
-  }}
+  {recipe}
 }}"""
+# With a path in proxy_pass, nginx normalizes the request's path.
+CARELESS_LOCATIONS = """location /table/ { proxy_pass https://dhtd/; proxy_set_header Host $http_host; }
+  location /login/ { return 302 https://localhost/sign-in; }
+  """
+FRAGILE_KEYS = ("/app/a", "app//a", "./app/a", "x/../app/a", "..", "app%2Fa", "a+b /?#&=")
+
+
+def nginx_recipe(port, nodes):
+    recipe = (RECIPES / "nginx.conf").read_text(encoding="utf-8").replace("/etc/nginx/dhtd/", "")
+    for name, node in zip("abc", nodes, strict=True):
+        recipe = recipe.replace(f"{name}:9876", f"127.0.0.1:{node.port}")
+    return recipe.replace("443", f"127.0.0.1:{port}").replace("location /", CARELESS_LOCATIONS + "location /")
+
+
+def check_careless_proxy(dht, port, credentials):
+    def call(*words, path="/table/", code=0):
+        done = subprocess.run([dht, f"--server=https://localhost:{port}{path}", *words, "--tls-authority",
+                               credentials.directory / "authority.pem"], capture_output=True, text=True, check=False,
+                              env={"DHT_TOKEN": credentials.environment["ADMIN"]}, timeout=60)
+        require(done.returncode == code, done)
+        return done.stdout + done.stderr
+
+    call("put", "app/a", "plain")
+    for key in FRAGILE_KEYS:
+        call("put", key, "fragile")
+        require(call("ls", key) == key + "\n" and call("get", key) == "fragile", f"{key} is another key")
+        call("del", key)
+        call("get", key, code=1)
+    require(call("get", "app/a") == "plain", "another key was changed")
+    require("login" in call("get", "k", path="/login", code=5), "a redirect is not explained")
+    call("put", "k", "v", path="/db", code=5)
+    for route in ("leave", "join", "recover"):
+        status, body = get("localhost", port, f"/dht/{route}?node-id=1", "POST", "", credentials.login("ADMIN"))
+        require(status == 409 and "another node" in body, f"{route} for another node gets {body}")
 
 
 def check_documented_paths(port, login, denies=True):
@@ -114,7 +145,7 @@ def run(servers, credentials):
     start_haproxy(servers, "haproxy-hasty",
                   recipe.replace(timeout, "timeout server 1500ms").replace(f":{port} ", f":{hasty_port} "))
     nginx_port, nginx_config = free_port(), credentials.directory / "nginx.conf"
-    nginx_config.write_text(NGINX.format(port=nginx_port, node_port=nodes[0].port), encoding="utf-8")
+    nginx_config.write_text(NGINX.format(recipe=nginx_recipe(nginx_port, nodes)), encoding="utf-8")
     servers.launch("nginx", ["nginx", "-e", "stderr", "-p", credentials.directory, "-c", nginx_config])
     login = credentials.login("ADMIN")
     wait_for("the proxies answer", lambda: all(get("localhost", each, "/readyz", login=login)[0] == 200
@@ -123,8 +154,10 @@ def run(servers, credentials):
         long_watches = [executor.submit(check_long_watch, each, login, f"quiet/{each}/") for each in (port, nginx_port)]
         check_documented_paths(hasty_port, login)
         check_documented_paths(nginx_port, login, denies=False)
+        dht = pathlib.Path(servers.dhtd).parents[1] / "dht/dht"
         for each in (port, nginx_port):
-            check_tool(pathlib.Path(servers.dhtd).parents[1] / "dht/dht", each, credentials)
+            check_tool(dht, each, credentials)
+        check_careless_proxy(dht, nginx_port, credentials)
         check_redis_balancer(servers, nodes, credentials)
         for watch in long_watches:
             watch.result()

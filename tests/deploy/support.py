@@ -24,8 +24,14 @@ class Credentials:
     def __init__(self, recipe, dhtd, parent):
         self.dhtd = dhtd
         self.directory = parent / "credentials"
-        self.environment = {**os.environ, "CREDENTIALS": str(self.directory)}
-        self.run("\n".join(re.findall(r"^(?:.*dhtd make-|ln |export DHTD_).*", commands_of(recipe), re.M)))
+        self.environment = {**os.environ, "CREDENTIALS": str(self.directory), "AUTHORITY": str(parent / "signer.pem")}
+        commands = commands_of(recipe).replace("\\\n", "")
+        self._commands = re.findall(r"^(?:.*dhtd make-|NAMES=|ln |export DHTD_).*", commands, re.M)
+        self.run("\n".join(self._commands))
+
+    def renew(self):
+        command, = (line for line in self._commands if "--keep-authority" in line)
+        self.run("rm $CREDENTIALS/*.pem; " + command.replace("--keep-authority", "--authority"))
 
     def run(self, commands):
         script = f'dhtd() {{ command "$0" "$@"; }}\n{{ {commands}\n}} >/dev/null; env -0'

@@ -4,6 +4,7 @@
 #   sh tests/package/check.sh subproject        a Meson subproject, and then programs with its shared libraries
 #   sh tests/package/check.sh fetch_content     CMake's FetchContent
 #   sh tests/package/check.sh debian [BUILD]    the Debian package, and as root a cluster from it
+#   sh tests/package/check.sh first_year BUILD  the same package through an operator's first year
 #
 # The package is profile-guided, or is made from the finished build BUILD. The exit code is 0 if all checks passed, and
 # 77 if the package could not be installed.
@@ -21,27 +22,31 @@ check_subproject() {
 
 check_fetch_content() { CC=clang CXX=clang++ sh tests/consumer/fetch_content.sh "$work"; }
 
-# Makes a system with only apt, systemd and the package's declared dependencies: the machines have no internet.
+# Makes a system with only apt, the packages $2 and the package's declared dependencies: the machines have no internet.
 # It has this machine's release, because the package depends on the libraries of that release.
 make_bare_system() {
   dependencies=$(dpkg-deb --field "$1" Depends | sed 's/ ([^)]*)//g; s/ |[^,]*//g')
-  unshare --mount mmdebstrap --variant=apt --include="systemd, $dependencies" --dpkgopt=force-unsafe-io \
+  unshare --mount mmdebstrap --variant=apt --include="$2, $dependencies" --dpkgopt=force-unsafe-io \
     "$(sed -n 's/^VERSION_CODENAME=//p' /etc/os-release)" "$work/system"
 }
 
-check_debian() {
+# try_package SCRIPT SERVICES
+try_package() {
   DHTD_BUILD=$build sh apps/dhtd/debian/build.sh "$work"
   if ! unshare --mount --net true 2>/dev/null; then
     echo 'SKIPPED: the package was built, but not installed: containers need root, with the right to make namespaces.'
     exit 77
   fi
-  make_bare_system "$work"/dhtd_*.deb
-  sh tests/package/cluster.sh "$work"/dhtd_*.deb "$work/system"
+  make_bare_system "$work"/dhtd_*.deb "$2"
+  sh "tests/package/$1" "$work"/dhtd_*.deb "$work/system"
 }
 
+check_debian() { try_package cluster.sh systemd; }
+check_first_year() { try_package first_year.sh 'systemd, openssh-server'; }
+
 case ${1:-} in
-  subproject | fetch_content | debian) ;;
-  *) echo 'usage: sh tests/package/check.sh subproject | fetch_content | debian [BUILD]' >&2 && exit 2 ;;
+  subproject | fetch_content | debian | first_year) ;;
+  *) echo 'usage: sh tests/package/check.sh subproject | fetch_content | debian [BUILD] | first_year BUILD' >&2 && exit 2 ;;
 esac
 rm -rf --one-file-system "$work"
 mkdir -p "$root/build/package"

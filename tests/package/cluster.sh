@@ -11,12 +11,6 @@ system=$(realpath "$2")
 work=/run/dhtd-test
 . "$(dirname "$0")/machines.sh"
 
-# expect MACHINE SCRIPT PATTERN: the script must succeed, and a line of its output must match.
-expect() {
-  output=$(on "$1" "$2" 2>&1) || fail "$1: $2: $output"
-  printf '%s\n' "$output" | grep -q -- "$3" || fail "$1: $2: '$3' is not in: $output"
-}
-
 wait_for_cluster() {
   for member in $machines; do
     eventually on "$member" 'dht status --wait healthy --members 3 --timeout 20'

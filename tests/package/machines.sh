@@ -1,10 +1,10 @@
 # shellcheck shell=sh disable=SC2154  # the script that sources this file sets $system and $work
-# The machines a, b and c: containers that boot systemd from the directory $system, on one network.
+# The $machines, by default a, b and c: containers that boot systemd from the directory $system, on one network.
 #
 # Sourced by root, in namespaces of its own for mounts, network, processes and control groups. The machines' changes
 # are kept in memory, below $work. Every machine sees $work/shared as /mnt.
 
-machines='a b c'
+machines=${machines:-a b c}
 
 fail() {
   echo "FAILED: $*" >&2
@@ -26,6 +26,12 @@ on() {
     env -i HOME=/root PATH=/usr/sbin:/usr/bin DEBIAN_FRONTEND=noninteractive sh -ec ". /mnt/environment; $2"
 }
 
+# expect MACHINE SCRIPT PATTERN: the script must succeed, and a line of its output must match.
+expect() {
+  output=$(on "$1" "$2" 2>&1) || fail "$1: $2: $output"
+  printf '%s\n' "$output" | grep -q -- "$3" || fail "$1: $2: '$3' is not in: $output"
+}
+
 # boot_machine NAME ADDRESS
 boot_machine() {
   ip netns add "$1"
@@ -36,9 +42,14 @@ boot_machine() {
   ip -n "$1" link set lo up
   echo "$2 $1" >>"$work/hosts"
 
-  mkdir -p "$work/$1/changes" "$work/$1/overlay" "$work/$1/root" "$groups/$1"
+  mkdir -p "$work/$1/changes" "$work/$1/overlay" "$work/$1/root"
   mount -t overlay overlay -o "lowerdir=$system,upperdir=$work/$1/changes,workdir=$work/$1/overlay" "$work/$1/root"
   echo "$1" >"$work/$1/root/etc/hostname"
+  power_on "$1"
+}
+
+power_on() {
+  mkdir -p "$groups/$1"
   (
     echo 0 >"$groups/$1/cgroup.procs"
     # These options need no systemd on the host.
@@ -46,6 +57,17 @@ boot_machine() {
       --directory="$work/$1/root" --network-namespace-path="/run/netns/$1" \
       --bind="$work/shared:/mnt" --bind-ro="$work/hosts:/etc/hosts" --quiet
   ) &
+}
+
+# reboot_machines NAME...: all of them are off at the same time.
+reboot_machines() {
+  for machine in "$@"; do on "$machine" 'systemctl poweroff --no-block' || true; done  # the shell may be ended first
+  for machine in "$@"; do eventually grep -qx 'populated 0' "$groups/$machine/cgroup.events"; done
+  for machine in "$@"; do
+    find "$groups/$machine" -depth -type d -delete
+    power_on "$machine"
+  done
+  for machine in "$@"; do eventually on "$machine" 'systemctl is-active multi-user.target'; done
 }
 
 boot_machines() {
@@ -59,9 +81,11 @@ boot_machines() {
   touch "$work/shared/environment"
   echo '127.0.0.1 localhost' >"$work/hosts"
   ip link add switch up type bridge
-  boot_machine a 192.0.2.1
-  boot_machine b 192.0.2.2
-  boot_machine c 192.0.2.3
+  number=0
+  for machine in $machines; do
+    number=$((number + 1))
+    boot_machine "$machine" "192.0.2.$number"
+  done
   for machine in $machines; do eventually on "$machine" 'systemctl is-active multi-user.target'; done
 }
 

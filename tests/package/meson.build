@@ -14,3 +14,5 @@ test('debian', sh, args: [files('check.sh'), 'debian', meson.project_build_root(
      depends: installed, suite: ['package', 'debian'], timeout: 900, priority: 10)
 test('debian_pgo', sh, args: [files('check.sh'), 'debian'], env: {'DHT_TEST_DOWNLOADS': '1'}, suite: 'pgo',
      timeout: 3600, priority: 20)
+test('first_year', sh, args: [files('check.sh'), 'first_year', meson.project_build_root()],
+     env: {'DHT_TEST_DOWNLOADS': '1'}, depends: installed, suite: 'first_year', timeout: 1800)

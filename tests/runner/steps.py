@@ -82,6 +82,7 @@ BEFORE_A_RELEASE = (
     Step("files", "each file of libdht compiles by itself, as in a build with default options"),
     Step("subproject", "libdht as a Meson subproject and by FetchContent, built by clang; the shared libraries"),
     Step("pgo", "the profile-guided Debian package; as root, a cluster from it"),
+    Step("first_year", "as root, an operator's first year and its slips, on hosts with systemd and ssh"),
     Step("debian13", "as root, the quickstart in a bare Debian 13"),
     Step("macos", "client, node and fakes compile and link for macOS; needs micromamba"),
     Step("arm64", "their unit tests under qemu, with musl and libc++; the server compiles; needs micromamba"),

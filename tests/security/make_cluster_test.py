@@ -14,8 +14,8 @@ from harness import PATIENCE, free_ports
 
 class MakeClusterTest(NodeTest):
 
-    def make(self, *arguments, exit_code=0):
-        done = subprocess.run([DHTD, "make-cluster", *arguments], cwd=self.directory, umask=0, capture_output=True,
+    def make(self, *arguments, exit_code=0, command="make-cluster"):
+        done = subprocess.run([DHTD, command, *arguments], cwd=self.directory, umask=0, capture_output=True,
                               text=True, timeout=PATIENCE, check=False)
         self.assertEqual(done.returncode, exit_code, done.stderr)
         return done.stderr if exit_code else done.stdout
@@ -37,6 +37,39 @@ class MakeClusterTest(NodeTest):
                 secret = files[path].split("PRIVATE KEY-----", 1)[-1].strip()
                 self.assertEqual([other for other, text in files.items() if text and secret in text], [path])
                 self.assertNotIn(secret, printed)
+
+    def check(self, folder, *options):
+        return subprocess.run([DHTD, "--config=dhtd.conf", "--check", *options], cwd=self.directory / "site" / folder,
+                              capture_output=True, timeout=PATIENCE, check=False).returncode
+
+    def test_adding_and_removing_a_host_keeps_the_edits(self):
+        self.make("site", "a", "b", "c")
+        config = self.directory / "site/a/dhtd.conf"
+        config.write_text(re.sub(r"join = (.*)", r'join = "\1,x:1" # mine\nzone = one\nlua = true', config.read_text()))
+        (self.directory / "site/b/install.sh").write_text("mine")
+        before = self.files()
+        self.assertIn("First set 'zone'", self.make("site", "d.example.:7000", command="add-host"))
+        self.assertEqual(self.option("join")["a"], '"a:9876,b:9876,c:9876,x:1,d.example.:7000" # mine')
+        self.assertEqual(list(self.option("expect").values()), ["4"] * 4)
+        self.assertIn("\n# zone = one\nlua = true\n", (self.directory / "site/d.example./dhtd.conf").read_text())
+        self.assertEqual(self.check("d.example."), 0)
+        self.assertIn("dht leave d.example.", self.make("site", "d.example.", command="remove-host"))
+        for command, host in (("add-host", "B"), ("add-host", "localhost"), ("remove-host", "a"), ("remove-host", "x")):
+            self.assertIn("Nothing was changed", self.make("site", host, command=command, exit_code=1))
+        self.assertLessEqual(before.items(), self.files().items())
+
+    def test_a_renewal_keeps_further_names_and_a_check_changes_nothing(self):
+        self.make("site", "a", "b", "c")
+        for path in self.directory.glob("site/a/*.pem"):
+            path.unlink()
+        self.make("site/a", "balancer", "--authority=site/operator/authority-key.pem", command="make-certificate")
+        before = self.files()
+        self.assertEqual([self.check("a"), self.check("b"), self.check("b", "--tokens=key.pem"),
+                          self.check("b", "--member-file=data/member")], [2, 0, 2, 2])
+        self.make("site", command="renew-certificates")
+        self.assertEqual([self.check("a"), self.check("a", "--advertise=balancer:1")], [0, 0])
+        self.assertCountEqual([path.name for path, _ in self.files().items() - before.items()],
+                              ["certificate.pem", "key.pem"] * 3)
 
     def test_forms_of_a_host(self):
         self.make("site", "DB1", "192.0.2.1:7000", "192.0.2.1", "2001:db8::1", "operator")

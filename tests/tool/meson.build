@@ -11,7 +11,7 @@ test('tool_incident', python, args: ['-B', files('incident_test.py')],
      timeout: 300)
 foreach name : ['advice', 'backup', 'cluster', 'command_line', 'copies', 'databases', 'doctor', 'entries', 'export',
                 'payment', 'prefixes', 'proxy', 'query', 'restart', 'restore', 'room', 'servers', 'surroundings',
-                'symptoms', 'watch']
+                'symptoms', 'watch', 'input']
   test('tool_' + name, python, args: ['-B', files(name + '_test.py')], env: tool_env,
        depends: [dht_exe, dhtd_exe], suite: 'tool', timeout: 300)
 endforeach
@@ -25,8 +25,10 @@ endforeach
 if dht_rocksdb_dep.found()
   test('tool_damage', python, args: ['-B', files('damage_test.py'), 'FlippedBits', 'LastCopy'], env: tool_env,
        depends: [dht_exe, dhtd_exe], suite: 'tool', timeout: 300)
-  test('tool_replacement', python, args: ['-B', files('replacement_test.py')], env: tool_env,
-       depends: [dht_exe, dhtd_exe], suite: 'tool', timeout: 300)
+  foreach name : ['replacement', 'slips']
+    test('tool_' + name, python, args: ['-B', files(name + '_test.py')], env: tool_env,
+         depends: [dht_exe, dhtd_exe], suite: 'tool', timeout: 300)
+  endforeach
   test('tool_flipped_bits', python, args: ['-B', files('damage_test.py'), 'FlippedBits', 'OlderCopy'],
        env: tool_env + {'DHT_FLIPS': '20'}, depends: [dht_exe, dhtd_exe], suite: 'long', timeout: 1800)
 endif

@@ -185,11 +185,12 @@ void run_recover(const Invocation& call) {
   if (!call.force) {
     const char* const effect =
         status.members().empty()
-            ? "has no data, and would bootstrap an empty cluster. If the data of all members is lost for good"
+            ? "would bootstrap an empty cluster. If the data of all members is lost for good"
             : "would decide alone, and writes that it has missed would be lost. If the missing voters can never run "
               "again";
     throw CommandError(ExitCode::refused,
-                       fmt::format("Nothing was changed: \"{}\" {}, add --force.", status.name(), effect));
+                       fmt::format("Nothing was changed. {} With a recovery, \"{}\" {}, add --force.",
+                                   status.why_not_healthy(), status.name(), effect));
   }
   const std::string target = target_for_node("/dht/recover?force=true", status.json().at("id"));
   write_standard_output(client.send({.method = "POST", .target = target}).body);

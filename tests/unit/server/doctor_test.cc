@@ -4,12 +4,14 @@
 #include <random>
 
 #include <doctest/doctest.h>
+#include <fmt/format.h>
 
 #include <dht/gnutls.h>
 #include <dht/testing/manual_scheduler.h>
 
 #include "access/authority_expiry.h"
 #include "activity/question.h"
+#include "doctor/fault_tolerance.h"
 #include "support/fake_admin.h"
 
 namespace dhtd::doctor {
@@ -79,6 +81,15 @@ TEST_CASE("the doctor has one finding for each risk, and none for a safe cluster
     c.facts[0].scrub_interval_ms = c.facts[1].scrub_interval_ms = 0;
     c.facts[1].scrub_age_ms = 15 * 86'400'000ULL;
   });
+  check_finding("no_seeds", b, [](auto& c) { c.facts[1].lacks_seeds = true; });
+  check_finding("low_memory_limit", b, [](auto& c) { c.facts[1].lacks_memory = true; });
+  check_finding("no_member_file", b, [](auto& c) { c.facts[1].lacks_member_file = true; });
+  check_finding("same_name", R"("b:1" and "c:1")", [](auto& c) { c.nodes[2].name = "b"; });
+  check_finding("certificate_refused", R"("b" refuses)", [](auto& c) {
+    c.facts[1].refusals = {{"a", "x"}, {"c", "x"}};
+  });
+  check_finding("certificate_refused", R"(of "b" is refused by "a": x, y)",
+                [](auto& c) { c.facts[0].refusals["b"] = "x, y"; });
   check_finding("tokens_differ", "on \"b\" differ", [](auto& c) { c.facts[1].tokens_digest = "other"; });
   check_finding("operate_with_prefix", "shop", [](auto& c) { c.facts[1].operators_with_prefix = "shop"; });
   check_finding("options_differ", R"(not set on "a" and "c"; set on "b")", [](auto& c) {
@@ -96,6 +107,28 @@ TEST_CASE("the doctor has one finding for each risk, and none for a safe cluster
   check_finding("copy_fault", b, [](auto& c) { c.status.copy_faults.emplace_back().node = c.nodes[1].id; });
   check_finding("symptom", "b: sync", [](auto& c) { c.status.symptoms.emplace_back().node = c.nodes[1].id; });
   check_finding("missing_copies", "7 partitions", [](auto& c) { c.status.under_replicated = 7; });
+}
+
+TEST_CASE_FIXTURE(SafeCluster, "the fault tolerance counts voters, copies, the minimum and zones") {
+  for (const dht::NodeRecord& node : nodes)
+    status.members.push_back({.id = node.id, .zone = node.name, .lease = true});
+  const auto figures = [this] {
+    const FaultTolerance left = fault_tolerance(status).value_or(FaultTolerance());
+    return fmt::format("{} = min({}, {}, {}), {} zones{}", left.members, left.by_voters, left.by_copies,
+                       left.by_minimum, left.zones, left.is_exhausted ? ", warning" : "");
+  };
+  CHECK(figures() == "1 = min(1, 2, 1), 1 zones");
+  status.members[1].zone = "a";
+  CHECK(figures() == "1 = min(1, 2, 1), 0 zones, warning");
+  status.members[2].zone = "a";
+  CHECK(figures() == "1 = min(1, 2, 1), 0 zones");
+  map->partitions.edit(0).backups.pop_back();
+  CHECK(figures() == "0 = min(1, 1, 0), 0 zones, warning");
+  map->copies.minimum = 1;
+  status.members[2].lease = false;
+  CHECK(figures() == "0 = min(0, 1, 1), 0 zones, warning");
+  map->copies.replicas = 1;
+  CHECK(figures() == "0 = min(0, 1, 1), 0 zones");
 }
 
 TEST_CASE_FIXTURE(SafeCluster, "what the doctor could not check is not safe") {
@@ -143,7 +176,7 @@ TEST_CASE_FIXTURE(SafeCluster,
       {admin, queries, scheduler, {}, [] { return kToday; }, [&](dht::LogLevel, std::string_view) { ++lines; }});
   const auto tick_after = [&](dht::Duration pause, int days_left) {
     scheduler.run_for(pause);
-    doctor.tick("a", {.certificate = kToday + days(days_left)});
+    doctor.tick(status, {.certificate = kToday + days(days_left)}, false);
     return queries.sent.size();
   };
   const std::chrono::seconds moment(1);
@@ -160,9 +193,9 @@ TEST_CASE_FIXTURE(SafeCluster,
   for (const dht::NodeId sender : {status.id, nodes[1].id, dht::NodeId{99}})
     doctor.answer(encode_message({Message::Kind::notice, {sender, {kToday}}}), [](const std::string&) {});
   tick_after(moment, 100);
-  CHECK(doctor.certificate_warnings().at(0).members == std::vector<std::string>{"b"});
+  CHECK(doctor.observations().certificates.at(0).members == std::vector<std::string>{"b"});
   tick_after(Doctor::kNoticeLifetime, 100);
-  CHECK(doctor.certificate_warnings().empty());
+  CHECK(doctor.observations().certificates.empty());
 }
 
 TEST_CASE("only the authority that has signed a certificate counts for its expiry") {
