@@ -16,14 +16,14 @@ class InputTest(ToolTest):
 
     def test_parameters_and_tags(self):
         node = self.node()
-        tag = node.request("PUT", "/kv/k?ttl=2.5e%2B06", "v").headers["ETag"]
+        tag = node.request("PUT", "/kv/k?ttl=2.5e%2B06", "v").fields["Etag"]
         self.assertEqual(node.get("/kv/k?fields=false&members=false"), b"v")
         self.assertEqual(node.request("PUT", "/kv/h?field=f&keep-ttl=false", "w").status, 201)
         self.assertEqual(node.get("/kv/h?field=f&fields=false&members=false"), b"w")
         for target in ("/kv/k", "/kv/?key=k&wait=0.01"):
             answer = node.request("GET", target, fields={"If-None-Match": tag})
             self.assertEqual(answer.status, 304)
-            self.assertAlmostEqual(float(answer.headers["DHT-TTL"]), 2.5e6, delta=1000)
+            self.assertAlmostEqual(float(answer.fields["Dht-Ttl"]), 2.5e6, delta=1000)
         answer = node.request("PUT", "/kv/k", "w", fields={"If-Match": "W/" + tag})
         self.assertEqual(answer.status, 412)
         self.assertIn(b"compressing proxy", answer.body)
