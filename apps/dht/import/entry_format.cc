@@ -1,7 +1,6 @@
 #include "import/entry_format.h"
 
 #include <algorithm>
-#include <cctype>
 #include <chrono>
 #include <limits>
 
@@ -10,6 +9,7 @@
 #include <dht/text.h>
 #include <dht/units.h>
 
+#include "argument_text.h"
 #include "output.h"
 
 namespace dht_tool {
@@ -74,9 +74,7 @@ bool is_text(const std::optional<std::string>& bytes) {
 
 std::string plain_name(std::string_view name) {
   name.remove_prefix(std::min(name.find_first_not_of(" \t"), name.size()));
-  std::string plain(name.substr(0, name.find_last_not_of(" \t") + 1));
-  std::ranges::transform(plain, plain.begin(), [](unsigned char c) { return static_cast<char>(std::tolower(c)); });
-  return plain;
+  return in_lower_case(std::string(name.substr(0, name.find_last_not_of(" \t") + 1)));
 }
 
 }  // namespace dht_tool

@@ -1,10 +1,12 @@
 #include <algorithm>
-#include <charconv>
 
 #include <arpa/inet.h>
 #include <fmt/format.h>
 
 #include <dht/types.h>
+
+#include "base/integer_text.h"
+#include "base/letter_case.h"
 
 namespace dht {
 
@@ -14,9 +16,7 @@ bool is_digit(char c) noexcept { return c >= '0' && c <= '9'; }
 
 bool is_control(char c) noexcept { return static_cast<unsigned char>(c) < 0x20 || c == 0x7f; }
 
-bool is_host_character(char c) noexcept {
-  return is_digit(c) || (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || c == '.' || c == '-' || c == '_';
-}
+bool is_host_character(char c) noexcept { return base::is_alphanumeric(c) || c == '.' || c == '-' || c == '_'; }
 
 /// True for a host name or an IPv4 address. False for digits alone: they are a misplaced port or a part of an IPv6
 /// address, but a resolver would read them as an IPv4 address.
@@ -41,11 +41,8 @@ bool is_ipv6(std::string_view host) {
 }
 
 std::optional<std::uint16_t> parse_port(std::string_view text) noexcept {
-  if (text.empty() || text.size() > 5 || !std::all_of(text.begin(), text.end(), is_digit)) return std::nullopt;
-  std::uint32_t port = 0;
-  std::from_chars(text.data(), text.data() + text.size(), port);
-  if (port < 1 || port > 65535) return std::nullopt;
-  return static_cast<std::uint16_t>(port);
+  const auto port = base::parse_decimal<std::uint16_t>(text);
+  return text.size() <= 5 && port.value_or(0) != 0 ? port : std::nullopt;
 }
 
 /// An address at the end of a text, and the text before it.
@@ -86,11 +83,9 @@ std::string_view without_blanks(std::string_view text) noexcept {
 
 /// Returns "host:port" for a URL such as "http://host:port/", and any other text unchanged.
 std::string_view without_url_parts(std::string_view text) noexcept {
-  const auto is_same = [](char lower, char any) { return lower == any || lower - 'a' + 'A' == any; };
   const std::string_view scheme = text.substr(0, text.find("://"));
   for (const std::string_view known : {"http", "https"}) {
-    if (scheme.size() < text.size() && std::ranges::equal(known, scheme, is_same))
-      text.remove_prefix(scheme.size() + 3);
+    if (scheme.size() < text.size() && base::equal_ignoring_case(known, scheme)) text.remove_prefix(scheme.size() + 3);
   }
   if (text.ends_with('/')) text.remove_suffix(1);
   return text;

@@ -3,12 +3,12 @@
 #include <algorithm>
 #include <bit>
 #include <cstdint>
-#include <cstring>
 #include <iterator>
 #include <optional>
 #include <string>
 #include <utility>
 
+#include "codec/little_endian.h"
 #include "redis/command_table.h"
 
 namespace dhtd::redis {
@@ -98,9 +98,7 @@ bool begins_word(std::int64_t bit, std::int64_t end) noexcept {
 }
 
 std::uint64_t word_at(std::string_view value, std::size_t byte) noexcept {
-  std::uint64_t word = 0;
-  std::memcpy(&word, &value[byte], sizeof word);
-  return word;
+  return dht::wire::get_little_endian<std::uint64_t>(&value[byte]);
 }
 
 /// `words` has a whole number of words.
