@@ -11,6 +11,7 @@
 #include "base/model/hybrid_clock.h"
 #include "map/copy_rules.h"
 #include "map/map_difference.h"
+#include "map/node_roles.h"
 
 namespace dht {
 
@@ -159,19 +160,16 @@ class MapChecker {
   std::vector<std::size_t> last_seen_;  ///< for each node: the last partition or voter list that named it
 };
 
-std::string name_of(const ClusterMap& map, NodeId id) {
-  const NodeRecord* node = map.find(id);
-  return node != nullptr ? node->name : to_string(id);
-}
+using cluster::name_in;
 
 std::string describe(const ClusterMap& map, const PartitionRecord& partition) {
-  std::string text = fmt::format("epoch {}, primary {}", partition.epoch, name_of(map, partition.primary));
+  std::string text = fmt::format("epoch {}, primary {}", partition.epoch, name_in(map, partition.primary));
   if (partition.primary_term < partition.epoch) text += fmt::format(" since epoch {}", partition.primary_term);
   if (partition.empty_from > 1) text += fmt::format(", begun empty in epoch {}", partition.empty_from);
   for (const NodeId backup : partition.backups)
-    text += fmt::format(", backup {}", name_of(map, backup));
+    text += fmt::format(", backup {}", name_in(map, backup));
   for (const LearnerRecord& learner : partition.learners) {
-    text += fmt::format(", learner {} since {}", name_of(map, learner.node), learner.since);
+    text += fmt::format(", learner {} since {}", name_in(map, learner.node), learner.since);
   }
   return text;
 }
@@ -269,12 +267,12 @@ ClusterMap found_cluster(ClusterId cluster, const ClusterSettings& settings, Nod
 std::string to_string(const ClusterMap& map) {
   std::string text = fmt::format(
       "cluster {}, revision {}, {} partitions, {} copies, leader {} (leader term {}), voters", to_string(map.cluster),
-      map.revision, map.settings.partitions, map.replicas(), name_of(map, map.leader), map.leader_term);
+      map.revision, map.settings.partitions, map.replicas(), name_in(map, map.leader), map.leader_term);
   for (const NodeId voter : map.voters)
-    text += ' ' + name_of(map, voter);
+    text += ' ' + name_in(map, voter);
   if (!map.next_voters.empty()) text += ", to be";
   for (const NodeId voter : map.next_voters)
-    text += ' ' + name_of(map, voter);
+    text += ' ' + name_in(map, voter);
   text += '\n';
   for (const NodeRecord& node : map.nodes) {
     text += fmt::format("node {}: {}, {}, {}{}{}\n", node.name, to_string(node.id), to_string(node.address),
