@@ -1,6 +1,7 @@
 #include <string>
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <dht/integrity.h>
 
@@ -16,10 +17,7 @@ std::string counted_partitions(const CopyFault& fault) {
 }
 
 std::string listed_partitions(const CopyFault& fault) {
-  std::string list;
-  for (const PartitionId partition : fault.partitions)
-    list += (list.empty() ? "" : ", ") + std::to_string(partition);
-  return fmt::format("{} ({}{})", counted_partitions(fault), list,
+  return fmt::format("{} ({}{})", counted_partitions(fault), fmt::join(fault.partitions, ", "),
                      fault.partitions.size() < fault.count ? " and more" : "");
 }
 
