@@ -1,18 +1,12 @@
 #include "http/target.h"
 
 #include <algorithm>
+#include <charconv>
 
 #include "http/text.h"
 
 namespace dhtd::http {
 namespace {
-
-int hex_digit(char c) noexcept {
-  if (c >= '0' && c <= '9') return c - '0';
-  if (c >= 'a' && c <= 'f') return c - 'a' + 10;
-  if (c >= 'A' && c <= 'F') return c - 'A' + 10;
-  return -1;
-}
 
 /// Returns the path and query of a target like `http://host/path?query`, and any other text unchanged.
 std::string_view without_authority(std::string_view target, std::string_view& host) noexcept {
@@ -42,10 +36,10 @@ std::optional<std::string_view> decode_escapes(std::string_view encoded, std::st
   while (escape != std::string_view::npos) {
     space.append(encoded.substr(0, escape));
     if (encoded.size() - escape < 3) return std::nullopt;
-    const int high = hex_digit(encoded[escape + 1]);
-    const int low = hex_digit(encoded[escape + 2]);
-    if (high < 0 || low < 0) return std::nullopt;
-    space.push_back(static_cast<char>(high * 16 + low));
+    const char* const digits = encoded.data() + escape + 1;
+    unsigned char byte = 0;
+    if (std::from_chars(digits, digits + 2, byte, 16).ptr != digits + 2) return std::nullopt;
+    space.push_back(static_cast<char>(byte));
     encoded.remove_prefix(escape + 3);
     escape = encoded.find('%');
   }
