@@ -21,6 +21,13 @@ using dht::base::GlobPattern;
 using dht::base::to_lower;
 using Arguments = std::span<const std::string_view>;
 
+inline std::size_t bytes_of(Arguments arguments) noexcept {
+  std::size_t bytes = 0;
+  for (const std::string_view word : arguments)
+    bytes += word.size();
+  return bytes;
+}
+
 /// A copy of arguments, for a command that needs them later. The views stay valid when the object moves.
 class OwnedArguments {
  public:

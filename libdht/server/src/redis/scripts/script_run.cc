@@ -115,10 +115,7 @@ class ScriptRun::Attempt final : public ScriptHost {
     }
     if (!may_go_on()) return;
     // A script may pass one large string many times, and a translation copies its words.
-    std::size_t bytes = 0;
-    for (const std::string_view word : call.arguments)
-      bytes += word.size();
-    if (bytes > dht::kMaxTransactionBytes + service_.limits.max_value_bytes)
+    if (bytes_of(call.arguments) > dht::kMaxTransactionBytes + service_.limits.max_value_bytes)
       throw CommandError(limit_text(kTransactionBytesLimit));
     Translation translation = checked_translation(call);
     if (translation.steps.size() > 1 &&

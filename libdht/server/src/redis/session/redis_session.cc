@@ -28,10 +28,7 @@ constexpr unsigned kMostUnauthenticatedCommands = 16;
 constexpr std::size_t kMostOrphanedBytes = 1024 * 1024;
 
 std::size_t memory_of_command(Arguments arguments) noexcept {
-  std::size_t bytes = 0;
-  for (const std::string_view word : arguments)
-    bytes += word.size() + kWordOverhead;
-  return bytes;
+  return bytes_of(arguments) + arguments.size() * kWordOverhead;
 }
 
 /// In RESP2 a client cannot tell the reply to another command from a message.

@@ -11,13 +11,6 @@ namespace {
 /// For more bytes the time of a round counts little beside the time of copying.
 constexpr std::size_t kMostBatchedBytes = std::size_t{256} * 1024;
 
-std::size_t bytes_of(Arguments arguments) noexcept {
-  std::size_t bytes = 0;
-  for (const std::string_view word : arguments)
-    bytes += word.size();
-  return bytes;
-}
-
 /// False for commands whose result may depend on the batch. An absolute time becomes a time to live when the command is
 /// translated, and would be too late if the command is sent again. Other reads than GET and HGET may tell a time, or
 /// may need several transactions.
