@@ -1,6 +1,6 @@
-// split_at_commas: the items of a list with commas.
+// split_at_commas: the items of a list with commas. trim: a text without the blanks at its ends.
 //
-// Thread rule: a pure function.
+// Thread rule: pure functions.
 #pragma once
 
 #include <algorithm>
@@ -16,6 +16,11 @@ inline std::vector<std::string> split_at_commas(std::string_view text) {
   for (std::size_t at = 0; at <= text.size(); at += items.back().size() + 1)
     items.emplace_back(text.substr(at, std::min(text.find(',', at), text.size()) - at));
   return items;
+}
+
+inline std::string_view trim(std::string_view text, std::string_view blanks = " \t") noexcept {
+  text.remove_prefix(std::min(text.find_first_not_of(blanks), text.size()));
+  return text.substr(0, text.find_last_not_of(blanks) + 1);
 }
 
 }  // namespace dht::base

@@ -5,6 +5,7 @@
 
 #include <fmt/format.h>
 
+#include "base/split.h"
 #include "net/printable.h"
 #include "wire/client.h"
 
@@ -40,9 +41,7 @@ Status refusal_in(std::string_view status, std::string_view head, std::string_vi
 }  // namespace
 
 std::string checked_token(std::string_view token) {
-  constexpr std::string_view kBlanks = " \t\r\n";
-  token.remove_prefix(std::min(token.find_first_not_of(kBlanks), token.size()));
-  token = token.substr(0, token.find_last_not_of(kBlanks) + 1);
+  token = base::trim(token, " \t\r\n");
   if (!std::ranges::all_of(token, [](char byte) { return byte >= ' ' && byte <= '~'; }))
     throw std::invalid_argument("ClientOptions::token has a line break, or a byte that is not printable ASCII");
   return std::string(token);

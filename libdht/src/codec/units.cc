@@ -12,13 +12,12 @@
 
 #include "base/float_text.h"
 #include "base/letter_case.h"
+#include "base/split.h"
 
 namespace dht {
 namespace {
 
 using base::equal_ignoring_case;
-
-constexpr std::string_view kSpacing = " \t";
 
 struct TimeUnit {
   std::string_view names;  ///< each between blanks
@@ -32,11 +31,6 @@ constexpr TimeUnit kTimeUnits[] = {
     {" h hr hour hours ", 3600e6},
     {" d day days ", 86400e6},
 };
-
-std::string_view without_spacing(std::string_view text) noexcept {
-  text.remove_prefix(std::min(text.find_first_not_of(kSpacing), text.size()));
-  return text.substr(0, text.find_last_not_of(kSpacing) + 1);
-}
 
 /// A number, and the word after it.
 struct Quantity {
@@ -57,9 +51,9 @@ std::optional<Quantity> take_quantity(std::string_view& text) noexcept {
   taken.number = ::strtod_l(decimal.c_str(), &end, base::plain_locale());
   if (end == decimal.c_str() || errno == ERANGE) return std::nullopt;
   taken.digits = text.substr(0, static_cast<std::size_t>(end - decimal.c_str()));
-  text = without_spacing(text.substr(taken.digits.size()));
+  text = base::trim(text.substr(taken.digits.size()));
   taken.unit = text.substr(0, text.find_first_of("0123456789. \t"));
-  text = without_spacing(text.substr(taken.unit.size()));
+  text = base::trim(text.substr(taken.unit.size()));
   return taken;
 }
 
@@ -89,7 +83,7 @@ std::optional<double> microseconds_in(std::string_view unit) noexcept {
 }  // namespace
 
 std::optional<std::uint64_t> parse_count(std::string_view text) noexcept {
-  text = without_spacing(text);
+  text = base::trim(text);
   if (text.starts_with('+')) text.remove_prefix(1);
   const bool is_hexadecimal = equal_ignoring_case("0x", text.substr(0, 2));
   if (is_hexadecimal) text.remove_prefix(2);
@@ -100,7 +94,7 @@ std::optional<std::uint64_t> parse_count(std::string_view text) noexcept {
 
 std::optional<std::uint64_t> parse_byte_size(std::string_view text) noexcept {
   if (const auto bare = parse_count(text)) return bare;
-  text = without_spacing(text);
+  text = base::trim(text);
   const std::optional<Quantity> size = take_quantity(text);
   const std::optional<unsigned> shift = size ? shift_of_size_unit(size->unit) : std::nullopt;
   if (!shift || !text.empty()) return std::nullopt;
@@ -128,7 +122,7 @@ std::optional<std::chrono::microseconds> parse_duration(std::string_view text,
   const std::optional<std::uint64_t> bare = parse_count(text);
   if (bare && bare_unit.count() == 0) return std::nullopt;
   double sum_us = static_cast<double>(bare.value_or(0)) * static_cast<double>(bare_unit.count());
-  text = without_spacing(text);
+  text = base::trim(text);
   for (bool is_first = true; !bare && (is_first || !text.empty()); is_first = false) {
     const std::optional<Quantity> part = take_quantity(text);
     if (!part) return std::nullopt;

@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <string>
 
+#include "base/split.h"
 #include "lua/budget.h"
 
 namespace dhtd::lua {
@@ -178,9 +179,7 @@ void write_reply(lua_State* lua, redis::ReplyWriter& out, const ReplyRules& rule
 }
 
 std::string_view as_error_text(std::string_view text) noexcept {
-  text = before_zero_byte(text);
-  text.remove_prefix(std::min(text.find_first_not_of("\r\n"), text.size()));
-  return text.substr(0, text.find_last_not_of("\r\n") + 1);
+  return dht::base::trim(before_zero_byte(text), "\r\n");
 }
 
 }  // namespace dhtd::lua

@@ -7,6 +7,7 @@
 
 #include "base/integer_text.h"
 #include "base/letter_case.h"
+#include "base/split.h"
 
 namespace dht {
 
@@ -74,13 +75,6 @@ std::optional<ParsedAddress> parse_trailing_address(std::string_view text) {
   return ParsedAddress{front.substr(0, host_begin), Address{std::string(host), *port}};
 }
 
-std::string_view without_blanks(std::string_view text) noexcept {
-  constexpr std::string_view kBlanks = " \t\r";
-  const std::size_t first = text.find_first_not_of(kBlanks);
-  if (first == std::string_view::npos) return {};
-  return text.substr(first, text.find_last_not_of(kBlanks) - first + 1);
-}
-
 /// Returns "host:port" for a URL such as "http://host:port/", and any other text unchanged.
 std::string_view without_url_parts(std::string_view text) noexcept {
   const std::string_view scheme = text.substr(0, text.find("://"));
@@ -143,7 +137,7 @@ std::optional<std::vector<NamedAddress>> parse_peer_list(std::string_view text, 
   std::vector<NamedAddress> peers;
   while (!text.empty()) {
     const std::size_t end = std::min(text.find_first_of(",\n"), text.size());
-    const std::string_view item = without_blanks(text.substr(0, end));
+    const std::string_view item = base::trim(text.substr(0, end), " \t\r");
     text.remove_prefix(std::min(end + 1, text.size()));
     if (item.empty()) continue;
     std::optional<NamedAddress> peer = parse_peer(item);
