@@ -146,8 +146,7 @@ HttpClient::HttpClient(ServerOptions server) : server_(std::move(server)), curl_
 
 NodeAnswer HttpClient::send(const NodeRequest& request) {
   // A node would take a path such as /db for the beginning of a key.
-  if (!was_admitted_ && has_node_ && request.target.starts_with("/kv") &&
-      server_.address.find('/') != std::string::npos)
+  if (!was_admitted_ && has_node_ && request.target != "/dht/status" && server_.address.find('/') != std::string::npos)
     probe(server_.address);
   // When a token is replaced, the files of the node and of this command do not change at the same moment.
   constexpr double kTokenPatienceS = 5;

@@ -40,14 +40,6 @@ std::string timestamp(std::chrono::system_clock::time_point at) {
                      milliseconds);
 }
 
-/// The variable alone proves nothing, because a child with another stderr inherits it.
-bool logs_to_journal() {
-  const char* const journal = std::getenv("JOURNAL_STREAM");
-  struct stat stream {};
-  return journal != nullptr && ::fstat(STDERR_FILENO, &stream) == 0 &&
-         fmt::format("{}:{}", stream.st_dev, stream.st_ino) == journal;
-}
-
 /// `flush` waits at most this long until all lines are written.
 constexpr std::chrono::milliseconds kLastLines{1000};
 
@@ -86,6 +78,14 @@ std::string format_log_line(LogFormat format, dht::LogLevel level, std::chrono::
   json["message"] = message;
   return dht::escape_controls_as_json(json.dump(-1, ' ', false, nlohmann::ordered_json::error_handler_t::replace)) +
          "\n";
+}
+
+/// The variable alone proves nothing, because a child with another stderr inherits it.
+bool logs_to_journal() {
+  const char* const journal = std::getenv("JOURNAL_STREAM");
+  struct stat stream {};
+  return journal != nullptr && ::fstat(STDERR_FILENO, &stream) == 0 &&
+         fmt::format("{}:{}", stream.st_dev, stream.st_ino) == journal;
 }
 
 Log::Log(LogFormat format, dht::LogLevel least)

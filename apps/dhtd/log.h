@@ -42,4 +42,7 @@ class Log {
   const dht::LogLevel least_;
 };
 
+/// True if stderr is systemd's journal, which takes a line's priority from a prefix such as <3>.
+bool logs_to_journal();
+
 }  // namespace dhtd

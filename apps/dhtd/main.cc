@@ -128,6 +128,7 @@ int main(int argc, char** argv) {
   const auto parsed = dht::parse_command_line(argc, argv);
   std::fputs((parsed.manual ? dhtd::man_page("dhtd", *parsed.manual, {}, "dht(1)") + "\n" : parsed.out).c_str(),
              stdout);
+  if (parsed.exit_code != 0 && dhtd::logs_to_journal()) std::fputs("<3>", stderr);
   std::fputs(parsed.err.c_str(), stderr);
   if (!parsed.options) return parsed.exit_code;
 #if defined(__SANITIZE_THREAD__)

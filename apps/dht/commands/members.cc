@@ -28,6 +28,15 @@ std::string target_for_node(std::string target, const std::string& node_id) {
   return target;
 }
 
+/// Asks several times, to notice a load balancer also in front of release 0.5.0, which ignores `node-id`.
+bool leads_only_to(HttpClient& client, const std::string& node_id) {
+  constexpr int kQuestions = 10;
+  for (int asked = 0; asked < kQuestions; ++asked) {
+    if (ClusterStatus::fetch(client).json().at("id") != node_id) return false;
+  }
+  return true;
+}
+
 /// Sends a request to `node`, and shows its progress until the node answers. `sender` is the client that has
 /// identified the node: behind a load balancer, a new connection may lead to another node.
 void post_with_progress(HttpClient& sender, const ServerOptions& node, const std::string& target, std::string_view body,
@@ -154,7 +163,7 @@ void run_leave(const Invocation& call) {
   const ServerOptions node = call.name ? call.server.at(member.address) : call.server;
   // From this machine an address such as localhost:9876 may lead to another node.
   HttpClient sender(node);
-  if (ClusterStatus::fetch(sender).json().at("id") != member.id) {
+  if (!leads_only_to(sender, member.id)) {
     throw CommandError(ExitCode::refused, fmt::format("Nothing was changed: the node at {} is not \"{}\". Run 'dht "
                                                       "leave' with the member's own address as --server.",
                                                       node.address, member.name));
@@ -193,7 +202,7 @@ void run_recover(const Invocation& call) {
                                    status.why_not_healthy(), status.name(), effect));
   }
   const std::string target = target_for_node("/dht/recover?force=true", status.json().at("id"));
-  write_standard_output(client.send({.method = "POST", .target = target}).body);
+  write_standard_output(printable(status.name()) + ": " + client.send({.method = "POST", .target = target}).body);
 }
 
 void run_raise_protocol(const Invocation& call) {

@@ -129,8 +129,8 @@ class CsvFormat final : public EntryFormat {
     if (titles_.empty()) refuse_file("its title row is inside quotes");
     if (separator_ != '\t' || rows_.quoted_line() == 0) return;
     sink_.report.notices.insert(fmt::format(
-        "Warning: quotes around a field are removed, first in line {}, and lines between them are one field. If "
-        "the quotes belong to the values, convert the file to CSV, and import it with --if always.",
+        "Warning: quotes around a field are removed, first in line {}, and lines between them are one field. If the "
+        "quotes belong to the values, convert the file to CSV. Only --if always overwrites existing keys.",
         rows_.quoted_line()));
   }
 

@@ -22,15 +22,15 @@ namespace dhtd::doctor {
 struct PeerTls {
   std::shared_ptr<const dht::TlsContext> context{};  ///< null without TLS
   std::string seeds{};                               ///< the list of --join
+  std::uint32_t expect = 0;
 
   /// Begins a handshake as with the member at `host`.
   std::unique_ptr<dht::TlsSession> connect(const std::string& host) const;
   /// Returns this node's reply to the first flight of a handshake.
   std::string accept(std::string_view records) const;
+  /// Why a member with this node's authorities would refuse it at `host`, or an empty text.
+  std::string own_refusal(const std::string& host) const;
 };
-
-/// Gives `client` the reply. Returns why it refuses the certificate, or an empty text.
-std::string certificate_refusal(dht::TlsSession& client, std::string_view reply);
 
 class CertificateProbes {
  public:
@@ -39,12 +39,13 @@ class CertificateProbes {
 
   void probe_soon(dht::NodeId member) { due_.insert(member); }
   /// Also probes one member after the other, slowly, because the notice of a change can be lost.
-  void tick(const dht::ClusterMapPtr& map, bool probes_all);
+  void tick(const dht::ClusterMapPtr& map, dht::NodeId self, bool probes_all);
   /// The reasons, by name of the member.
   const std::map<std::string, std::string>& refusals() const noexcept { return refusals_; }
 
  private:
   void probe(const dht::ClusterMapPtr& map, const dht::NodeRecord& member);
+  void note(const std::string& member, const std::string& refusal);
 
   const PeerTls& tls_;
   dht::base::MemberCalls& members_;

@@ -9,7 +9,9 @@ namespace {
 bool is_degraded(const dht::NodeStatus& status) {
   const auto is_missing = [](const dht::MemberStatus& member) { return !member.lease && !member.is_dispensable; };
   return !status.ready || std::ranges::any_of(status.members, is_missing) || !status.symptoms.empty() ||
-         !status.copy_faults.empty() || status.unserved + status.under_replicated > 0;
+         !status.copy_faults.empty() || status.unserved + status.under_replicated > 0 ||
+         (status.map && status.members.size() < status.map->replicas() &&
+          status.map->replicas() > dht::kDefaultReplicas);
 }
 
 }  // namespace
@@ -52,7 +54,7 @@ void Doctor::take_message(const Message& message, dht::Function<void(std::string
 void Doctor::tick(const dht::NodeStatus& status, const Expiries& own, bool has_new_certificate) {
   const std::chrono::sys_seconds wall_time = parts_.wall_clock();
   const dht::ClusterMapPtr map = parts_.admin.map();
-  probes_.tick(map, has_new_certificate);
+  probes_.tick(map, status.id, has_new_certificate);
   std::erase_if(notices_, [&map, now = parts_.scheduler.now()](const auto& entry) {
     return now >= entry.second.valid_until || map->find(entry.first) == nullptr;
   });
@@ -73,7 +75,9 @@ void Doctor::tick(const dht::NodeStatus& status, const Expiries& own, bool has_n
 
   Observations seen{check_certificates(members, wall_time), std::move(possible_loss)};
   const dht::base::Lock lock(mutex_);
-  if (is_degraded(status)) seen.degraded_since = observations_.degraded_since.value_or(wall_time);
+  const bool has_bad_certificate = !seen.certificates.empty() && seen.certificates.front().kind != kCertificateExpiring;
+  if (has_bad_certificate || is_degraded(status))
+    seen.degraded_since = observations_.degraded_since.value_or(wall_time);
   observations_ = std::move(seen);
 }
 

@@ -31,11 +31,10 @@ std::string describe_tolerance(const FaultTolerance& left, bool has_zones) {
     return fmt::format("{} more {}{}", count, noun, count == 1 ? "" : "s");
   };
   if (left.members == 0) {
-    return fmt::format(
-        "One more failure can {}.{} Start the members that are down or add one, and wait for the copies.",
-        left.by_voters == 0 ? "stop all requests, because the voters would have no majority"
-                            : "stop the requests for some keys, because they would have too few copies",
-        left.by_copies == 0 ? " Some entries have no second copy on a running member." : "");
+    return fmt::format("One more failure can {}.{} Start any missing member or add one, and wait for the copies.",
+                       left.by_voters == 0 ? "stop all requests, because the voters would have no majority"
+                                           : "stop the requests for some keys, because they would have too few copies",
+                       left.by_copies == 0 ? " Some entries have no second copy on a running member." : "");
   }
   if (has_zones && left.zones == 0)
     return "The failure of one zone can stop requests, because it has too many voters or copies. Spread the members "
@@ -79,6 +78,7 @@ std::optional<FaultTolerance> fault_tolerance(const dht::NodeStatus& status) {
   left.is_exhausted = wants_tolerance && (left.members == 0 || (has_zones && left.zones == 0));
   left.message = wants_tolerance ? describe_tolerance(left, has_zones)
                                  : "The cluster survives no failure, because each entry has one copy.";
+  if (status.unserved > 0) left.message.insert(0, "Some keys are not served already. ");
   return left;
 }
 

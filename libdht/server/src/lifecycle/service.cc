@@ -323,7 +323,7 @@ void Service::open_reports() {
       .own_facts = [this] { return own_facts(options_, credentials_, member_file_, *storage_, admin_->status()); },
       .wall_clock = [] { return std::chrono::floor<std::chrono::seconds>(std::chrono::system_clock::now()); },
       .log = log_,
-      .tls = {credentials_.peer_security().tls, options_.join}});
+      .tls = {credentials_.peer_security().tls, options_.join, options_.expect}});
   inspection.queries.set_answerer(std::bind_front(&Service::answer_member, this));
 }
 
@@ -365,7 +365,8 @@ std::string Service::metrics_page() const {
                                 .open_descriptors = metrics::count_open_descriptors(),
                                 .started = started_,
                                 .collection_fill_ratio = collection_fill_.ratio(collection_bytes),
-                                .certificate_warnings = doctor_->observations().certificates});
+                                .certificate_warnings = doctor_->observations().certificates,
+                                .has_left = node_->has_left()});
 }
 
 void Service::repeat(std::chrono::milliseconds interval, std::function<void()> task) {

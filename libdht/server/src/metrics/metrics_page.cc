@@ -65,7 +65,7 @@ void write_cluster(PageWriter& page, const MetricsSources& sources) {
   using enum dht::NodeState;
   const dht::NodeStatus& status = sources.status;
   page.gauge("dhtd_cluster_info", "The id of the cluster, while this node is ready.");
-  if (status.ready && status.map) page.value(1, label("id", to_string(status.map->cluster)));
+  if (status.ready && status.map && !sources.has_left) page.value(1, label("id", to_string(status.map->cluster)));
   page.gauge("dhtd_partitions",
              "Partitions of the cluster as this node sees them. A moving one may have a second state.")
       .value(status.healthy, label("state", "healthy"))

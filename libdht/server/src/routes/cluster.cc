@@ -49,8 +49,8 @@ const char* const kForcedLeaveHint =
     ". To leave anyway, add force=true (dht: --force). Partitions then lack a copy until there is room. Last copies "
     "are never dropped, so the leave waits for their room.";
 const char* const kOtherNode =
-    "Nothing was changed: the request has reached another node than it names. Use the node's own address, and not that "
-    "of a load balancer.";
+    "Nothing was changed: this request is meant for another node. Use that node's own address, and not a load "
+    "balancer.";
 const char* const kRaised =
     "The cluster uses protocol version 3 or later: it has watches and consistent exports, and no member can go back to "
     "release 0.2.0.";

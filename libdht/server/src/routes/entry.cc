@@ -71,6 +71,17 @@ std::optional<http::HttpFailure> read_new_ttl(const http::Request& request, Entr
   return reader.failure();
 }
 
+/// The end of a wait has no TTL, so this reads it, without the value.
+void send_unchanged(dht::Table& table, std::string_view key, dht::Version version, Responder responder) {
+  const dht::TransactionStep check{.key = key};
+  table.transact(
+      {&check, 1}, {kTtlReadDeadline},
+      [version, responder = std::move(responder)](std::error_code error, const dht::TransactionResult& read) mutable {
+        const auto ttl = !error && read.steps[0].version == version ? read.steps[0].ttl : std::nullopt;
+        responder.send({304, ContentType::none, version, ttl_header(ttl).append(http::kNoCache), {}});
+      });
+}
+
 }  // namespace
 
 void EntryHandler::handle(const http::Request& request, Responder&& responder) {
@@ -158,24 +169,16 @@ void EntryHandler::wait(std::string_view key, std::chrono::milliseconds time, co
   // A client that has gone must not occupy the table until the time is over.
   const auto operation = std::make_shared<dht::OperationId>(0);
   responder.when_unwanted([&table, operation] { table.cancel(*operation); });
-  const auto answer = [this, context, known = *known, conditions = EntityConditions(request)](
-                          Responder& to, std::error_code error, const std::optional<dht::Entry>& entry) {
-    // A node that stops cancels the wait. The client then asks another member, and misses no change.
-    const bool is_over = error == dht::Errc::unchanged || error == dht::Errc::cancelled;
-    if (is_over) return to.send({304, ContentType::none, known, http::kNoCache, {}});
-    send_entry_if(conditions, to, error, entry, context);
-  };
   *operation = table.wait_for_change(
       key, *known, time,
-      [&table, answer, existed = *known != 0, kept = std::string(key), responder = std::move(responder)](
-          std::error_code error, const std::optional<dht::Entry>& entry) mutable {
-        if (error != dht::Errc::unchanged || !existed) return answer(responder, error, entry);
-        // Only a read gives the TTL for the 304.
-        table.get(kept, {kTtlReadDeadline},
-                  [answer, to = std::move(responder)](std::error_code failure,
-                                                      const std::optional<dht::Entry>& read) mutable {
-                    answer(to, failure ? dht::Errc::unchanged : failure, read);
-                  });
+      [this, &table, context, version = *known, kept = std::string(key), conditions = EntityConditions(request),
+       responder = std::move(responder)](std::error_code error, const std::optional<dht::Entry>& entry) mutable {
+        if (error == dht::Errc::unchanged && version != 0)
+          return send_unchanged(table, kept, version, std::move(responder));
+        // A node that stops cancels the wait. The client then asks another member, and misses no change.
+        const bool is_over = error == dht::Errc::unchanged || error == dht::Errc::cancelled;
+        if (is_over) return responder.send({304, ContentType::none, version, http::kNoCache, {}});
+        send_entry_if(conditions, responder, error, entry, context);
       });
 }
 

@@ -22,7 +22,7 @@ const WARNING_TITLES = {
   certificate_expired: 'a certificate has expired',
   certificate_expiring: 'a certificate expires soon',
   certificate_refused: 'a certificate is refused',
-  no_fault_tolerance: 'survives no further failure',
+  no_fault_tolerance: 'one failure from an outage',
 };
 const COPY_FAULT_TITLES = { damaged: 'Damaged file', suspect: 'Keys wait for a member' };
 const MOST_SYMPTOMS_SHOWN = 5;

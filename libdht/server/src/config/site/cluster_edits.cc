@@ -138,7 +138,9 @@ void add_host(ClusterRecipe& recipe, const std::string& directory, const std::st
   Folder& folder = recipe.folders[added.name];
   if (folder.contains(kConfigName)) throw std::invalid_argument("another host has the folder " + added.name);
   folder = recipe.folders.at(model.name);
-  recipe.next_steps = fmt::format("Wrote the folder {}, with the options of {}.\n", added.name, model.name);
+  recipe.next_steps =
+      fmt::format("Wrote the folder {}, with the options of {}.\nIf you have added files or ports there, adapt them.\n",
+                  added.name, model.name);
   for (const char* own : {"zone", "weight", "advertise-redis", "advertise-redis-cluster", "advertise-sentinel"}) {
     if (!option_in(folder, own).empty()) recipe.next_steps += fmt::format("First set '{}' in its dhtd.conf.\n", own);
     set_option(folder, own, "");

@@ -104,7 +104,8 @@ if [ -z "$force" ] && has_data && ! is_same_node; then
     'If that node has run alone, see "Grow a single node into a cluster" in the manual (clustering.md).'
 fi
 if dhtd --help | grep -q -e --check; then
-  dhtd --config dhtd.conf --check >/dev/null || refuse 'dhtd cannot run with the files of this folder.'
+  dhtd --config dhtd.conf --data-dir /var/lib/dhtd --check >/dev/null ||
+    refuse 'dhtd cannot run with the files of this folder.'
 else
   echo 'This dhtd has no --check, so the files are installed without a check.' >&2
 fi

@@ -153,7 +153,8 @@ site::ClusterRecipe read_cluster(const std::filesystem::path& directory) {
     throw std::invalid_argument(directory.string() +
                                 " is no directory of 'dhtd make-cluster'. The directory comes first");
   site::ClusterRecipe recipe;
-  for (const std::filesystem::path folder : std::filesystem::directory_iterator(directory)) {
+  for (const auto& entry : std::filesystem::directory_iterator(directory)) {
+    const std::filesystem::path& folder = entry.path();
     auto& files = recipe.folders[folder.filename()];
     for (const char* name : {"dhtd.conf", "install.sh", "tokens", "secret", "certificate.pem", "key.pem",
                              "authority.pem", "authority-key.pem", "env"}) {
