@@ -22,8 +22,8 @@ class Doctor(ToolTest):
         b = self.node("--flush-role=operate", name="b", join=a)
         self.servers.wait_until_safe([a, b])
         self.assertEqual(self.kinds(a), {"in_memory", "one_copy", "zone_loss", "serves_after_leave", "no_tokens",
-                                         "no_tls", "options_differ"})
-        self.assertIn(b'operate on "b"; write on "a"', self.dht(a, "doctor", code=NO, says="found 7 risks"))
+                                         "no_tls", "options_differ", "no_seeds", "no_fault_tolerance"})
+        self.assertIn(b'operate on "b"; write on "a"', self.dht(a, "doctor", code=NO, says="found 9 risks"))
         for words in ("keeps its data only in memory", "each entry: 2, minimum 1", f"http://{a.address}/ui/"):
             self.assertIn(words, a.log())
 
@@ -43,6 +43,10 @@ class Doctor(ToolTest):
         a, _, c = nodes
         self.servers.wait_until_safe(nodes)
         self.dht(a, "set-copies", "--replicas", "3", "--min", "2")
+        self.servers.wait_for("only the seeds are missing", lambda: self.kinds(a) == {"no_seeds"})
+        a.stop()
+        a.start(f"--join={c.address}")
+        self.servers.wait_until_safe(nodes)
         self.servers.wait_for("nothing is found", lambda: not self.kinds(a))
         self.assertEqual(self.dht(a, "doctor"), b"Checked 3 members, and found nothing unsafe.\n")
 

@@ -90,13 +90,14 @@ export function clusterTests() {
     const first = await startNode(test, { zone: 'east' });
     await startNode(test, { name: 'b', zone: 'west', join: first.address });
     await visit(first, async (page) => {
-      await shows(page, '#health', 'Cannot lose a zone');
+      await shows(page, '#health', 'Cannot lose a zone · one failure from an outage');
       await shows(page, '#alert', /one more zone/);
       const third = await startNode(test, { name: 'c', zone: 'north', join: first.address });
       await shows(page, '#health', 'Healthy');
       await shows(page, '#member-rows tr:last-child', / in north/);
       await third.kill();
       await shows(page, '#alert', /^Zone "north" is down/);
+      await shows(page, '#notice', /^Degraded since \d.* Not serving: c\.\s+One more failure can stop all requests/);
       await screenshot(page, 'zone-down');
     });
   });
@@ -104,6 +105,13 @@ export function clusterTests() {
   it('shows a node that has no cluster yet', async (test) => {
     const seeker = await startNode(test, { join: '127.0.0.1:1,127.0.0.1:2' });
     await visit(seeker, (page) => shows(page, '#health', 'Looking for a cluster'));
+  });
+
+  it('names the login of a proxy', async (test) => {
+    await visit(await startNode(test), async (page) => {
+      await page.route('**/dht/status', (route) => route.fulfill({ contentType: 'text/html', body: 'Sign in' }));
+      await shows(page, '#alert', /^A proxy asks for a login/);
+    });
   });
 
   it('does not take the 503 of a proxy for the answer of a node', async (test) => {

@@ -46,7 +46,8 @@ TEST_CASE("each line of a batch has an answer with its own status, in order") {
   CHECK(contains(answers[0], "{\"status\":201,\"version\":\""));
   CHECK(answers[1] == "{\"status\":200," + version_of(server, "a") + "}");
   CHECK(answers[2] == "{\"status\":200," + version_of(server, "a") + ",\"ttl\":0.5,\"value\":\"2\"}");
-  CHECK(answers[3] == "{\"status\":404,\"error\":\"no_such_key\",\"message\":\"There is no entry with this key.\"}");
+  CHECK(answers[3] ==
+        R"({"status":404,"error":"no_such_key","message":"There is no entry with this key.","version":"0"})");
   CHECK(contains(answers[4], "\"value\":\"-3\"}"));
   CHECK(answers[5] == "{\"status\":204}");
 }

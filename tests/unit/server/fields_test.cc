@@ -92,7 +92,7 @@ TEST_CASE_FIXTURE(ServerWithFields, "a wrong request for an element changes noth
     CHECK(status(line) == "409");
   for (const char* line : {"DELETE /kv/hash?fields", "PUT /kv/hash?members", "DELETE /kv/hash?field=name&member=a",
                            "DELETE /kv/hash?field=name&field=a", "GET /kv/hash?field=name&wait=1",
-                           "GET /kv/hash?fields=false", "POST /kv/new?member=a&add=1", "PUT /kv/hash?field=%x"})
+                           "GET /kv/hash?fields=no", "POST /kv/new?member=a&add=1", "PUT /kv/hash?field=%x"})
     CHECK(status(line) == "400");
   CHECK(status("PUT /kv/new?member=a", "body") == "400");
   CHECK(table.size() == 2);
