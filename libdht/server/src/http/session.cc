@@ -223,10 +223,12 @@ void HttpSession::refuse_read(RequestTag tag) {
 
 void HttpSession::watch_time(RequestTag tag, const Request& request) {
   const access::Database database = database_of(request);
+  const std::string from_query = request.path == "/kv/" ? path_of_key_in(request.query) : std::string();
+  const std::string_view path = from_query.empty() ? request.path : from_query;
   if (tag.number < first_unanswered_)
-    return meter_.time_last(client_, dht::base::DelayCause::work, [&] { return key_at(request.path, database); });
+    return meter_.time_last(client_, dht::base::DelayCause::work, [&] { return key_at(path, database); });
   OpenRequest& open = open_[tag.number - first_unanswered_];
-  open.path = {request.path, kKeptPathBytes};
+  open.path = {path, kKeptPathBytes};
   open.database = database;
 }
 

@@ -89,4 +89,10 @@ void append_listed_key(std::string& out, std::string_view key) {
   out.append(key);
 }
 
+std::string path_of_key_in(std::string_view query) {
+  std::string path = "/kv/";
+  append_listed_key(path, query_value(query, "key").value_or(""));
+  return path;
+}
+
 }  // namespace dhtd::http

@@ -32,6 +32,9 @@ inline bool is_entry_path(std::string_view path) noexcept {
   return path.size() >= 4 && (std::memcmp(path.data(), "/kv/", 4) == 0 || std::memcmp(path.data(), "/db/", 4) == 0);
 }
 
+/// The path that means the same as `/kv/?key=KEY`.
+std::string path_of_key_in(std::string_view query);
+
 /// Like `percent_decode`, but always returns a view of `space`.
 std::optional<std::string_view> decode_escapes(std::string_view encoded, std::string& space);
 

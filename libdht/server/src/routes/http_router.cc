@@ -102,8 +102,7 @@ void HttpRouter::handle_with_blanks(http::Request request, http::Responder respo
 
 /// Proxies normalize a path, but leave a query alone.
 void HttpRouter::handle_with_key_in_query(http::Request request, http::Responder responder) {
-  std::string path(request.path);
-  http::append_listed_key(path, http::query_value(request.query, "key").value_or(""));
+  const std::string path = http::path_of_key_in(request.query);
   const std::string others = query_without("key", request.query);
   request.path = path;
   request.query = others;
