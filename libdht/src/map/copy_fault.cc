@@ -1,7 +1,6 @@
 #include <string>
 
 #include <fmt/format.h>
-#include <fmt/ranges.h>
 
 #include <dht/integrity.h>
 
@@ -17,7 +16,10 @@ std::string counted_partitions(const CopyFault& fault) {
 }
 
 std::string listed_partitions(const CopyFault& fault) {
-  return fmt::format("{} ({}{})", counted_partitions(fault), fmt::join(fault.partitions, ", "),
+  std::string list;
+  for (const PartitionId partition : fault.partitions)
+    list += (list.empty() ? "" : ", ") + std::to_string(partition);
+  return fmt::format("{} ({}{})", counted_partitions(fault), list,
                      fault.partitions.size() < fault.count ? " and more" : "");
 }
 

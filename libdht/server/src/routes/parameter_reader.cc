@@ -4,7 +4,6 @@
 #include <system_error>
 
 #include <fmt/format.h>
-#include <fmt/ranges.h>
 
 #include "base/assert.h"
 #include "base/integer_text.h"
@@ -80,7 +79,9 @@ void ParameterReader::refuse_others() {
   for (std::string_view rest = query_; !rest.empty();) {
     const http::QueryItem item = http::take_query_item(rest);
     if (item.name.empty() || std::ranges::find(names(), item.name) != names().end()) continue;
-    const std::string known = fmt::format("{}", fmt::join(names(), ", "));
+    std::string known;
+    for (const std::string_view name : names())
+      known += (known.empty() ? "" : ", ") + std::string(name);
     return refuse(known.empty()
                       ? fmt::format("it takes no parameters, and has '{}'.", shown(item.name))
                       : fmt::format("it has the parameter '{}', and takes only: {}.", shown(item.name), known));

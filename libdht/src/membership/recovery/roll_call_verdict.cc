@@ -6,7 +6,6 @@
 #include <utility>
 
 #include <fmt/format.h>
-#include <fmt/ranges.h>
 
 #include "agreement/quorum.h"
 #include "map/node_roles.h"
@@ -37,7 +36,10 @@ std::string find_gap(const RollCallAnswers& answers, const ClusterMap& own, std:
     missing[kMostNamed] = fmt::format("and {} more", missing.size() - kMostNamed);
     missing.resize(kMostNamed + 1);
   }
-  if (!missing.empty()) return fmt::format("no answer from {}", fmt::join(missing, ", "));
+  std::string names;
+  for (const std::string& name : missing)
+    names += (names.empty() ? "" : ", ") + name;
+  if (!names.empty()) return "no answer from " + names;
   if (answers.nodes.size() >= expect) return {};
   return fmt::format("only {} of {} expected nodes answer", answers.nodes.size(), expect);
 }
