@@ -6,7 +6,7 @@
 if [ "$(uname -s)" != Linux ]; then
   echo "The server of libdht needs Linux, but this system is $(uname -s). Nothing was installed or built." \
     'Use a virtual machine or a container with Debian 12 or 13.' \
-    'For the libraries on macOS, see libdht/doc/install.md.' >&2
+    'For the libraries on macOS, see libdht/doc/reference/install.md.' >&2
   # An interactive shell that sources this file must stay open.
   case $- in *i*) return 1 ;; *) exit 1 ;; esac
 fi
@@ -80,7 +80,7 @@ install_packages() {
     unavailable=$(unavailable_packages $missing)
     if [ -n "$unavailable" ]; then
       echo "This system does not offer these packages:$unavailable. Nothing was installed." \
-        'Use Debian 12 or 13, or see "Install from source" in libdht/doc/install.md.' >&2
+        'Use Debian 12 or 13, or see "Install from source" in libdht/doc/reference/install.md.' >&2
       return 1
     fi
     apt_get install -y -qq --no-install-recommends $missing >/dev/null ||

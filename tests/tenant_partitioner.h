@@ -1,4 +1,4 @@
-// TenantPartitioner: the partitioner of libdht/doc/extending.md. It separates "anna/{x}" and "bert/{x}", which share a
+// TenantPartitioner: the partitioner of libdht/doc/reference/extending.md. It separates "anna/{x}" and "bert/{x}", which share a
 // hash slot.
 //
 // Thread rule: immutable.

@@ -1,4 +1,4 @@
-# Alert rules for prometheus.yaml. libdht/doc/monitoring.md says what to do about each alert.
+# Alert rules for prometheus.yaml. libdht/doc/reference/monitoring.md says what to do about each alert.
 
 groups:
   - name: dhtd

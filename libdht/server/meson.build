@@ -243,7 +243,7 @@ lua_dep = dependency('lua5.1-c++', 'lua++5.1', 'lua5.1', 'lua-5.1', 'lua51', 'lu
                      required: get_option('lua'), allow_fallback: false, include_type: 'system')
 if lua_dep.found() and not (lua_dep.name().contains('++') or cpp.find_library('lua++5.1', required: false).found())
   only_c_build = ('Lua 5.1 is installed only as a C library, whose errors would skip destructors. ' +
-                  'libdht/doc/install.md says how to compile it as C++.')
+                  'libdht/doc/reference/install.md says how to compile it as C++.')
   if get_option('lua').enabled()
     error(only_c_build)
   endif

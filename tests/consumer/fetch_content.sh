@@ -8,12 +8,12 @@ here=$(CDPATH='' cd -- "$(dirname -- "$0")" && pwd)
 mkdir "$1"
 cd "$1"
 url=$(sh "$here/repository.sh" repository)
-cp "$here/program/program.cc" "$here/../../examples/coroutine_service.cc" "$here/../../examples/coroutine_service.h" .
+cp "$here/program/program.cc" "$here/../../examples/patterns/coroutine_service.cc" "$here/../../examples/patterns/coroutine_service.h" .
 {
   printf 'cmake_minimum_required(VERSION 3.18)\nproject(consumer CXX)\nadd_executable(program program.cc)\n'
   printf 'set(DHT_MESON_OPTIONS -Dbuildtype=plain)\n'
   sed -n "/^    include(FetchContent)/,/^\$/{s/^    //; s|GIT_REPOSITORY URL|GIT_REPOSITORY $url|; p}" \
-    "$here/../../libdht/doc/linking.md"
+    "$here/../../libdht/doc/reference/linking.md"
   printf 'add_executable(service coroutine_service.cc)\ntarget_link_libraries(service PRIVATE dht::client)\n'
   printf 'target_link_libraries(program PRIVATE dht::client)\n'
 } >CMakeLists.txt

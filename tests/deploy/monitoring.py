@@ -22,7 +22,7 @@ from harness.metrics import Page
 from harness.nodes import Node, join_option
 from support import RECIPES, ROOT, get, protected_servers
 
-DOCUMENT = (ROOT / "libdht/doc/monitoring.md").read_text(encoding="utf-8")
+DOCUMENT = (ROOT / "libdht/doc/reference/monitoring.md").read_text(encoding="utf-8")
 RULES = (RECIPES / "alerts.yaml").read_text(encoding="utf-8")
 PARTITIONS = 16
 MEMORY_LIMIT = 8 << 20

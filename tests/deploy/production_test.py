@@ -109,7 +109,7 @@ def terminal(site, environment):
 
 def type_page(name, type_command):
     """Yields each command of the page and its output, after it has run."""
-    for command, shown in steps_of((ROOT / "libdht/doc" / name).read_text(encoding="utf-8")):
+    for command, shown in steps_of((ROOT / "libdht/doc/guide" / name).read_text(encoding="utf-8")):
         output = type_command(command)
         require(matches(shown, output), f"the page shows another output:\n{shown}")
         yield command, output

@@ -72,7 +72,7 @@ def faults_of(page, examples, most_lines):
 
 def unfounded_cases(doc):
     """The quotations in the list of what the simulator avoids that guarantees.md does not have."""
-    promised = " ".join((doc / "guarantees.md").read_text(encoding="utf-8").split())
+    promised = " ".join((doc / "reference/guarantees.md").read_text(encoding="utf-8").split())
     section = (doc / "internals/simulator.md").read_text(encoding="utf-8").split("## What the simulator avoids")[1]
     rows = [row for row in section.split("\n#")[0].splitlines() if row.startswith("| ")][1:]
     return [quote for quote in (row.split(" | ")[-1].strip('" |') for row in rows) if quote not in promised]
@@ -97,7 +97,7 @@ def main():
     index = root / "libdht/doc/README.md"
     manual = sorted(index.parent.rglob("*.md"))
     examples = [plain(file.read_text(encoding="utf-8")) for pattern in ("*.cc", "*.h")
-                for file in (root / "examples").glob(pattern)]
+                for folder in ("examples", "tests/docs") for file in (root / folder).rglob(pattern)]
     limits = {root / "README.md": MOST_README_LINES, root / "CHANGELOG.md": sys.maxsize}
     limits |= dict.fromkeys([*manual, root / "tests/bench/RESULTS.md"], MOST_LINES)
     faults = [(page, fault) for page, most in limits.items() for fault in faults_of(page, examples, most)]

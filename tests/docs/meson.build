@@ -4,13 +4,13 @@ if get_option('b_sanitize') == 'none'
   test('docs_api_index', python, args: ['-B', files('check_api_index.py'), meson.project_source_root()], suite: 'docs')
   if builds_apps
     test('docs_configuration', python, suite: 'docs',
-         args: ['-B', files('configuration.py'), dhtd_exe, files('../../libdht/doc/configuration.md')])
+         args: ['-B', files('configuration.py'), dhtd_exe, files('../../libdht/doc/reference/configuration.md')])
   endif
 endif
 
 if get_option('all_checks')
   test('tutorial', python, env: harness_env, depends: [dhtd_exe, dht_exe], suite: 'manual', timeout: 300,
-       args: ['-B', files('check_commands.py', '../../libdht/doc/tutorial.md'), meson.project_build_root()])
+       args: ['-B', files('check_commands.py', '../../libdht/doc/guide/tutorial.md'), meson.project_build_root()])
   test('quickstart', sh, args: [files('quickstart.sh'), meson.project_build_root()], env: harness_env,
        depends: [dhtd_exe, dht_exe], suite: 'manual', timeout: 300)
   test('api_reference', sh, workdir: meson.project_source_root(), suite: 'manual', timeout: 300,

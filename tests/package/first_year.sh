@@ -109,7 +109,7 @@ upgrade_twice() {
   sed -i 's/^Version: .*/&+next/' "$work/next/DEBIAN/control"
   echo '# This line makes dpkg ask.' >>"$work/next/etc/dhtd.conf"
   dpkg-deb -Znone --build "$work/next" "$work/shared/dhtd_NEW.deb" >/dev/null
-  sed -n '/^   ($/,/^   )$/p' "$manual/upgrades.md" >"$work/shared/loop"
+  sed -n '/^   ($/,/^   )$/p' "$manual/guide/maintenance.md" >"$work/shared/loop"
   desk 'cd /mnt; for run in first again; do sleep 1; timeout 300 sh loop </dev/null; done'
   for host in a b c; do expect $host 'dpkg-query --show dhtd' '+next$'; done
   healthy 3
@@ -119,7 +119,7 @@ lose_all_and_restore() {
   for host in a b c; do on $host 'systemctl kill -s KILL dhtd; systemctl stop dhtd; find /disk -mindepth 1 -delete'; done
   for host in a b c; do on $host 'systemctl start dhtd'; done
   soon 'dht -s a:9876 status' 'has been a member'
-  desk "$(sed -n '/^## Recover from a total loss/,/^## /s/^   dht /timeout 120 dht /p' "$manual/recovery.md")"
+  desk "$(sed -n '/^## Recover from a total loss/,/^## /s/^   dht /timeout 120 dht /p' "$manual/runbooks/recovery.md")"
   healthy 3
   desk 'dht get lock' '^first$'
 }

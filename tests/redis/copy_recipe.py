@@ -1,4 +1,4 @@
-"""Runs examples/copy_from_redis.py between a real redis-server and dhtd.
+"""Runs examples/migration/copy_from_redis.py between a real redis-server and dhtd.
 
     copy_recipe.py DHTD
 """
@@ -16,7 +16,7 @@ import redis
 from harness import HOST, PATIENCE, free_port, require
 from harness.nodes import Servers
 
-RECIPE = pathlib.Path(__file__).resolve().parents[2] / "examples" / "copy_from_redis.py"
+RECIPE = pathlib.Path(__file__).resolve().parents[2] / "examples/migration" / "copy_from_redis.py"
 RELEASED_RECIPES = sorted(pathlib.Path(__file__).resolve().parents[1].glob(f"compatibility/*/examples/{RECIPE.name}"))
 MIB = 1024 * 1024
 HOUR_MS = 3_600_000

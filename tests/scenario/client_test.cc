@@ -10,10 +10,10 @@
 #include <dht/lock.h>
 #include <dht/testing/cluster.h>
 
-#include "../../examples/job_queue.h"
-#include "../../examples/leader_election.h"
-#include "../../examples/rate_limiter.h"
-#include "../../examples/session_store.h"
+#include "../../examples/patterns/job_queue.h"
+#include "../../examples/patterns/leader_election.h"
+#include "../../examples/patterns/rate_limiter.h"
+#include "../../examples/patterns/session_store.h"
 #include "support/cluster_checks.h"
 #include "wire/message_type.h"
 

@@ -13,7 +13,7 @@
 #include <dht/rocksdb.h>
 #include <dht/watch.h>
 
-#include "../../examples/sqlite_storage.h"
+#include "../../examples/parts/sqlite_storage.h"
 #include "../temp_directory.h"
 #include "support/blocking_storage.h"
 #include "support/static_nodes.h"

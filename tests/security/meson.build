@@ -1,4 +1,4 @@
-# The promises of libdht/doc/security.md, on real processes. To run some cases of one file:
+# The promises of libdht/doc/reference/security.md, on real processes. To run some cases of one file:
 #   PYTHONPATH=tests python3 tests/security/tls_test.py -k listing
 #
 # The address is reserved for documentation (RFC 5737). Nodes take it for that of another machine.

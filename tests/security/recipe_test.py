@@ -1,4 +1,4 @@
-"""The example in libdht/doc/security.md prints the output that the page shows."""
+"""The example in libdht/doc/reference/security.md prints the output that the page shows."""
 import os
 import re
 import subprocess
@@ -13,7 +13,7 @@ class RecipeTest(NodeTest):
     maxDiff = None
 
     def test_recipe_prints_the_shown_output(self):
-        page = (ROOT / "libdht/doc/security.md").read_text().replace("9886", str(free_port()))
+        page = (ROOT / "libdht/doc/reference/security.md").read_text().replace("9886", str(free_port()))
         recipe, shown = re.search(r"```sh\n(.*?)```.*?```text\n(.*?)```", page, re.DOTALL).groups()
         (self.directory / "dhtd").symlink_to(DHTD)
         script = f"trap 'kill -KILL $(cat pid)' EXIT\n{recipe}"

@@ -19,7 +19,7 @@ from harness.resp import error_code
 from tool_case import BACKUP_SHRANK, DHT, DHTD, NO, REFUSED, ToolTest, address
 
 MANUAL = pathlib.Path(__file__).resolve().parents[2] / "libdht/doc"
-PAGES = "".join((MANUAL / name).read_text(encoding="utf-8") for name in ("incidents.md", "backup.md"))
+PAGES = "".join((MANUAL / name).read_text(encoding="utf-8") for name in ("runbooks/incidents.md", "guide/backup.md"))
 
 
 class IncidentTest(ToolTest):

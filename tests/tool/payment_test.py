@@ -1,4 +1,4 @@
-"""examples/payment.sh, through a proxy that dies with the payment in flight."""
+"""examples/patterns/payment.sh, through a proxy that dies with the payment in flight."""
 import http.server
 import subprocess
 import threading
@@ -8,7 +8,7 @@ from pathlib import Path
 from harness import HOST, PATIENCE
 from tool_case import BAD_USAGE, NO, NOWHERE, OUTCOME_UNKNOWN, ToolTest, address
 
-SCRIPT = Path(__file__).parents[2] / "examples/payment.sh"
+SCRIPT = Path(__file__).parents[2] / "examples/patterns/payment.sh"
 
 
 class Payment(ToolTest):

@@ -9,7 +9,7 @@ from pathlib import Path
 from harness import HOST
 from tool_case import OUTCOME_UNKNOWN, REFUSED, UNAVAILABLE, ToolTest
 
-MANUAL = Path(__file__).parents[2] / "libdht/doc/http.md"
+MANUAL = Path(__file__).parents[2] / "libdht/doc/reference/http.md"
 PROXY_BODIES = ("", "<html>Backend fetch failed</html>", '{"message":"no healthy upstream"}',
                 '{"error":"Service Unavailable","message":"Try again."}', '{"error":{"code":14},"message":7}')
 

@@ -1,5 +1,5 @@
 // EntryFile: reads a file of entries that arrives in pieces, and finds out its encoding and format by itself.
-// libdht/doc/tool.md describes the formats. All faults are thrown as CommandError.
+// libdht/doc/reference/tool.md describes the formats. All faults are thrown as CommandError.
 //
 // Thread rule: use an object from one thread at a time.
 #pragma once

@@ -1,5 +1,5 @@
 // make_cluster_membership: makes the membership that a Node has by default, with a leader, leases and failover. A
-// program needs this function only to wrap the membership. examples/four_parts.cc shows how.
+// program needs this function only to wrap the membership. examples/parts/four_parts.cc shows how.
 //
 // Thread rule: as in dht/membership.h.
 #pragma once

@@ -1,5 +1,5 @@
 // PeerSecurity: which nodes may connect to a node, and whether their connections are encrypted. See
-// libdht/doc/security.md.
+// libdht/doc/reference/security.md.
 //
 // Implementations of ClusterSecret and TlsContext: dht/gnutls.h, in the library dht-gnutls.
 //

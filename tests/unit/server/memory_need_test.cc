@@ -22,7 +22,7 @@ TEST_CASE("the manual's table has every memory budget with its size") {
                    memory_need(completed({.threads = 4, .max_memory_bytes = 400 * kMiB, .lua = true}))};
   for (MemoryNeed& need : needs)
     need.parts.push_back({"sum", need.total_bytes});
-  const std::string page = dht::base::read_file("libdht/doc/capacity.md");
+  const std::string page = dht::base::read_file("libdht/doc/reference/capacity.md");
   const std::size_t head =
       page.find("`--max-memory=1000M` | MiB with `--data-dir=DIR` | MiB with `--max-memory=400M --lua --threads=4` |");
   REQUIRE(head != std::string::npos);

@@ -11,7 +11,7 @@
 #include <dht/storage_decorator.h>
 #include <dht/testing/simulation.h>
 
-#include "../../../examples/sqlite_storage.h"
+#include "../../../examples/parts/sqlite_storage.h"
 
 namespace dht::testing {
 namespace {

@@ -31,7 +31,7 @@ std::size_t default_request_memory(const dht::ServerOptions& options);
 
 struct MemoryNeed {
   struct Part {
-    std::string_view name{};  ///< as in the table of libdht/doc/capacity.md
+    std::string_view name{};  ///< as in the table of libdht/doc/reference/capacity.md
     std::uint64_t bytes = 0;
   };
   std::vector<Part> parts{};

@@ -1,5 +1,5 @@
 // send_export: answers `GET /dht/export` with a header, a line for each entry, and a trailer with their count and a
-// checksum. libdht/doc/tool.md describes the format. The export is sent page by page as the client reads.
+// checksum. libdht/doc/reference/tool.md describes the format. The export is sent page by page as the client reads.
 // With `salvage` it has only what this node can read of the partitions of which it is the primary.
 //
 // Thread rule: call it on the connection's thread, inside RequestHandler::handle.

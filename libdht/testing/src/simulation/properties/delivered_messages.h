@@ -1,4 +1,4 @@
-// DeliveredMessages: the promise of pub/sub (libdht/doc/pubsub.md).
+// DeliveredMessages: the promise of pub/sub (libdht/doc/reference/pubsub.md).
 //
 // No subscription gets a message twice, a refused message, or a message of another channel. A subscription that does
 // not end gets each acknowledged message that was published after its confirmation, in its publisher's order. A node
