@@ -105,6 +105,7 @@ class ToolParser {
   void add_common_options();
   void add_entry_commands();
   void add_lookup_commands();
+  void add_health_commands();
   void add_cluster_commands();
   void add_activity_commands();
   void add_plan_commands();
@@ -113,7 +114,7 @@ class ToolParser {
 
   /// Adds a command. The methods below add options to the last command.
   void command(const char* name, CommandFunction function, const char* summary, const char* details = "") {
-    last_ = parent_->add_subcommand(name, summary)->footer(details);
+    last_ = parent_->add_subcommand(name, summary)->footer(details)->group(heading_);
     if (function != nullptr) last_->require_subcommand(0)->callback([this, function] { chosen_ = function; });
   }
   template <typename Value>
@@ -167,19 +168,25 @@ class ToolParser {
   CLI::App app_{kDescription, "dht"};
   CLI::App* parent_ = &app_;
   CLI::App* last_ = &app_;
+  const char* heading_ = "";  ///< of the next commands, in --help
   CommandFunction chosen_ = nullptr;
 };
 
 ToolParser::ToolParser(Invocation& call) : call_(call) {
-  app_.footer(kFooter)->fallthrough()->require_subcommand(1)->group("Commands");
+  app_.footer(kFooter)->fallthrough()->require_subcommand(1);
   app_.get_formatter()->label("SUBCOMMAND", "COMMAND");
   app_.get_formatter()->label("Positionals", "Arguments");
   add_common_options();
+  heading_ = "Use entries";
   add_entry_commands();
   add_lookup_commands();
-  add_cluster_commands();
+  heading_ = "Inspect the cluster";
+  add_health_commands();
   add_activity_commands();
   add_plan_commands();
+  heading_ = "Change the cluster";
+  add_cluster_commands();
+  heading_ = "Back up and import";
   add_file_commands();
 }
 
@@ -294,7 +301,7 @@ void ToolParser::add_lookup_commands() {
   json("Print the answer of /dht/where");
 }
 
-void ToolParser::add_cluster_commands() {
+void ToolParser::add_health_commands() {
   command("status", run_status, "Show the cluster and its members");
   choice("--wait", call_.wait, "healthy",
          "First wait until all members are active, all copies exist, and\nrebalancing is done");
@@ -310,7 +317,9 @@ void ToolParser::add_cluster_commands() {
           "Needs the role operate. The exit code is 1 if a file is damaged or copies differ, and otherwise 3 if a part "
           "of the cluster could not be verified. The members continue if dht is interrupted.");
   json("Print the result as JSON");
+}
 
+void ToolParser::add_cluster_commands() {
   command("join", run_join, "Let the node at --server join the cluster of PEER",
           "The node's entries are merged into that cluster. The join continues if dht is interrupted.");
   option("PEER", call_.peer, "", "HOST:PORT of any member of the cluster")->required()->check(check_address);
@@ -331,12 +340,13 @@ void ToolParser::add_cluster_commands() {
   flag("--force", call_.force, "Do it. Without this flag the command only says what would happen");
 
   command("raise-protocol", run_raise_protocol, "Prepare the cluster for watches and consistent exports",
-          "From then on no member can go back to release 0.2.0. The first watch with a token that may write does the "
+          "From then on no member can roll back below protocol version 3. The first watch with a token that may write "
+          "does the "
           "same.");
 
   command("set-copies", run_set_copies, "Change the number of copies, and their minimum",
           "The command returns when the copies are made. The change continues if dht is interrupted. After the first "
-          "change no member can go back to release 0.3.0.");
+          "change no member can roll back below protocol version 4.");
   option("--replicas", call_.replicas, "N", "Copies of each entry (default: as before)")
       ->check(up_to(dht::kMostReplicas));
   option("--min,--min-copies", call_.min_copies, "N",
@@ -399,6 +409,7 @@ void ToolParser::add_plan_commands() {
   command("plan", nullptr, "Show what a join or leave would move; changes nothing");
   parent_ = last_->require_subcommand(1);
 
+  heading_ = "Commands";
   command("join", run_plan_join, "Show what would move to a new member");
   option("PEER", call_.peer, "", "As for dht join (default: a new node joins the cluster of --server)")
       ->check(check_address);

@@ -41,17 +41,34 @@ Likeness likeness_of(std::string_view typed, std::string_view name) {
   return typed.size() >= 6 && is_within_typos(typed, name, 2) ? Likeness::two_typos : Likeness::none;
 }
 
-/// Returns a question with the most similar commands of `parent`, or an empty text.
-std::string suggest_command(const CLI::App& parent, const std::string& path, const std::string& typed) {
+/// Returns a question with the most similar of `known`, each after `prefix`, or an empty text.
+std::string suggest(const std::vector<std::string>& known, const std::string& prefix, const std::string& typed) {
   Likeness best = Likeness::two_typos;
   std::string names;
-  for (const CLI::App* command : parent.get_subcommands({})) {
-    const Likeness likeness = likeness_of(in_lower_case(typed), command->get_name());
+  for (const std::string& name : known) {
+    const Likeness likeness = likeness_of(in_lower_case(typed), name);
     if (likeness < best) continue;
     if (std::exchange(best, likeness) < likeness) names.clear();
-    names += fmt::format("{}'{} {}'", names.empty() ? "" : " or ", path, command->get_name());
+    names += fmt::format("{}'{}{}'", names.empty() ? "" : " or ", prefix, name);
   }
   return names.empty() ? "" : fmt::format(" Did you mean {}?", names);
+}
+
+std::string suggest_command(const CLI::App& parent, const std::string& path, const std::string& typed) {
+  std::vector<std::string> names;
+  for (const CLI::App* command : parent.get_subcommands({}))
+    names.push_back(command->get_name());
+  return suggest(names, path + " ", typed);
+}
+
+std::string suggest_flag(const CLI::App* command, const std::string& typed) {
+  std::vector<std::string> names{"help"};
+  for (; command != nullptr; command = command->get_parent()) {
+    for (const CLI::Option* option : command->get_options()) {
+      if (option->nonpositional() && option != command->get_help_ptr()) names.push_back(option->get_single_name());
+    }
+  }
+  return suggest(names, "--", typed.substr(0, typed.find('=')).substr(typed.starts_with("--") ? 2 : 1));
 }
 
 /// CLI11 takes ++ for the end of a command, and drops it. It takes -hello for -h and more options, and -sum for
@@ -115,8 +132,9 @@ std::string explain_usage_error(const CLI::App& program, const CLI::ParseError& 
   const std::string& word = unknown.front();
   if (word.starts_with("--") && command->get_option_no_throw(word) != nullptr)
     return fmt::format("Write '{}' after '{}'.", word, path);
-  return fmt::format("'{}' is not understood here.{} See '{} --help'.", word, suggest_command(*command, path, word),
-                     path);
+  const std::string question =
+      word.starts_with('-') ? suggest_flag(command, word) : suggest_command(*command, path, word);
+  return fmt::format("'{}' is not understood here.{} See '{} --help'.", word, question, path);
 }
 
 }  // namespace dht_tool

@@ -29,6 +29,12 @@ class CommandLine(ToolTest):
                            "watch k --from t": "--prefix", "watch": "--prefix"}.items():
             self.dht(NOWHERE, *line.split(), code=BAD_USAGE, says=says)
 
+    def test_a_mistyped_flag_gets_a_suggestion(self):
+        for line, meant in {"get k --jsno": "json", "put k v --tll=5": "ttl", "--sever x status": "server",
+                            "backup d --allow": "allow-fewer", "plan join --hlep": "help"}.items():
+            self.dht(NOWHERE, *line.split(), code=BAD_USAGE, says=f"Did you mean '--{meant}'?")
+        self.dht(NOWHERE, "get", "k", "--frobnicate", code=BAD_USAGE, says="is not understood here. See")
+
     def test_a_mistyped_command_gets_a_suggestion(self):
         for line, meant in {"stauts": "status", "GET k": "get", "set k v": "put", "-q bakcupp d": "backup",
                             "exp": "expire' or 'dht export", "plan jion": "plan join"}.items():

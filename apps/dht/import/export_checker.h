@@ -1,5 +1,5 @@
-// ExportChecker: checks the header, the count and the checksum of an export, object by object. libdht/doc/reference/tool.md
-// describes the format.
+// ExportChecker: checks the header, the count and the checksum of an export, object by object.
+// libdht/doc/reference/tool.md describes the format.
 //
 // Tools such as jq write the same objects with other blanks, escapes or digits. So the checksum may also be that of the
 // objects as a node would write them.

@@ -5,6 +5,7 @@
 #include <map>
 #include <random>
 #include <set>
+#include <sstream>
 #include <string>
 
 #include <doctest/doctest.h>
@@ -293,6 +294,26 @@ TEST_CASE("a prefix with a blank gets a warning") {
     CHECK(parse({option + "=a:,b:"}).warnings.empty());
     CHECK(parse({option + "=a: b:"}).warnings.at(0).starts_with(option + " 'a: b:' is one prefix"));
   }
+}
+
+TEST_CASE("a mistyped flag gets a suggestion") {
+  for (const char* typed : {"--data-dri", "--datadir=x", "--data_dir", "--data"})
+    CHECK_MESSAGE(parse({typed}).err.find("Did you mean '--data-dir'?") != std::string::npos, typed);
+  CHECK(parse({"--frobnicate"}).err.find("Did you mean") == std::string::npos);
+  CHECK(parse({"--frobnicate"}).exit_code == 2);
+}
+
+TEST_CASE("the short help fits one screen, and has only flags of the long one") {
+  const std::string all = parse({"--help"}).out;
+  std::istringstream brief(parse({"-h"}).out);
+  CHECK(brief.str().find("--data-dir") != std::string::npos);
+  int lines = 0;
+  for (std::string line; std::getline(brief, line); ++lines) {
+    CHECK(line.size() <= 80);
+    if (line.starts_with("  --"))
+      CHECK_MESSAGE(all.find(line.substr(2, line.find("  ", 2) - 2)) != std::string::npos, line);
+  }
+  CHECK(lines < 24);
 }
 
 TEST_CASE("a mistyped command gets a suggestion") {

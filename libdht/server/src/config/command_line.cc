@@ -52,6 +52,29 @@ constexpr const char* kDescription =
     "but no lists or streams. So caches, sessions, locks and rate limits work, but Celery, Sidekiq and\n"
     "BullMQ do not.\n";
 
+/// Fits a terminal of 80 by 24 characters.
+constexpr const char* kShortHelp = R"(dhtd: one node of a distributed hash table, for HTTP and Redis clients.
+
+  dhtd                                    start a node on localhost:9876
+  dhtd --port 9877 --join localhost:9876  add a second node
+  dhtd make-cluster DIR HOST...           prepare a cluster for production
+  curl -X PUT -d hello localhost:9876/kv/greeting
+  redis-cli -p 9876 GET greeting
+
+Common options:
+  --data-dir DIR      Store entries on disk (default: in memory only)
+  --port PORT         Port for clients and members (default: 9876)
+  --host HOST         Address to listen on (default: localhost)
+  --join LIST         Seed addresses: HOST:PORT, separated by commas
+  --name NAME         Name of this node (default: host:port)
+  --replicas N        Copies of each entry (default: 2)
+  --max-memory BYTES  Limit for the entries in memory, such as 4G
+  --config FILE       Read options from this file
+  --check             Check the options and credentials, and exit
+
+'dhtd --help' lists all options and commands.
+)";
+
 constexpr const char* kFooter =
     "Every option can also be set by an environment variable: DHTD_ and the option's name in upper case\n"
     "(DHTD_MAX_VALUE_BYTES=2000000). The file of --config has one option per line (max-value-bytes = 2000000);\n"
@@ -73,6 +96,11 @@ constexpr const char* kFooter =
 template <typename Number, typename Most>
 CLI::Validator in_range(Number least, Most most) {
   return CLI::Range(static_cast<Most>(least), most).description("");
+}
+
+dht::ParsedCommandLine usage_error(std::string_view message) {
+  return {.exit_code = kBadUsage,
+          .err = fmt::format("{}\nRun with --help for more information.\n", dht::escape_controls(message))};
 }
 
 /// The CLI11 parser, and the variables that it sets.
@@ -144,12 +172,13 @@ class CommandLineParser {
   dht::LogLevel log_level_ = dht::LogLevel::info;
   dht::LogFormat log_format_ = dht::LogFormat::text;
   bool wants_manual_ = false;
+  bool wants_short_help_ = false;
   bool only_checks_ = false;
 };
 
 CommandLineParser::CommandLineParser() {
   app_.footer(std::string(kFooter) + kMakeCommandsUsage);
-  app_.set_help_flag("-h,--help", "Print this help and exit");
+  app_.set_help_flag("-h,--help", "Print this help and exit; -h prints only the common options");
   app_.set_version_flag("--version", std::string("dhtd ") + DHTD_VERSION, "Print the version and exit");
   const auto ask_for_manual = [this] {
     wants_manual_ = true;
@@ -471,6 +500,7 @@ dht::ParsedCommandLine CommandLineParser::parse(std::vector<std::string> argumen
       throw std::invalid_argument(fmt::format("'{}' has no value. Give one, or leave the option out.", argument));
   }
   only_checks_ = std::ranges::count(arguments, "--check") != 0;  // also if another option takes it for its value
+  wants_short_help_ = std::ranges::count(arguments, "-h") != 0;
   values_.set_home(environment("HOME"));
   std::reverse(arguments.begin(), arguments.end());  // CLI11 takes the last argument first
   app_.parse(std::move(arguments));
@@ -513,7 +543,10 @@ dht::ParsedCommandLine CommandLineParser::parse(std::vector<std::string> argumen
           .warnings = std::move(warnings),
           .log_level = log_level_,
           .log_format = log_format_};
+} catch (const CLI::ExtrasError& error) {
+  return usage_error(error.what() + suggest_flag(app_));
 } catch (const CLI::ParseError& error) {
+  if (wants_short_help_ && error.get_name() == "CallForHelp") return {.out = kShortHelp};
   std::ostringstream out;
   std::ostringstream err;
   const int code = app_.exit(error, out, err);
@@ -522,8 +555,7 @@ dht::ParsedCommandLine CommandLineParser::parse(std::vector<std::string> argumen
           .err = dht::escape_controls_as_json(err.str()),
           .manual = wants_manual_ ? std::optional(help()) : std::nullopt};
 } catch (const std::exception& error) {
-  return {.exit_code = kBadUsage,
-          .err = fmt::format("{}\nRun with --help for more information.\n", dht::escape_controls(error.what()))};
+  return usage_error(error.what());
 }
 
 }  // namespace

@@ -68,7 +68,7 @@ void set(CLI::Option& option, const std::string& value, const std::string& sourc
 }
 
 /// Returns the option whose name differs from `name` only by case, separators, a typing error or a word; or null.
-const CLI::Option* find_similar(CLI::App& options, std::string_view name) {
+const CLI::Option* find_similar(const std::vector<CLI::Option*>& options, std::string_view name) {
   const auto letters_of = [](std::string_view text) {
     std::string letters = http::to_lower(text);
     std::erase_if(letters, [](char c) { return c == '-' || c == '_'; });
@@ -77,12 +77,13 @@ const CLI::Option* find_similar(CLI::App& options, std::string_view name) {
   const std::string typed = letters_of(name);
   const CLI::Option* similar = nullptr;
   std::size_t least = typed.size() < 8 ? 2 : 3;
-  for (const CLI::Option* option : options.get_options(takes_value)) {
+  for (const CLI::Option* option : options) {
     const std::string letters = letters_of(option->get_lnames().front());
     const bool differs_by_word = (typed.size() >= 4 && letters.find(typed) != std::string::npos) ||
                                  (letters.size() >= 6 && typed.starts_with(letters));
     if (differs_by_word && similar == nullptr) similar = option;
-    const std::size_t distance = dht::base::edit_distance(typed, letters);
+    std::size_t distance = dht::base::edit_distance(typed, letters);
+    if (distance == 2 && std::ranges::is_permutation(typed, letters)) distance = 1;  // two swapped letters
     if (distance < std::exchange(least, std::min(least, distance))) similar = option;
   }
   return similar;
@@ -144,10 +145,18 @@ void warn_of_misspelled_variables(CLI::App& options, std::span<const std::string
   constexpr std::string_view kPrefix = "DHTD_";
   for (const std::string_view variable : variables) {
     if (!http::equal_ignoring_case(variable.substr(0, kPrefix.size()), kPrefix)) continue;
-    const CLI::Option* const meant = find_similar(options, variable.substr(kPrefix.size()));
+    const CLI::Option* const meant = find_similar(options.get_options(takes_value), variable.substr(kPrefix.size()));
     if (meant != nullptr && variable != variable_of(*meant))
       values.warn(fmt::format("ignored {}: there is no such option. Did you mean {}?", variable, variable_of(*meant)));
   }
+}
+
+std::string suggest_flag(CLI::App& options) {
+  for (const std::string& argument : options.remaining()) {
+    const CLI::Option* const meant = find_similar(options.get_options(), argument.substr(0, argument.find('=')));
+    if (meant != nullptr && argument.starts_with('-')) return fmt::format(". Did you mean '{}'?", meant->get_name());
+  }
+  return {};
 }
 
 std::string take_config_file(CLI::App& options, const std::string& path, OptionSources& sources, OptionValues& values) {
@@ -157,7 +166,8 @@ std::string take_config_file(CLI::App& options, const std::string& path, OptionS
     const std::string place = fmt::format("{}, line {}", path, line.number);
     const CLI::Option* const option = options.get_option_no_throw("--" + line.name);
     if (option == nullptr || !takes_value(option) || line.name == "config") {
-      const CLI::Option* const meant = option == nullptr ? find_similar(options, line.name) : nullptr;
+      const CLI::Option* const meant =
+          option == nullptr ? find_similar(options.get_options(takes_value), line.name) : nullptr;
       throw std::runtime_error(fmt::format("{}: there is no option '{}'{}", place, line.name,
                                            meant ? ". Did you mean '" + meant->get_lnames().front() + "'?" : ""));
     }

@@ -23,6 +23,9 @@ void take_environment(CLI::App& options, const dht::Environment& environment, Op
 /// Warns of each variable whose name is nearly that of an option, such as DHTD_MAXMEMORY.
 void warn_of_misspelled_variables(CLI::App& options, std::span<const std::string> variables, OptionValues& values);
 
+/// Returns a question that names the flag which an unexpected argument may mean, or an empty text.
+std::string suggest_flag(CLI::App& options);
+
 /// Sets options from the file. The lines of a list add up; of other lines with one name the last counts. Returns the
 /// value for `ServerOptions::former_zone`. Throws std::runtime_error if the file cannot be read or has a bad line.
 std::string take_config_file(CLI::App& options, const std::string& path, OptionSources& sources, OptionValues& values);
