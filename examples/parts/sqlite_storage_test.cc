@@ -3,9 +3,11 @@
 
 #include <array>
 #include <csignal>
+#include <cstdlib>
 #include <filesystem>
 #include <memory>
 #include <string>
+#include <system_error>
 #include <vector>
 
 #include <doctest/doctest.h>
@@ -15,11 +17,24 @@
 #include <dht/testing/simulation.h>
 #include <dht/testing/storage_checks.h>
 
-#include "../tests/temp_directory.h"
-
 namespace {
 
-using dht::testing::TempDirectory;
+/// In the working directory, because the system's temporary one may not be on a disk.
+class TempDirectory {
+ public:
+  TempDirectory() { REQUIRE(::mkdtemp(name_.data()) != nullptr); }
+  ~TempDirectory() {
+    std::error_code ignored;
+    std::filesystem::remove_all(name_, ignored);
+  }
+  TempDirectory(const TempDirectory&) = delete;
+  TempDirectory& operator=(const TempDirectory&) = delete;
+
+  std::filesystem::path path() const { return name_; }
+
+ private:
+  std::string name_ = "sqlite-test-XXXXXX";
+};
 
 std::unique_ptr<dht::Storage> open_sqlite(const std::string& directory) {
   return std::make_unique<SqliteStorage>(directory + "/table.db");

@@ -67,9 +67,12 @@ foreach release, programs : frozen_programs
       has_libraries = has_libraries and needed.found()
     endforeach
     source = release / 'examples' / name + '.cc'
-    present = meson.project_source_root() / 'examples' / name + '.cc'
     # The test of an example that has not changed stands for its copy.
-    is_tested = builds_examples and fs.exists(present) and fs.read(present) == fs.read(source)
+    is_tested = false
+    foreach folder : builds_examples ? ['examples/basics', 'examples/embedding', 'examples/parts', 'tests/docs'] : []
+      present = meson.project_source_root() / folder / name + '.cc'
+      is_tested = is_tested or (fs.exists(present) and fs.read(present) == fs.read(source))
+    endforeach
     if has_libraries and not is_tested
       frozen_exe = executable(name + '_' + release.underscorify(), source, dependencies: libraries,
                               override_options: frozen_options)
@@ -94,15 +97,10 @@ foreach release, names : frozen_class_tests
   test('classes_' + release, frozen_exe, suite: 'compatibility', timeout: 60)
 endforeach
 
-is_sqlite_tested = builds_examples
-foreach name : ['sqlite_database.h', 'sqlite_storage.h', 'sqlite_storage_test.cc']
-  present = meson.project_source_root() / 'examples' / name
-  is_sqlite_tested = is_sqlite_tested and fs.exists(present) and fs.read(present) == fs.read('0.5.0/examples' / name)
-endforeach
-if sqlite_dep.found() and not is_sqlite_tested
+if sqlite_dep.found()
   test('sqlite_storage_0.5.0', executable('sqlite_storage_0_5_0', '0.5.0/examples/sqlite_storage_test.cc',
                                           dependencies: [dht_testing_dep, doctest_header_dep, sqlite_dep],
-                                          override_options: frozen_options),
+                                          include_directories: '..', override_options: frozen_options),
        env: {'TMPDIR': '/dev/shm', 'DHT_TEST_DATA': meson.current_build_dir()}, suite: 'compatibility', timeout: 180)
 endif
 

@@ -2,17 +2,20 @@
 
 Usage: check_pages.py SOURCE_ROOT
 
-Each block of C++ must be part of a file in examples/, which CI compiles and runs. A line `// ...` stands for omitted
-lines. Links to other sites are not followed. The pages for users describe the current release, so among them only
+Each block of C++ must be part of a file in examples/ or tests/docs/, which CI compiles and runs. A line `// ...` stands
+for omitted lines. A page that a source names must exist.
+Links to other sites are not followed. The pages for users describe the current release, so among them only
 upgrades.md may name an older one.
 """
 import pathlib
 import re
 import sys
+from collections.abc import Iterator
 
 MOST_LINES = 500
 MOST_README_LINES = 150
-MAY_NAME_OLD_RELEASES = ("upgrades.md", "contributing.md")
+MAY_NAME_OLD_RELEASES = ("upgrades.md",)
+USER_FOLDERS = ("guide", "runbooks", "reference")
 FENCED = re.compile(r"^ *```(\w*)\n(.*?)^ *```$", re.MULTILINE | re.DOTALL)
 
 
@@ -67,7 +70,7 @@ def faults_of(page, examples, most_lines):
             yield f"it links to #{anchor}, which is no heading of {file.name}"
     for language, block in FENCED.findall(text):
         if language == "cpp" and not any(is_in(block, example) for example in examples):
-            yield f"this code is in no file of examples/:\n{block}"
+            yield f"this code is in no file of examples/ or tests/docs/:\n{block}"
 
 
 def unfounded_cases(doc):
@@ -92,6 +95,25 @@ def releases_named(page: pathlib.Path) -> set[str]:
             *re.findall(r"(?i)\b(?:release|version)s?\s+(\d+\.\d+)", text)}
 
 
+def missing_pages(root: pathlib.Path, pages: list[pathlib.Path]) -> Iterator[tuple[pathlib.Path, str]]:
+    """Checks the pages that messages, alerts, headers and the package name, and a quoted heading before a name."""
+    for source in sorted(file for folder in ("libdht", "apps", "examples") for file in (root / folder).rglob("*")):
+        if not source.is_file() or source.suffix == ".md":
+            continue
+        text = re.sub(r'"\n *"', "", source.read_text(encoding="utf-8", errors="replace")).replace('\\"', '"')
+        for heading, name in re.findall(r'(?:"([\w ]+)" in (?:the manual \()?)?\b(\w[\w/.]*\.md)\b', text):
+            found = [page for page in pages if page.as_posix().endswith("/" + name)]
+            if not any("# " + heading in page.read_text(encoding="utf-8") for page in found):
+                yield source, f'it names {name}, which ' + (f'has no heading "{heading}"' if found else "is no page")
+
+
+def unlisted_examples(folder: pathlib.Path) -> Iterator[tuple[pathlib.Path, str]]:
+    listed = {file for file, _ in links_of(folder / "README.md")}
+    for file in sorted(folder.glob("*/*.*")):
+        if file not in listed and not file.stem.endswith("_test"):
+            yield file, "the index of the examples does not list it"
+
+
 def main():
     root = pathlib.Path(sys.argv[1]).resolve()
     index = root / "libdht/doc/README.md"
@@ -99,15 +121,16 @@ def main():
     examples = [plain(file.read_text(encoding="utf-8")) for pattern in ("*.cc", "*.h")
                 for folder in ("examples", "tests/docs") for file in (root / folder).rglob(pattern)]
     limits = {root / "README.md": MOST_README_LINES, root / "CHANGELOG.md": sys.maxsize}
-    limits |= dict.fromkeys([*manual, root / "tests/bench/RESULTS.md"], MOST_LINES)
+    limits |= dict.fromkeys([*manual, root / "tests/bench/RESULTS.md", root / "examples/README.md"], MOST_LINES)
     faults = [(page, fault) for page, most in limits.items() for fault in faults_of(page, examples, most)]
     listed = {file for file, _ in links_of(index)} | {index}
     faults += [(page, "the index does not list it") for page in manual if page not in listed]
     faults += [(index.parent / "internals/simulator.md", f"guarantees.md does not say: {quote}")
                for quote in unfounded_cases(index.parent)]
+    faults += [*missing_pages(root, list(limits)), *unlisted_examples(root / "examples")]
     old = old_releases(root)
-    for_users = [root / "README.md", *sorted(index.parent.glob("*.md"))]
-    faults += [(page, f"it names the old release {release}: move this fact to upgrades.md")
+    for_users = [root / "README.md", index, *(page for page in manual if page.parent.name in USER_FOLDERS)]
+    faults += [(page, f"it names the old release {release}: move this fact to releases/")
                for page in for_users if page.name not in MAY_NAME_OLD_RELEASES
                for release in sorted(releases_named(page) & old)]
     for page, fault in faults:

@@ -1,4 +1,4 @@
-"""Checks that the table of flags in a page matches `dhtd --help`, or writes this table."""
+"""Checks that the tables of flags in a page match the help of dhtd or dht, or writes them."""
 import argparse
 import difflib
 import re
@@ -15,6 +15,7 @@ ACTIONS = ("--help", "--version", "--man")
 # The description of a long flag begins on the next line.
 FLAG_LINE = re.compile(r"  (?:(-\w),)?(--[a-z0-9-]+)(?: ([A-Z][A-Z:]*))?(?: +(.*))?")
 GROUP = re.compile(r"^(\w[\w ]*):\n(  -.*?)\n\n", re.MULTILINE | re.DOTALL)
+LIST = re.compile(r"^(\w[\w ]*):\n(  [^\d\s].*\n(?:  .*\n)*)", re.MULTILINE)
 # Flags, and names with a wildcard, which Markdown would take for emphasis.
 CODE = re.compile(r"--[a-z][a-z0-9-]*|\*[.\w]*")
 
@@ -39,12 +40,19 @@ def parse_flags(lines: str) -> list[Flag]:
     return flags
 
 
+def help_of(*command: str) -> str:
+    return subprocess.run([*command, "--help"], check=True, stdout=subprocess.PIPE, encoding="utf-8").stdout
+
+
+def as_markdown(text: str) -> str:
+    return CODE.sub(r"`\g<0>`", " ".join(text.split())).replace("|", r"\|")
+
+
 def render_row(flag: Flag) -> str:
     usage = f"{flag.name} {flag.value_name}".strip()
     names = ", ".join(f"`{name}`" for name in (flag.short_name, usage) if name)
     variable = "" if flag.name in ACTIONS else f"`DHTD_{flag.name.removeprefix('--').upper().replace('-', '_')}`"
-    description = CODE.sub(r"`\g<0>`", " ".join(flag.description).strip()).replace("|", r"\|")
-    return f"| {names} | {description} | {variable} |\n"
+    return f"| {names} | {as_markdown(' '.join(flag.description))} | {variable} |\n"
 
 
 def render_table(flags: list[Flag]) -> str:
@@ -58,6 +66,33 @@ def render_groups(help_text: str) -> str:
     return "\n".join(f"### {heading}\n\n{render_table(parse_flags(lines))}" for heading, lines in groups)
 
 
+def render_command(dht: str, *names: str) -> str:
+    """Returns the section of a command of dht, and those of its subcommands."""
+    summary, usage, body = re.split(r"(?m)^Usage: \S+(.*)\n", help_of(dht, *names), maxsplit=1)
+    rows, subcommands = "", ""
+    for heading, lines in LIST.findall(body):
+        for item in re.split(r"(?m)^  (?=\S)", lines)[1:]:
+            name, description = split_item(item)
+            if heading not in ("Options", "Arguments"):
+                subcommands += render_command(dht, *names, name)
+            elif name != "-h,--help":
+                rows += "| `" + name.replace("|", r"\|") + f"` | {as_markdown(description)} |\n"
+    table = f"| argument | meaning |\n|---|---|\n{rows}\n" if rows else ""
+    if not names:
+        return f"## Options of all commands\n\n{table}{subcommands.rstrip()}\n"
+    text = as_markdown(f"{summary.strip()}. {LIST.sub('', body)}")
+    return f"## dht {' '.join(names)}\n`dht{usage}`: {text}\n\n{table}{subcommands}"
+
+
+def split_item(item: str) -> tuple[str, str]:
+    """Returns the name, and the description with CLI11's remarks at its end."""
+    first = item.partition("\n")[0]
+    is_long = "\n" + " " * 30 in item and not re.match(r".{27} [A-Z][a-z]* ", first) and "  " not in first
+    width = len(first) if is_long else 28
+    name, *remarks = re.split(r" (?=Needs:|Excludes:)", item[:width].replace(" REQUIRED", "").strip())
+    return name, ". ".join([item[width:].strip(), *remarks])
+
+
 def replace_table(page: str, table: str) -> str:
     head, _, rest = page.partition(BEGIN)
     _, end, tail = rest.partition(END)
@@ -68,24 +103,25 @@ def replace_table(page: str, table: str) -> str:
 
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("dhtd", metavar="DHTD", help="the program whose flags the page describes")
+    parser.add_argument("program", metavar="PROGRAM", help="dhtd or dht")
     parser.add_argument("page", metavar="PAGE", type=Path, help="the Markdown file with the table")
     parser.add_argument("--write", action="store_true", help="replace the table instead of checking it")
     arguments = parser.parse_args()
     path: Path = arguments.page
 
-    help_text = subprocess.run([arguments.dhtd, "--help"], check=True, stdout=subprocess.PIPE, encoding="utf-8").stdout
+    help_text = help_of(arguments.program)
+    tables = render_groups(help_text) if help_text.startswith("dhtd:") else render_command(arguments.program)
     present = path.read_text(encoding="utf-8")
-    expected = replace_table(present, render_groups(help_text))
+    expected = replace_table(present, tables)
     if present == expected:
         return 0
     if arguments.write:
         path.write_text(expected, encoding="utf-8")
         return 0
     sys.stdout.writelines(
-        difflib.unified_diff(present.splitlines(True), expected.splitlines(True), str(path), "dhtd --help", n=0))
+        difflib.unified_diff(present.splitlines(True), expected.splitlines(True), str(path), "--help", n=0))
     # Absolute paths, because Meson runs this check in another directory than the one of its user.
-    files = [str(Path(name).resolve()) for name in (__file__, arguments.dhtd, path)]
+    files = [str(Path(name).resolve()) for name in (__file__, arguments.program, path)]
     print(f"\nThe table of flags is out of date. To update it, run:\n  python3 {shlex.join(files)} --write")
     return 1
 

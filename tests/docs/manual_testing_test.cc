@@ -19,7 +19,7 @@
 #include <dht/testing/simulation.h>
 #include <dht/testing/storage_checks.h>
 
-#include "session_store.h"
+#include "../../examples/patterns/session_store.h"
 
 namespace {
 

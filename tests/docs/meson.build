@@ -5,7 +5,20 @@ if get_option('b_sanitize') == 'none'
   if builds_apps
     test('docs_configuration', python, suite: 'docs',
          args: ['-B', files('configuration.py'), dhtd_exe, files('../../libdht/doc/reference/configuration.md')])
+    test('docs_tool_commands', python, suite: 'docs',
+         args: ['-B', files('configuration.py'), dht_exe, files('../../libdht/doc/reference/tool_commands.md')])
   endif
+endif
+
+# The code of the manual that no example has.
+if builds_examples
+  test('manual_testing', executable('manual_testing', 'manual_testing_test.cc', override_options: 'optimization=0',
+                                    dependencies: [dht_testing_dep, doctest_header_dep]), suite: 'examples', timeout: 60)
+endif
+if builds_examples and dht_server_dep.found() and dht_rocksdb_dep.found() and has_tls
+  test('manual_library', executable('manual_library', 'manual_library.cc', override_options: 'optimization=0',
+                                    dependencies: [dht_server_dep, dht_rocksdb_dep, dht_gnutls_dep]),
+       suite: 'examples', timeout: 60)
 endif
 
 if get_option('all_checks')

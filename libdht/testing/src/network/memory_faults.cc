@@ -14,8 +14,8 @@ namespace dht::testing {
 namespace {
 
 /// The TCP transport sends the control frames of members in segments of this size, so that leases and maps pass a wrong
-/// MTU (doc/runbooks/sick_members.md). `mtu_everywhere` in tests/chaos checks this over TCP. Chaos runs also set lower limits,
-/// which block control frames, too.
+/// MTU (doc/runbooks/sick_members.md). `mtu_everywhere` in tests/chaos checks this over TCP. Chaos runs also set lower
+/// limits, which block control frames, too.
 constexpr std::size_t kControlSegmentBytes = 1024;
 
 }  // namespace

@@ -1,5 +1,5 @@
-// The model of hashes and sets, after dht/collections.h and libdht/doc/reference/collections.md. It shares no code with the edits
-// of the library. Answers are texts, so that they can be compared and shown.
+// The model of hashes and sets, after dht/collections.h and libdht/doc/reference/collections.md. It shares no code with
+// the edits of the library. Answers are texts, so that they can be compared and shown.
 //
 // Thread rule: plain values and pure functions.
 #pragma once
