@@ -1,5 +1,5 @@
-// TenantPartitioner: the partitioner of libdht/doc/reference/extending.md. It separates "anna/{x}" and "bert/{x}", which share a
-// hash slot.
+// TenantPartitioner: the partitioner of libdht/doc/reference/extending.md. It separates "anna/{x}" and "bert/{x}",
+// which share a hash slot.
 //
 // Thread rule: immutable.
 #pragma once

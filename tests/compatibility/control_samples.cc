@@ -229,6 +229,26 @@ Answer sample_answer_with_use() {
   return {.use = TableUse::used, .lacks_reports = true, .has_left = true, .serves_old_copy = true};
 }
 
+Call sample_call_with_bad_disk() {
+  return {.node = {.id = kA},
+          .report = {.partitions =
+                         {{.partition = 1, .epoch = 2, .uncompared = SuspectCopy{{3, 4}, 5}, .differing_digest = 6}},
+                     .sync_usual_ms = 7,
+                     .warnings = {{Warning::Kind::no_disk_reserve, kA, 8, 9}}},
+          .replacement_obstacle = "no room"};
+}
+
+Answer sample_answer_with_bad_disk() {
+  return {.warnings = {{Warning::Kind::slow_disk, kA, 1, 2, 3, kB, 4, 5, Warning::Relief::copies},
+                       {Warning::Kind::copies_differ, kA},
+                       {Warning::Kind::directory_replaced, kB},
+                       {Warning::Kind::last_copy_down, kC}},
+          .copy_faults = {{.kind = CopyFault::Kind::different, .node = kA, .outlier = kB, .replacement_obstacle = ""}},
+          .compares_copies = true,
+          .confirmed_copies = {{6, {7, 8}}},
+          .may_replace = false};
+}
+
 ClusterMap sample_map_with_copies() {
   ClusterMap map = sample_map();
   map.revision = 301;

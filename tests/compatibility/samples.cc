@@ -228,6 +228,7 @@ void add_messages(WireSamples& all, MessageType type) {
       add("call.room", sample_of(decode_call, sample_call_with_room()), Lane::control);
       add("call.integrity", sample_of(decode_call, sample_call_with_integrity()), Lane::control);
       add("call.use", sample_of(decode_call, sample_call_with_use()), Lane::control);
+      add("call.bad_disk", sample_of(decode_call, sample_call_with_bad_disk()), Lane::control);
       add("call.static", sample_of(decode_call, {.node = {.id = NodeId{1}}, .static_list = StaticList{2, true, true}}),
           Lane::control);
       break;
@@ -237,6 +238,7 @@ void add_messages(WireSamples& all, MessageType type) {
       add("answer.room", sample_of(decode_answer, sample_answer_with_room()), Lane::control);
       add("answer.integrity", sample_of(decode_answer, sample_answer_with_integrity()), Lane::control);
       add("answer.use", sample_of(decode_answer, sample_answer_with_use()), Lane::control);
+      add("answer.bad_disk", sample_of(decode_answer, sample_answer_with_bad_disk()), Lane::control);
       add("answer.static", sample_of(decode_answer, {.static_list = StaticList{1, true}}), Lane::control);
       add("answer.defaults", sample_of(decode_answer, {}), Lane::control);
       break;

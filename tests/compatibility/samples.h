@@ -40,6 +40,8 @@ Call sample_call_with_integrity();
 Answer sample_answer_with_integrity();
 Call sample_call_with_use();
 Answer sample_answer_with_use();
+Call sample_call_with_bad_disk();
+Answer sample_answer_with_bad_disk();
 ClusterMap sample_map_with_copies();
 
 /// The queries that servers send each other, and their edits of sorted sets.

@@ -10,6 +10,7 @@
 #include "activity/question.h"
 #include "base/model/collection_query.h"
 #include "base/model/sorted_set.h"
+#include "doctor/member_facts.h"
 #include "redis/scripts/script_messages.h"
 #include "samples.h"
 
@@ -27,6 +28,23 @@ WireSample operator_query() {
             REQUIRE(decoded);
             CHECK(encode(*decoded) == bytes);
           }};
+}
+
+WireSample doctor_query() {
+  using dhtd::doctor::Message;
+  const Message message{.kind = Message::Kind::handshake,
+                        .facts = {.id = NodeId{71},
+                                  .expiries = {std::chrono::sys_seconds(72s), std::chrono::sys_seconds(73s)},
+                                  .options = {{"--lua", "true"}},
+                                  .lacks_seeds = true,
+                                  .lacks_memory = true,
+                                  .lacks_member_file = true,
+                                  .refusals = {{"a", "expired"}},
+                                  .possible_loss = "loss",
+                                  .has_new_certificate = true},
+                        .tls_records = "records"};
+  return {encode_message(message),
+          [message](std::string_view bytes) { CHECK((dhtd::doctor::decode_message(bytes) == message)); }};
 }
 
 WireSample query_to_run(const redis::ScriptPtr& script) {
@@ -98,6 +116,7 @@ void add_server_samples(WireSamples& all) {
   using enum redis::ScriptQuestion::Kind;
   const auto script = std::make_shared<redis::Script>("sha1", "return 1", nullptr);
   all["query.operator"] = operator_query();
+  all["query.doctor"] = doctor_query();
   all["query.script.run"] = query_to_run(script);
   all["query.script.load"] = script_query(redis::encode_load_question(*script), load, "return 1");
   all["query.script.flush"] = script_query(redis::encode_flush_question(), flush, "");
