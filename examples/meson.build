@@ -14,8 +14,8 @@ foreach path : examples
 endforeach
 
 # These programs need a cluster. tests/tool has their tests.
-coroutine_service_exe = executable('example_coroutine_service', 'patterns/coroutine_service.cc', dependencies: dht_client_dep,
-                                   override_options: 'optimization=0')
+coroutine_service_exe = executable('example_coroutine_service', 'patterns/coroutine_service.cc',
+                                   dependencies: dht_client_dep, override_options: 'optimization=0')
 client_example_exe = executable('example_client', 'basics/client.cc', dependencies: dht_client_dep,
                                 override_options: 'optimization=0')
 
@@ -23,8 +23,8 @@ if dht_server_dep.found()
   test('small_server', executable('example_small_server', 'embedding/small_server.cc', dependencies: dht_server_dep,
                                   override_options: 'optimization=0'), suite: 'examples', timeout: 60)
   # This program runs until it gets a signal. tests/tool has its test.
-  embedded_server_exe = executable('example_embedded_server', 'embedding/embedded_server.cc', dependencies: dht_server_dep,
-                                   override_options: 'optimization=0')
+  embedded_server_exe = executable('example_embedded_server', 'embedding/embedded_server.cc',
+                                   dependencies: dht_server_dep, override_options: 'optimization=0')
 endif
 
 if not builds_tests

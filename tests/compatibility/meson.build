@@ -1,4 +1,4 @@
-# Tests that read the bytes of releases, and build their examples. libdht/doc/internals/contributing.md says how to record a release.
+# Tests that read the bytes of releases, and build their examples. contributing.md says how to record a release.
 recorded_releases = ['0.2.0', '0.3.0', '0.4.0', '0.5.0']
 # The folders with data directories and an export, and the protocol of each cluster.
 recorded_clusters = {'0.2.0': '2', '0.3.0': '2', '0.3.0/raised': '3', '0.4.0': '2', '0.4.0/raised': '4',

@@ -8,7 +8,8 @@ here=$(CDPATH='' cd -- "$(dirname -- "$0")" && pwd)
 mkdir "$1"
 cd "$1"
 url=$(sh "$here/repository.sh" repository)
-cp "$here/program/program.cc" "$here/../../examples/patterns/coroutine_service.cc" "$here/../../examples/patterns/coroutine_service.h" .
+cp "$here/program/program.cc" "$here/../../examples/patterns/coroutine_service.cc" \
+  "$here/../../examples/patterns/coroutine_service.h" .
 {
   printf 'cmake_minimum_required(VERSION 3.18)\nproject(consumer CXX)\nadd_executable(program program.cc)\n'
   printf 'set(DHT_MESON_OPTIONS -Dbuildtype=plain)\n'

@@ -22,7 +22,7 @@ KEYS = [f"key{number}" for number in range(8)]
 
 
 def recipe():
-    page = pathlib.Path("libdht/doc/guide/backup.md").read_text(encoding="utf-8")
+    page = pathlib.Path("libdht/doc/runbooks/data_directories.md").read_text(encoding="utf-8")
     section = page.split("\n## Run a restore drill\n")[1].split("\n## ")[0]
     return re.findall(r"```sh\n(.*?)```", section, re.S)
 

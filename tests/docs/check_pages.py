@@ -124,6 +124,7 @@ def main():
     limits |= dict.fromkeys([*manual, root / "tests/bench/RESULTS.md", root / "examples/README.md"], MOST_LINES)
     faults = [(page, fault) for page, most in limits.items() for fault in faults_of(page, examples, most)]
     listed = {file for file, _ in links_of(index)} | {index}
+    listed |= {file for file, _ in links_of(root / "CHANGELOG.md") if file.parent.name == "releases"}
     faults += [(page, "the index does not list it") for page in manual if page not in listed]
     faults += [(index.parent / "internals/simulator.md", f"guarantees.md does not say: {quote}")
                for quote in unfounded_cases(index.parent)]

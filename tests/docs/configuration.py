@@ -79,7 +79,8 @@ def render_command(dht: str, *names: str) -> str:
                 rows += "| `" + name.replace("|", r"\|") + f"` | {as_markdown(description)} |\n"
     table = f"| argument | meaning |\n|---|---|\n{rows}\n" if rows else ""
     if not names:
-        return f"## Options of all commands\n\n{table}{subcommands.rstrip()}\n"
+        footer = LIST.sub("", body).strip()
+        return f"## Options and exit codes\n\n{table}```text\n{footer}\n```\n\n{subcommands.rstrip()}\n"
     text = as_markdown(f"{summary.strip()}. {LIST.sub('', body)}")
     return f"## dht {' '.join(names)}\n`dht{usage}`: {text}\n\n{table}{subcommands}"
 

@@ -1,5 +1,5 @@
 #!/bin/sh
-# Runs apps/quickstart.sh twice, types the commands of the README, and stops the nodes.
+# Runs apps/quickstart.sh twice, types the commands of the README and the guide, and stops the nodes.
 #
 #   PYTHONPATH=tests sh tests/docs/quickstart.sh BUILD_DIRECTORY
 #
@@ -32,7 +32,9 @@ expect_three() {
 
 DHT_QUICKSTART_BUILD=$checkout/build/new sh "$root/apps/quickstart.sh" setup
 quickstart first.log
-python3 -B "$root/tests/docs/check_commands.py" "$root/README.md" "$build" first.log
+for page in libdht/doc/guide/curl.md libdht/doc/guide/redis_clients.md README.md; do
+  python3 -B "$root/tests/docs/check_commands.py" "$root/$page" "$build" first.log
+done
 quickstart second.log
 expect_three 'is already running' second.log
 quickstart stop.log stop

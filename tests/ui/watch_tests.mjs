@@ -7,7 +7,8 @@ import { browser } from './browser.mjs';
 import { eventually } from './eventually.mjs';
 import { startCluster, startNode } from './nodes.mjs';
 
-const [, EXAMPLE] = readFileSync(new URL('../../libdht/doc/reference/watches.md', import.meta.url), 'utf8').match(/```js\n(.*?)```/s);
+const [, EXAMPLE] = readFileSync(new URL('../../libdht/doc/reference/watches.md', import.meta.url), 'utf8')
+  .match(/```js\n(.*?)```/s);
 const KEYS = Array.from({ length: 20 }, (_, number) => `config/${number}`);
 // The lease must not end by accident on a busy machine.
 const OPTIONS = { lease: 3000 };

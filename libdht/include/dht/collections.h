@@ -1,6 +1,5 @@
-// Hashes, sets and sorted sets. Each is one entry, whose value has a documented form
-// (libdht/doc/reference/collections.md). So it has one version and one TTL, and the size limit of a value. Redis and
-// HTTP clients see the same fields and members.
+// Hashes, sets and sorted sets. Each is one entry, whose value has a documented form (reference/collections.md). So it
+// has one version and one TTL, and the size limit of a value. Redis and HTTP clients see the same fields and members.
 //
 //   dht::Hash user{table, "user:7"};
 //   user.put("name", "Anna");
