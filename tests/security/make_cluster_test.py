@@ -58,6 +58,19 @@ class MakeClusterTest(NodeTest):
             self.assertIn("Nothing was changed", self.make("site", host, command=command, exit_code=1))
         self.assertLessEqual(before.items(), self.files().items())
 
+    def test_a_folder_that_an_edit_would_miss_is_refused(self):
+        self.make("site", "a", "b", "c", "d")
+        config = self.directory / "site/d/dhtd.conf"
+        text = config.read_text()
+        for old, new in (("name = d", ""), ("port = 9876", ""), ("/key.pem", "/my.pem"), ("= d:9876", "= c:9876")):
+            config.write_text(text.replace(old, new))
+            self.assertIn("d/dhtd.conf", self.make("site", command="renew-certificates", exit_code=1))
+        config.unlink()
+        self.assertIn("d/dhtd.conf", self.make("site", command="renew-certificates", exit_code=1))
+        config.write_text(text)
+        self.assertIn("already has the name", self.make("site", "d.", command="add-host", exit_code=1))
+        self.assertIn("root@a ", self.make("site", "a:7000", command="add-host"))
+
     def test_a_renewal_keeps_further_names_and_a_check_changes_nothing(self):
         self.make("site", "a", "b", "c")
         for path in self.directory.glob("site/a/*.pem"):

@@ -1,6 +1,7 @@
 #include "config/site/cluster_edits.h"
 
 #include <algorithm>
+#include <filesystem>
 #include <functional>
 #include <stdexcept>
 #include <vector>
@@ -23,6 +24,7 @@ using Hosts = std::vector<ClusterHost>;
 using ValueChange = std::function<std::string(const std::string&)>;
 
 constexpr const char* kConfigName = "dhtd.conf";
+constexpr const char* kRemovedConfigName = "dhtd.conf.removed";
 
 std::string option_in(const Folder& folder, std::string_view name) {
   std::string value;
@@ -50,15 +52,27 @@ void set_option(Folder& folder, std::string_view name, const std::string& value)
   change_option(folder, name, [&value](const std::string& /*before*/) { return value; });
 }
 
+/// Refuses a folder in which an edit would have no effect.
+void check_editable(const Folder& folder) {
+  if (!folder.contains(kConfigName)) throw std::invalid_argument("it is missing. Restore it, or delete the folder");
+  for (const char* option : {"name", "port"}) {
+    if (option_in(folder, option).empty()) throw std::invalid_argument(fmt::format("add a line for '{}'", option));
+  }
+  if (!dht::parse_address(option_in(folder, "advertise"))) throw std::invalid_argument("'advertise' must be HOST:PORT");
+}
+
 /// The hosts have the names of their folders. `added` comes last.
 Hosts hosts_in(const ClusterRecipe& recipe, const std::string& added = {}) {
   std::vector<std::string> names;
   std::vector<std::string> addresses;
   for (const auto& [name, folder] : recipe.folders) {
-    if (!folder.contains(kConfigName)) continue;
+    if (!folder.contains(kConfigName) && (folder.contains(kRemovedConfigName) || !folder.contains("install.sh")))
+      continue;
     try {
+      check_editable(folder);
       addresses.push_back(option_in(folder, "advertise"));
-      if (!dht::parse_address(addresses.back())) throw std::invalid_argument("'advertise' must be HOST:PORT");
+      if (std::ranges::count(addresses, addresses.back()) > 1)
+        throw std::invalid_argument("another folder has the same 'advertise'. Move a copy out of the directory");
     } catch (const std::invalid_argument& error) {
       throw std::invalid_argument(fmt::format("{}/{}: {}", name, kConfigName, error.what()));
     }
@@ -68,15 +82,24 @@ Hosts hosts_in(const ClusterRecipe& recipe, const std::string& added = {}) {
     throw std::invalid_argument("the directory has fewer than three folders with a dhtd.conf");
   if (!added.empty()) addresses.push_back(added);
   Hosts hosts = parse_cluster_hosts(addresses);
-  for (std::size_t i = 0; i < names.size(); ++i)
+  for (std::size_t i = 0; i < names.size(); ++i) {
     hosts[i].name = names[i];
+    // The first node of a machine stays installed when a second one is added.
+    if (names[i] == hosts[i].address.host && names[i] != hosts[i].listen_host) hosts[i].shares_machine = false;
+  }
   return hosts;
 }
 
 void certify(ClusterRecipe& recipe, const ClusterHost& host, std::set<std::string> names) {
   const std::string& authority = recipe.folders.at(std::string(kOperatorFolder))["authority-key.pem"];
-  if (authority.empty()) throw std::invalid_argument("operator/authority-key.pem is missing, and only it can sign");
-  names.insert({host.address.host, "localhost", "127.0.0.1", "::1"});
+  if (authority.find("PRIVATE KEY") == std::string::npos)
+    throw std::invalid_argument("operator/authority-key.pem is missing or has no key, and only it can sign");
+  const std::set<std::string> usual{host.address.host, "localhost", "127.0.0.1", "::1"};
+  for (const std::string& name : names) {
+    if (!usual.contains(name))
+      recipe.next_steps += fmt::format("The certificate of {} also has the name {}.\n", host.name, name);
+  }
+  names.insert(usual.begin(), usual.end());
   const dht::TlsCredentials made = dht::issue_certificate(dht::decode_text(authority), {names.begin(), names.end()});
   Folder& folder = recipe.folders.at(host.name);
   if (!access::find_authority_expiry(made.certificate,
@@ -85,6 +108,10 @@ void certify(ClusterRecipe& recipe, const ClusterHost& host, std::set<std::strin
         host.name +
         " would not trust operator/authority-key.pem. First append that authority's "
         "certificate, operator/authority.pem, to the authority.pem of each host, and install it");
+  }
+  for (const std::string file : {"certificate", "key"}) {
+    if (std::filesystem::path(option_in(folder, "tls-" + file)).filename() != file + ".pem")
+      throw std::invalid_argument(fmt::format("{0}/{1} must have 'tls-{2} = ./{2}.pem'", host.name, kConfigName, file));
   }
   folder["certificate.pem"] = made.certificate;
   folder["key.pem"] = made.key;
@@ -106,7 +133,9 @@ void update_seeds(ClusterRecipe& recipe, const Hosts& hosts, const dht::Address&
     set_option(recipe.folders.at(host.name), "expect", std::to_string(hosts.size()));
   }
   constexpr std::string_view kServers = "\nexport DHT_SERVER=";
-  std::string& environment = recipe.folders.at(std::string(kOperatorFolder))["env"];
+  Folder& of_operator = recipe.folders.at(std::string(kOperatorFolder));
+  if (!of_operator.contains("env")) return;
+  std::string& environment = of_operator.at("env");
   if (environment.find(kServers) == std::string::npos) return;
   const std::size_t begin = environment.find(kServers) + kServers.size();
   std::string list = environment.substr(begin, environment.find_first_of(" \r\n", begin) - begin);
@@ -118,7 +147,8 @@ void update_seeds(ClusterRecipe& recipe, const Hosts& hosts, const dht::Address&
 
 void finish_edit(ClusterRecipe& recipe, const Hosts& hosts, const std::string& directory) {
   for (const ClusterHost& host : hosts) {
-    update_install_script(recipe.folders.at(host.name)["install.sh"]);
+    if (!update_install_script(recipe.folders.at(host.name)["install.sh"]))
+      recipe.next_steps += fmt::format("  # Kept your edited {}/install.sh, which may lack newer checks.\n", host.name);
     if (!host.shares_machine) recipe.next_steps += install_command(host, directory);
   }
   if (std::ranges::any_of(hosts, &ClusterHost::shares_machine))
@@ -137,10 +167,21 @@ void add_host(ClusterRecipe& recipe, const std::string& directory, const std::st
   const ClusterHost& model = hosts.front();
   Folder& folder = recipe.folders[added.name];
   if (folder.contains(kConfigName)) throw std::invalid_argument("another host has the folder " + added.name);
-  folder = recipe.folders.at(model.name);
+  for (const ClusterHost& other : std::span(hosts).first(hosts.size() - 1)) {
+    const std::string name = option_in(recipe.folders.at(other.name), "name");
+    if (name == added.name || name + '.' == added.name || name == added.name + '.')
+      throw std::invalid_argument(fmt::format("the node in the folder {} already has the name {}", other.name, name));
+  }
   recipe.next_steps =
       fmt::format("Wrote the folder {}, with the options of {}.\nIf you have added files or ports there, adapt them.\n",
                   added.name, model.name);
+  if (folder.contains(kRemovedConfigName)) recipe.next_steps += "Its earlier options are in dhtd.conf.removed.\n";
+  folder = recipe.folders.at(model.name);
+  folder.erase(kRemovedConfigName);
+  for (const char* option : {"tokens", "cluster-secret-file"}) {
+    if (const std::string file = option_in(folder, option); file.starts_with("./") && !folder.contains(file.substr(2)))
+      recipe.next_steps += fmt::format("First copy the file {} into it.\n", file.substr(2));
+  }
   for (const char* own : {"zone", "weight", "advertise-redis", "advertise-redis-cluster", "advertise-sentinel"}) {
     if (!option_in(folder, own).empty()) recipe.next_steps += fmt::format("First set '{}' in its dhtd.conf.\n", own);
     set_option(folder, own, "");
@@ -148,7 +189,10 @@ void add_host(ClusterRecipe& recipe, const std::string& directory, const std::st
   set_option(folder, "name", added.name);
   set_option(folder, "advertise", to_string(added.address));
   set_option(folder, "port", std::to_string(added.address.port));
-  if (option_in(folder, "host") != "::") set_option(folder, "host", added.listen_host);
+  const std::string listen_host = option_in(folder, "host");
+  if (listen_host != "::") set_option(folder, "host", added.listen_host);
+  if (listen_host != "::" && listen_host != model.listen_host)
+    recipe.next_steps += fmt::format("First check 'host' in its dhtd.conf, which is {}.\n", added.listen_host);
   // A name in the certificates of two hosts is that of a load balancer.
   std::set<std::string> names = access::certified_hosts(folder["certificate.pem"]);
   const std::set<std::string> of_other = access::certified_hosts(recipe.folders.at(hosts[1].name)["certificate.pem"]);
@@ -164,7 +208,7 @@ void add_host(ClusterRecipe& recipe, const std::string& directory, const std::st
 void remove_host(ClusterRecipe& recipe, const std::string& directory, const std::string& host) {
   Hosts hosts = hosts_in(recipe);
   const auto found = std::ranges::find_if(
-      hosts, [&](const ClusterHost& one) { return one.name == host || dht::parse_address(host) == one.address; });
+      hosts, [&](const ClusterHost& one) { return one.name == host || parse_host_word(host) == one.address; });
   if (found == hosts.end())
     throw std::invalid_argument(fmt::format("no host has the folder or address '{}'", dht::escape_controls(host)));
   if (hosts.size() <= kLeastClusterHosts)
@@ -181,7 +225,7 @@ void remove_host(ClusterRecipe& recipe, const std::string& directory, const std:
   if (!removed.shares_machine)
     recipe.next_steps +=
         fmt::format("  ssh root@{} systemctl disable --now dhtd\n\nThen copy the files:\n", removed.address.host);
-  folder["dhtd.conf.removed"] = folder.extract(kConfigName).mapped();
+  folder[kRemovedConfigName] = folder.extract(kConfigName).mapped();
   finish_edit(recipe, hosts, directory);
   recipe.next_steps += kUpdateOthers;
 }
@@ -190,7 +234,7 @@ void renew_certificates(ClusterRecipe& recipe, const std::string& directory) {
   const Hosts hosts = hosts_in(recipe);
   for (const ClusterHost& host : hosts)
     certify(recipe, host, access::certified_hosts(recipe.folders.at(host.name)["certificate.pem"]));
-  recipe.next_steps =
+  recipe.next_steps +=
       fmt::format("Renewed {} certificates. No node needs a restart, and no client needs a change.\n", hosts.size());
   finish_edit(recipe, hosts, directory);
 }

@@ -34,6 +34,18 @@ std::optional<std::string> canonical_host(const std::string& host) {
   return inet_ntop(family, &bytes, text.data(), text.size());
 }
 
+bool is_loopback_host(std::string_view host) noexcept {
+  return host == "localhost" || host == "::1" || (is_numeric_host(host) && host.starts_with("127."));
+}
+
+std::string node_name_for(const dht::Address& address, bool is_host_repeated) {
+  std::string name = is_ipv6_host(address.host) ? "ip6_" + address.host : address.host;
+  std::ranges::replace(name, ':', '_');
+  return is_host_repeated || name == kOperatorFolder ? fmt::format("{}-{}", name, address.port) : name;
+}
+
+}  // namespace
+
 dht::Address parse_host_word(const std::string& word) {
   const std::uint16_t default_port = dht::ServerOptions().port;
   std::optional<dht::Address> address = dht::parse_address(word);
@@ -49,18 +61,6 @@ dht::Address parse_host_word(const std::string& word) {
     throw std::invalid_argument(fmt::format("'{}' is no address that other nodes can connect to", word));
   return {.host = *host, .port = address->port};
 }
-
-bool is_loopback_host(std::string_view host) noexcept {
-  return host == "localhost" || host == "::1" || (is_numeric_host(host) && host.starts_with("127."));
-}
-
-std::string node_name_for(const dht::Address& address, bool is_host_repeated) {
-  std::string name = is_ipv6_host(address.host) ? "ip6_" + address.host : address.host;
-  std::ranges::replace(name, ':', '_');
-  return is_host_repeated || name == kOperatorFolder ? fmt::format("{}-{}", name, address.port) : name;
-}
-
-}  // namespace
 
 std::vector<ClusterHost> parse_cluster_hosts(std::span<const std::string> words) {
   std::vector<dht::Address> addresses(words.size());
@@ -88,7 +88,8 @@ std::vector<ClusterHost> parse_cluster_hosts(std::span<const std::string> words)
                      .listen_host = is_loopback ? address.host : wildcard,
                      .shares_machine = is_repeated || is_loopback});
     if (std::ranges::count(addresses, address) > 1)
-      throw std::invalid_argument(to_string(address) + " is named twice. Give each node a host or a port of its own");
+      throw std::invalid_argument(to_string(address) +
+                                  " is named twice, or is a host already. Give each node a host or a port of its own");
     if (!names.insert(hosts.back().name).second) {
       throw std::invalid_argument(
           fmt::format("two nodes would be named {}, because a port becomes part of a name. Choose another port",

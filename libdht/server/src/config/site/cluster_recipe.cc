@@ -189,9 +189,10 @@ std::string check_commands(std::size_t members, const std::filesystem::path& dir
                      shell_word(directory / kOperatorFolder / "env"), members);
 }
 
-void update_install_script(std::string& script) {
+bool update_install_script(std::string& script) {
   constexpr std::string_view kSha256InRelease5 = "eff2bb616c0230f0737d3224d5e236d626ee6c6e0e2821521b7b93c0f7de1d1a";
   if (script.empty() || access::sha256_of(script) == kSha256InRelease5) script = kInstallScript;
+  return script == kInstallScript;
 }
 
 std::string shell_word(const std::string& text) {

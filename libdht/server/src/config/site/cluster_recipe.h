@@ -23,8 +23,8 @@ struct ClusterRecipe {
 ClusterRecipe make_cluster_recipe(std::span<const ClusterHost> hosts, const std::string& directory,
                                   const std::string& absolute_directory);
 
-/// Replaces the script of an earlier release, unless the operator has edited it.
-void update_install_script(std::string& script);
+/// Replaces the script of an earlier release, unless the operator has edited it. Returns false in that case.
+bool update_install_script(std::string& script);
 
 // Parts of `next_steps`.
 std::string shell_word(const std::string& text);

@@ -4,11 +4,14 @@
 #include <cerrno>
 #include <cstdio>
 #include <filesystem>
+#include <memory>
 #include <stdexcept>
 #include <tuple>
 #include <vector>
 
+#include <dirent.h>
 #include <fmt/format.h>
+#include <sys/file.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -156,8 +159,8 @@ site::ClusterRecipe read_cluster(const std::filesystem::path& directory) {
   for (const auto& entry : std::filesystem::directory_iterator(directory)) {
     const std::filesystem::path& folder = entry.path();
     auto& files = recipe.folders[folder.filename()];
-    for (const char* name : {"dhtd.conf", "install.sh", "tokens", "secret", "certificate.pem", "key.pem",
-                             "authority.pem", "authority-key.pem", "env"}) {
+    for (const char* name : {"dhtd.conf", "dhtd.conf.removed", "install.sh", "tokens", "secret", "certificate.pem",
+                             "key.pem", "authority.pem", "authority-key.pem", "env"}) {
       if (std::filesystem::exists(folder / name)) files[name] = text_if_exists(folder / name);
     }
   }
@@ -166,6 +169,9 @@ site::ClusterRecipe read_cluster(const std::filesystem::path& directory) {
 
 /// Writes all new files before it replaces any, so that a full disk changes nothing.
 void edit_cluster(const std::filesystem::path& directory, const auto& edit, const auto&... host) {
+  const auto close = [](DIR* opened) { ::closedir(opened); };
+  const std::unique_ptr<DIR, decltype(close)> lock(::opendir(directory.c_str()));
+  if (lock) ::flock(::dirfd(lock.get()), LOCK_EX);  // waits for another such command
   site::ClusterRecipe before = read_cluster(directory);
   site::ClusterRecipe after = before;
   edit(after, directory, host...);
@@ -174,7 +180,8 @@ void edit_cluster(const std::filesystem::path& directory, const auto& edit, cons
     ::mkdir((directory / folder).c_str(), S_IRWXU);
     for (const auto& [name, text] : files) {
       if (const auto old = before.folders[folder].extract(name); old && old.mapped() == text) continue;
-      const std::string& path = changed.emplace_back(directory / folder / name);
+      std::string& path = changed.emplace_back(directory / folder / name);
+      if (name == "dhtd.conf") path = std::filesystem::weakly_canonical(path);  // keeps a link
       ::unlink((path + ".new").c_str());
       append_to_file(path + ".new", text, name == "authority.pem" ? kReadableForAll : kOnlyForOwner);
     }
