@@ -93,9 +93,10 @@ void EntryImporter::send_batch(std::span<PendingEntry> pending, std::int64_t now
                   .take_body = [&](std::string_view piece) { lines.feed(piece, take_line); }});
   } catch (const CommandError& error) {
     if (error.http_status() != 413 || answers > 0) throw;
-    // The batch is larger than the node's --max-batch-bytes.
     if (pending.size() == 1) {
-      pending.front().next = refuse(pending.front(), "It is too large for the node's --max-batch-bytes.");
+      const bool is_of_proxy = std::string_view(error.what()) == to_command_error(413, "").what();
+      pending.front().next =
+          refuse(pending.front(), is_of_proxy ? error.what() : "It is too large for the node's --max-batch-bytes.");
       return;
     }
     send_batch(pending.first(pending.size() / 2), now_ms);

@@ -39,6 +39,7 @@ WireSample doctor_query() {
                                   .lacks_seeds = true,
                                   .lacks_memory = true,
                                   .lacks_member_file = true,
+                                  .other_cluster = "other",
                                   .refusals = {{"a", "expired"}},
                                   .possible_loss = "loss",
                                   .has_new_certificate = true},

@@ -192,7 +192,7 @@ void run_status(const Invocation& call) {
   print_section("Faults of copies", status.copy_fault_messages());
   print_section("Symptoms", status.symptoms());
   print_section("Warnings", status.warnings());
-  if (status.warnings("no_fault_tolerance").empty()) {
+  if (status.warnings("no_fault_tolerance").empty() && status.warnings("certificate_refused").empty()) {
     if (status.json().contains("fault_tolerance") && status.members().size() > 1)
       print_line("\n" + status.json().at("fault_tolerance").value("message", ""));
     if (fault.empty()) print_room_for_loss(status);

@@ -3,6 +3,7 @@
 // Thread rule: a plain function.
 #pragma once
 
+#include <filesystem>
 #include <stdexcept>
 #include <string>
 
@@ -17,6 +18,8 @@ namespace dhtd {
 /// Reads the credentials, but opens no port and no data directory. Throws if the node could not start or join.
 inline void check_start(const dht::ServerOptions& options, const dht::LogSink& log) {
   const CredentialFiles credentials(completed(options), log);
+  if (std::error_code unknown; std::filesystem::is_directory(options.member_file, unknown))
+    log(dht::LogLevel::warning, "--member-file names a directory, so it has no effect");
   const doctor::PeerTls tls{credentials.peer_security().tls, options.join, options.expect};
   if (!tls.context || options.join.empty()) return;
   const std::string host = dht::parse_address(options.advertise).value_or(dht::Address{options.host}).host;

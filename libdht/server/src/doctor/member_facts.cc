@@ -31,6 +31,7 @@ enum : std::uint8_t {
   possible_loss,
   has_new_certificate,
   tls_records,
+  other_cluster,
 };
 }  // namespace facts_tag
 
@@ -87,6 +88,7 @@ std::string encode_message(const Message& message) {
     out.put_bytes(facts_tag::refusal, name + ',' + reason);
   out.put_bytes(facts_tag::possible_loss, facts.possible_loss);
   out.put_bytes(facts_tag::tls_records, message.tls_records);
+  out.put_bytes(facts_tag::other_cluster, facts.other_cluster);
   return std::move(out).take();
 }
 
@@ -108,6 +110,7 @@ std::optional<Message> decode_message(std::string_view bytes) {
     if (in.tag() == facts_tag::refusal) read_pair(in, ',', facts.refusals);
     if (in.tag() == facts_tag::possible_loss) facts.possible_loss = in.string();
     if (in.tag() == facts_tag::tls_records) message.tls_records = in.string();
+    if (in.tag() == facts_tag::other_cluster) facts.other_cluster = in.string();
     for (const auto& [tag, flag] : kFactFlags) {
       if (in.tag() == tag) facts.*flag = in.boolean();
     }

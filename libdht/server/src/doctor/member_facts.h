@@ -37,6 +37,7 @@ struct MemberFacts {
   bool lacks_seeds = false;
   bool lacks_memory = false;
   bool lacks_member_file = false;
+  std::string other_cluster{};
   std::map<std::string, std::string> refusals{};  ///< by name of a member: why this one refuses its certificate
   std::string possible_loss{};
   bool has_new_certificate = false;  ///< or new authorities

@@ -209,6 +209,11 @@ Report examine(const dht::NodeStatus& status, const std::vector<dht::base::Membe
     check_copies(*status.map, report.findings);
     check_names(*status.map, report.findings);
   }
+  // Members can have different seeds.
+  const auto witness =
+      std::ranges::find_if(members, [](const Member& one) { return !one.facts.other_cluster.empty(); });
+  if (witness != members.end() && status.other_cluster.empty())
+    report.findings.push_back({"other_cluster", {witness->name}, witness->facts.other_cluster});
   for (const auto check : {check_members, check_tokens, check_shared_options})
     check(members, report.findings);
   return report;

@@ -80,7 +80,8 @@ doctor::MemberFacts own_facts(const dht::ServerOptions& options, const Credentia
           .options = shared_options(options),
           .lacks_seeds = options.join.empty() && status.members.size() > 1,
           .lacks_memory = !warning_for_memory_limit(options, read_container_limits()).empty(),
-          .lacks_member_file = member_file.is_unwritable()};
+          .lacks_member_file = member_file.is_unwritable(),
+          .other_cluster = status.other_cluster};
 }
 
 }  // namespace dhtd

@@ -41,7 +41,7 @@ const char* const kFoundedAlone =
 const char* const kRecovered =
     "This node decides alone now. The other members that run follow it within seconds, with their copies: see 'dht "
     "status'. When all of them are ready, remove the members that are lost for good: 'dht forget NAME NAME', or POST "
-    "/dht/forget?name=NAME,NAME.";
+    "/dht/forget?name=NAME,NAME. If fewer members remain than the minimum of copies, see recovery.md.";
 const char* const kSingleCopyWarning =
     "Nothing was changed: this would delete all backups, and the loss of any member would then lose entries. To do it, "
     "add force=true (dht: --force).";

@@ -109,6 +109,8 @@ void serve_elements(std::string_view key, const ClusterAdmin& admin, std::size_t
   ElementRequest wanted = read_element_request(request.method, reader);
   EntityConditions conditions(request);
   const bool is_read = http::is_read(request.method);
+  if (!is_read && conditions.if_match.starts_with("W/"))
+    reader.refuse("a compressing proxy adds W/ to an ETag. Send If-Match without it.");
   if (!conditions.is_well_formed() || (!is_read && !conditions.as_precondition()))
     reader.refuse("a field or member takes If-Match with * or one entity tag in quotes, or If-None-Match: *.");
   if (!is_read && request.field(http::Field::content_range)) reader.refuse("send a field without Content-Range.");

@@ -36,12 +36,14 @@ function progress({ kind, node, done, total }) {
   return element('li', {}, memberLabel(node), kind === 'join' ? ' joins ' : ' leaves ', bar);
 }
 
-export function showPartitionCounts({ partitions, operations, replicas, min_copies: minimum }) {
+export function showPartitionCounts({ partitions, operations, replicas, min_copies: minimum, fault_tolerance: left }) {
   const legendItem = ([condition, words]) => {
     const count = element('b', {}, formatCount(partitions[condition]));
     return element('li', {}, element('i', { class: `swatch ${condition}` }), count, ` ${words}`);
   };
-  const copies = replicas ? `; copies: ${replicas}, at least ${minimum}` : '';
+  const running = left && partitions.unserved === 0 ? left.by_copies + 1 : replicas;
+  const share = running < replicas ? `${running} of ${replicas}` : replicas;
+  const copies = replicas ? `; copies: ${share}, at least ${minimum}` : '';
   const below = partitions.below_minimum > 0 ? `; ${formatCount(partitions.below_minimum)} below the minimum` : '';
   fill(byId('partition-total'), `${formatCount(partitions.total)}, grouped by primary${copies}${below}`);
   fill(byId('partition-counts'), ...CONDITIONS.map(legendItem));
