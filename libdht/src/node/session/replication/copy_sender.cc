@@ -13,6 +13,9 @@ namespace {
 /// copies to one member together.
 constexpr std::size_t kMostBytesInFlight = 4 * 1024 * 1024;
 constexpr std::size_t kYieldingChunksInFlight = 4;
+/// For urgent copies to a disk. More would only wait there, in front of the live writes.
+constexpr std::size_t kUrgentBytesInFlight = std::size_t{1} << 20U;
+constexpr std::uint64_t kUrgentBytesPerS = 200'000'000;
 /// The more requests may have to wait behind the copies, the less is in flight.
 constexpr std::uint64_t kBytesTimesOperationsPerS = std::uint64_t{32} << 20U;
 
@@ -109,11 +112,12 @@ std::size_t CopySender::most_bytes_in_flight(std::uint64_t bytes_per_s) {
   // With a fixed rate, a tenth of a second: chunks from disk are counted late, and must not add up to a burst.
   if (bytes_per_s != 0) return std::clamp<std::uint64_t>(bytes_per_s / 10, 1, kMostBytesInFlight);
   const std::uint64_t operations = operations_per_s();
-  if (operations == 0 || are_copies_urgent()) return kMostBytesInFlight;
+  if (operations == 0 || (are_copies_urgent() && !table_.is_durable())) return kMostBytesInFlight;
   const auto round_trip_us = static_cast<std::uint64_t>(round_trip_ / std::chrono::microseconds(1));
-  const std::uint64_t for_quiet_rate = kQuietBytesPerS * round_trip_us / 1'000'000;
-  return std::clamp<std::uint64_t>(std::max(kBytesTimesOperationsPerS / operations, for_quiet_rate),
-                                   kYieldingChunksInFlight * table_.chunk_bytes(), kMostBytesInFlight);
+  const std::uint64_t for_rate = (are_copies_urgent() ? kUrgentBytesPerS : kQuietBytesPerS) * round_trip_us / 1'000'000;
+  const std::size_t least = are_copies_urgent() ? kUrgentBytesInFlight : kYieldingChunksInFlight * table_.chunk_bytes();
+  return std::clamp<std::uint64_t>(std::max(kBytesTimesOperationsPerS / operations, for_rate), least,
+                                   kMostBytesInFlight);
 }
 
 std::uint64_t CopySender::operations_per_s() {
