@@ -1,8 +1,8 @@
 # Tests that read the bytes of releases, and build their examples. contributing.md says how to record a release.
-recorded_releases = ['0.2.0', '0.3.0', '0.4.0', '0.5.0']
+recorded_releases = ['0.2.0', '0.3.0', '0.4.0', '0.5.0', '0.6.0']
 # The folders with data directories and an export, and the protocol of each cluster.
 recorded_clusters = {'0.2.0': '2', '0.3.0': '2', '0.3.0/raised': '3', '0.4.0': '2', '0.4.0/raised': '4',
-                     '0.5.0': '2', '0.5.0/raised': '4'}
+                     '0.5.0': '2', '0.5.0/raised': '4', '0.6.0': '2', '0.6.0/raised': '4'}
 
 if builds_apps and not many_threads_only
   compatibility_exe = executable('compatibility',
@@ -50,12 +50,14 @@ frozen_programs = {
            + (has_tls ? {'manual_library': [dht_server_dep, dht_rocksdb_dep, dht_gnutls_dep]} : {}),
   '0.4.0': has_tls ? {'manual_library': [dht_server_dep, dht_rocksdb_dep, dht_gnutls_dep]} : {},
   '0.5.0': has_tls ? {'manual_library': [dht_server_dep, dht_rocksdb_dep, dht_gnutls_dep]} : {},
+  '0.6.0': has_tls ? {'manual_library': [dht_server_dep, dht_rocksdb_dep, dht_gnutls_dep]} : {},
 }
 frozen_class_tests = {
   '0.2.0': ['rate_limiter', 'session_store', 'leader_election', 'job_queue'],
   '0.3.0': ['live_config', 'service_registry', 'manual_testing'],
   '0.4.0': ['coroutine_service', 'manual_testing'],
   '0.5.0': ['manual_testing', 'metered_transport', 'sharded_worker'],
+  '0.6.0': ['payment', 'sharded_worker'],
 }
 fs = import('fs')
 
