@@ -341,8 +341,7 @@ void ToolParser::add_cluster_commands() {
 
   command("raise-protocol", run_raise_protocol, "Prepare the cluster for watches and consistent exports",
           "From then on no member can roll back below protocol version 3. The first watch with a token that may write "
-          "does the "
-          "same.");
+          "does the same.");
 
   command("set-copies", run_set_copies, "Change the number of copies, and their minimum",
           "The command returns when the copies are made. The change continues if dht is interrupted. After the first "

@@ -1,6 +1,7 @@
 #include "usage_error.h"
 
 #include <algorithm>
+#include <iterator>
 #include <string_view>
 #include <utility>
 #include <vector>
@@ -65,7 +66,7 @@ std::string suggest_flag(const CLI::App* command, const std::string& typed) {
   std::vector<std::string> names{"help"};
   for (; command != nullptr; command = command->get_parent()) {
     for (const CLI::Option* option : command->get_options()) {
-      if (option->nonpositional() && option != command->get_help_ptr()) names.push_back(option->get_single_name());
+      if (option != command->get_help_ptr()) std::ranges::copy(option->get_lnames(), std::back_inserter(names));
     }
   }
   return suggest(names, "--", typed.substr(0, typed.find('=')).substr(typed.starts_with("--") ? 2 : 1));

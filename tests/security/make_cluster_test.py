@@ -62,14 +62,15 @@ class MakeClusterTest(NodeTest):
         self.make("site", "a", "b", "c", "d")
         config = self.directory / "site/d/dhtd.conf"
         text = config.read_text()
-        for old, new in (("name = d", ""), ("port = 9876", ""), ("/key.pem", "/my.pem"), ("= d:9876", "= c:9876")):
+        for old, new in (("name = d", ""), ("port = 9876", ""), ("/key.pem", "/x/key.pem"),
+                         ("= d:9876", "= c:9876")):
             config.write_text(text.replace(old, new))
             self.assertIn("d/dhtd.conf", self.make("site", command="renew-certificates", exit_code=1))
         config.unlink()
         self.assertIn("d/dhtd.conf", self.make("site", command="renew-certificates", exit_code=1))
         config.write_text(text)
         self.assertIn("already has the name", self.make("site", "d.", command="add-host", exit_code=1))
-        self.assertIn("root@a ", self.make("site", "a:7000", command="add-host"))
+        self.assertIn("root@a\n", self.make("site", "a:7000", command="add-host"))
 
     def test_a_renewal_keeps_further_names_and_a_check_changes_nothing(self):
         self.make("site", "a", "b", "c")

@@ -67,8 +67,8 @@ def tables_hashes(bench: Any) -> Iterator[Table]:
                               *costs(bench, (node, redis), keys, request, depth))
         members = [f"member:{number}" for number in range(10_000)]
         keys = max(bench.turn_keys // len(members), 1)
-        for read, write, items in (("SISMEMBER", "SADD", [(member,) for member in members]),
-                                   ("ZSCORE", "ZADD", list(enumerate(members)))):
+        for read, write in (("SISMEMBER", "SADD"), ("ZSCORE", "ZADD")):
+            items: list[tuple[object, ...]] = [pair if write == "ZADD" else pair[1:] for pair in enumerate(members)]
             refill((node, redis), keys, write, items)
             table.add(f"`{read}`, {len(members):,} members", bench.programs.redis_name,
                       *costs(bench, (node, redis), keys, command(read, KEY, members[len(members) // 2])))

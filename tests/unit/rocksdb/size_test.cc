@@ -154,7 +154,7 @@ TEST_CASE("the compaction that frees space gives up its rate before writes have 
     REQUIRE_FALSE(put(*partition, "more " + std::to_string(i), noise(i, kValueBytes)));
 }
 
-TEST_CASE("under a quota, compactions begin only when their sizes fit the room") {
+TEST_CASE("under a quota, the database opens with suspended compactions") {
   Trial trial;
   trial.options.max_disk_bytes = kLeastMaxDiskBytes;
   rocks::Database database(trial.options, rocks::Tuning{});

@@ -145,6 +145,8 @@ TEST_CASE("/dht/status has the fields that other programs rely on") {
       ], "list": [{"name": "localhost", "members": 1, "down": 0, "voters": 1, "several_copies": 0, "all_copies": 0,
                    "needed_for_majority": true}]},
     "has_statistics": true,
+    "fault_tolerance": {"members": 0, "zones": 0, "by_voters": 0, "by_copies": 0, "by_minimum": 0, "message":
+      "Some keys are not served already. The cluster survives no failure, because each entry has one copy."},
     "members": [{"name": "a", "id": "0000000000000001", "address": "localhost:9876", "state": "active", "lease": true,
                  "zone": "localhost", "primary": 342, "backup": 341, "only_copy": 5, "needed_for_minimum": 0,
                  "entries": 100012, "bytes": 11601392, "operations_per_s": 7, "memory_bytes": 8,

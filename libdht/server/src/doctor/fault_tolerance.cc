@@ -63,7 +63,7 @@ std::optional<FaultTolerance> fault_tolerance(const dht::NodeStatus& status) {
   };
   const std::size_t majority = map.voters.size() / 2 + 1;
   FaultTolerance left{.by_voters = spare_members(living(map.voters), majority),
-                      .by_copies = map.nodes.size(),
+                      .by_copies = status.members.size() - 1,
                       .zones = spare_zones(living(map.voters), majority)};
   for (const dht::PartitionRecord& partition : map.partitions) {
     LivingZones holders = living(partition.backups);

@@ -52,7 +52,7 @@ bool is_encoded(const http::Request& request) noexcept {
 
 bool is_json_array(std::string_view body) noexcept {
   const std::size_t first = body.find_first_not_of(" \t\r\n\xef\xbb\xbf");  // blanks, and a byte order mark
-  return first != std::string_view::npos && body[first] == '[';
+  return first != std::string_view::npos && body[first] == '[' && body[body.find_last_not_of(" \t\r\n")] == ']';
 }
 
 void run_atomic_batch(dht::Table& table, const ClusterAdmin& admin, const http::Limits& limits,

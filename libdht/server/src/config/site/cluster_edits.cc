@@ -1,9 +1,9 @@
 #include "config/site/cluster_edits.h"
 
 #include <algorithm>
-#include <filesystem>
 #include <functional>
 #include <stdexcept>
+#include <utility>
 #include <vector>
 
 #include <fmt/format.h>
@@ -83,9 +83,10 @@ Hosts hosts_in(const ClusterRecipe& recipe, const std::string& added = {}) {
   if (!added.empty()) addresses.push_back(added);
   Hosts hosts = parse_cluster_hosts(addresses);
   for (std::size_t i = 0; i < names.size(); ++i) {
+    // The first node of a machine stays installed when a second one is added. Only its name has no port.
+    const bool is_first = hosts[i].name == fmt::format("{}-{}", names[i], hosts[i].address.port);
+    if (is_first && hosts[i].listen_host != hosts[i].address.host) hosts[i].shares_machine = false;
     hosts[i].name = names[i];
-    // The first node of a machine stays installed when a second one is added.
-    if (names[i] == hosts[i].address.host && names[i] != hosts[i].listen_host) hosts[i].shares_machine = false;
   }
   return hosts;
 }
@@ -110,7 +111,8 @@ void certify(ClusterRecipe& recipe, const ClusterHost& host, std::set<std::strin
         "certificate, operator/authority.pem, to the authority.pem of each host, and install it");
   }
   for (const std::string file : {"certificate", "key"}) {
-    if (std::filesystem::path(option_in(folder, "tls-" + file)).filename() != file + ".pem")
+    const std::string path = option_in(folder, "tls-" + file);
+    if (path != file + ".pem" && path != "./" + file + ".pem" && path != "/etc/dhtd/" + file + ".pem")
       throw std::invalid_argument(fmt::format("{0}/{1} must have 'tls-{2} = ./{2}.pem'", host.name, kConfigName, file));
   }
   folder["certificate.pem"] = made.certificate;
@@ -207,14 +209,14 @@ void add_host(ClusterRecipe& recipe, const std::string& directory, const std::st
 
 void remove_host(ClusterRecipe& recipe, const std::string& directory, const std::string& host) {
   Hosts hosts = hosts_in(recipe);
-  const auto found = std::ranges::find_if(
-      hosts, [&](const ClusterHost& one) { return one.name == host || parse_host_word(host) == one.address; });
+  auto found = std::ranges::find(hosts, host, &ClusterHost::name);
+  if (found == hosts.end()) found = std::ranges::find(hosts, parse_host_word(host), &ClusterHost::address);
   if (found == hosts.end())
     throw std::invalid_argument(fmt::format("no host has the folder or address '{}'", dht::escape_controls(host)));
   if (hosts.size() <= kLeastClusterHosts)
     throw std::invalid_argument(
         "two hosts would not survive the loss of one. First add the successor with 'dhtd add-host'");
-  const ClusterHost removed = *found;
+  const ClusterHost removed = std::move(*found);
   hosts.erase(found);
   update_seeds(recipe, hosts, removed.address);
   Folder& folder = recipe.folders.at(removed.name);

@@ -88,7 +88,7 @@ if [ -e ../operator/tokens ] && ! cmp -s ../operator/tokens tokens; then
 fi
 
 if [ $# -eq 1 ]; then
-  tar -cf - install.sh dhtd.conf $credentials |
+  tar -chf - install.sh dhtd.conf $credentials |
     ssh "$1" 'd=$(mktemp -d) && trap "rm -r $d" EXIT && tar -xmof - -C "$d" && sh "$d/install.sh"' $force
   exit
 fi
