@@ -82,8 +82,7 @@ const CLI::Option* find_similar(const std::vector<CLI::Option*>& options, std::s
     const bool differs_by_word = (typed.size() >= 4 && letters.find(typed) != std::string::npos) ||
                                  (letters.size() >= 6 && typed.starts_with(letters));
     if (differs_by_word && similar == nullptr) similar = option;
-    std::size_t distance = dht::base::edit_distance(typed, letters);
-    if (distance == 2 && std::ranges::is_permutation(typed, letters)) distance = 1;  // two swapped letters
+    const std::size_t distance = dht::base::edit_distance(typed, letters);
     if (distance < std::exchange(least, std::min(least, distance))) similar = option;
   }
   return similar;
