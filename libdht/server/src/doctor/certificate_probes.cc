@@ -2,6 +2,7 @@
 
 #include <vector>
 
+#include "config/site/cluster_hosts.h"
 #include "doctor/member_facts.h"
 
 namespace dhtd::doctor {
@@ -9,10 +10,6 @@ namespace {
 
 constexpr std::chrono::seconds kProbeRoundInterval{10};
 constexpr int kMostProbesInTick = 16;
-
-bool is_ip_literal(std::string_view host) noexcept {
-  return host.find(':') != std::string_view::npos || host.find_first_not_of("0123456789.") == std::string_view::npos;
-}
 
 /// Gives `client` the reply. Returns why it refuses the certificate, or an empty text.
 std::string certificate_refusal(dht::TlsSession& client, std::string_view reply) {
@@ -27,7 +24,7 @@ std::unique_ptr<dht::TlsSession> PeerTls::connect(const std::string& host) const
   std::vector<std::string> hosts{host};
   // The transport also accepts the name of a seed that resolves to the member's address.
   for (const dht::NamedAddress& seed : dht::parse_peer_list(seeds).value_or(std::vector<dht::NamedAddress>())) {
-    if (is_ip_literal(host) && !is_ip_literal(seed.address.host)) hosts.push_back(seed.address.host);
+    if (site::is_numeric_host(host) && !site::is_numeric_host(seed.address.host)) hosts.push_back(seed.address.host);
   }
   return context->connect(std::move(hosts));
 }
@@ -47,7 +44,7 @@ std::string PeerTls::own_refusal(const std::string& host) const {
   };
   // A single seed name for several nodes leads to each of them.
   const auto seed = dht::parse_address(seeds);
-  const bool needs_seed_name = seed && expect > 1 && !is_ip_literal(seed->host) && !is_ip_literal(host);
+  const bool needs_seed_name = seed && expect > 1 && !site::is_numeric_host(seed->host) && !site::is_numeric_host(host);
   const std::string reason = refusal_at(host);
   return reason.empty() && needs_seed_name ? refusal_at(seed->host) : reason;
 }

@@ -81,14 +81,7 @@ Hosts hosts_in(const ClusterRecipe& recipe, const std::string& added = {}) {
   if (names.size() < kLeastClusterHosts)
     throw std::invalid_argument("the directory has fewer than three folders with a dhtd.conf");
   if (!added.empty()) addresses.push_back(added);
-  Hosts hosts = parse_cluster_hosts(addresses);
-  for (std::size_t i = 0; i < names.size(); ++i) {
-    // The first node of a machine stays installed when a second one is added. Only its name has no port.
-    const bool is_first = hosts[i].name == fmt::format("{}-{}", names[i], hosts[i].address.port);
-    if (is_first && hosts[i].listen_host != hosts[i].address.host) hosts[i].shares_machine = false;
-    hosts[i].name = names[i];
-  }
-  return hosts;
+  return parse_cluster_hosts(addresses, names);
 }
 
 void certify(ClusterRecipe& recipe, const ClusterHost& host, std::set<std::string> names) {
@@ -111,8 +104,7 @@ void certify(ClusterRecipe& recipe, const ClusterHost& host, std::set<std::strin
         "certificate, operator/authority.pem, to the authority.pem of each host, and install it");
   }
   for (const std::string file : {"certificate", "key"}) {
-    const std::string path = option_in(folder, "tls-" + file);
-    if (path != file + ".pem" && path != "./" + file + ".pem" && path != "/etc/dhtd/" + file + ".pem")
+    if (!names_file_of_folder(option_in(folder, "tls-" + file), file + ".pem"))
       throw std::invalid_argument(fmt::format("{0}/{1} must have 'tls-{2} = ./{2}.pem'", host.name, kConfigName, file));
   }
   folder["certificate.pem"] = made.certificate;
@@ -168,7 +160,6 @@ void add_host(ClusterRecipe& recipe, const std::string& directory, const std::st
   const ClusterHost& added = hosts.back();
   const ClusterHost& model = hosts.front();
   Folder& folder = recipe.folders[added.name];
-  if (folder.contains(kConfigName)) throw std::invalid_argument("another host has the folder " + added.name);
   for (const ClusterHost& other : std::span(hosts).first(hosts.size() - 1)) {
     const std::string name = option_in(recipe.folders.at(other.name), "name");
     if (name == added.name || name + '.' == added.name || name == added.name + '.')

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <array>
 #include <optional>
-#include <set>
 #include <stdexcept>
 
 #include <arpa/inet.h>
@@ -18,10 +17,6 @@ namespace dhtd::site {
 namespace {
 
 bool is_ipv6_host(std::string_view host) noexcept { return host.find(':') != std::string_view::npos; }
-
-bool is_numeric_host(std::string_view host) noexcept {
-  return is_ipv6_host(host) || host.find_first_not_of("0123456789.") == std::string_view::npos;
-}
 
 /// Returns one spelling for each host, so that a repeated host is noticed. Nullopt if the host is malformed.
 std::optional<std::string> canonical_host(const std::string& host) {
@@ -46,6 +41,10 @@ std::string node_name_for(const dht::Address& address, bool is_host_repeated) {
 
 }  // namespace
 
+bool is_numeric_host(std::string_view host) noexcept {
+  return is_ipv6_host(host) || host.find_first_not_of("0123456789.") == std::string_view::npos;
+}
+
 dht::Address parse_host_word(const std::string& word) {
   const std::uint16_t default_port = dht::ServerOptions().port;
   std::optional<dht::Address> address = dht::parse_address(word);
@@ -62,7 +61,8 @@ dht::Address parse_host_word(const std::string& word) {
   return {.host = *host, .port = address->port};
 }
 
-std::vector<ClusterHost> parse_cluster_hosts(std::span<const std::string> words) {
+std::vector<ClusterHost> parse_cluster_hosts(std::span<const std::string> words,
+                                             std::span<const std::string> existing_names) {
   std::vector<dht::Address> addresses(words.size());
   std::ranges::transform(words, addresses.begin(), parse_host_word);
   if (addresses.size() < kLeastClusterHosts) {
@@ -72,7 +72,6 @@ std::vector<ClusterHost> parse_cluster_hosts(std::span<const std::string> words)
                     kLeastClusterHosts, addresses.size()));
   }
   std::vector<ClusterHost> hosts;
-  std::set<std::string> names;
   for (const dht::Address& address : addresses) {
     const bool is_repeated = std::ranges::count(addresses, address.host, &dht::Address::host) > 1;
     const bool is_loopback = is_loopback_host(address.host);
@@ -83,17 +82,22 @@ std::vector<ClusterHost> parse_cluster_hosts(std::span<const std::string> words)
     }
     // A machine's own name may resolve to a loopback address there, or to the outer address of a NAT.
     const char* const wildcard = is_ipv6_host(address.host) ? "::" : "0.0.0.0";
-    hosts.push_back({.name = node_name_for(address, is_repeated),
+    const std::string name =
+        hosts.size() < existing_names.size() ? existing_names[hosts.size()] : node_name_for(address, is_repeated);
+    // The first node of a machine stays installed when a second one is added. Only its name has no port.
+    const bool is_first = fmt::format("{}-{}", name, address.port) == node_name_for(address, true);
+    hosts.push_back({.name = name,
                      .address = address,
                      .listen_host = is_loopback ? address.host : wildcard,
-                     .shares_machine = is_repeated || is_loopback});
+                     .shares_machine = is_loopback || (is_repeated && !is_first)});
     if (std::ranges::count(addresses, address) > 1)
       throw std::invalid_argument(to_string(address) +
                                   " is named twice, or is a host already. Give each node a host or a port of its own");
-    if (!names.insert(hosts.back().name).second) {
+    if (std::ranges::count(existing_names, name) != 0 && hosts.size() > existing_names.size())
+      throw std::invalid_argument("another host has the folder " + name);
+    if (std::ranges::count(hosts, name, &ClusterHost::name) > 1) {
       throw std::invalid_argument(
-          fmt::format("two nodes would be named {}, because a port becomes part of a name. Choose another port",
-                      hosts.back().name));
+          fmt::format("two nodes would be named {}, because a port becomes part of a name. Choose another port", name));
     }
   }
   return hosts;

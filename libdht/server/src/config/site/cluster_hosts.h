@@ -23,11 +23,16 @@ struct ClusterHost {
   bool shares_machine = false;  ///< with another node of the list
 };
 
+/// True if the host is meant as an IP address, and not as a name.
+bool is_numeric_host(std::string_view host) noexcept;
+
 /// Returns one spelling for each host. Throws std::invalid_argument if the word is malformed.
 dht::Address parse_host_word(const std::string& word);
 
 /// Each word is a host name or an IP address, with or without a port. Throws std::invalid_argument if a word is
-/// malformed, or if the hosts cannot form a cluster that survives the loss of a node.
-std::vector<ClusterHost> parse_cluster_hosts(std::span<const std::string> words);
+/// malformed, or if the hosts cannot form a cluster that survives the loss of a node. The first hosts keep their
+/// `existing_names`.
+std::vector<ClusterHost> parse_cluster_hosts(std::span<const std::string> words,
+                                             std::span<const std::string> existing_names = {});
 
 }  // namespace dhtd::site

@@ -195,6 +195,10 @@ bool update_install_script(std::string& script) {
   return script == kInstallScript;
 }
 
+bool names_file_of_folder(const std::string& path, const std::string& file) {
+  return path == file || path == "./" + file || path == "/etc/dhtd/" + file;
+}
+
 std::string shell_word(const std::string& text) {
   const auto is_plain = [](char c) {
     return dht::base::is_alphanumeric(c) || std::string_view("-_./:,@").find(c) != std::string_view::npos;

@@ -26,6 +26,9 @@ ClusterRecipe make_cluster_recipe(std::span<const ClusterHost> hosts, const std:
 /// Replaces the script of an earlier release, unless the operator has edited it. Returns false in that case.
 bool update_install_script(std::string& script);
 
+/// True if `path` in a dhtd.conf means the `file` beside it, or the copy that install.sh makes of it.
+bool names_file_of_folder(const std::string& path, const std::string& file);
+
 // Parts of `next_steps`.
 std::string shell_word(const std::string& text);
 std::string start_command(const ClusterHost& host, const std::filesystem::path& directory);
