@@ -117,37 +117,48 @@ void make_certificate(const std::filesystem::path& directory, std::span<const st
   }
 }
 
+/// Removes the files and empty folders that a failed command has created.
+class CreatedPaths {
+ public:
+  CreatedPaths() = default;
+  CreatedPaths(const CreatedPaths&) = delete;
+  CreatedPaths& operator=(const CreatedPaths&) = delete;
+  ~CreatedPaths() {
+    for (std::error_code ignored; !paths_.empty(); paths_.pop_back())
+      std::filesystem::remove(paths_.back(), ignored);
+  }
+
+  const std::filesystem::path& add(const std::filesystem::path& path) { return paths_.emplace_back(path); }
+  void keep() noexcept { paths_.clear(); }
+
+ private:
+  std::vector<std::filesystem::path> paths_;
+};
+
 void make_cluster(const std::filesystem::path& directory, std::span<const std::string> hosts) {
   namespace fs = std::filesystem;
   const site::ClusterRecipe recipe =
       site::make_cluster_recipe(site::parse_cluster_hosts(hosts), directory, fs::absolute(directory));
-  std::vector<fs::path> created;
+  CreatedPaths created;
   std::error_code error;
-  if (fs::create_directories(directory, error)) created.push_back(directory);
+  if (fs::create_directories(directory, error)) created.add(directory);
   if (error) throw std::system_error(error, directory.string() + " cannot be created");
-  try {
-    for (const auto& [name, files] : recipe.folders) {
-      const fs::path folder = directory / name;
-      if (::mkdir(folder.c_str(), S_IRWXU) != 0) {
-        error.assign(errno, std::generic_category());
-        if (error == std::errc::file_exists)
-          throw std::invalid_argument(
-              folder.string() +
-              " exists already. For a new cluster name another directory. To add a host, run 'dhtd add-host'");
-        throw std::system_error(error, folder.string() + " cannot be created");
-      }
-      created.push_back(folder);
-      for (const auto& [file, text] : files) {
-        created.push_back(folder / file);
-        append_to_file(created.back(), text, file == "authority.pem" ? kReadableForAll : kOnlyForOwner);
-      }
+  for (const auto& [name, files] : recipe.folders) {
+    const fs::path folder = directory / name;
+    if (::mkdir(folder.c_str(), S_IRWXU) != 0) {
+      error.assign(errno, std::generic_category());
+      if (error == std::errc::file_exists)
+        throw std::invalid_argument(
+            folder.string() +
+            " exists already. For a new cluster name another directory. To add a host, run 'dhtd add-host'");
+      throw std::system_error(error, folder.string() + " cannot be created");
     }
-    fmt::print("{}", recipe.next_steps);
-  } catch (const std::exception&) {
-    for (; !created.empty(); created.pop_back())
-      fs::remove(created.back(), error);
-    throw;
+    created.add(folder);
+    for (const auto& [file, text] : files)
+      append_to_file(created.add(folder / file), text, file == "authority.pem" ? kReadableForAll : kOnlyForOwner);
   }
+  fmt::print("{}", recipe.next_steps);
+  created.keep();
 }
 
 /// Leaves out what a node that runs in its folder has written, and the operator's further files.
@@ -176,16 +187,18 @@ void edit_cluster(const std::filesystem::path& directory, const auto& edit, cons
   site::ClusterRecipe after = before;
   edit(after, directory, host...);
   std::vector<std::string> changed;
+  CreatedPaths created;
   for (const auto& [folder, files] : after.folders) {
-    ::mkdir((directory / folder).c_str(), S_IRWXU);
+    if (::mkdir((directory / folder).c_str(), S_IRWXU) == 0) created.add(directory / folder);
     for (const auto& [name, text] : files) {
       if (const auto old = before.folders[folder].extract(name); old && old.mapped() == text) continue;
       std::string& path = changed.emplace_back(directory / folder / name);
       if (name == "dhtd.conf") path = std::filesystem::weakly_canonical(path);  // keeps a link
       ::unlink((path + ".new").c_str());
-      append_to_file(path + ".new", text, name == "authority.pem" ? kReadableForAll : kOnlyForOwner);
+      append_to_file(created.add(path + ".new"), text, name == "authority.pem" ? kReadableForAll : kOnlyForOwner);
     }
   }
+  created.keep();
   for (const std::string& path : changed)
     std::filesystem::rename(path + ".new", path);
   for (const auto& [folder, gone] : before.folders) {
