@@ -214,7 +214,7 @@ ClusterStatus wait_for_status(HttpClient& client, const Invocation& call,
     if (call.server.timeout_s && waited.seconds() >= *call.server.timeout_s)
       throw CommandError(ExitCode::unavailable, fmt::format("Gave up after {} s. {}", *call.server.timeout_s, reason));
     if (call.quiet || reason == last_notice || since_notice.seconds() < 1) continue;
-    print_notice("Waiting: " + reason);
+    print_notice(reason.starts_with("Waiting ") ? reason : "Waiting: " + reason);
     last_notice = reason;
     since_notice = {};
   }

@@ -22,21 +22,28 @@ enum class ExitCode {
   backup_degraded = 8,  ///< the backup is made, but members are missing, so no old one was deleted
 };
 
+/// What an HTTP answer says beyond its status.
+enum class AnswerKind {
+  usual,
+  no_such_route,  ///< the node does not know the path of the request
+  of_proxy,       ///< or of any other server that is no dhtd
+};
+
 class CommandError : public std::runtime_error {
  public:
-  CommandError(ExitCode code, const std::string& sentence, long http_status = 0, bool lacks_route = false)
-      : std::runtime_error(sentence), code_(code), http_status_(http_status), lacks_route_(lacks_route) {}
+  CommandError(ExitCode code, const std::string& sentence, long http_status = 0, AnswerKind kind = AnswerKind::usual)
+      : std::runtime_error(sentence), code_(code), http_status_(http_status), kind_(kind) {}
   ExitCode code() const noexcept { return code_; }
   /// Zero if the error is not a node's answer.
   long http_status() const noexcept { return http_status_; }
-  /// True if the node does not know the path of the request.
-  bool lacks_route() const noexcept { return lacks_route_; }
+  bool lacks_route() const noexcept { return kind_ == AnswerKind::no_such_route; }
+  bool is_of_proxy() const noexcept { return kind_ == AnswerKind::of_proxy; }
   bool is_temporary() const noexcept { return code_ == ExitCode::unavailable || code_ == ExitCode::outcome_unknown; }
 
  private:
   ExitCode code_;
   long http_status_;
-  bool lacks_route_;
+  AnswerKind kind_;
 };
 
 }  // namespace dht_tool

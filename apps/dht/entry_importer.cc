@@ -94,9 +94,8 @@ void EntryImporter::send_batch(std::span<PendingEntry> pending, std::int64_t now
   } catch (const CommandError& error) {
     if (error.http_status() != 413 || answers > 0) throw;
     if (pending.size() == 1) {
-      const bool is_of_proxy = std::string_view(error.what()) == to_command_error(413, "").what();
-      pending.front().next =
-          refuse(pending.front(), is_of_proxy ? error.what() : "It is too large for the node's --max-batch-bytes.");
+      pending.front().next = refuse(
+          pending.front(), error.is_of_proxy() ? error.what() : "It is too large for the node's --max-batch-bytes.");
       return;
     }
     send_batch(pending.first(pending.size() / 2), now_ms);

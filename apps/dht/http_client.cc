@@ -358,11 +358,13 @@ CommandError to_command_error(long status, std::string_view json) {
                                   ? "A proxy may ask for a login, which dht cannot pass. Check --server."
                                   : "Check --server, and any proxy in front of the node.";
     return {exit_code_of(status, ""),
-            fmt::format("The answer has the status {}, and does not come from a dhtd. {}", status, cause), status};
+            fmt::format("The answer has the status {}, and does not come from a dhtd. {}", status, cause), status,
+            AnswerKind::of_proxy};
   }
   if (status == 401) message += " dht takes the token from DHT_TOKEN or --token-file.";
   if (error == "tls_required") message += " dht also uses TLS with --tls-authority.";
-  return {exit_code_of(status, error), message, status, error == "no_such_route"};
+  return {exit_code_of(status, error), message, status,
+          error == "no_such_route" ? AnswerKind::no_such_route : AnswerKind::usual};
 }
 
 std::string percent_encode(std::string_view bytes) {
