@@ -2,7 +2,8 @@
 unit_base = executable('unit_base',
   files(
     'crc32c_test.cc',
-    'edit_distance_test.cc', 'error_test.cc',
+    'edit_distance_test.cc',
+    'error_test.cc',
     'fair_queue_test.cc',
     'float_text_test.cc',
     'function_test.cc',

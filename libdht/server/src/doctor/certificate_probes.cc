@@ -2,11 +2,13 @@
 
 #include <vector>
 
-#include "config/site/cluster_hosts.h"
+#include "base/numeric_host.h"
 #include "doctor/member_facts.h"
 
 namespace dhtd::doctor {
 namespace {
+
+using dht::base::is_numeric_host;
 
 constexpr std::chrono::seconds kProbeRoundInterval{10};
 constexpr int kMostProbesInTick = 16;
@@ -24,7 +26,7 @@ std::unique_ptr<dht::TlsSession> PeerTls::connect(const std::string& host) const
   std::vector<std::string> hosts{host};
   // The transport also accepts the name of a seed that resolves to the member's address.
   for (const dht::NamedAddress& seed : dht::parse_peer_list(seeds).value_or(std::vector<dht::NamedAddress>())) {
-    if (site::is_numeric_host(host) && !site::is_numeric_host(seed.address.host)) hosts.push_back(seed.address.host);
+    if (is_numeric_host(host) && !is_numeric_host(seed.address.host)) hosts.push_back(seed.address.host);
   }
   return context->connect(std::move(hosts));
 }
@@ -44,7 +46,7 @@ std::string PeerTls::own_refusal(const std::string& host) const {
   };
   // A single seed name for several nodes leads to each of them.
   const auto seed = dht::parse_address(seeds);
-  const bool needs_seed_name = seed && expect > 1 && !site::is_numeric_host(seed->host) && !site::is_numeric_host(host);
+  const bool needs_seed_name = seed && expect > 1 && !is_numeric_host(seed->host) && !is_numeric_host(host);
   const std::string reason = refusal_at(host);
   return reason.empty() && needs_seed_name ? refusal_at(seed->host) : reason;
 }

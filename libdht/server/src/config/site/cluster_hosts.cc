@@ -12,6 +12,7 @@
 #include <dht/text.h>
 
 #include "base/letter_case.h"
+#include "base/numeric_host.h"
 
 namespace dhtd::site {
 namespace {
@@ -20,7 +21,7 @@ bool is_ipv6_host(std::string_view host) noexcept { return host.find(':') != std
 
 /// Returns one spelling for each host, so that a repeated host is noticed. Nullopt if the host is malformed.
 std::optional<std::string> canonical_host(const std::string& host) {
-  if (!is_numeric_host(host))
+  if (!dht::base::is_numeric_host(host))
     return dht::base::is_alphanumeric(host.front()) ? std::optional(dht::base::to_lower(host)) : std::nullopt;
   const int family = is_ipv6_host(host) ? AF_INET6 : AF_INET;
   in6_addr bytes{};
@@ -30,7 +31,7 @@ std::optional<std::string> canonical_host(const std::string& host) {
 }
 
 bool is_loopback_host(std::string_view host) noexcept {
-  return host == "localhost" || host == "::1" || (is_numeric_host(host) && host.starts_with("127."));
+  return host == "localhost" || host == "::1" || (dht::base::is_numeric_host(host) && host.starts_with("127."));
 }
 
 std::string node_name_for(const dht::Address& address, bool is_host_repeated) {
@@ -40,10 +41,6 @@ std::string node_name_for(const dht::Address& address, bool is_host_repeated) {
 }
 
 }  // namespace
-
-bool is_numeric_host(std::string_view host) noexcept {
-  return is_ipv6_host(host) || host.find_first_not_of("0123456789.") == std::string_view::npos;
-}
 
 dht::Address parse_host_word(const std::string& word) {
   const std::uint16_t default_port = dht::ServerOptions().port;

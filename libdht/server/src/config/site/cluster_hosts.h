@@ -23,9 +23,6 @@ struct ClusterHost {
   bool shares_machine = false;  ///< with another node of the list
 };
 
-/// True if the host is meant as an IP address, and not as a name.
-bool is_numeric_host(std::string_view host) noexcept;
-
 /// Returns one spelling for each host. Throws std::invalid_argument if the word is malformed.
 dht::Address parse_host_word(const std::string& word);
 
