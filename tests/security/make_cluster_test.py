@@ -72,6 +72,13 @@ class MakeClusterTest(NodeTest):
         self.assertIn("already has the name", self.make("site", "d.", command="add-host", exit_code=1))
         self.assertIn("root@a\n", self.make("site", "a:7000", command="add-host"))
 
+    def test_an_edit_that_cannot_write_leaves_nothing_behind(self):
+        self.make("site", "b", "c", "d")
+        (self.directory / "site/d/dhtd.conf.new/obstacle").mkdir(parents=True)
+        before = self.files()
+        self.assertIn("d/dhtd.conf.new", self.make("site", "a", command="add-host", exit_code=1))
+        self.assertEqual(self.files(), before)
+
     def test_a_renewal_keeps_further_names_and_a_check_changes_nothing(self):
         self.make("site", "a", "b", "c")
         for path in self.directory.glob("site/a/*.pem"):

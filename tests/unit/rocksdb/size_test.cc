@@ -6,9 +6,9 @@
 #include <thread>
 #include <vector>
 
+#include "damaged_files.h"
 #include "database.h"
 #include "many_files.h"
-#include "mutable_options.h"
 
 namespace dht::testing {
 namespace {
@@ -154,13 +154,13 @@ TEST_CASE("the compaction that frees space gives up its rate before writes have 
     REQUIRE_FALSE(put(*partition, "more " + std::to_string(i), noise(i, kValueBytes)));
 }
 
-TEST_CASE("under a quota, the database opens with suspended compactions") {
+TEST_CASE("under a quota, compactions are suspended until the storage has checked that they fit") {
   Trial trial;
   trial.options.max_disk_bytes = kLeastMaxDiskBytes;
-  rocks::Database database(trial.options, rocks::Tuning{});
-  CHECK(database.rocks().GetOptions().disable_auto_compactions);
-  rocks::MutableOptions(database.rocks()).suspend_compactions(false);
-  CHECK_FALSE(database.rocks().GetOptions().disable_auto_compactions);
+  CHECK(rocks::Database(trial.options, rocks::Tuning{}).rocks().GetOptions().disable_auto_compactions);
+  reclaim_quickly(trial);
+  trial.open();
+  require_eventually([&] { return !trial.rocks().GetOptions().disable_auto_compactions; });
 }
 
 TEST_CASE("a search for expired entries does not read the markers that a hot lock has left") {
