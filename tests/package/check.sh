@@ -30,9 +30,18 @@ make_bare_system() {
     "$(sed -n 's/^VERSION_CODENAME=//p' /etc/os-release)" "$work/system"
 }
 
+check_manual_links() {
+  dpkg-deb --extract "$1" "$work/files"
+  grep -roE --include='*.md' '\]\(\.\./[^)#]*' "$work/files" >"$work/links"
+  while IFS=: read -r page link; do
+    [ -e "${page%/*}/${link#??}" ] || { echo "$page links to ${link#??}, which the package lacks" >&2 && exit 1; }
+  done <"$work/links"
+}
+
 # try_package SCRIPT SERVICES
 try_package() {
   DHTD_BUILD=$build sh apps/dhtd/debian/build.sh "$work"
+  check_manual_links "$work"/dhtd_*.deb
   if ! unshare --mount --net true 2>/dev/null; then
     echo 'SKIPPED: the package was built, but not installed: containers need root, with the right to make namespaces.'
     exit 77

@@ -1,0 +1,10 @@
+# Adapts the links of the manual to the package. Run it with sed -E -z, because a link may span lines.
+
+# The folder with the files of dhtd.examples stands beside the manual's index, and so does the changelog.
+s,\]\(\.\./\.\./\.\./examples/(deploy|migration)([^)]*)\),](../examples\2),g
+s,\]\(\.\./\.\./\.\./CHANGELOG,](../CHANGELOG,g
+s,\]\(libdht/doc/,](,g
+
+# Any other file outside the manual is only in the sources.
+s,\]\(\.\./\.\./(include|gnutls|rocksdb|server|testing)/,](../../../libdht/\1/,g
+s,!?\[([^][]*)\]\((\.\./)(\.\./)+([^)#]*)[^)]*\),\1 (`\4` in the sources),g
