@@ -66,6 +66,32 @@ TEST_CASE("CopySender: a learner gets the entries only with the chunks, and is t
   CHECK(report.partitions.front().level.size() == 1);
 }
 
+TEST_CASE("CopySender: under load, less of an urgent copy is in flight to a disk than to memory") {
+  const auto mebibytes_in_flight = [](bool is_durable) {
+    const SessionBench::Options options{.is_durable = is_durable, .request_memory_bytes = std::size_t{64} << 20U};
+    SessionBench one(1, even_map(2, 2), options);
+    SessionBench two(2, even_map(2, 2), options);
+    for (int i = 0; i < 800; ++i) {
+      one.put('{' + one.key_in(0) + '}' + std::to_string(i), std::string(10'000, 'v'));
+      one.scheduler.run_for(2ms);
+    }
+    for (SessionBench* bench : {&one, &two})
+      bench->adopt([](MapChange& change) { change.add_learner(0, NodeId{2}); });
+    for (int round = 0; round < 5; ++round) {
+      one.deliver_to(two);
+      for (SessionBench* bench : {&one, &two})
+        bench->scheduler.run_for(20ms);
+    }
+    for (int turn = 0; turn < 200; ++turn) {
+      one.session.copies().give_chunk(0);
+      one.scheduler.run_for(1ms);
+    }
+    return one.metrics.copied_bytes >> 20U;
+  };
+  CHECK(mebibytes_in_flight(true) == 1);
+  CHECK(mebibytes_in_flight(false) == 4);
+}
+
 TEST_CASE("MapFollower: a backup takes over with its entries, and runs the operations that have waited") {
   SessionBench one(1, copied_map(2));
   SessionBench two(2, copied_map(2));
