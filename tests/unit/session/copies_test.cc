@@ -69,14 +69,19 @@ TEST_CASE("CopySender: a learner gets the entries only with the chunks, and is t
 TEST_CASE("CopySender: under load, less of an urgent copy is in flight to a disk than to memory") {
   const auto mebibytes_in_flight = [](bool is_durable) {
     const SessionBench::Options options{.is_durable = is_durable, .request_memory_bytes = std::size_t{64} << 20U};
-    SessionBench one(1, even_map(2, 2), options);
-    SessionBench two(2, even_map(2, 2), options);
-    for (int i = 0; i < 800; ++i) {
-      one.put('{' + one.key_in(0) + '}' + std::to_string(i), std::string(10'000, 'v'));
+    ClusterMap map = even_map(2, 32);
+    map.settings.replicas = 2;  // so each partition lacks a copy
+    SessionBench one(1, map, options);
+    SessionBench two(2, map, options);
+    for (PartitionId i = 0; i < 800; ++i) {
+      one.put('{' + one.key_in(2 * i % 32) + '}' + std::to_string(i), std::string(10'000, 'v'));
       one.scheduler.run_for(2ms);
     }
-    for (SessionBench* bench : {&one, &two})
-      bench->adopt([](MapChange& change) { change.add_learner(0, NodeId{2}); });
+    // Each copy has a window of its own, so it takes many to reach the limit.
+    for (PartitionId partition = 0; partition < 32; partition += 2) {
+      for (SessionBench* bench : {&one, &two})
+        bench->adopt([partition](MapChange& change) { change.add_learner(partition, NodeId{2}); });
+    }
     for (int round = 0; round < 5; ++round) {
       one.deliver_to(two);
       for (SessionBench* bench : {&one, &two})
