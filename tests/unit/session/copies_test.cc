@@ -87,7 +87,7 @@ TEST_CASE("CopySender: under load, less of an urgent copy is in flight to a disk
       for (SessionBench* bench : {&one, &two})
         bench->scheduler.run_for(20ms);
     }
-    for (int turn = 0; turn < 200; ++turn) {
+    for (int turn = 0; turn < 400; ++turn) {
       one.session.copies().give_chunk(0);
       one.scheduler.run_for(1ms);
     }
