@@ -50,7 +50,11 @@ set_up() {
   add_package asio 1 '' "$tools/include/asio" "$tools/include/asio.hpp"
   add_package doctest 2 '' "$tools/include/doctest"
   add_package fmt "$(wrap_version fmt)" -DFMT_HEADER_ONLY "$tools/include/fmt"
-  [ ! -f "$build/build.ninja" ] || return 0
+  if [ -f "$build/build.ninja" ]; then
+    # `meson compile` looks up its targets before it regenerates the build, so it would miss a renamed library.
+    ninja -C "$build" build.ninja
+    return
+  fi
   # Meson asks for thin archives (T), which zig cannot link.
   cat >"$sysroot/ar.sh" <<END
 mode=\${1%T} && shift
