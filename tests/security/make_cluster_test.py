@@ -72,6 +72,10 @@ class MakeClusterTest(NodeTest):
         self.assertIn("already has the name", self.make("site", "d.", command="add-host", exit_code=1))
         self.assertIn("root@a\n", self.make("site", "a:7000", command="add-host"))
 
+    def test_a_new_certificate_does_not_name_a_machine_with_two_nodes(self):
+        self.make("site", "a:7000", "a:7001", "b")
+        self.assertNotIn("also has the name", self.make("site", "c", command="add-host"))
+
     def test_an_edit_that_cannot_write_leaves_nothing_behind(self):
         self.make("site", "b", "c", "d")
         (self.directory / "site/d/dhtd.conf.new/obstacle").mkdir(parents=True)

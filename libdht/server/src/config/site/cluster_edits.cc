@@ -146,7 +146,7 @@ void finish_edit(ClusterRecipe& recipe, const Hosts& hosts, const std::string& d
     if (!host.shares_machine) recipe.next_steps += install_command(host, directory);
   }
   if (std::ranges::any_of(hosts, &ClusterHost::shares_machine))
-    recipe.next_steps += "Nodes that run in their folders need no install.sh.\n";
+    recipe.next_steps += "Nodes that run in their folders need no install.sh. Run it for each of the others.\n";
   recipe.next_steps += check_commands(hosts.size(), directory);
 }
 
@@ -186,14 +186,17 @@ void add_host(ClusterRecipe& recipe, const std::string& directory, const std::st
   if (listen_host != "::") set_option(folder, "host", added.listen_host);
   if (listen_host != "::" && listen_host != model.listen_host)
     recipe.next_steps += fmt::format("First check 'host' in its dhtd.conf, which is {}.\n", added.listen_host);
-  // A name in the certificates of two hosts is that of a load balancer.
+  // A name in the certificates of two nodes is that of a load balancer, unless it is that of their machine.
   std::set<std::string> names = access::certified_hosts(folder["certificate.pem"]);
   const std::set<std::string> of_other = access::certified_hosts(recipe.folders.at(hosts[1].name)["certificate.pem"]);
   std::erase_if(names, [&](const std::string& name) { return !of_other.contains(name); });
+  names.erase(model.address.host);
   certify(recipe, added, names);
   update_seeds(recipe, hosts, added.address);
   recipe.next_steps += added.shares_machine ? "\nStart the node:\n" + start_command(added, directory)
                                             : "\nInstall the package dhtd on the new host. Then copy the files:\n";
+  if (added.shares_machine && !std::ranges::all_of(hosts, &ClusterHost::shares_machine))
+    recipe.next_steps += "\nThen copy the files:\n";
   finish_edit(recipe, hosts, directory);
   recipe.next_steps += kUpdateOthers;
 }
