@@ -32,7 +32,7 @@ make_bare_system() {
 
 check_manual_links() {
   dpkg-deb --extract "$1" "$work/files"
-  grep -roE --include='*.md' '\]\(\.\./[^)#]*' "$work/files" >"$work/links"
+  grep -roE --include='*.md' '\]\([-.[:alnum:]_]+/[^)#]*' "$work/files" >"$work/links"
   while IFS=: read -r page link; do
     [ -e "${page%/*}/${link#??}" ] || { echo "$page links to ${link#??}, which the package lacks" >&2 && exit 1; }
   done <"$work/links"

@@ -7,4 +7,7 @@ s,\]\(libdht/doc/,](,g
 
 # Any other file outside the manual is only in the sources.
 s,\]\(\.\./\.\./(include|gnutls|rocksdb|server|testing)/,](../../../libdht/\1/,g
-s,!?\[([^][]*)\]\((\.\./)(\.\./)+([^)#]*)[^)]*\),\1 (`\4` in the sources),g
+s,\]\((tests|examples)/,](../../../\1/,g
+s,!(\[[^][]*\]\(\.\./\.\./),Picture: \1,g
+s,\[[^][ ]*[./][^][ ]*\]\(\.\./(\.\./)+([^)]*)\),`\2` in the sources,g
+s,\[([^][]*)\]\(\.\./(\.\./)+([^)]*)\),\1 (`\3` in the sources),g
