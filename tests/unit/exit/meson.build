@@ -1,5 +1,5 @@
 # tables in the destructors of global and thread-local objects
-if dht_server_dep.found()
+if builds_apps
   unit_exit = executable('unit_exit', 'exit_test.cc',
     cpp_args: [light_test_args, dht_rocksdb_dep.found() ? ['-DDHT_HAS_ROCKSDB'] : []],
     dependencies: [dht_server_dep, dht_rocksdb_dep])
