@@ -126,7 +126,8 @@ class Export(ToolTest):
         self.fill(self.a, 6000, value_bytes=1000)
         self.dht(self.a, "export", self.file)
         small = self.node("--max-memory=4M", "--max-value-bytes=1000")
-        self.dht(small, "import", self.file, "--timeout", "2", code=REFUSED, says="can be repeated")
+        # The timeout ends the retries at the full node. It also limits each request, which sanitizers make slow.
+        self.dht(small, "import", self.file, "--timeout", "10", code=REFUSED, says="can be repeated")
         self.dht(self.b, "join", address(small))
         self.dht(small, "leave")
         written = len(self.entries(self.b))
