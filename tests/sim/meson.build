@@ -16,6 +16,8 @@ foreach seed : is_sanitized ? [] : ['665171713528', '665171704366', '75066210659
 endforeach
 if not is_sanitized
   test('sim_failovers', sim, args: ['--kind', 'failovers', '--runs', '200'], suite: 'sim', timeout: 300)
+  # This found a copy to a full disk that was repeated for ever.
+  test('sim_seed_room', sim, args: ['--kind', 'room', '--first', '1363178113640', '--runs', '1'], suite: 'sim')
 endif
 # Above 16 members, nodes ask only samples, and only the voters store claims.
 test('sim_large', sim, args: ['--nodes', '24', '--runs', is_sanitized ? '1' : '10'], suite: 'sim', timeout: 300)

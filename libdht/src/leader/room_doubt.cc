@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/saturating.h"
+
 namespace dht::cluster {
 
 bool RoomDoubt::update(const NodeReport& before, const NodeReport& report, Instant now, Duration lease) {
@@ -24,7 +26,9 @@ bool RoomDoubt::update(const NodeReport& before, const NodeReport& report, Insta
   }
   if (!exists()) return false;
   held_bytes_ = std::max(held_bytes_, report.copies.held_bytes);
-  const bool has_more_room = (level_bytes_ != 0 && level > level_bytes_ + level_bytes_ / kClearPart) ||
+  // A full storage that tells no size has its used bytes as its level, so a higher level alone is not more room.
+  const std::uint64_t gained_bytes = saturating_sub(level, std::max(level_bytes_, space.used_bytes));
+  const bool has_more_room = (level_bytes_ != 0 && gained_bytes > level_bytes_ / kClearPart) ||
                              report.copies.held_bytes < held_bytes_ - held_bytes_ / kClearPart ||
                              report.usage.uptime_ms < before.usage.uptime_ms;
   if (!has_more_room && now < until_) return false;

@@ -73,6 +73,18 @@ TEST_CASE("after a member has ended a copy, the leader waits for clearly more ro
   CHECK(learners_of(bench.map(), NodeId{3}) == 1);
 }
 
+TEST_CASE("a full storage that tells no size has no more room because further copies have filled it") {
+  const auto full_at = [](std::uint64_t used_bytes) {
+    NodeReport report{.usage = {.space = cluster::space_on_disk({used_bytes, used_bytes + 1})}};
+    report.copies.given_up = 1;
+    return report;
+  };
+  cluster::RoomDoubt doubt;
+  CHECK(doubt.update({}, full_at(100'000), {}, LeaderBench::kLease));
+  CHECK_FALSE(doubt.update(full_at(100'000), full_at(120'000), {}, LeaderBench::kLease));
+  CHECK(doubt.exists());
+}
+
 /// The only partition has three copies, and a minimum of two. Node 2 is the member without a copy.
 LeaderBench bench_with_minimum(std::uint64_t primary, std::vector<NodeId> backups) {
   ClusterMap map = durable(copied_map(4, 3, 1));
