@@ -147,7 +147,10 @@ class Trial:
                     lambda: any(map(matches, self.monitor.symptoms_since(self._fault_begin_s))))
 
     def expect_health(self):
-        return self.expect("all members are ready, and have all copies", lambda: processes.is_healthy(self.nodes),
+        """In a mix the health must last, because a new leader lists no symptom until the members have reported."""
+        hold_s = self.lease_s if self.options.minutes else 0
+        return self.expect("all members are ready, and have all copies",
+                           lambda: not self.wait(lambda: not processes.is_healthy(self.nodes), hold_s),
                            LONGEST_EXCLUSION_LEASES * self.lease_s if self.options.minutes else 0)
 
 
