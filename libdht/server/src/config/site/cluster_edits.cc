@@ -150,6 +150,19 @@ void finish_edit(ClusterRecipe& recipe, const Hosts& hosts, const std::string& d
   recipe.next_steps += check_commands(hosts.size(), directory);
 }
 
+/// A name in the certificates of two machines is that of a load balancer.
+std::set<std::string> common_names(ClusterRecipe& recipe, std::span<const ClusterHost> hosts) {
+  const auto names_of = [&](const ClusterHost& host) {
+    return access::certified_hosts(recipe.folders.at(host.name)["certificate.pem"]);
+  };
+  const std::string& machine = hosts.front().address.host;
+  const auto other = std::ranges::find_if(hosts, [&](const ClusterHost& host) { return host.address.host != machine; });
+  const std::set<std::string> of_other = names_of(other != hosts.end() ? *other : hosts.back());
+  std::set<std::string> names = names_of(hosts.front());
+  std::erase_if(names, [&](const std::string& name) { return name == machine || !of_other.contains(name); });
+  return names;
+}
+
 constexpr const char* kUpdateOthers =
     "\nAlso update Prometheus, the clients, and DHT_SERVER and --members of the backup job.\n";
 
@@ -186,12 +199,7 @@ void add_host(ClusterRecipe& recipe, const std::string& directory, const std::st
   if (listen_host != "::") set_option(folder, "host", added.listen_host);
   if (listen_host != "::" && listen_host != model.listen_host)
     recipe.next_steps += fmt::format("First check 'host' in its dhtd.conf, which is {}.\n", added.listen_host);
-  // A name in the certificates of two nodes is that of a load balancer, unless it is that of their machine.
-  std::set<std::string> names = access::certified_hosts(folder["certificate.pem"]);
-  const std::set<std::string> of_other = access::certified_hosts(recipe.folders.at(hosts[1].name)["certificate.pem"]);
-  std::erase_if(names, [&](const std::string& name) { return !of_other.contains(name); });
-  names.erase(model.address.host);
-  certify(recipe, added, names);
+  certify(recipe, added, common_names(recipe, std::span(hosts).first(hosts.size() - 1)));
   update_seeds(recipe, hosts, added.address);
   recipe.next_steps += added.shares_machine ? "\nStart the node:\n" + start_command(added, directory)
                                             : "\nInstall the package dhtd on the new host. Then copy the files:\n";
