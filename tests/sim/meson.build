@@ -18,6 +18,10 @@ if not is_sanitized
   test('sim_failovers', sim, args: ['--kind', 'failovers', '--runs', '200'], suite: 'sim', timeout: 300)
   # This found a copy to a full disk that was repeated for ever.
   test('sim_seed_room', sim, args: ['--kind', 'room', '--first', '1363178113640', '--runs', '1'], suite: 'sim')
+  # These found an election that passed over the only voter with the chosen map.
+  foreach seed : ['1363178101353', '1363178103899']
+    test('sim_seed_disks_' + seed, sim, args: ['--kind', 'disks', '--first', seed, '--runs', '1'], suite: 'sim')
+  endforeach
 endif
 # Above 16 members, nodes ask only samples, and only the voters store claims.
 test('sim_large', sim, args: ['--nodes', '24', '--runs', is_sanitized ? '1' : '10'], suite: 'sim', timeout: 300)

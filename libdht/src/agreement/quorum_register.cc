@@ -118,6 +118,8 @@ void QuorumRegister::begin_round() {
   round_known_ = known_->revision;
   round_.emplace(wire::Ballot{.counter = ++counter_, .node = self_, .boot = boot_}, known_, operation.is_election(),
                  std::move(change));
+  round_->set_awaits_all(operation.is_election() && wait_for_minority_ > Duration{0});
+  minority_deadline_.reset();
   send_asks();
 }
 
@@ -135,7 +137,18 @@ void QuorumRegister::send_asks() {
       send(round, std::move(ask));
   }
   sending_ = false;
-  if (round_ && round_->state() != PaxosRound::State::running) end_round();
+  if (!round_) return;
+  if (round_->state() != PaxosRound::State::running) return end_round();
+  if (round_->awaits_minority() && !minority_deadline_)
+    minority_deadline_ = scheduler_.call_later(wait_for_minority_, [this] { give_up_minority(); });
+}
+
+void QuorumRegister::give_up_minority() {
+  if (!round_) return;
+  // Later rounds do not wait, or two candidates could outbid each other for ever.
+  if (round_->awaits_minority()) wait_for_minority_ = Duration{0};
+  round_->set_awaits_all(false);
+  send_asks();
 }
 
 void QuorumRegister::send(std::uint64_t round, OutgoingVoterRequest ask) {

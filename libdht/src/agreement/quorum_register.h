@@ -49,6 +49,8 @@ class QuorumRegister final {
 
   /// Operations that begin from now on may take this much longer than `kPatience`, for voters with slow disks.
   void set_extra_patience(Duration extra) noexcept { extra_patience_ = extra; }
+  /// After a majority has promised, elections wait this long for the other voters, until one such wait has expired.
+  void set_wait_for_minority(Duration wait) noexcept { wait_for_minority_ = wait; }
 
   /// `boot` must not be zero, and must be different after each restart of the node. Until `become`, `on_call` refuses
   /// all calls.
@@ -83,6 +85,7 @@ class QuorumRegister final {
   void begin_operation();
   void begin_round();
   void send_asks();
+  void give_up_minority();
   void send(std::uint64_t round, OutgoingVoterRequest ask);
   void on_answer(std::uint64_t round, NodeId voter, wire::CallKind kind, std::error_code error,
                  const wire::Answer& answer);
@@ -112,6 +115,8 @@ class QuorumRegister final {
   std::optional<wire::Ballot> yields_above_;
   std::unique_ptr<Scheduler::Timer> pause_;
   std::unique_ptr<Scheduler::Timer> deadline_;
+  Duration wait_for_minority_{0};
+  std::unique_ptr<Scheduler::Timer> minority_deadline_;  ///< of the last round
 
   /// Ended operations whose handlers are not called yet.
   std::deque<std::pair<std::unique_ptr<RegisterOperation>, RegisterOutcome>> ended_;

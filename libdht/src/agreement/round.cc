@@ -26,6 +26,11 @@ PaxosRound::PaxosRound(wire::Ballot ballot, ClusterMapPtr known, bool election, 
 
 std::vector<OutgoingVoterRequest> PaxosRound::take_asks() { return std::exchange(asks_, {}); }
 
+void PaxosRound::set_awaits_all(bool awaits_all) {
+  awaits_all_ = awaits_all;
+  if (state_ == State::running && awaits_minority_) look_for_newest();
+}
+
 void PaxosRound::on_reply(NodeId voter, wire::CallKind kind, const wire::VoterReply& reply) {
   if (state_ != State::running || kind != phase_) return;
   if (!reply.yes && reply.promised > ballot_) return finish(State::outbid, nullptr);
@@ -65,9 +70,12 @@ void PaxosRound::on_accepted(NodeId voter, const wire::VoterReply& reply) {
 /// Continues the round when `newest_` is certainly the newest map: majorities of its voters and of the known map's
 /// voters have promised.
 void PaxosRound::look_for_newest() {
+  awaits_minority_ = false;
   if (!have_promised(known_)) return;
   if (newest_ == nullptr) return finish(State::failed, nullptr);
   if (!have_promised(newest_)) return;
+  awaits_minority_ = awaits_all_ && yes_.size() + silent_.size() < asked_.size();
+  if (awaits_minority_) return;
   if (!is_chosen(*newest_)) return propose(newest_, State::written_back);
   change_or_finish(newest_);
 }

@@ -61,6 +61,11 @@ class PaxosRound {
   /// True after voters are asked to accept the changed map. From then on this map may be chosen.
   bool proposes_change() const noexcept { return proposal_ != nullptr && on_success_ == State::changed; }
 
+  /// While this is set, phase 1 ends only when each asked voter has answered or is silent.
+  void set_awaits_all(bool awaits_all);
+  /// True if majorities have promised, and the round waits only because of `set_awaits_all`.
+  bool awaits_minority() const noexcept { return awaits_minority_; }
+
   // For each request from `take_asks`, call one of these two functions once.
 
   void on_reply(NodeId voter, wire::CallKind kind, const wire::VoterReply& reply);
@@ -96,6 +101,8 @@ class PaxosRound {
   ClusterMapPtr known_;
   bool election_;
   Change change_;
+  bool awaits_all_ = false;
+  bool awaits_minority_ = false;
 
   State state_ = State::running;
   wire::CallKind phase_ = wire::CallKind::prepare;

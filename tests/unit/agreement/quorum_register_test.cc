@@ -413,6 +413,34 @@ TEST_CASE("giving up an election that waits for its turn does not disturb the op
   CHECK(results[1].map->leader == first->leader);
 }
 
+TEST_CASE("an election that waits for the minority finds a chosen map that only one voter remembers") {
+  const ClusterMapPtr first = map_of(1, {1, 2, 3});
+  Bench bench(first);
+  bench.lost = [](std::uint64_t, std::uint64_t to, const wire::Call&) { return to == 2; };
+  bench.compare_and_set(1, 1, map_of(2, {1, 2, 3}));
+  REQUIRE_FALSE(bench.result().error);
+  bench.at(1).become(first, founder_of(first));  // its disk has lost the vote
+
+  bench.lost = [](std::uint64_t, std::uint64_t, const wire::Call&) { return false; };
+  bench.at(2).set_wait_for_minority(10 * kDelay);
+  bench.elect(2, lead(2));
+  const Result elected = bench.result();
+  REQUIRE_FALSE(elected.error);
+  CHECK(elected.map->revision == 3);
+}
+
+TEST_CASE("an election waits for a silent minority only for the given time") {
+  Bench bench(map_of(1, {1, 2, 3}));
+  bench.lost = [](std::uint64_t, std::uint64_t to, const wire::Call&) { return to == 3; };
+  bench.at(2).set_wait_for_minority(10 * kDelay);
+  bench.elect(2, lead(2));
+  bench.scheduler.run_for(10 * kDelay);
+  CHECK(bench.results.empty());
+  bench.scheduler.run_for(3 * kDelay);
+  REQUIRE(bench.results.size() == 1);
+  CHECK_FALSE(bench.results[0].error);
+}
+
 TEST_CASE("a register can be destroyed while operations are under way, also by their handlers") {
   Bench bench(map_of(1, {1, 2, 3}));
   std::size_t called = 0;

@@ -45,6 +45,7 @@ VoterDriver::VoterDriver(LocalMember& member, OnElected on_elected)
   }
   const StoredMembership& past = *member.options().past;
   register_.become(past.map, past.voter);
+  has_just_restarted_ = true;
   // Without other voters, no other node can have been elected: do not wait for a leader.
   if (is_only_voter(*past.map, member.id()) && (!past.voter.map || is_only_voter(*past.voter.map, member.id()))) {
     duty_.forget_leader(member.scheduler().now());
@@ -83,7 +84,9 @@ void VoterDriver::ask(const ClusterMap& map, NodeId voter, wire::Call call, Answ
 void VoterDriver::ask_patiently(const Peer& voter, wire::Call call, int retries, AnswerHandler handler) {
   auto on_answer = [this, voter, call, retries, handler = std::move(handler)](std::error_code error,
                                                                               wire::Answer answer) mutable {
-    const bool refuses_for_now = !error && answer.error == Errc::conflict && answer.try_later && !answer.map;
+    const bool is_starting_too = has_just_restarted_ && answer.error == Errc::not_applied;
+    const bool refuses_for_now =
+        !error && (answer.error == Errc::conflict || is_starting_too) && answer.try_later && !answer.map;
     if (!refuses_for_now || retries == 0) return handler(error, std::move(answer));
     member_.later(member_.lease() / kRetriesPerLease, [this, voter, call, retries,
                                                        handler = std::move(handler)]() mutable {
@@ -181,6 +184,7 @@ wire::Answer VoterDriver::confirm(const wire::Call& call) {
   const std::uint64_t newest = std::max(is_beyond ? answer.reply->leader_term : 0, chosen.leader_term);
   answer.reply->yes = newest <= request.leader_term;
   if (!answer.reply->yes) return answer;
+  has_just_restarted_ = false;
   const Instant now = member_.scheduler().now();
   early_term_ = request.allows_early_election ? request.leader_term : 0;
   call.node.id == member_.id() ? duty_.note_own_yes(now)
@@ -214,6 +218,9 @@ void VoterDriver::stand_for_election() {
   const std::uint64_t leader_term = member_.map()->leader_term;
   standing_in_ = leader_term;
   calls_to_old_leader_ = 0;
+  // If a disk has lost its last vote in a power failure, a single voter may know the chosen map. The wait outlasts one
+  // retry of `ask_patiently`, and ends before a voter that has promised stands itself.
+  register_.set_wait_for_minority(has_just_restarted_ ? member_.lease() / 5 + others_allowance_ : Duration{0});
   const bool may_be_early = member_.map()->voters.size() >= kFewestSafeVoters;
   if (may_be_early) former_leases_end_ = member_.scheduler().now() + member_.lease();
   const auto succeed = [this, self = member_.id(), leader_term](const ClusterMapPtr& newest) {

@@ -70,6 +70,7 @@ class VoterDriver {
   std::uint64_t early_term_ = 0;            ///< the leader term whose last question has allowed an early election
   Instant listens_until_{Duration::min()};  ///< see `note_pause`
   Instant former_leases_end_{Duration::min()};
+  bool has_just_restarted_ = false;  ///< this process has a stored past, and has confirmed no leader yet
   Duration own_allowance_{0};
   Duration others_allowance_{0};
   std::optional<std::uint64_t> standing_in_;  ///< during an election: the leader term that should end

@@ -32,7 +32,8 @@ class DiskRun {
         recorder_(world_, findings_),
         observer_(world_, storage_watch_, plan_.setting, findings_, trace_, dice.roll()),
         clients_(recorder_, plan_, dice.roll()),
-        bad_(dice.below(world_.size())) {}
+        bad_(dice.below(world_.size())),
+        chases_map_(options.seed % 2 == 0) {}
 
   SimulationReport run() {
     for (std::size_t place = 0; place < world_.size(); ++place)
@@ -89,6 +90,7 @@ class DiskRun {
     run_for(dice_.any_scale(plan_.lease() / 100, plan_.lease() * 2));
     if (accident == Accident::lie) earlier.copy_from(disk());
     clients_.add_ballast(dice_.between(1, 4));
+    if (accident == Accident::lie && chases_map_) await_new_map(earlier);
 
     const std::vector<std::size_t> running = world_.running();
     cut_power(dice_.percent(85) ? running : std::vector{bad_});
@@ -108,6 +110,16 @@ class DiskRun {
     run_for(dice_.any_scale(plan_.lease(), plan_.lease() * 6));
     cut_power(world_.running());
     boot();
+  }
+
+  /// Stops when only the leader knows that a map is chosen. `earlier` then has the disk of a moment ago.
+  void await_new_map(SimulatedDisk& earlier) {
+    if (world_.running().size() == world_.size()) return;  // no map will come
+    const Revision known = world_.newest_map()->revision;
+    for (int step = 0; step < 32; ++step) {
+      earlier.copy_from(disk());
+      if (world_.cluster().run_until([&] { return world_.newest_map()->revision > known; }, plan_.lease() / 16)) return;
+    }
   }
 
   /// The other member with the newest map on its disk.
@@ -282,6 +294,7 @@ class DiskRun {
   Observer observer_;
   RoomClients clients_;
   const std::size_t bad_;  ///< the place with the arbitrary disk
+  const bool chases_map_;
   const NodeId first_id_ = world_.id(bad_);
   std::optional<std::size_t> witness_;  ///< boots at once
   bool has_forgotten_ = false;
