@@ -74,6 +74,11 @@ class MakeClusterTest(NodeTest):
 
     def test_a_new_certificate_does_not_name_a_machine_with_two_nodes(self):
         self.make("site", "a:7000", "a:7001", "b")
+        for folder in self.directory.glob("site/a*"):
+            for path in folder.glob("*.pem"):
+                path.unlink()
+            self.make(str(folder), "a", "alias", "--authority=site/operator/authority-key.pem",
+                      command="make-certificate")
         self.assertNotIn("also has the name", self.make("site", "c", command="add-host"))
 
     def test_an_edit_that_cannot_write_leaves_nothing_behind(self):
