@@ -105,7 +105,8 @@ void QuorumRegister::submit(bool election, PaxosRound::Change change, RegisterOp
 void QuorumRegister::begin_operation() {
   failures_ = 0;
   yields_above_ = current().is_election() ? std::optional(acceptor_.state().promised) : std::nullopt;
-  deadline_ = scheduler_.call_later(kPatience + extra_patience_,
+  const Duration wait = current().is_election() ? wait_for_minority_ : Duration{0};
+  deadline_ = scheduler_.call_later(kPatience + extra_patience_ + wait,
                                     [this] { end_operation(current().given_up(known_, Errc::not_applied)); });
   begin_round();
 }
@@ -139,7 +140,11 @@ void QuorumRegister::send_asks() {
   sending_ = false;
   if (!round_) return;
   if (round_->state() != PaxosRound::State::running) return end_round();
-  if (round_->awaits_minority() && !minority_deadline_)
+  if (!minority_deadline_) prolong_wait_for_minority();
+}
+
+void QuorumRegister::prolong_wait_for_minority() {
+  if (round_ && round_->awaits_minority())
     minority_deadline_ = scheduler_.call_later(wait_for_minority_, [this] { give_up_minority(); });
 }
 

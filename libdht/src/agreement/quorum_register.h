@@ -51,6 +51,8 @@ class QuorumRegister final {
   void set_extra_patience(Duration extra) noexcept { extra_patience_ = extra; }
   /// After a majority has promised, elections wait this long for the other voters, until one such wait has expired.
   void set_wait_for_minority(Duration wait) noexcept { wait_for_minority_ = wait; }
+  /// Begins a running wait for the minority anew.
+  void prolong_wait_for_minority();
 
   /// `boot` must not be zero, and must be different after each restart of the node. Until `become`, `on_call` refuses
   /// all calls.

@@ -20,8 +20,7 @@ bool has_its_map(const wire::VoterReply& reply, const ClusterMap& known) {
 
 PaxosRound::PaxosRound(wire::Ballot ballot, ClusterMapPtr known, bool election, Change change)
     : ballot_(ballot), known_(std::move(known)), election_(election), change_(std::move(change)) {
-  for (const NodeId voter : all_voters(*known_))
-    ask(voter, known_, nullptr);
+  ask_for_promises(known_);
 }
 
 std::vector<OutgoingVoterRequest> PaxosRound::take_asks() { return std::exchange(asks_, {}); }
@@ -74,6 +73,7 @@ void PaxosRound::look_for_newest() {
   if (!have_promised(known_)) return;
   if (newest_ == nullptr) return finish(State::failed, nullptr);
   if (!have_promised(newest_)) return;
+  if (awaits_all_) ask_for_promises(newest_);
   awaits_minority_ = awaits_all_ && yes_.size() + silent_.size() < asked_.size();
   if (awaits_minority_) return;
   if (!is_chosen(*newest_)) return propose(newest_, State::written_back);
@@ -109,11 +109,15 @@ void PaxosRound::change_or_finish(const ClusterMapPtr& newest) {
 /// round if too many voters do not answer.
 bool PaxosRound::have_promised(const ClusterMapPtr& map) {
   if (is_quorum(*map, yes_)) return true;
+  ask_for_promises(map);
+  if (!can_still_be_quorum(*map)) finish(State::failed, nullptr);
+  return false;
+}
+
+void PaxosRound::ask_for_promises(const ClusterMapPtr& map) {
   for (const NodeId voter : all_voters(*map)) {
     if (!asked_.contains(voter)) ask(voter, map, nullptr);
   }
-  if (!can_still_be_quorum(*map)) finish(State::failed, nullptr);
-  return false;
 }
 
 void PaxosRound::propose(const ClusterMapPtr& map, State on_success) {

@@ -91,6 +91,7 @@ class PaxosRound {
   bool is_chosen(const ClusterMap& newest) const;
   void change_or_finish(const ClusterMapPtr& newest);
   bool have_promised(const ClusterMapPtr& map);
+  void ask_for_promises(const ClusterMapPtr& map);
   void propose(const ClusterMapPtr& map, State on_success);
   void replace_outvoted(const ClusterMapPtr& newest);
   void ask(NodeId voter, const ClusterMapPtr& directory, const ClusterMapPtr& map);

@@ -39,6 +39,7 @@ class Bench {
   ManualScheduler scheduler;
   /// Says which calls are lost; by default none.
   Filter lost = [](std::uint64_t, std::uint64_t, const wire::Call&) { return false; };
+  Duration timeout = std::chrono::milliseconds{50};  ///< of a lost call
   /// Answers come inside the call that asks.
   bool at_once = false;
   std::size_t asked = 0;
@@ -91,9 +92,8 @@ class Bench {
                Function<void(std::error_code, wire::Answer)> answer) {
     ++asked;
     if (lost(from, to, call)) {
-      timers_.push_back(scheduler.call_later(std::chrono::milliseconds{50}, [answer = std::move(answer)]() mutable {
-        answer(Errc::outcome_unknown, {});
-      }));
+      timers_.push_back(
+          scheduler.call_later(timeout, [answer = std::move(answer)]() mutable { answer(Errc::outcome_unknown, {}); }));
     } else if (at_once) {
       answer({}, at(to).on_call(call));
     } else {
@@ -432,9 +432,16 @@ TEST_CASE("an election that waits for the minority finds a chosen map that only 
 TEST_CASE("an election waits for a silent minority only for the given time") {
   Bench bench(map_of(1, {1, 2, 3}));
   bench.lost = [](std::uint64_t, std::uint64_t to, const wire::Call&) { return to == 3; };
-  bench.at(2).set_wait_for_minority(10 * kDelay);
+  const Duration wait = 2 * QuorumRegister::kPatience;  // as with a very long lease
+  bench.timeout = 10 * wait;
+  bench.at(2).set_wait_for_minority(wait);
   bench.elect(2, lead(2));
-  bench.scheduler.run_for(10 * kDelay);
+  SUBCASE("from the promise of the majority") {}
+  SUBCASE("from the last prolongation") {
+    bench.scheduler.run_for(10 * kDelay);
+    bench.at(2).prolong_wait_for_minority();
+  }
+  bench.scheduler.run_for(wait);
   CHECK(bench.results.empty());
   bench.scheduler.run_for(3 * kDelay);
   REQUIRE(bench.results.size() == 1);

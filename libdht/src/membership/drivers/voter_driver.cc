@@ -84,17 +84,22 @@ void VoterDriver::ask(const ClusterMap& map, NodeId voter, wire::Call call, Answ
 void VoterDriver::ask_patiently(const Peer& voter, wire::Call call, int retries, AnswerHandler handler) {
   auto on_answer = [this, voter, call, retries, handler = std::move(handler)](std::error_code error,
                                                                               wire::Answer answer) mutable {
-    const bool is_starting_too = has_just_restarted_ && answer.error == Errc::not_applied;
-    const bool refuses_for_now =
-        !error && (answer.error == Errc::conflict || is_starting_too) && answer.try_later && !answer.map;
-    if (!refuses_for_now || retries == 0) return handler(error, std::move(answer));
-    member_.later(member_.lease() / kRetriesPerLease, [this, voter, call, retries,
-                                                       handler = std::move(handler)]() mutable {
-      const bool goes_on = standing_in_ && !duty_.forbids_election(member_.scheduler().now());
-      goes_on ? ask_patiently(voter, std::move(call), retries - 1, std::move(handler)) : handler(Errc::not_applied, {});
-    });
+    const bool is_awaited = awaits_starting_voters();
+    const bool refuses_for_now = !error && answer.try_later && !answer.map;
+    const bool asks_again = is_awaited || (answer.error == Errc::conflict && retries-- > 0);
+    if (!refuses_for_now || !asks_again) return handler(error, std::move(answer));
+    if (is_awaited) register_.prolong_wait_for_minority();
+    member_.later(
+        member_.lease() / kRetriesPerLease, [this, voter, call, retries, handler = std::move(handler)]() mutable {
+          const bool goes_on = standing_in_ && !duty_.forbids_election(member_.scheduler().now());
+          goes_on ? ask_patiently(voter, std::move(call), retries, std::move(handler)) : handler(Errc::not_applied, {});
+        });
   };
   send(voter, std::move(call), std::move(on_answer));
+}
+
+bool VoterDriver::awaits_starting_voters() const {
+  return has_just_restarted_ && first_candidacy_ && member_.scheduler().now() < *first_candidacy_ + 2 * member_.lease();
 }
 
 void VoterDriver::send(const Peer& peer, wire::Call call, AnswerHandler handler) {
@@ -218,8 +223,9 @@ void VoterDriver::stand_for_election() {
   const std::uint64_t leader_term = member_.map()->leader_term;
   standing_in_ = leader_term;
   calls_to_old_leader_ = 0;
+  if (!first_candidacy_) first_candidacy_ = member_.scheduler().now();
   // If a disk has lost its last vote in a power failure, a single voter may know the chosen map. The wait outlasts one
-  // retry of `ask_patiently`, and ends before a voter that has promised stands itself.
+  // retry of `ask_patiently`.
   register_.set_wait_for_minority(has_just_restarted_ ? member_.lease() / 5 + others_allowance_ : Duration{0});
   const bool may_be_early = member_.map()->voters.size() >= kFewestSafeVoters;
   if (may_be_early) former_leases_end_ = member_.scheduler().now() + member_.lease();

@@ -51,6 +51,8 @@ class VoterDriver {
  private:
   /// Like `ask`. If the voter refuses an election, asks again up to `retries` times.
   void ask_patiently(const Peer& voter, wire::Call call, int retries, AnswerHandler handler);
+  /// True while elections wait for voters that have restarted, too, and do not vote yet.
+  bool awaits_starting_voters() const;
   void send(const Peer& peer, wire::Call call, AnswerHandler handler);
   Duration timeout_of(const wire::Call& call, NodeId voter);
   bool refuses_candidate(const wire::VoterRequest& request, Instant now) const;
@@ -71,6 +73,7 @@ class VoterDriver {
   Instant listens_until_{Duration::min()};  ///< see `note_pause`
   Instant former_leases_end_{Duration::min()};
   bool has_just_restarted_ = false;  ///< this process has a stored past, and has confirmed no leader yet
+  std::optional<Instant> first_candidacy_;
   Duration own_allowance_{0};
   Duration others_allowance_{0};
   std::optional<std::uint64_t> standing_in_;  ///< during an election: the leader term that should end

@@ -156,8 +156,8 @@ class DiskRun {
     std::multimap<Duration, std::size_t> boots;
     for (const std::size_t place : world_.all(Standing::gone)) {
       const bool is_prompt = place == witness_ || dice_.percent(place == bad_ ? 80 : 50);
-      boots.emplace(is_prompt ? Duration{0} : dice_.between(Duration{0}, is_slow ? patience() * 2 : patience() / 2),
-                    place);
+      const Duration soon = place == witness_ && chases_map_ ? plan_.lease() / 2 : Duration{0};
+      boots.emplace(is_prompt ? soon : dice_.between(Duration{0}, is_slow ? patience() * 2 : patience() / 2), place);
     }
     Duration now{0};
     for (const auto& [at, place] : boots) {
@@ -296,7 +296,7 @@ class DiskRun {
   const std::size_t bad_;  ///< the place with the arbitrary disk
   const bool chases_map_;
   const NodeId first_id_ = world_.id(bad_);
-  std::optional<std::size_t> witness_;  ///< boots at once
+  std::optional<std::size_t> witness_;  ///< boots before the first election
   bool has_forgotten_ = false;
   bool is_anybody_late_ = false;
   bool has_notice_ = false;
