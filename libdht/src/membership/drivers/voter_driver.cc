@@ -86,9 +86,13 @@ void VoterDriver::ask_patiently(const Peer& voter, wire::Call call, int retries,
                                                                               wire::Answer answer) mutable {
     const bool is_awaited = awaits_starting_voters();
     const bool refuses_for_now = !error && answer.try_later && !answer.map;
-    const bool asks_again = is_awaited || (answer.error == Errc::conflict && retries-- > 0);
+    const bool asks_again = is_awaited || (answer.error == Errc::conflict && retries > 0);
     if (!refuses_for_now || !asks_again) return handler(error, std::move(answer));
-    if (is_awaited) register_.prolong_wait_for_minority();
+    if (is_awaited) {
+      register_.prolong_wait_for_minority();
+    } else {
+      --retries;
+    }
     member_.later(
         member_.lease() / kRetriesPerLease, [this, voter, call, retries, handler = std::move(handler)]() mutable {
           const bool goes_on = standing_in_ && !duty_.forbids_election(member_.scheduler().now());
