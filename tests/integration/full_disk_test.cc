@@ -176,8 +176,8 @@ TEST_CASE("a full node takes puts again when its disk is enlarged") {
   TestNode node(disk.node());
   put_until_refused(node, "key");
   disk.resize(64);
-  CHECK(await_put(node, 200));
-  CHECK(put_until_refused(node, "more").size() * kValueBytes > 20'000'000);
+  // A few puts may fit before the node has measured the new size.
+  CHECK(eventually([&] { return put_until_refused(node, "more").size() * kValueBytes > 20'000'000; }));
 }
 
 TEST_CASE("puts are refused through every member while the disk of a backup is full") {
