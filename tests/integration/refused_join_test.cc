@@ -136,9 +136,9 @@ TEST_CASE("two joins at once to the same cluster both succeed, and of joins to t
 }
 
 TEST_CASE("a leave during a join is refused or waits its turn, and no data is lost") {
-  TestNode host({.name = "host"});
   TestNode node = node_with_entries();
   put_all(node, make_entries("many", 20000));
+  TestNode host({.name = "host"});
   HttpClient joining = node.new_client();
   joining.send_raw(joining.format("POST", "/dht/join", host.peer()));
   const Response leave = node.http().post("/dht/leave");
@@ -200,11 +200,13 @@ TEST_CASE("too few file descriptors: idle clients give way to new ones, members 
 }
 
 TEST_CASE("a cluster goes on when a joining node is killed") {
-  Nodes nodes = start_cluster(2);
-  put_all(nodes[0], own_entries());
+  Nodes nodes;
   {
+    // Under sanitizers these puts can outlast the idle timeout of other connections, so they come first.
     TestNode doomed({.name = "doomed"});
     put_all(doomed, make_entries("many", 50000));
+    nodes = start_cluster(2);
+    put_all(nodes[0], own_entries());
     HttpClient caller = doomed.new_client();
     caller.send_raw(caller.format("POST", "/dht/join", nodes[0].peer()));
     CHECK(eventually([&] { return nodes[0].http().get("/dht/status").body.find("doomed") != std::string::npos; }));

@@ -109,10 +109,10 @@ TEST_CASE("a second signal ends a stopping node at once") {
 
 TEST_CASE("a node that is stopped during its join ends, and the cluster loses no entry") {
   const Entries entries = make_entries("key", 200);
-  Nodes nodes = start_cluster(2);
-  put_all(nodes[0], entries);
   TestNode joining({.name = "joining"});
   put_all(joining, make_entries("many", 20000));
+  Nodes nodes = start_cluster(2);
+  put_all(nodes[0], entries);
   HttpClient caller = joining.new_client();
   caller.send_raw(caller.format("POST", "/dht/join", nodes[0].peer()));
   CHECK(joining.terminate() == 0);
