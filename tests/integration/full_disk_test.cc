@@ -11,6 +11,7 @@
 
 #include <doctest/doctest.h>
 #include <fmt/format.h>
+#include <nlohmann/json.hpp>
 #include <sys/mount.h>
 
 #include "support/durable_cluster.h"
@@ -177,7 +178,12 @@ TEST_CASE("a full node takes puts again when its disk is enlarged") {
   put_until_refused(node, "key");
   disk.resize(64);
   // A few puts may fit before the node has measured the new size.
-  CHECK(eventually([&] { return put_until_refused(node, "more").size() * kValueBytes > 20'000'000; }));
+  REQUIRE(eventually([&] {
+    const auto status = nlohmann::json::parse(node.http().get("/dht/status").body);
+    return status.at("members").at(0).at("free_bytes") > 20'000'000;
+  }));
+  CHECK(await_put(node, 200));
+  CHECK(put_until_refused(node, "more").size() * kValueBytes > 20'000'000);
 }
 
 TEST_CASE("puts are refused through every member while the disk of a backup is full") {
