@@ -123,15 +123,16 @@ class Export(ToolTest):
         self.dht(self.a, "export", "/dev/full", code=BAD_FILE, says="No space")
 
     def test_an_import_that_has_stopped_is_completed_by_another(self):
-        self.fill(self.a, 600, value_bytes=10_000)
+        # The timeout also limits each request, so the file has only two batches.
+        self.fill(self.a, 30, value_bytes=10_000)
         self.dht(self.a, "export", self.file)
-        small = self.node("--max-memory=4M", "--max-value-bytes=10000")
+        small = self.node("--max-memory=128K", "--max-value-bytes=10000")
         self.dht(small, "import", self.file, "--timeout", "2", code=REFUSED, says="can be repeated")
         self.dht(self.b, "join", address(small))
         self.dht(small, "leave")
         written = len(self.entries(self.b))
-        self.assertTrue(0 < written < 600)
-        self.dht(self.b, "import", self.file, says=f"Imported {600 - written} of")
+        self.assertTrue(0 < written < 30)
+        self.dht(self.b, "import", self.file, says=f"Imported {30 - written} of")
         self.assertEqual(self.entries(self.b), self.entries(self.a))
 
     def test_the_export_of_another_cluster_is_replaced_only_by_force(self):
