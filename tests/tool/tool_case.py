@@ -15,6 +15,8 @@ NO, BAD_USAGE, UNAVAILABLE, OUTCOME_UNKNOWN, REFUSED, BAD_FILE, BACKUP_SHRANK = 
 NOWHERE = f"{HOST}:{free_port()}"
 # The lease must not end by accident on a busy machine.
 NODE_OPTIONS = ("--threads=1", "--partitions=64", "--lease=3000")
+# A slow node must carry out a batch before the deadline of its requests.
+FILL_BATCH_LINES = 50
 
 
 def address(node):
@@ -68,9 +70,11 @@ class ToolTest(unittest.TestCase):
         return shown.decode()
 
     def fill(self, node, count, value_bytes=100):
-        lines = (json.dumps({"op": "put", "key": f"key-{i}", "value": f"{i:0{value_bytes}}"}) for i in range(count))
-        answers = node.request("POST", "/batch", "\n".join(lines)).body
-        self.assertEqual(answers.count(b'"status":201'), count)
+        lines = [json.dumps({"op": "put", "key": f"key-{i}", "value": f"{i:0{value_bytes}}"}) for i in range(count)]
+        for first in range(0, count, FILL_BATCH_LINES):
+            batch = lines[first:first + FILL_BATCH_LINES]
+            answers = node.request("POST", "/batch", "\n".join(batch)).body
+            self.assertEqual(answers.count(b'"status":201'), len(batch), answers[-200:])
 
     def entries(self, node):
         return set(self.dht(node, "ls", "--values").splitlines())
