@@ -135,6 +135,21 @@ class Export(ToolTest):
         self.dht(self.b, "import", self.file, says=f"Imported {30 - written} of")
         self.assertEqual(self.entries(self.b), self.entries(self.a))
 
+    def test_an_import_that_fails_in_the_middle_of_its_file_can_be_repeated(self):
+        # The file has more batches than may be in flight, and the node has room for none of them.
+        self.fill(self.a, 300, value_bytes=10_000)
+        self.dht(self.a, "export", self.file)
+        small = self.node("--max-memory=128K", "--max-value-bytes=10000")
+        importing = self.begin(small, "import", self.file)
+        self.servers.wait_for("the import has begun", lambda: small.get("/db"))
+        small.kill()
+        larger = self.node(port=small.port)
+        self.end(importing, UNAVAILABLE, "can be repeated")
+        written = len(self.entries(larger))
+        self.assertLess(written, 300)
+        self.dht(larger, "import", self.file, says=f"Imported {300 - written} of 300")
+        self.assertEqual(self.entries(larger), self.entries(self.a))
+
     def test_the_export_of_another_cluster_is_replaced_only_by_force(self):
         self.dht(self.a, "export", self.file)
         self.dht(self.b, "export", self.file, code=REFUSED, says="another cluster")
