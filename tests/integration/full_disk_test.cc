@@ -178,10 +178,7 @@ TEST_CASE("a full node takes puts again when its disk is enlarged") {
   put_until_refused(node, "key");
   disk.resize(64);
   // A few puts may fit before the node has measured the new size.
-  REQUIRE(eventually([&] {
-    const auto status = nlohmann::json::parse(node.http().get("/dht/status").body);
-    return status.at("members").at(0).at("free_bytes") > 20'000'000;
-  }));
+  REQUIRE(eventually([&] { return status_of(node).at("members").at(0).at("free_bytes") > 20'000'000; }));
   CHECK(await_put(node, 200));
   CHECK(put_until_refused(node, "more").size() * kValueBytes > 20'000'000);
 }

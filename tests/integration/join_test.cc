@@ -142,8 +142,6 @@ TEST_CASE("1,000 keys put through random nodes of ten are spread evenly, each li
   }
 }
 
-nlohmann::json status_of(TestNode& node) { return nlohmann::json::parse(node.http().get("/dht/status").body); }
-
 TEST_CASE("every member's status shows the same members, each with an even share of the partitions") {
   Nodes nodes = start_cluster(3);
   for (TestNode& node : nodes) {

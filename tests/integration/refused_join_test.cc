@@ -104,7 +104,7 @@ TEST_CASE("a node with other settings is refused, and a node without settings ta
   }
   TestNode adopter = node_with_entries();
   adopter.join(founder);
-  const auto status = nlohmann::json::parse(adopter.http().get("/dht/status").body);
+  const auto status = status_of(adopter);
   CHECK(status.at("partitions").at("total") == 64);
   CHECK(status.at("lease_ms") == 800);
   CHECK(difference(founder, own_entries()) == "");

@@ -71,6 +71,10 @@ Response expect_ok(std::string_view what, Response response) {
   return response;
 }
 
+nlohmann::json fetch_status(HttpClient& http) {
+  return nlohmann::json::parse(expect_ok("/dht/status", http.get("/dht/status")).body);
+}
+
 }  // namespace
 
 const MemberView* ClusterView::find(std::string_view name, std::string_view state) const {
@@ -154,8 +158,10 @@ bool TestNode::is_ready() { return http_->get("/readyz").status == 200; }
 ClusterView TestNode::view() { return view_of(*http_); }
 void TestNode::leave() { expect_ok(name_ + " leaves", http().post("/dht/leave")); }
 
+nlohmann::json status_of(TestNode& node) { return fetch_status(node.http()); }
+
 ClusterView view_of(HttpClient& http) {
-  const auto status = nlohmann::json::parse(expect_ok("/dht/status", http.get("/dht/status")).body);
+  const auto status = fetch_status(http);
   const auto& partitions = status.at("partitions");
   ClusterView view{.id = status.at("id"),
                    .revision = status.at("revision"),

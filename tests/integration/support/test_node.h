@@ -17,6 +17,8 @@
 #include <string_view>
 #include <vector>
 
+#include <nlohmann/json_fwd.hpp>
+
 #include "support/http_client.h"
 #include "support/process.h"
 
@@ -124,6 +126,9 @@ class TestNode {
   std::unique_ptr<HttpClient> http_;
   bool end_expected_ = false;
 };
+
+/// The whole answer to `GET /dht/status`. Throws as `view_of` does.
+nlohmann::json status_of(TestNode& node);
 
 using Entries = std::map<std::string, std::string>;
 
