@@ -26,6 +26,15 @@ class Export(ToolTest):
         self.file = self.directory / "export"
         self.a, self.b = self.node(), self.node()
 
+    def replace_during_import(self, node, says):
+        """Checks that an import fails if an empty node takes this node's port. Returns the new node."""
+        importing = self.begin(node, "import", self.file)
+        self.servers.wait_for("the import has begun", lambda: node.get("/db"))
+        node.kill()
+        replacement = self.node(port=node.port)
+        self.end(importing, UNAVAILABLE, says)
+        return replacement
+
     def test_entries_arrive_with_all_bytes_and_their_ends(self):
         self.dht(self.b, "import", "-", stdin=self.dht(self.a, "export", "-"), says="0 of 0")
         self.fill(self.a, 5000)
@@ -140,11 +149,7 @@ class Export(ToolTest):
         self.fill(self.a, 300, value_bytes=10_000)
         self.dht(self.a, "export", self.file)
         small = self.node("--max-memory=128K", "--max-value-bytes=10000")
-        importing = self.begin(small, "import", self.file)
-        self.servers.wait_for("the import has begun", lambda: small.get("/db"))
-        small.kill()
-        larger = self.node(port=small.port)
-        self.end(importing, UNAVAILABLE, "can be repeated")
+        larger = self.replace_during_import(small, says="can be repeated")
         written = len(self.entries(larger))
         self.assertLess(written, 300)
         self.dht(larger, "import", self.file, says=f"Imported {300 - written} of 300")
@@ -184,11 +189,7 @@ class Export(ToolTest):
         self.fill(self.a, 6000, value_bytes=1000)
         self.dht(self.a, "export", self.file)
         small = self.node("--max-memory=4M", "--max-value-bytes=1000")  # so the import cannot end before the kill
-        importing = self.begin(small, "import", self.file)
-        self.servers.wait_for("the import has begun", lambda: small.get("/db"))
-        small.kill()
-        self.node(port=small.port)
-        self.end(importing, UNAVAILABLE, "another table")
+        self.replace_during_import(small, says="another table")
 
     def test_export_and_import_go_on_when_a_member_crashes(self):
         first, _, third = self.cluster(3)
