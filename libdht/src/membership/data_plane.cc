@@ -23,6 +23,12 @@ void DataPlane::when_applied(Function<void()> then) {
   waiters_.push_back({sent_, std::move(then)});
 }
 
+base::Task<> DataPlane::applied() {
+  base::Task<> task;
+  when_applied(task.handler());
+  return task;
+}
+
 void DataPlane::on_applied() {
   ++applied_;
   while (!waiters_.empty() && waiters_.front().calls <= applied_) {

@@ -88,6 +88,13 @@ void LocalMember::become(const ClusterMapPtr& map) {
   identity_.filter.on_map();
 }
 
+Task<> LocalMember::keep(StoredMembership membership) {
+  Task<> stored;
+  store_.keep(std::move(membership));
+  store_.when_durable(stored.handler());
+  return stored;
+}
+
 void LocalMember::hand_over(std::vector<wire::HandOverOrder> orders) {
   data_.notify([orders = std::move(orders)](MembershipCallbacks& node) {
     for (const wire::HandOverOrder& order : orders)

@@ -82,6 +82,12 @@ void Survey::when_done(Function<void()> then) {
   finish_if_done();
 }
 
+Task<> Survey::done() {
+  Task<> task;
+  when_done(task.handler());
+  return task;
+}
+
 void Survey::finish_if_done() {
   if (is_done() && then_) std::exchange(then_, nullptr)();
 }
