@@ -40,6 +40,7 @@ class ChangeRequests {
   };
 
   void set_copies(std::uint64_t id, CopyCounts counts);
+  void ask(wire::Call call, Duration patience, Function<void(wire::Answer)> handler);
   void forget_next();
   void raise_protocol();
   /// Ends the requests that share one call.

@@ -1,16 +1,19 @@
 #include "membership/join/peer_search.h"
 
+#include <chrono>
+#include <utility>
+
 #include <fmt/format.h>
 
 #include "map/node_roles.h"
 
 namespace dht::cluster {
+namespace {
 
-bool is_preferred(const ClusterMap& cluster, const ClusterMap& over) noexcept {
-  if (cluster.nodes.size() != over.nodes.size()) return cluster.nodes.size() > over.nodes.size();
-  return cluster.cluster < over.cluster;
-}
+/// For the look-up of a name, and for each of its addresses, of which some may belong to machines that are gone.
+constexpr Duration kAddressPatience = std::chrono::seconds(3);
 
+/// True if a node other than `self` has answered with a map. `own` is the map of `self`.
 bool shows_cluster(const Greeting& greeting, const ClusterMap& own, NodeId self) {
   return greeting.map() && (greeting.map()->cluster != own.cluster || !is_alone(own, self));
 }
@@ -35,6 +38,52 @@ FoundCluster find_cluster(const std::vector<Greeting>& greetings, const ClusterM
     }
   }
   return result;
+}
+
+}  // namespace
+
+bool is_preferred(const ClusterMap& cluster, const ClusterMap& over) noexcept {
+  if (cluster.nodes.size() != over.nodes.size()) return cluster.nodes.size() > over.nodes.size();
+  return cluster.cluster < over.cluster;
+}
+
+Task<FoundCluster> PeerSearch::run(std::vector<NamedAddress> peers, JoinGoal goal) {
+  peers_ = std::move(peers);
+  greetings_.clear();
+  address_greetings_.clear();
+  greet_next_peer(goal);
+  while (goal != JoinGoal::one_peer && greetings_.size() < peers_.size())
+    greet_next_peer(goal);
+  co_await survey_.done();
+  greetings_.insert(greetings_.end(), address_greetings_.begin(), address_greetings_.end());
+  co_return find_cluster(std::exchange(greetings_, {}), member_.map(), member_.id());
+}
+
+void PeerSearch::greet_next_peer(JoinGoal goal) {
+  const std::size_t index = greetings_.size();
+  greetings_.emplace_back();
+  survey_.greet(peers_[index].address, member_.options().step_timeout, [this, index, goal](const Greeting& greeting) {
+    if (greeting.map()) member_.addresses().note_address(greeting.answer.who, greeting.address);
+    greetings_[index] = greeting;
+    // If one peer is enough, ask the peers one after the other: the first that answers decides.
+    if (goal == JoinGoal::one_peer && shows_cluster(greeting, *member_.map(), member_.id())) return;
+    greet_addresses_of(greeting.address);
+    if (greetings_.size() < peers_.size()) greet_next_peer(goal);
+  });
+}
+
+void PeerSearch::greet_addresses_of(const Address& name) {
+  const auto on_resolved = [this](std::error_code, const std::vector<Address>& addresses) {
+    if (!are_several_nodes(addresses)) return;
+    for (const Address& address : addresses) {
+      member_.identity().confinement.release(address);
+      survey_.greet(address, kAddressPatience, [this](const Greeting& greeting) {
+        if (greeting.map()) member_.addresses().note_address(greeting.answer.who, greeting.address);
+        address_greetings_.push_back(greeting);
+      });
+    }
+  };
+  survey_.resolve(name, on_resolved, kAddressPatience);
 }
 
 }  // namespace dht::cluster

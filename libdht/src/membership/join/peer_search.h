@@ -1,13 +1,15 @@
-// Finds the cluster to join in the answers of the peers that a join names.
+// PeerSearch: greets the peers that a join names, and finds the cluster to join in their answers.
 //
 // A peer may be this node itself under another address. Its answer then names this node's cluster of one, and is
 // ignored.
 //
-// Thread rule: pure functions.
+// Thread rule: the membership's strand.
 #pragma once
 
 #include <string>
 #include <vector>
+
+#include <dht/membership.h>
 
 #include "membership/survey.h"
 
@@ -27,9 +29,23 @@ struct FoundCluster {
   std::string unreached{};  ///< for people: which peers did not answer, and why
 };
 
-/// True if a node other than `self` has answered with a map. `own` is the map of `self`.
-bool shows_cluster(const Greeting& greeting, const ClusterMap& own, NodeId self);
+class PeerSearch {
+ public:
+  explicit PeerSearch(LocalMember& member) : member_(member) {}
 
-FoundCluster find_cluster(const std::vector<Greeting>& greetings, const ClusterMapPtr& own, NodeId self);
+  /// One search at a time.
+  Task<FoundCluster> run(std::vector<NamedAddress> peers, JoinGoal goal);
+
+ private:
+  void greet_next_peer(JoinGoal goal);
+  /// A connection to a name reaches only one of its nodes, which may be this node.
+  void greet_addresses_of(const Address& name);
+
+  LocalMember& member_;
+  Survey survey_{member_};
+  std::vector<NamedAddress> peers_;
+  std::vector<Greeting> greetings_;          ///< in the order of `peers_`
+  std::vector<Greeting> address_greetings_;  ///< of the addresses behind the names of `peers_`
+};
 
 }  // namespace dht::cluster
