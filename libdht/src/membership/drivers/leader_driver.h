@@ -7,6 +7,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <string>
 #include <vector>
 
 #include "leader/leader.h"
@@ -41,10 +42,10 @@ class LeaderDriver {
   /// While closed, answers "try later" to joins. `Lifecycle::admits_joins` decides.
   void set_closed(bool closed);
 
-  /// Makes another live member leader, so that this node can leave. Calls `done` when the map names that member. After
+  /// Makes another live member leader, so that this node can leave. Ends when the map names another member. After
   /// an error this node still leads: Errc::conflict if no other member can lead, or if other members leave first;
   /// Errc::not_applied if no majority of the voters answers.
-  void hand_over(StatusHandler done);
+  Task<Status> hand_over();
 
   /// Asks the voters to confirm that this node leads.
   void renew();
@@ -75,9 +76,8 @@ class LeaderDriver {
   void reply(LeaderActions::Reply reply);
   lease::Election ask_voters();
   void on_confirmed(std::uint64_t ask, NodeId voter, const wire::VoterReply& reply);
-  void keep_leading(Status reason, StatusHandler done);
-  void propose_successor(ClusterMapPtr map, StatusHandler done);
-  void hand_over_again(const ClusterMapPtr& newest, StatusHandler done);
+  Status keep_leading(Errc code, std::string reason);
+  Task<std::error_code> propose_successor(NodeId successor);
   void look_for_newest();
   void hand_over_if_excluded();
   /// Sets a timer for the leader's next work, which may be due before the next tick.
