@@ -21,24 +21,21 @@ class MajorityLossRecovery {
  public:
   explicit MajorityLossRecovery(MembershipParts parts);
 
-  /// Begins a recovery. Calls `done` once. This node must not hold a lease, unless it leads.
-  void start(StatusHandler done);
+  /// This node must not hold a lease, unless it leads.
+  Task<Status> run();
   /// Recovers from `base` without a survey, because a roll call has shown that the majority is lost.
-  void recover_from(const ClusterMap& base, StatusHandler done);
+  Task<Status> recover_from(ClusterMapPtr base);
 
   /// True if `map` is of this node's cluster under a new id, and this node has had no leader for several lease lengths.
   bool should_follow(const ClusterMap& map) const;
   /// Moves this node into the recovered cluster of `map`, as a member.
-  void follow(const ClusterMapPtr& map, Function<void()> done);
+  Task<> follow(ClusterMapPtr map);
 
  private:
-  void decide(StatusHandler done);
-
   MembershipParts parts_;
   LocalMember& member_;
   const Instant began_;
   Survey survey_{member_};
-  RecoverySurvey found_;
 };
 
 }  // namespace dht::cluster
