@@ -122,7 +122,8 @@ TEST_CASE("a leaving node keeps all entries with their versions, and marks them"
       }
       disk.slow = slow;
       int calls = 0;
-      copy_as_marked(from, to, kMark, run_at_once, [&](std::error_code error) {
+      base::TaskScope tasks;
+      tasks.start(copy_as_marked(from, to, kMark, run_at_once), [&](std::error_code error) {
         ++calls;
         CHECK_FALSE(error);
       });
@@ -149,7 +150,8 @@ TEST_CASE("a copy that fails ends with the storage's error") {
     disk.slow = failing.slow = slow;
     failing.error = Errc::corrupt;
     std::vector<std::error_code> errors;
-    copy_as_marked(from, to, kMark, run_at_once, [&](std::error_code error) { errors.push_back(error); });
+    base::TaskScope tasks;
+    tasks.start(copy_as_marked(from, to, kMark, run_at_once), [&](std::error_code error) { errors.push_back(error); });
     disk.complete_all();
     failing.complete_all();
     CHECK(errors == std::vector<std::error_code>{Errc::corrupt});
