@@ -10,6 +10,7 @@
 
 #include <fmt/format.h>
 #include <poll.h>
+#include <pthread.h>
 #include <unistd.h>
 
 namespace dhtd {
@@ -75,7 +76,10 @@ struct LogWriter::Queue {
 
 LogWriter::LogWriter(int file, ToLine to_line) : queue_(std::make_shared<Queue>()) {
   // Detach the thread: if it is blocked in a write, a `join` could wait for ever.
-  std::thread([queue = queue_, file, to_line = std::move(to_line)] { run(*queue, file, to_line); }).detach();
+  std::thread([queue = queue_, file, to_line = std::move(to_line)] {
+    pthread_setname_np(pthread_self(), "dhtd-log");
+    run(*queue, file, to_line);
+  }).detach();
 }
 
 LogWriter::~LogWriter() {

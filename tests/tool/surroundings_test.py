@@ -9,7 +9,7 @@ import urllib.request
 from pathlib import Path
 from unittest import mock
 
-from harness import HOST
+from harness import HOST, wait_for
 from harness.resp import Connection, encode
 from tool_case import BAD_FILE, DHTD, UNAVAILABLE, ToolTest, address
 
@@ -50,6 +50,17 @@ class Surroundings(ToolTest):
         node, peer = self.node(), self.node()
         self.dht(node, "plan", "join", f"HTTPS://{address(peer)}", code=UNAVAILABLE, says="TLS")
         self.dht(node, "join", f"https://{address(peer)}", says="does not require TLS")
+
+    def test_only_the_main_thread_has_the_name_of_the_program(self):
+        disk = ["--data-dir", self.directory / "data"] if os.environ["HAS_ROCKSDB"] else []
+        node = self.node("--threads", "3", *disk)
+        tasks = Path(f"/proc/{node.process.pid}/task")
+
+        def has_names():
+            with contextlib.suppress(OSError):
+                names = [(task / "comm").read_text().strip() for task in tasks.iterdir()]
+                return [names.count(name) for name in ("dhtd", "dht-loop", "dht-control")] == [1, 3, 1]
+        wait_for("each thread has its name", has_names)
 
     def test_a_misspelled_variable_gets_a_warning(self):
         with mock.patch.dict(os.environ, {"DHTD_MAXMEMORY": "1G"}):

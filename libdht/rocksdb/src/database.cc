@@ -3,6 +3,8 @@
 #include <chrono>
 #include <cstdio>
 #include <cstdlib>
+#include <functional>
+#include <future>
 #include <iostream>
 #include <utility>
 
@@ -71,11 +73,13 @@ Database::Database(const RocksdbOptions& options, const Tuning& tuning)
       descriptors_(std::make_shared<DescriptorFileSystem>(tuning.env->GetFileSystem(), options.directory, options.log)),
       files_(with_reserve(with_deletion_guard(with_table_checks(descriptors_), KeptFiles::current_manifest), reserve_,
                           *compaction_writes_, options.sync_answers ? LogErrors::at_next_sync : LogErrors::at_once)) {
-  open(options, tuning);
+  // The threads that RocksDB starts meanwhile inherit the name and the blocked signals of this one.
+  std::packaged_task<void()> opening([&] { open(options, tuning); });
+  base::start_thread("dht-rocksdb", std::ref(opening)).join();
+  opening.get_future().get();
 }
 
 void Database::open(const RocksdbOptions& options, const Tuning& tuning) {
-  const base::BlockedSignals for_threads_of_rocksdb;
   const DirectoryState state = prepare_directory(directory_);
   exclusive_use_.emplace(directory_);
   try {

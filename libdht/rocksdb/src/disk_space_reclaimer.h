@@ -66,7 +66,7 @@ class DiskSpaceReclaimer {
   std::optional<ReclaimPolicy::Reason> running_;
   bool needs_steps_ = false;
   std::atomic<bool> is_cancelled_ = false;  ///< must not be cleared while a compaction runs
-  ThreadPool thread_{1};
+  ThreadPool thread_{"dht-reclaim", 1};
 };
 
 }  // namespace dht::rocks

@@ -65,7 +65,7 @@ void StorageFailure::fail(const rocksdb::Status& status, std::string_view what) 
   code_ = code_of(status);
   sentence_ = sentence_for(status, what);
   failed_.store(true, std::memory_order_release);
-  if (handler_) teller_ = base::start_thread([this] { tell(); });
+  if (handler_) teller_ = base::start_thread("dht-failure", [this] { tell(); });
 }
 
 std::error_code StorageFailure::code() const noexcept {

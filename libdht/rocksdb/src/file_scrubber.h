@@ -52,7 +52,7 @@ class FileScrubber {
   mutable std::mutex mutex_;
   std::uint64_t newest_pass_ = 0;
   FileScrub progress_;
-  ThreadPool thread_{1};
+  ThreadPool thread_{"dht-scrub", 1};
 };
 
 }  // namespace dht::rocks

@@ -27,7 +27,7 @@ class LogOrder {
 
   std::mutex mutex_;
   std::shared_ptr<Log> last_written_;
-  ThreadPool write_back_{1};
+  ThreadPool write_back_{"dht-write-back", 1};
 };
 
 }  // namespace dht::rocks

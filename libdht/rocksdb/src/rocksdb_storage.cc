@@ -82,12 +82,12 @@ RocksdbStorage::RocksdbStorage(const RocksdbOptions& options, const Tuning& tuni
       reclaimer_(database_, meter_, options_, tuning.reclaim, sum_of(closed_)),
       scrubber_(database_, tuning.env->GetFileSystem()),
       syncer_(database_, batches_),
-      writer_(1),
-      readers_(std::max(1U, options.read_threads)),
-      scanners_(std::max(std::clamp(options.read_threads, 1U, 2U), options.read_threads / 4)),
-      counter_(1),
-      watcher_(1),
-      finders_(2 * std::max(1U, options.read_threads)),
+      writer_("dht-write", 1),
+      readers_("dht-read", std::max(1U, options.read_threads)),
+      scanners_("dht-scan", std::max(std::clamp(options.read_threads, 1U, 2U), options.read_threads / 4)),
+      counter_("dht-count", 1),
+      watcher_("dht-meter", 1),
+      finders_("dht-find", 2 * std::max(1U, options.read_threads)),
       engine_{database_, batches_, entry_caches_, meter_,   reclaimer_, syncer_,
               writer_,   readers_, scanners_,     counter_, watcher_,   finders_} {
   detail::BuiltInStorage::mark(*this);

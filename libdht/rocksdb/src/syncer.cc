@@ -11,7 +11,7 @@ namespace dht::rocks {
 Syncer::Syncer(Database& database, OpenBatch& batches) : database_(database), batches_(batches) {
   try {
     for (std::thread& thread : threads_)
-      thread = base::start_thread([this] { run(); });
+      thread = base::start_thread("dht-sync", [this] { run(); });
   } catch (...) {
     stop();
     throw;

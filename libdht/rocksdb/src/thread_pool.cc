@@ -2,15 +2,13 @@
 
 #include <utility>
 
-#include "base/threads.h"
-
 namespace dht::rocks {
 
-ThreadPool::ThreadPool(unsigned threads) {
+ThreadPool::ThreadPool(base::ThreadName name, unsigned threads) {
   try {
     threads_.reserve(threads);
     for (unsigned i = 0; i < threads; ++i)
-      threads_.push_back(base::start_thread([this] { run(); }));
+      threads_.push_back(base::start_thread(name, [this] { run(); }));
   } catch (...) {
     stop();
     throw;

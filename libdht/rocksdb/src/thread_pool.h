@@ -12,11 +12,13 @@
 
 #include <dht/function.h>
 
+#include "base/threads.h"
+
 namespace dht::rocks {
 
 class ThreadPool {
  public:
-  explicit ThreadPool(unsigned threads);
+  ThreadPool(base::ThreadName name, unsigned threads);
   /// Waits for running tasks. Destroys tasks that have not begun.
   ~ThreadPool();
   ThreadPool(const ThreadPool&) = delete;

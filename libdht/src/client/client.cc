@@ -34,7 +34,7 @@ class Client::Impl final : private TransportReceiver {
  public:
   Impl(ClientOptions options, const ClientParts& parts)
       : options_(checked(std::move(options))),
-        thread_(parts.scheduler != nullptr && parts.transport != nullptr ? 0 : 1),
+        thread_("dht-client", parts.scheduler != nullptr && parts.transport != nullptr ? 0 : 1),
         own_scheduler_(parts.scheduler != nullptr ? nullptr
                                                   : std::make_unique<AsioScheduler>(*thread_.loops().front())),
         own_transport_(parts.transport != nullptr ? nullptr

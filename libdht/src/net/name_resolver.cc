@@ -138,7 +138,7 @@ class NameResolver::State : public std::enable_shared_from_this<State> {
   void start_look_up(const std::string& host) {
     if (threads_ == kMaxThreads) return queue_.push_back(host);
     try {
-      base::start_thread([self = shared_from_this(), host] { self->run_look_ups(host); }).detach();
+      base::start_thread("dht-resolver", [self = shared_from_this(), host] { self->run_look_ups(host); }).detach();
       ++threads_;
     } catch (const std::system_error& failure) {
       finish(host, {.error = failure.code()});

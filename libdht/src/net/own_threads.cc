@@ -3,11 +3,10 @@
 #include <asio/error.hpp>
 
 #include "base/assert.h"
-#include "base/threads.h"
 
 namespace dht::net {
 
-OwnThreads::OwnThreads(unsigned count) {
+OwnThreads::OwnThreads(base::ThreadName name, unsigned count) : name_(name) {
   // Static objects end in the reverse order of their construction, and a global table must end before these.
   asio::error::get_system_category();
   asio::error::get_misc_category();
@@ -27,7 +26,7 @@ std::vector<asio::io_context*> OwnThreads::loops() const {
 
 void OwnThreads::start() {
   for (const auto& loop : loops_) {
-    threads_.push_back(base::start_thread([context = &loop->context] { context->run(); }));
+    threads_.push_back(base::start_thread(name_, [context = &loop->context] { context->run(); }));
   }
 }
 

@@ -10,13 +10,14 @@
 #include <asio/executor_work_guard.hpp>
 #include <asio/io_context.hpp>
 
+#include "base/threads.h"
 #include "net/own_loop.h"
 
 namespace dht::net {
 
 class OwnThreads {
  public:
-  explicit OwnThreads(unsigned count);
+  OwnThreads(base::ThreadName name, unsigned count);
   ~OwnThreads();
   OwnThreads(const OwnThreads&) = delete;
   OwnThreads& operator=(const OwnThreads&) = delete;
@@ -31,6 +32,7 @@ class OwnThreads {
     OwnLoop context;
     asio::executor_work_guard<asio::io_context::executor_type> work = asio::make_work_guard(context);
   };
+  base::ThreadName name_;
   std::vector<std::unique_ptr<Loop>> loops_;
   std::vector<std::thread> threads_;
 };

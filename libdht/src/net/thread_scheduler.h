@@ -20,7 +20,7 @@ class ThreadScheduler {
   asio::io_context& loop() const { return *thread_.loops().front(); }
 
  private:
-  OwnThreads thread_{1};
+  OwnThreads thread_{"dht-tasks", 1};
   AsioScheduler scheduler_{loop()};
 };
 

@@ -305,7 +305,7 @@ class CountingReceiver final : public TransportReceiver {
 /// Runs a test case twice: with a loop for each thread, and with one io_context that all threads share.
 class Threads {
  public:
-  explicit Threads(unsigned count) : own_(count) {
+  explicit Threads(unsigned count) : own_("dht-loop", count) {
     SUBCASE("own loops") {
       own_.start();
       loops_ = own_.loops();

@@ -72,7 +72,7 @@ class Server::Impl {
       open_service();
       started_in_ = base::ForkGuard();
       has_run_ = is_running_ = true;
-      thread_ = base::start_thread([this] { run(); });
+      thread_ = base::start_thread("dht-server", [this] { run(); });
     } catch (...) {
       is_running_ = false;
       close_service();

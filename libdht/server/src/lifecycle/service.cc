@@ -463,7 +463,7 @@ void Service::start() {
   membership_thread_.start();
   for (auto& loop : serving_) {
     busy_.push_back(asio::make_work_guard(loop));
-    threads_.push_back(dht::base::start_thread([&loop] {
+    threads_.push_back(dht::base::start_thread("dht-loop", [&loop] {
       const dht::base::HandlerScope scope;  // a blocking call in a program's route would hold up other clients
       loop.run();
     }));

@@ -109,7 +109,7 @@ class Service {
   metrics::CollectionFill collection_fill_{options_.max_value_bytes, log_};
   asio::io_context control_;  ///< the loop of `run`
   std::list<dht::net::OwnLoop> serving_;
-  dht::net::OwnThreads membership_thread_{1};
+  dht::net::OwnThreads membership_thread_{"dht-control", 1};
   std::unique_ptr<StopSequence> stop_sequence_;
   /// The scheduler runs on the first serving loop. So messages of other nodes that arrive on this loop need no other
   /// thread.

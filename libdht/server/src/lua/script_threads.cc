@@ -78,6 +78,8 @@ void ScriptThreads::start_thread(ScriptPace pace) {
 }
 
 void ScriptThreads::serve(const Thread& thread) {
+  using dht::base::ThreadName;
+  (thread.pace == ScriptPace::slow ? ThreadName("dht-script-slow") : ThreadName("dht-script")).give_to_this_thread();
   yield_to_event_loops(thread.pace);
   const dht::base::HandlerScope scope;
   Queue& queue = queue_of(thread.pace);

@@ -41,13 +41,13 @@ DefaultParts::DefaultParts(const NodeOptions& options, const NodeParts& given)
   warn_of_https(options, "NodeOptions::advertise", options.advertise);
   warn_of_https(options, "NodeOptions::join", options.join);
   if (given.scheduler == nullptr || given.transport == nullptr)
-    threads_ = std::make_unique<net::OwnThreads>(options.threads);
+    threads_ = std::make_unique<net::OwnThreads>("dht-loop", options.threads);
   if (given.scheduler == nullptr) {
     for (asio::io_context* const loop : threads_->loops())
       schedulers_.push_back(std::make_unique<AsioScheduler>(*loop));
   }
   if (given.scheduler == nullptr && given.control_scheduler == nullptr && given.membership == nullptr) {
-    control_thread_ = std::make_unique<net::OwnThreads>(1);
+    control_thread_ = std::make_unique<net::OwnThreads>("dht-control", 1);
     control_scheduler_ = std::make_unique<AsioScheduler>(*control_thread_->loops().front());
   }
   if (given.transport == nullptr) {
