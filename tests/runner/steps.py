@@ -29,7 +29,9 @@ ASAN = Build("asan", (*SANITIZED, "--native-file=tests/clang.ini", "-Db_sanitize
 # A build of its own, because the fuzzer's instrumentation slows all other tests down.
 FUZZ = Build("fuzz", (*ASAN.options, "-Dfuzz=true"), 8)
 TSAN = Build("tsan", (*SANITIZED, "--native-file=tests/gcc.ini", "-Db_sanitize=thread", "-Dcpp_args=-g1"), 8)
-BUILDS = (RELEASE, ASAN, FUZZ, TSAN)
+# g++ 12 has bugs with the temporaries of coroutines, which clang lacks.
+ASAN_GCC = Build("asan_gcc", (*SANITIZED, "--native-file=tests/gcc.ini", "-Db_sanitize=address", "-Dcpp_args=-g1"), 8)
+BUILDS = (RELEASE, ASAN, FUZZ, TSAN, ASAN_GCC)
 
 
 @dataclasses.dataclass(frozen=True)
@@ -92,6 +94,8 @@ BEFORE_A_RELEASE = (
     Step("asan_long", "the long tests and scenarios, as in the step asan", ASAN, suites=("long",)),
     Step("asan_processes", "dhtd and dht as real processes, as in the step asan", ASAN,
          suites=("integration", "tool", "processes")),
+    Step("asan_gcc", "the simulator, and so the coroutines, under the address sanitizer of g++", ASAN_GCC,
+         within="asan_gcc"),
     Step("tsan_long", "the long tests with several threads, as in the step tsan", TSAN, within="threads",
          suites=("long",)),
     Step("headers", "each public header compiles by itself"),
@@ -104,7 +108,7 @@ GROUPS = {"all": EACH_CHANGE, "prerelease": BEFORE_A_RELEASE}
 # No test of these steps reads a *.md file, so they stay passed when only the manual changes.
 WITHOUT_THE_MANUAL = frozenset({"campaign", "long", "chaos", "redis_long", "security_long", "planted", "fuzz",
                                 "fuzz_long", "files", "debian13", "macos", "arm64", "rocksdb", "newest",
-                                "upgrade_older", "asan_long", "tsan_long", "headers", "bench", "disks"})
+                                "upgrade_older", "asan_long", "asan_gcc", "tsan_long", "headers", "bench", "disks"})
 # These steps need their packages already for their build.
 BUILT_WITH_PACKAGES = frozenset({"upgrade", "upgrade_older"})
 

@@ -23,6 +23,12 @@ if not is_sanitized
     test('sim_seed_disks_' + seed, sim, args: ['--kind', 'disks', '--first', seed, '--runs', '1'], suite: 'sim')
   endforeach
 endif
+# These kinds join, leave, rejoin, recover and scrub, and so run each coroutine.
+if is_address_sanitized and cpp.get_id() == 'gcc'
+  foreach kind : ['chaos', 'leavers', 'twins', 'damage', 'disks']
+    test('sim_gcc_' + kind, sim, args: ['--kind', kind, '--runs', '30'], suite: 'asan_gcc', timeout: 600)
+  endforeach
+endif
 # Above 16 members, nodes ask only samples, and only the voters store claims.
 test('sim_large', sim, args: ['--nodes', '24', '--runs', is_sanitized ? '1' : '10'], suite: 'sim', timeout: 300)
 # A mix has too few runs of the rare kinds, so each kind has a campaign. `sim_program` checks that none is missing.
