@@ -35,11 +35,11 @@ const NodeRecord* only_missing_member(const ClusterMap& map) {
 /// The eligible members whose copy is sound, and at least as new as all other old copies.
 std::vector<NodeId> with_best_copy(const EligibleCopies& eligible, const LeaderContext& context) {
   const auto newest = context.members.newest_old_copy(eligible.partition, *context.map);
+  if (!newest) return {};
   std::vector<NodeId> nodes = eligible.nodes;
   std::erase_if(nodes, [&](NodeId node) {
-    const std::vector<RetainedCopy>& copies = context.members.of(node).report.old_copies;
-    const auto copy = std::ranges::lower_bound(copies, eligible.partition, {}, &RetainedCopy::partition);
-    return !newest || copy == copies.end() || *copy != RetainedCopy{eligible.partition, newest->at, /*is_sound=*/true};
+    const RetainedCopy* const copy = context.members.of(node).find_old_copy(eligible.partition);
+    return copy == nullptr || copy->at != newest->at || !copy->is_sound;
   });
   return nodes;
 }
@@ -106,7 +106,7 @@ void EligibleTakeover::take_over(const LeaderContext& context, const std::set<No
   awaits_reports_ = false;
   if (missing == nullptr || !is_down(change.map(), id) || !holds_any_partition(map, id)) return;
   awaits_reports_ = std::ranges::any_of(context.members.all(), [&](const auto& item) {
-    return item.first != id && (item.second.returned_at || item.second.reported_at < missing_since_);
+    return item.first != id && !item.second.has_reported_since(missing_since_);
   });
   if (awaits_reports_) return;
   for (PartitionId p = 0; p < map.partitions.size(); ++p) {

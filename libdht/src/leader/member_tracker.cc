@@ -39,9 +39,14 @@ bool TrackedMember::is_verified_for(const TrackedMember& damaged) const {
   return request != 0 && !is_damaged() && report.usage.scrub.value_or(ScrubStatus{}).completed >= request;
 }
 
-std::optional<ReplicaPosition> TrackedMember::old_copy(PartitionId partition) const {
+const RetainedCopy* TrackedMember::find_old_copy(PartitionId partition) const {
   const auto found = std::ranges::lower_bound(report.old_copies, partition, {}, &RetainedCopy::partition);
-  return found != report.old_copies.end() && found->partition == partition ? std::optional(found->at) : std::nullopt;
+  return found != report.old_copies.end() && found->partition == partition ? &*found : nullptr;
+}
+
+std::optional<ReplicaPosition> TrackedMember::old_copy(PartitionId partition) const {
+  const RetainedCopy* const copy = find_old_copy(partition);
+  return copy != nullptr ? std::optional(copy->at) : std::nullopt;
 }
 
 bool TrackedMember::may_hold_copies(ClusterId of) const {

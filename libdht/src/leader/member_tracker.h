@@ -96,8 +96,11 @@ struct TrackedMember {
   bool has_hole(PartitionId partition) const;
   /// True if this member has scrubbed its copies since the damage of `damaged` was found, and they are whole.
   bool is_verified_for(const TrackedMember& damaged) const;
+  const RetainedCopy* find_old_copy(PartitionId partition) const;
   /// The position of the node's old copy of the partition; nullopt if the node has no old copy.
   std::optional<ReplicaPosition> old_copy(PartitionId partition) const;
+  /// True if the node's report lists the old copies that it had at `revision`, or later ones.
+  bool has_reported_since(Revision revision) const noexcept { return !returned_at && reported_at >= revision; }
   /// True if the node may hold copies of entries of the cluster `of`, or if the node has not reported yet.
   bool may_hold_copies(ClusterId of) const;
 };

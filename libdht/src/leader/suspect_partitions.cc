@@ -118,7 +118,7 @@ void SuspectPartitions::compare_with_old_copies(PartitionId partition, const Hol
     if (!has_joined(change.map(), node) || node == bad_disk) continue;
     if (is_down(change.map(), node)) {
       absent = node;
-    } else if (is_down(*context.map, node) || member.returned_at || member.reported_at < since) {
+    } else if (is_down(*context.map, node) || !member.has_reported_since(since)) {
       return;
     }
   }

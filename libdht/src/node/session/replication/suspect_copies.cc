@@ -18,15 +18,14 @@ void SuspectCopies::mark(Replica& replica) const {
 }
 
 void SuspectCopies::on_view(const MembershipView& view) {
-  if (!is_marked_) return;
+  if (!has_doubt()) return;
   if (may_exist_) compare(view);
   const ClusterMapPtr map = table_.map();
   std::erase_if(uncompared_old_copies_, [&](PartitionId partition) {
     const PartitionRecord& record = map->partitions[partition];
     return !map->is_short(record) || record.is_held_by(table_.self());
   });
-  is_marked_ = may_exist_ || !uncompared_old_copies_.empty();
-  if (!is_marked_) storage_.note_copies_compared();
+  if (!has_doubt()) storage_.note_copies_compared();
 }
 
 bool SuspectCopies::is_sound(const Replica& old_copy) const {

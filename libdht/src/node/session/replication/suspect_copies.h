@@ -30,6 +30,8 @@ class SuspectCopies {
   std::uint64_t waited_ms() const;
 
  private:
+  /// While this is true, the storage remembers the doubt for the next process.
+  bool has_doubt() const noexcept { return may_exist_ || !uncompared_old_copies_.empty(); }
   void compare(const MembershipView& view);
   bool is_old_copy(const PartitionRecord& record) const;
   void update(Replica& replica, const PartitionRecord& record, const MembershipView& view,
@@ -38,7 +40,6 @@ class SuspectCopies {
   PartitionTable& table_;
   Storage& storage_;
   bool may_exist_ = storage_.may_have_lost_writes() || storage_.stopped_uncleanly();
-  bool is_marked_ = may_exist_;  ///< the storage remembers the doubt for the next process
   /// Old copies of short partitions that were never compared. They must not take over (leader/eligible_copies.h).
   std::set<PartitionId> uncompared_old_copies_;
   bool are_suspect_ = false;
