@@ -6,10 +6,6 @@
 
 namespace dht::cluster {
 
-bool has_same_address(const NodeRecord& a, const NodeRecord& b) {
-  return a.name == b.name && a.address == b.address && a.metadata == b.metadata && a.zone == b.zone;
-}
-
 bool note_address(const NodeRecord& reported, const NodeRecord& listed, TrackedMember& member) {
   if (has_same_address(reported, listed)) return false;
   if (!is_valid_name(reported.name) || reported.address.host.empty() || reported.address.port == 0) return false;

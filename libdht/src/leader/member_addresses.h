@@ -10,7 +10,6 @@
 
 namespace dht::cluster {
 
-bool has_same_address(const NodeRecord& a, const NodeRecord& b);
 /// Stores the name and address that a node reports; `listed` is the node's record in the map. Returns true if the name
 /// or the address is new.
 bool note_address(const NodeRecord& reported, const NodeRecord& listed, TrackedMember& member);

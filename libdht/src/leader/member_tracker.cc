@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "base/no_destructor.h"
-#include "leader/member_addresses.h"
 #include "map/node_roles.h"
 
 namespace dht::cluster {
@@ -51,6 +50,10 @@ std::optional<ReplicaPosition> TrackedMember::old_copy(PartitionId partition) co
 
 bool TrackedMember::may_hold_copies(ClusterId of) const {
   return !reported_at || std::ranges::find(report.copies_of, of) != report.copies_of.end();
+}
+
+bool has_same_address(const NodeRecord& a, const NodeRecord& b) {
+  return a.name == b.name && a.address == b.address && a.metadata == b.metadata && a.zone == b.zone;
 }
 
 MemberTracker::MemberTracker(NodeId self, const ClusterMap& map) : self_(self) {

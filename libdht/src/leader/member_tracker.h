@@ -105,6 +105,9 @@ struct TrackedMember {
   bool may_hold_copies(ClusterId of) const;
 };
 
+/// Also compares the names, zones and metadata.
+bool has_same_address(const NodeRecord& a, const NodeRecord& b);
+
 class MemberTracker {
  public:
   MemberTracker(NodeId self, const ClusterMap& map);
