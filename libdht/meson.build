@@ -8,6 +8,10 @@ more_inlined = cpp.get_id() == 'gcc' and get_option('optimization') == '3' ? ['-
 
 # Most folders are a convenience library; the order is the direction of the includes. They are joined to one libdht.
 subdir('src/base')
+subdir('src/model')
+subdir('src/table')
+dht_base_lib = static_library('dht_base', dht_base_sources, dht_model_sources, dht_table_sources, cpp_args: fuzzed,
+  include_directories: [dht_include, dht_src], dependencies: [fmt_dep])
 subdir('src/codec')
 # The messages of a Client, and what else it needs of the next folders.
 dht_client_protocol_sources = files(

@@ -9,11 +9,11 @@
 #include <dht/partitioner.h>
 #include <dht/peer_protocol.h>
 
-#include "base/model/edit.h"
-#include "base/model/sorted_set.h"
 #include "codec/fixed.h"
 #include "map/map_difference.h"
 #include "message_fields.h"
+#include "model/edit.h"
+#include "model/sorted_set.h"
 #include "pubsub/frames.h"
 #include "wire/client.h"
 #include "wire/fragment.h"

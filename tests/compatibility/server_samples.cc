@@ -8,9 +8,9 @@
 #include <doctest/doctest.h>
 
 #include "activity/question.h"
-#include "base/model/collection_query.h"
-#include "base/model/sorted_set.h"
 #include "doctor/member_facts.h"
+#include "model/collection_query.h"
+#include "model/sorted_set.h"
 #include "redis/scripts/script_messages.h"
 #include "samples.h"
 

@@ -11,11 +11,11 @@
 #include <dht/peer_protocol.h>
 
 #include "../request_bytes.h"
-#include "base/model/collection.h"
-#include "base/model/edit.h"
-#include "base/model/sorted_set.h"
 #include "codec/tagged.h"
 #include "map/map_difference.h"
+#include "model/collection.h"
+#include "model/edit.h"
+#include "model/sorted_set.h"
 #include "pubsub/frames.h"
 #include "wire/control.h"
 #include "wire/fragment.h"

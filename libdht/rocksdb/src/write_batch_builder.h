@@ -16,8 +16,8 @@
 
 #include <rocksdb/write_batch.h>
 
-#include "base/model/scan_order.h"
 #include "layout.h"
+#include "model/scan_order.h"
 
 namespace dht::rocks {
 

@@ -1,4 +1,4 @@
-// SeededHash: a fast keyed hash of bytes. Entries are stored in the order of this hash (base/model/scan_order.h), so
+// SeededHash: a fast keyed hash of bytes. Entries are stored in the order of this hash (model/scan_order.h), so
 // its results must never change.
 //
 // The construction is that of wyhash (Wang Yi, public domain): 16 bytes at a time go through a 64x64 -> 128-bit

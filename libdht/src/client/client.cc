@@ -11,12 +11,12 @@
 #include "base/closable_scheduler.h"
 #include "base/fork_guard.h"
 #include "base/handler_scope.h"
-#include "base/model/transaction_run.h"
-#include "base/table/blocking_call.h"
 #include "client/client_broker.h"
 #include "client/client_transport.h"
 #include "client/dispatcher.h"
+#include "model/transaction_run.h"
 #include "net/own_threads.h"
+#include "table/blocking_call.h"
 
 namespace dht {
 namespace {

@@ -3,8 +3,8 @@
 #include <string>
 
 #include "base/integer_text.h"
-#include "base/table/time_budget.h"
 #include "pubsub/frames.h"
+#include "table/time_budget.h"
 
 namespace dht::client {
 namespace {

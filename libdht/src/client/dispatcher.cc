@@ -4,7 +4,7 @@
 #include <chrono>
 #include <cstdint>
 
-#include "base/table/time_budget.h"
+#include "table/time_budget.h"
 
 namespace dht::client {
 namespace {

@@ -10,9 +10,9 @@
 #include <dht/lock.h>
 
 #include "base/handler_scope.h"
-#include "base/table/table_user.h"
-#include "base/table/time_budget.h"
 #include "net/thread_scheduler.h"
+#include "table/table_user.h"
+#include "table/time_budget.h"
 
 namespace dht {
 namespace {

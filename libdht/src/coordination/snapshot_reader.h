@@ -11,8 +11,8 @@
 
 #include <dht/table.h>
 
-#include "base/table/time_budget.h"
 #include "coordination/watch_state.h"
+#include "table/time_budget.h"
 
 namespace dht::client {
 

@@ -4,9 +4,9 @@
 #include <dht/watch.h>
 
 #include "base/handler_scope.h"
-#include "base/table/table_user.h"
 #include "coordination/change_request.h"
 #include "coordination/watch_state.h"
+#include "table/table_user.h"
 
 namespace dht {
 

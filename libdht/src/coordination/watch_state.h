@@ -13,8 +13,8 @@
 #include <dht/table.h>
 #include <dht/watch.h>
 
-#include "base/table/table_user.h"
-#include "base/table/time_budget.h"
+#include "table/table_user.h"
+#include "table/time_budget.h"
 
 namespace dht::client {
 

@@ -5,11 +5,11 @@
 
 #include <fmt/format.h>
 
-#include "base/model/hybrid_clock.h"
 #include "base/split.h"
 #include "leader/map_delivery.h"
 #include "leader/refusal.h"
 #include "map/copy_rules.h"
+#include "model/hybrid_clock.h"
 
 namespace dht::cluster {
 

@@ -5,10 +5,10 @@
 #include <map>
 #include <utility>
 
-#include "base/model/hybrid_clock.h"
 #include "leader/absence.h"
 #include "leader/eligible_copies.h"
 #include "leader/move_inputs.h"
+#include "model/hybrid_clock.h"
 
 namespace dht::cluster {
 namespace {

@@ -8,10 +8,10 @@
 #include <dht/partitioner.h>
 
 #include "base/assert.h"
-#include "base/model/hybrid_clock.h"
 #include "map/copy_rules.h"
 #include "map/map_difference.h"
 #include "map/node_roles.h"
+#include "model/hybrid_clock.h"
 
 namespace dht {
 

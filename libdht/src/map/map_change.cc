@@ -4,9 +4,9 @@
 #include <utility>
 
 #include "base/assert.h"
-#include "base/model/hybrid_clock.h"
 #include "map/copy_rules.h"
 #include "map/voters.h"
+#include "model/hybrid_clock.h"
 
 namespace dht::cluster {
 

@@ -5,13 +5,13 @@
 #include <dht/node.h>
 
 #include "base/handler_scope.h"
-#include "base/model/transaction_run.h"
-#include "base/table/blocking_call.h"
-#include "base/table/time_budget.h"
+#include "model/transaction_run.h"
 #include "node/node_impl.h"
 #include "node/runtime/last_leave.h"
 #include "node/runtime/readiness.h"
 #include "node/runtime/readiness_poll.h"
+#include "table/blocking_call.h"
+#include "table/time_budget.h"
 
 namespace dht {
 namespace {

@@ -6,11 +6,11 @@
 #include <dht/error.h>
 
 #include "base/handler_scope.h"
-#include "base/model/transaction_run.h"
-#include "base/table/blocking_call.h"
+#include "model/transaction_run.h"
 #include "node/list_call.h"
 #include "node/node_impl.h"
 #include "node/session/takeover_wait.h"
+#include "table/blocking_call.h"
 
 namespace dht {
 namespace {

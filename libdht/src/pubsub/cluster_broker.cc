@@ -6,8 +6,8 @@
 
 #include <fmt/format.h>
 
-#include "base/table/time_budget.h"
 #include "map/node_roles.h"
+#include "table/time_budget.h"
 #include "wire/message_type.h"
 
 namespace dht::pubsub {

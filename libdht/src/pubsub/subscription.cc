@@ -6,9 +6,9 @@
 
 #include <dht/subscription.h>
 
-#include "base/table/table_user.h"
-#include "base/table/time_budget.h"
 #include "pubsub/broker.h"
+#include "table/table_user.h"
+#include "table/time_budget.h"
 
 namespace dht {
 namespace {

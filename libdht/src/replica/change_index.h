@@ -11,8 +11,8 @@
 #include <optional>
 #include <vector>
 
-#include "base/model/scan_order.h"
 #include "base/ring_queue.h"
+#include "model/scan_order.h"
 #include "wire/replication.h"
 
 namespace dht::replica {

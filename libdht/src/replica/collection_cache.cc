@@ -3,9 +3,9 @@
 #include <iterator>
 #include <utility>
 
-#include "base/model/entry_index.h"
-#include "base/model/indexed_edit.h"
-#include "base/model/indexed_query.h"
+#include "model/entry_index.h"
+#include "model/indexed_edit.h"
+#include "model/indexed_query.h"
 
 namespace dht::replica {
 namespace {

@@ -16,7 +16,7 @@
 
 #include <dht/storage.h>
 
-#include "base/model/transaction_run.h"
+#include "model/transaction_run.h"
 
 namespace dht::replica {
 

@@ -15,7 +15,7 @@
 
 #include <dht/storage.h>
 
-#include "base/model/hybrid_clock.h"
+#include "model/hybrid_clock.h"
 #include "wire/replication.h"
 
 namespace dht::replica {

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/model/collection.h"
+#include "model/collection.h"
 
 namespace dht::replica {
 

@@ -18,7 +18,7 @@
 #include <dht/membership.h>
 
 #include "base/accounting/large_values.h"
-#include "base/model/hybrid_clock.h"
+#include "model/hybrid_clock.h"
 #include "replica/collection_cache.h"
 #include "replica/journal.h"
 #include "replica/replication_log.h"

@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "base/integer_text.h"
-#include "base/model/transaction_run.h"
+#include "model/transaction_run.h"
 #include "request/kind.h"
 
 namespace dht::request {

@@ -8,7 +8,7 @@
 #include <cstdint>
 #include <string_view>
 
-#include "base/model/scan_order.h"
+#include "model/scan_order.h"
 
 namespace dht::storage {
 

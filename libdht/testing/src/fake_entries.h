@@ -19,7 +19,7 @@
 #include <dht/table.h>
 #include <dht/testing/manual_scheduler.h>
 
-#include "base/model/transaction_run.h"
+#include "model/transaction_run.h"
 #include "wire/changes.h"
 
 namespace dht::testing {

@@ -8,10 +8,10 @@
 #include <dht/testing/fake_table.h>
 
 #include "base/assert.h"
-#include "base/model/transaction_run.h"
 #include "fake_broker.h"
 #include "fake_entries.h"
 #include "fake_operations.h"
+#include "model/transaction_run.h"
 #include "owned_query.h"
 #include "time/stepped_clock.h"
 

@@ -1,4 +1,4 @@
-#include "base/model/collection_query.h"
+#include "model/collection_query.h"
 
 #include <random>
 #include <string>
@@ -7,7 +7,7 @@
 
 #include <doctest/doctest.h>
 
-#include "base/model/transaction_run.h"
+#include "model/transaction_run.h"
 
 namespace dht::base {
 namespace {

@@ -14,9 +14,9 @@
 #include <dht/collections.h>
 #include <dht/testing/fake_table.h>
 
-#include "base/model/collection.h"
-#include "base/model/edit.h"
-#include "base/model/sorted_set.h"
+#include "model/collection.h"
+#include "model/edit.h"
+#include "model/sorted_set.h"
 #include "sorted_set_checks.h"
 
 namespace dht::collections_test {

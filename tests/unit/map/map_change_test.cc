@@ -10,8 +10,8 @@
 #include <doctest/doctest.h>
 
 #include "aborts.h"
-#include "base/model/hybrid_clock.h"
 #include "maps.h"
+#include "model/hybrid_clock.h"
 
 namespace dht::cluster {
 

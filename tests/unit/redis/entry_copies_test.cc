@@ -14,9 +14,9 @@
 
 #include <doctest/doctest.h>
 
-#include "base/model/collection_query.h"
-#include "base/model/entry_index.h"
-#include "base/model/transaction_run.h"
+#include "model/collection_query.h"
+#include "model/entry_index.h"
+#include "model/transaction_run.h"
 
 namespace dhtd::redis::entry_copies_test {
 namespace {

@@ -1,7 +1,7 @@
 // Replica as a learner: it takes the pieces of a stream in order, and acknowledges them when its storage has them.
 #include <doctest/doctest.h>
 
-#include "base/model/hybrid_clock.h"
+#include "model/hybrid_clock.h"
 #include "support.h"
 
 namespace dht::replica {

@@ -1,5 +1,5 @@
 // HybridClock: versions of 64 bits, with milliseconds of the wall clock in the upper 48 and a counter in the others.
-#include "base/model/hybrid_clock.h"
+#include "model/hybrid_clock.h"
 
 #include <random>
 

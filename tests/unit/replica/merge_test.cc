@@ -4,7 +4,7 @@
 
 #include <doctest/doctest.h>
 
-#include "base/model/hybrid_clock.h"
+#include "model/hybrid_clock.h"
 #include "support.h"
 
 namespace dht::replica {

@@ -1,4 +1,4 @@
-# unit tests of libdht/src/replica and libdht/src/base/model/hybrid_clock.h
+# unit tests of libdht/src/replica and libdht/src/model/hybrid_clock.h
 unit_replica = executable('unit_replica',
   files(
     '../storage/allocation_watch.cc',

@@ -17,7 +17,6 @@
 #include "base/assert.h"
 #include "base/fork_guard.h"
 #include "base/handler_scope.h"
-#include "base/table/time_budget.h"
 #include "base/threads.h"
 #include "config/option_checks.h"
 #include "lifecycle/disk_probe.h"
@@ -27,6 +26,7 @@
 #include "node/placement/placement_service.h"
 #include "node/runtime/readiness.h"
 #include "node/runtime/readiness_poll.h"
+#include "table/time_budget.h"
 
 namespace dht {
 namespace {

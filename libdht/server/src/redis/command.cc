@@ -4,7 +4,7 @@
 
 #include "admin/key_locator.h"
 #include "base/integer_text.h"
-#include "base/model/transaction_run.h"
+#include "model/transaction_run.h"
 #include "redis/commands/support/table_walk.h"
 #include "redis/protocol/error_texts.h"
 #include "redis/scripts/script_command.h"

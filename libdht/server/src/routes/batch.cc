@@ -12,8 +12,8 @@
 
 #include <fmt/format.h>
 
-#include "base/model/transaction_run.h"
 #include "http/text.h"
+#include "model/transaction_run.h"
 #include "routes/batch_answer.h"
 #include "routes/batch_line.h"
 #include "routes/batch_source.h"

@@ -8,8 +8,8 @@
 #include <dht/collections.h>
 #include <dht/export_format.h>
 
-#include "base/model/collection.h"
 #include "http/target.h"
+#include "model/collection.h"
 #include "routes/etag.h"
 #include "routes/parameter_reader.h"
 #include "routes/seconds.h"

@@ -10,8 +10,8 @@
 
 #include <fmt/format.h>
 
-#include "base/table/time_budget.h"
 #include "map/node_roles.h"
+#include "table/time_budget.h"
 
 namespace dht::node {
 namespace {

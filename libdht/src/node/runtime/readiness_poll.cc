@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "base/handler_scope.h"
-#include "base/table/table_user.h"
+#include "table/table_user.h"
 
 namespace dht::node {
 namespace {

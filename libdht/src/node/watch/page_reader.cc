@@ -4,7 +4,7 @@
 #include <chrono>
 #include <utility>
 
-#include "base/model/transaction_run.h"
+#include "model/transaction_run.h"
 
 namespace dht::node {
 namespace {

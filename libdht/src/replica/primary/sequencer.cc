@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <memory>
 
-#include "base/model/transaction_run.h"
+#include "model/transaction_run.h"
 
 namespace dht::replica {
 

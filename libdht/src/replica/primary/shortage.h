@@ -12,7 +12,7 @@
 #include <cstdint>
 #include <vector>
 
-#include "base/model/transaction_run.h"
+#include "model/transaction_run.h"
 
 namespace dht::replica {
 

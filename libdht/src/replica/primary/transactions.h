@@ -13,7 +13,7 @@
 #include <span>
 #include <string_view>
 
-#include "base/model/transaction_run.h"
+#include "model/transaction_run.h"
 #include "replica/primary/expiry.h"
 #include "replica/primary/shortage.h"
 

@@ -6,7 +6,7 @@
 
 #include <dht/error.h>
 
-#include "base/model/collection_query.h"
+#include "model/collection_query.h"
 
 namespace dht::testing::simulation {
 namespace {

@@ -7,7 +7,7 @@
 #include <string>
 #include <utility>
 
-#include "base/model/transaction_run.h"
+#include "model/transaction_run.h"
 #include "redis/command_table.h"
 #include "redis/protocol/error_texts.h"
 #include "redis/transactions/cross_slot_copy.h"

@@ -5,8 +5,8 @@
 #include <iterator>
 #include <string>
 
-#include "base/model/edit.h"
 #include "base/name_index.h"
+#include "model/edit.h"
 #include "redis/command_table.h"
 #include "redis/commands/support/collections.h"
 #include "redis/protocol/error_texts.h"

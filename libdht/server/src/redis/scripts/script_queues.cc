@@ -7,9 +7,9 @@
 #include "admin/key_locator.h"
 #include "base/accounting/memory_budgets.h"
 #include "base/accounting/request_memory.h"
-#include "base/table/time_budget.h"
 #include "redis/protocol/error_texts.h"
 #include "redis/scripts/script_messages.h"
+#include "table/time_budget.h"
 
 namespace dhtd::redis {
 namespace {

@@ -5,9 +5,9 @@
 #include <utility>
 #include <vector>
 
-#include "base/table/time_budget.h"
 #include "redis/scripts/known_scripts.h"
 #include "redis/scripts/script_messages.h"
+#include "table/time_budget.h"
 
 namespace dhtd::redis {
 namespace {

@@ -9,7 +9,7 @@
 #include "access/account_broker.h"
 #include "admin/key_locator.h"
 #include "base/accounting/memory_budgets.h"
-#include "base/model/transaction_run.h"
+#include "model/transaction_run.h"
 #include "pubsub/subscriber_table.h"
 #include "redis/command_table.h"
 #include "redis/protocol/error_texts.h"

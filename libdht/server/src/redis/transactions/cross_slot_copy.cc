@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <chrono>
 
-#include "base/model/transaction_run.h"
+#include "model/transaction_run.h"
 
 namespace dhtd::redis {
 namespace {

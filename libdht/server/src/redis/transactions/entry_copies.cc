@@ -5,8 +5,8 @@
 #include <optional>
 #include <utility>
 
-#include "base/model/entry_index.h"
-#include "base/model/transaction_run.h"
+#include "model/entry_index.h"
+#include "model/transaction_run.h"
 #include "redis/protocol/error_texts.h"
 
 namespace dhtd::redis {

@@ -17,7 +17,7 @@
 
 #include <dht/scheduler.h>
 
-#include "base/model/transaction_run.h"
+#include "model/transaction_run.h"
 #include "redis/transactions/entry_copies.h"
 
 namespace dhtd::redis {

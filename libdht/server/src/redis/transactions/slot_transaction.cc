@@ -5,7 +5,7 @@
 #include <string_view>
 #include <utility>
 
-#include "base/model/transaction_run.h"
+#include "model/transaction_run.h"
 #include "redis/protocol/arguments.h"
 #include "redis/protocol/error_texts.h"
 #include "redis/transactions/entry_copies.h"

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/model/edit.h"
+#include "model/edit.h"
 
 namespace dhtd::redis {
 

@@ -15,7 +15,7 @@
 #include <dht/function.h>
 #include <dht/transaction.h>
 
-#include "base/model/collection.h"
+#include "model/collection.h"
 #include "redis/protocol/arguments.h"
 #include "redis/protocol/reply_writer.h"
 

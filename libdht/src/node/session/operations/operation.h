@@ -13,11 +13,11 @@
 #include <dht/transport.h>
 
 #include "base/accounting/request_memory.h"
-#include "base/table/time_budget.h"
 #include "node/session/operations/admission.h"
 #include "node/session/operations/deadline_wheel.h"
 #include "request/find_outcome.h"
 #include "request/kind.h"
+#include "table/time_budget.h"
 #include "wire/reply_cost.h"
 
 namespace dht::node {

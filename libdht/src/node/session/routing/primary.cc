@@ -5,8 +5,8 @@
 #include <string>
 #include <utility>
 
-#include "base/model/edit.h"
-#include "base/model/transaction_run.h"
+#include "model/edit.h"
+#include "model/transaction_run.h"
 #include "node/listing.h"
 
 namespace dht::node {

@@ -11,9 +11,9 @@
 #include <utility>
 #include <vector>
 
-#include "base/model/collection.h"
-#include "base/model/collection_query.h"
-#include "base/model/sorted_set.h"
+#include "model/collection.h"
+#include "model/collection_query.h"
+#include "model/sorted_set.h"
 #include "redis/command.h"
 
 namespace dhtd::redis {

@@ -9,7 +9,7 @@
 
 #include "admin/key_locator.h"
 #include "base/integer_text.h"
-#include "base/model/transaction_run.h"
+#include "model/transaction_run.h"
 
 namespace dhtd::redis {
 namespace {

@@ -1,4 +1,4 @@
-#include "base/model/transaction_run.h"
+#include "model/transaction_run.h"
 
 #include <algorithm>
 #include <string>
@@ -9,12 +9,12 @@
 
 #include "base/assert.h"
 #include "base/integer_text.h"
-#include "base/model/collection.h"
-#include "base/model/collection_query.h"
-#include "base/model/edit.h"
-#include "base/model/entry_index.h"
-#include "base/model/indexed_edit.h"
-#include "base/model/indexed_query.h"
+#include "model/collection.h"
+#include "model/collection_query.h"
+#include "model/edit.h"
+#include "model/entry_index.h"
+#include "model/indexed_edit.h"
+#include "model/indexed_query.h"
 
 bool dht::TransactionStep::may_write() const noexcept {
   return action != Action::read && (action != Action::edit || !base::is_search(value));

@@ -1,4 +1,4 @@
-#include "base/model/hybrid_clock.h"
+#include "model/hybrid_clock.h"
 
 #include <algorithm>
 

@@ -20,9 +20,9 @@
 #include <dht/table.h>
 #include <dht/transaction.h>
 
-#include "base/model/collection_editor.h"
-#include "base/model/edit.h"
-#include "base/model/sorted_set.h"
+#include "model/collection_editor.h"
+#include "model/edit.h"
+#include "model/sorted_set.h"
 
 namespace dht::base {
 

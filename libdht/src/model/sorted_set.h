@@ -1,4 +1,4 @@
-// The edits of a sorted set (base/model/collection.h), and its ranges. Their words are binary, so they are no
+// The edits of a sorted set (model/collection.h), and its ranges. Their words are binary, so they are no
 // `Edit::Kind`: the public interface has functions such as `Edit::put_score`.
 //
 // Thread rule: pure functions.
@@ -10,8 +10,8 @@
 #include <string_view>
 #include <variant>
 
-#include "base/model/collection.h"
-#include "base/model/edit.h"
+#include "model/collection.h"
+#include "model/edit.h"
 
 namespace dht::base {
 

@@ -1,4 +1,4 @@
-#include "base/model/collection_editor.h"
+#include "model/collection_editor.h"
 
 #include <algorithm>
 #include <cmath>

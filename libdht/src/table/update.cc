@@ -7,8 +7,8 @@
 #include <dht/detail/composed.h>
 #include <dht/table.h>
 
-#include "base/table/table_user.h"
-#include "base/table/time_budget.h"
+#include "table/table_user.h"
+#include "table/time_budget.h"
 
 namespace dht {
 namespace {

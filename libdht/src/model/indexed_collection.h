@@ -1,4 +1,4 @@
-// IndexedCollection: a decoded hash, set or sorted set (base/model/collection.h). It finds elements by name, rank and
+// IndexedCollection: a decoded hash, set or sorted set (model/collection.h). It finds elements by name, rank and
 // score without parsing the others. A change moves only the index, which has five bytes for each element. Copies share
 // the bytes of the decoded value.
 //
@@ -13,8 +13,8 @@
 #include <string_view>
 #include <vector>
 
-#include "base/model/collection.h"
-#include "base/model/sorted_set.h"
+#include "model/collection.h"
+#include "model/sorted_set.h"
 
 namespace dht::base {
 

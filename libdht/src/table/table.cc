@@ -10,8 +10,8 @@
 
 #include "base/assert.h"
 #include "base/handler_scope.h"
-#include "base/table/blocking_call.h"
-#include "base/table/time_budget.h"
+#include "table/blocking_call.h"
+#include "table/time_budget.h"
 
 namespace dht {
 

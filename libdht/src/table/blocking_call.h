@@ -12,7 +12,7 @@
 
 #include <dht/table.h>
 
-#include "base/table/time_budget.h"
+#include "table/time_budget.h"
 
 namespace dht {
 

@@ -1,9 +1,9 @@
-#include "base/model/entry_index.h"
+#include "model/entry_index.h"
 
 #include <utility>
 
-#include "base/model/indexed_edit.h"
-#include "base/model/indexed_query.h"
+#include "model/indexed_edit.h"
+#include "model/indexed_query.h"
 
 namespace dht::base {
 namespace {

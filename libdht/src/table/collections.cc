@@ -4,9 +4,9 @@
 #include <dht/collections.h>
 
 #include "base/integer_text.h"
-#include "base/model/collection.h"
-#include "base/model/edit.h"
-#include "base/model/sorted_set.h"
+#include "model/collection.h"
+#include "model/edit.h"
+#include "model/sorted_set.h"
 
 namespace dht {
 namespace {

@@ -1,4 +1,4 @@
-#include "base/model/collection_query.h"
+#include "model/collection_query.h"
 
 #include <algorithm>
 #include <array>

@@ -1,4 +1,4 @@
-#include "base/model/indexed_edit.h"
+#include "model/indexed_edit.h"
 
 #include <algorithm>
 #include <string>
@@ -6,8 +6,8 @@
 #include <variant>
 #include <vector>
 
-#include "base/model/collection_editor.h"
-#include "base/model/sorted_set.h"
+#include "model/collection_editor.h"
+#include "model/sorted_set.h"
 
 namespace dht::base {
 namespace {

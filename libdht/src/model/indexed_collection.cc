@@ -1,4 +1,4 @@
-#include "base/model/indexed_collection.h"
+#include "model/indexed_collection.h"
 
 #include <algorithm>
 #include <new>

@@ -1,10 +1,10 @@
-#include "base/model/indexed_query.h"
+#include "model/indexed_query.h"
 
 #include <optional>
 #include <string>
 #include <utility>
 
-#include "base/model/collection_query.h"
+#include "model/collection_query.h"
 
 namespace dht::base {
 namespace {

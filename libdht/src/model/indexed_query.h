@@ -1,11 +1,11 @@
-// Queries (base/model/collection_query.h) of an IndexedCollection: its size, ranks and ranges.
+// Queries (model/collection_query.h) of an IndexedCollection: its size, ranks and ranges.
 //
 // Thread rule: pure functions.
 #pragma once
 
 #include <dht/transaction.h>
 
-#include "base/model/indexed_collection.h"
+#include "model/indexed_collection.h"
 
 namespace dht::base {
 

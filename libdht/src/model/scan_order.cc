@@ -1,4 +1,4 @@
-#include "base/model/scan_order.h"
+#include "model/scan_order.h"
 
 namespace dht {
 

@@ -16,8 +16,8 @@
 
 #include <dht/transaction.h>
 
-#include "base/model/collection.h"
-#include "base/model/sorted_set.h"
+#include "model/collection.h"
+#include "model/sorted_set.h"
 
 namespace dht::base {
 

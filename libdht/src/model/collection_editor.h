@@ -12,9 +12,9 @@
 #include <string_view>
 #include <vector>
 
-#include "base/model/collection.h"
-#include "base/model/edit.h"
 #include "base/name_index.h"
+#include "model/collection.h"
+#include "model/edit.h"
 
 namespace dht::base {
 

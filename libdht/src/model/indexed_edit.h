@@ -1,4 +1,4 @@
-// Edits (base/model/edit.h) of an IndexedCollection. An edit of named elements runs `apply_edit` on a collection of
+// Edits (model/edit.h) of an IndexedCollection. An edit of named elements runs `apply_edit` on a collection of
 // only these elements, so its rules exist once.
 //
 // Thread rule: the functions keep no state.
@@ -8,8 +8,8 @@
 #include <optional>
 #include <string_view>
 
-#include "base/model/edit.h"
-#include "base/model/indexed_collection.h"
+#include "model/edit.h"
+#include "model/indexed_collection.h"
 
 namespace dht::base {
 

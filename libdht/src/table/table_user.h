@@ -14,7 +14,7 @@
 #include <dht/table.h>
 
 #include "base/fork_guard.h"
-#include "base/table/blocking_call.h"
+#include "table/blocking_call.h"
 
 namespace dht::base {
 

@@ -1,4 +1,4 @@
-#include "base/model/collection.h"
+#include "model/collection.h"
 
 #include <cmath>
 #include <utility>

@@ -1,4 +1,4 @@
-#include "base/model/sorted_set.h"
+#include "model/sorted_set.h"
 
 #include <algorithm>
 #include <cmath>

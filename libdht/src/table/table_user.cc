@@ -1,4 +1,4 @@
-#include "base/table/table_user.h"
+#include "table/table_user.h"
 
 #include <algorithm>
 #include <mutex>

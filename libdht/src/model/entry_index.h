@@ -11,8 +11,8 @@
 
 #include <dht/transaction.h>
 
-#include "base/model/edit.h"
-#include "base/model/indexed_collection.h"
+#include "model/edit.h"
+#include "model/indexed_collection.h"
 
 namespace dht::base {
 

@@ -1,4 +1,4 @@
-#include "base/model/edit.h"
+#include "model/edit.h"
 
 #include <algorithm>
 #include <cstdint>
@@ -6,9 +6,9 @@
 #include <utility>
 
 #include "base/integer_text.h"
-#include "base/model/collection.h"
-#include "base/model/collection_editor.h"
-#include "base/model/sorted_set.h"
+#include "model/collection.h"
+#include "model/collection_editor.h"
+#include "model/sorted_set.h"
 
 namespace dht::base {
 namespace {

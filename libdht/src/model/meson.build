@@ -1,0 +1,17 @@
+dht_model_sources = files(
+  'change_names.cc',
+  'collection.cc',
+  'collection_editor.cc',
+  'collection_query.cc',
+  'edit.cc',
+  'entry_index.cc',
+  'error.cc',
+  'hybrid_clock.cc',
+  'indexed_collection.cc',
+  'indexed_edit.cc',
+  'indexed_query.cc',
+  'scan_order.cc',
+  'sorted_set.cc',
+  'transaction_run.cc',
+  'types.cc',
+)
