@@ -6,13 +6,13 @@
 #include <utility>
 
 #include "base/assert.h"
-#include "leader/absence.h"
-#include "leader/admission.h"
-#include "leader/failover.h"
 #include "leader/map_delivery.h"
 #include "leader/member_addresses.h"
+#include "leader/moves/absence.h"
+#include "leader/moves/failover.h"
 #include "leader/refusal.h"
-#include "leader/step_aside.h"
+#include "leader/requests/admission.h"
+#include "leader/requests/step_aside.h"
 #include "map/voters.h"
 
 namespace dht::cluster {

@@ -2,14 +2,14 @@
 #include <algorithm>
 #include <utility>
 
-#include "leader/copy_faults.h"
-#include "leader/copy_warnings.h"
+#include "leader/health/wrong_clocks.h"
+#include "leader/integrity/copy_faults.h"
+#include "leader/integrity/copy_warnings.h"
 #include "leader/leader.h"
 #include "leader/member_addresses.h"
 #include "leader/refusal.h"
-#include "leader/room.h"
-#include "leader/step_aside.h"
-#include "leader/wrong_clocks.h"
+#include "leader/requests/step_aside.h"
+#include "leader/room/room.h"
 
 namespace dht::cluster {
 

@@ -4,9 +4,9 @@
 #include <utility>
 #include <vector>
 
-#include "leader/absence.h"
-#include "leader/disks_first.h"
 #include "leader/leader.h"
+#include "leader/moves/absence.h"
+#include "leader/moves/disks_first.h"
 #include "map/node_roles.h"
 #include "map/voters.h"
 

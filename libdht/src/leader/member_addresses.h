@@ -4,7 +4,7 @@
 // Thread rule: pure functions, called by the leader.
 #pragma once
 
-#include "leader/exclusions.h"
+#include "leader/health/exclusions.h"
 #include "leader/member_tracker.h"
 #include "map/map_change.h"
 

@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "leader/eligible_copies.h"
+#include "leader/integrity/eligible_copies.h"
 #include "leader/refusal.h"
 #include "membership/map_log_lines.h"
 

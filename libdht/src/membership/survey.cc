@@ -4,7 +4,7 @@
 
 #include <dht/error.h>
 
-#include "leader/admission.h"
+#include "leader/requests/admission.h"
 
 namespace dht::cluster {
 

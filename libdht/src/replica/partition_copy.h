@@ -71,7 +71,7 @@ struct OperationTime {
 
 enum class Role { learner, backup, primary };
 
-/// What keeps a copy from serving alone after an unclean stop; see leader/suspect_partitions.h.
+/// What keeps a copy from serving alone after an unclean stop; see leader/integrity/suspect_partitions.h.
 enum class PendingCheck : std::uint8_t {
   none,
   uncompared,  ///< the disk may have lost synced writes. A primary takes over, but opens only after a comparison

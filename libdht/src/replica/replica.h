@@ -91,7 +91,7 @@ class Replica final : public CopyOwner {
   static void expect(std::span<Expected> batch) noexcept;
   /// Counts from the next `serve` or `PrimaryRole::configure`.
   void set_min_copies(std::uint32_t minimum) noexcept { copy_.min_copies = minimum; }
-  /// A suspect primary stays stopped; see leader/suspect_partitions.h.
+  /// A suspect primary stays stopped; see leader/integrity/suspect_partitions.h.
   void set_suspect(bool is_suspect) noexcept { copy_.is_suspect = is_suspect; }
   bool is_suspect() const noexcept { return copy_.is_suspect; }
   void set_pending_check(PendingCheck check) noexcept { copy_.pending_check = check; }

@@ -29,7 +29,7 @@ struct ConditionChange {
   bool operator==(const ConditionChange&) const = default;
 };
 
-/// The changes of the leader's list between two versions (leader/condition_list.h).
+/// The changes of the leader's list between two versions (leader/health/condition_list.h).
 struct ConditionUpdate {
   std::uint64_t base = 0;  ///< zero if `changes` is the whole list
   std::uint64_t version = 0;
@@ -38,7 +38,7 @@ struct ConditionUpdate {
   bool operator==(const ConditionUpdate&) const = default;
 };
 
-/// The last backups of a partition that has only its primary in `epoch` (leader/eligible_copies.h).
+/// The last backups of a partition that has only its primary in `epoch` (leader/integrity/eligible_copies.h).
 struct EligibleCopies {
   PartitionId partition = 0;
   Epoch epoch = 0;

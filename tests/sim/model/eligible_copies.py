@@ -1,4 +1,4 @@
-"""An exhaustive model of the takeover by an eligible old copy (libdht/src/leader/eligible_copies.h).
+"""An exhaustive model of the takeover by an eligible old copy (libdht/src/leader/integrity/eligible_copies.h).
 
     python3 tests/sim/model/eligible_copies.py [NODES MAPS]
 

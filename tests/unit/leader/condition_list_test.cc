@@ -1,4 +1,4 @@
-#include "leader/condition_list.h"
+#include "leader/health/condition_list.h"
 
 #include <doctest/doctest.h>
 

@@ -1,4 +1,4 @@
-#include "leader/disks_first.h"
+#include "leader/moves/disks_first.h"
 
 #include <string>
 #include <vector>

@@ -1,5 +1,5 @@
 // What a member knows about the last backups of a partition, from the maps that it gets.
-#include "leader/eligible_copies.h"
+#include "leader/integrity/eligible_copies.h"
 
 #include <utility>
 #include <vector>

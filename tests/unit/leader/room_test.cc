@@ -1,5 +1,5 @@
 // What the leader concludes from reports about room.
-#include "leader/room.h"
+#include "leader/room/room.h"
 
 #include <doctest/doctest.h>
 

@@ -16,7 +16,7 @@
 #include <memory>
 #include <optional>
 
-#include "leader/condition_list.h"
+#include "leader/health/condition_list.h"
 #include "lease/node_lease.h"
 #include "membership/drivers/leader_driver.h"
 #include "membership/known_use.h"

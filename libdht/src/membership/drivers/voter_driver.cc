@@ -10,7 +10,7 @@
 
 #include <dht/error.h>
 
-#include "leader/failover.h"
+#include "leader/moves/failover.h"
 #include "leader/refusal.h"
 #include "lease/rules.h"
 #include "map/map_change.h"

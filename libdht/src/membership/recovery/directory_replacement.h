@@ -1,8 +1,8 @@
 // DirectoryReplacement: replaces a damaged data directory, if the storage allows that (`ReplacementStatus`).
 //
-// In each round the node tries the join that its successor will need, and then asks the leader (leader/replacements.h).
-// After a yes it tells its storage to set the files aside, and ends. The next Node joins as a new member, and removes
-// the old files when that is safe (old_files.h).
+// In each round the node tries the join that its successor will need, and then asks the leader
+// (leader/integrity/replacements.h). After a yes it tells its storage to set the files aside, and ends. The next Node
+// joins as a new member, and removes the old files when that is safe (old_files.h).
 //
 // Thread rule: the membership's strand.
 #pragma once

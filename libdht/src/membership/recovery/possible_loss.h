@@ -1,8 +1,8 @@
 // PossibleLoss: tells in log and status which data may be lost, after this node's cluster was recovered from the loss
 // of a majority. Some loss is always possible, because the lost members may have gone on without the survivors.
 //
-// The same holds for partitions that continue with a suspect copy (leader/suspect_partitions.h), and for a member that
-// has followed another chain of maps (membership/peer_filter.h).
+// The same holds for partitions that continue with a suspect copy (leader/integrity/suspect_partitions.h), and for a
+// member that has followed another chain of maps (membership/peer_filter.h).
 //
 // Each member that lives through one of these tells this until its process ends or it moves to another cluster.
 //

@@ -1,5 +1,5 @@
 // SuspectCopies: follows this node's suspect and uncompared copies until none is left. The leader decides on them
-// (leader/suspect_partitions.h).
+// (leader/integrity/suspect_partitions.h).
 //
 // Thread rule: on the strand.
 #pragma once
@@ -40,7 +40,8 @@ class SuspectCopies {
   PartitionTable& table_;
   Storage& storage_;
   bool may_exist_ = storage_.may_have_lost_writes() || storage_.stopped_uncleanly();
-  /// Old copies of short partitions that were never compared. They must not take over (leader/eligible_copies.h).
+  /// Old copies of short partitions that were never compared. They must not take over
+  /// (leader/integrity/eligible_copies.h).
   std::set<PartitionId> uncompared_old_copies_;
   bool are_suspect_ = false;
   replica::PendingCheck pending_check_ = replica::PendingCheck::none;

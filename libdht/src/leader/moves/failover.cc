@@ -1,0 +1,88 @@
+#include "leader/moves/failover.h"
+
+#include <algorithm>
+#include <map>
+#include <tuple>
+#include <vector>
+
+namespace dht::cluster {
+namespace {
+
+using Sealed = MemberTracker::SealedBackup;
+
+/// Returns the living backups with their positions. Returns an empty list if a living backup has not reported yet.
+std::vector<Sealed> survivors(const PartitionRecord& record, const std::vector<Sealed>& sealed, const ClusterMap& map,
+                              const LeaderContext& context) {
+  std::vector<Sealed> found;
+  for (const NodeId backup : record.backups) {
+    if (is_down(map, backup) || !context.is_alive(backup)) continue;
+    const auto spoken =
+        std::find_if(sealed.begin(), sealed.end(), [backup](const Sealed& one) { return one.backup == backup; });
+    if (spoken == sealed.end()) return {};
+    found.push_back(*spoken);
+  }
+  return found;
+}
+
+}  // namespace
+
+void remove_backups_without_copy(const LeaderContext& context, MapChange& change) {
+  for (const auto& [node, member] : context.members.all()) {
+    for (const PartitionReport& report : member.report.partitions) {
+      if (std::ranges::find(report.lost_backups, node) == report.lost_backups.end()) continue;
+      if (report.partition >= change.map().partitions.size()) continue;
+      const PartitionRecord& record = change.map().partitions[report.partition];
+      const bool is_current = record.epoch == report.epoch && record.has_backup(node);
+      if (is_current && is_down(change.map(), record.primary)) change.remove_backup(report.partition, node);
+    }
+  }
+}
+
+void fail_over(const LeaderContext& context, MapChange& change) {
+  const auto sealed = context.members.sealed_backups(*context.map);
+  std::map<NodeId, std::uint64_t> loads;
+  if (sealed.empty()) return;
+  for (const PartitionRecord& record : change.map().partitions)
+    ++loads[record.primary];
+  for (const auto& [partition, spoken] : sealed) {
+    const PartitionRecord record = change.map().partitions[partition];
+    const bool was_down = is_down(*context.map, record.primary);
+    if (!was_down || !is_down(change.map(), record.primary) || record != context.map->partitions[partition]) continue;
+    const std::vector<Sealed> left = survivors(record, spoken, change.map(), context);
+    if (left.empty()) continue;
+    // One uncompared copy is not enough; see suspect_partitions.h.
+    if (left.size() == 1 && context.members.of(left.front().backup).find(partition)->uncompared) continue;
+    // If several backups have the greatest position, take the backup that is the primary of the fewest partitions.
+    const auto furthest = std::max_element(left.begin(), left.end(), [&](const Sealed& a, const Sealed& b) {
+      return std::make_tuple(a.at, loads[b.backup], b.backup) < std::make_tuple(b.at, loads[a.backup], a.backup);
+    });
+    std::vector<NodeId> others;
+    for (const Sealed& one : left) {
+      if (one.backup != furthest->backup) others.push_back(one.backup);
+    }
+    ++loads[furthest->backup];
+    change.fail_over(partition, furthest->backup, std::move(others));
+  }
+}
+
+void hand_over_to_backups_ahead(const LeaderContext& context, MapChange& change) {
+  for (const auto& [partition, report] : context.members.reports_of_primaries(*context.map)) {
+    const NodeId ahead = report->backup_ahead;
+    if (!ahead) continue;
+    const PartitionRecord& record = change.map().partitions[partition];
+    if (record.epoch != report->epoch || !record.has_backup(ahead)) continue;
+    if (!is_member(change.map().find(ahead)) || !context.is_alive(ahead)) continue;
+    std::vector<NodeId> backups = record.backups;
+    std::ranges::replace(backups, ahead, record.primary);
+    change.hand_over(partition, ahead, std::move(backups));
+  }
+}
+
+void reopen_partitions_of(NodeId primary, MapChange& change) {
+  for (PartitionId p = 0; p < change.map().partitions.size(); ++p) {
+    const PartitionRecord& record = change.map().partitions[p];
+    if (record.primary == primary && !record.backups.empty()) change.reopen_primary(p);
+  }
+}
+
+}  // namespace dht::cluster

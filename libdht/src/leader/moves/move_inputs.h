@@ -1,0 +1,65 @@
+// MoveInputs: what the leader needs, besides the map, to decide which partitions to move.
+//
+// Thread rule: plain values and pure functions.
+#pragma once
+
+#include <algorithm>
+#include <map>
+#include <set>
+#include <vector>
+
+#include <dht/cluster_map.h>
+#include <dht/scheduler.h>
+
+#include "leader/health/exclusions.h"
+#include "leader/member_tracker.h"
+#include "leader/requests/step_aside.h"
+#include "lease/lease_table.h"
+#include "plan/layout.h"
+
+namespace dht::cluster {
+
+struct MoveInputs {
+  const lease::LeaseTable& grants;
+  MemberTracker& members;
+  const Exclusions& exclusions;
+  const std::set<NodeId>& ineligible;    ///< active nodes that must not get a partition
+  const std::set<PartitionId>& suspect;  ///< partitions that must not move; see suspect_partitions.h
+  Instant now;
+  NodeId departing{};  ///< the leader, while it waits to hand the leadership over
+
+  bool is_stepping_aside(NodeId node) const { return cluster::is_stepping_aside(members.of(node), now); }
+  /// True if any backup should take the place of this primary, whatever the plan says.
+  bool must_hand_over(NodeId node) const { return is_stepping_aside(node) || members.of(node).sheds_copies(); }
+};
+
+template <typename T>
+bool contains(const std::vector<T>& list, const T& item) {
+  return std::find(list.begin(), list.end(), item) != list.end();
+}
+
+/// True if the node may get partitions.
+inline bool is_target(const ClusterMap& map, NodeId id, const MoveInputs& inputs) {
+  const NodeRecord* node = map.find(id);
+  return node != nullptr && node->state == NodeState::active && inputs.grants.is_alive(id, inputs.now) &&
+         !inputs.ineligible.contains(id) && !inputs.members.of(id).sheds_copies();
+}
+
+inline bool is_alive(const ClusterMap& map, NodeId id, const MoveInputs& inputs) {
+  const NodeRecord* node = map.find(id);
+  return node != nullptr && node->state != NodeState::down && inputs.grants.is_alive(id, inputs.now);
+}
+
+inline const PartitionReport* report_on(PartitionId p, const std::map<PartitionId, const PartitionReport*>& reports) {
+  const auto found = reports.find(p);
+  return found != reports.end() ? found->second : nullptr;
+}
+
+/// Returns the backups and the primary of a partition.
+inline std::vector<NodeId> everybody(const PartitionHolders& holding) {
+  std::vector<NodeId> nodes = holding.backups;
+  nodes.push_back(holding.primary);
+  return nodes;
+}
+
+}  // namespace dht::cluster

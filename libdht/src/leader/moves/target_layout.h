@@ -1,0 +1,73 @@
+// TargetLayout: the plan of which nodes should hold each partition. A plan is kept as long as it can be carried out,
+// because to check a plan costs much less than to make a new one.
+//
+// The planner's *ideal* layout ignores room. The *target* is the part of it that fits (copy_placement.h). Room changes
+// all the time, so the target is renewed in each lease until the ideal is reached.
+//
+// Thread rule: none of its own; use one object from one thread at a time.
+#pragma once
+
+#include <map>
+#include <optional>
+#include <set>
+#include <vector>
+
+#include "leader/moves/copy_placement.h"
+#include "leader/moves/disks_first.h"
+#include "leader/moves/move_inputs.h"
+#include "plan/layout.h"
+
+namespace dht::cluster {
+
+class TargetLayout {
+ public:
+  /// Keeps the plan if possible. Makes a new plan, and returns true, if one of these holds:
+  /// - Moves from `map` cannot reach the present plan.
+  /// - The set of nodes that can hold partitions, their zones or weights, or the set of silent or slow nodes has
+  /// changed.
+  /// - Members report additional old copies, or the number of copies has changed.
+  bool update(const ClusterMap& map, const MoveInputs& inputs);
+  /// The planned nodes of each partition. Empty before the first `update`.
+  const std::vector<PartitionHolders>& target() const noexcept { return target_; }
+  /// The partitions that have learners, or other holders than planned, in the map of the last `update`.
+  const std::set<PartitionId>& unsettled() const noexcept { return unsettled_; }
+  /// Makes the next `update` renew the target.
+  void note_room_news() noexcept { next_fit_ = Instant{Duration::min()}; }
+  /// See `DisksFirst::note_shortage`.
+  void note_shortage() { disks_first_.note_shortage(members_); }
+  /// When to call `update` again, if copies wait for room.
+  std::optional<Instant> retry_at() const noexcept {
+    return without_room_.empty() && too_small_.empty() ? std::nullopt : std::optional(next_fit_);
+  }
+  /// The bytes of the missing copies that fit nowhere, by partition.
+  const std::map<PartitionId, std::uint64_t>& without_room() const noexcept { return without_room_; }
+  const std::map<NodeId, Warning>& too_small() const noexcept { return too_small_; }
+
+ private:
+  bool update_ideal(const ClusterMap& map, const MoveInputs& inputs);
+  void note_failures(const ClusterMap& map);
+  void fit(const ClusterMap& map, const MoveInputs& inputs);
+  CopyPlacement placement_of(PartitionId p, const ClusterMap& map, const MoveInputs& inputs,
+                             const RoomSurvey& survey) const;
+  void set_target(PartitionId p, PartitionHolders holders, const PartitionRecord& record);
+  bool track_changes(const ClusterMap& map);
+  bool leads_to_target(PartitionId p, const PartitionRecord& record) const;
+  bool is_settled(PartitionId p, const PartitionRecord& record) const;
+
+  ClusterMap planned_from_;                ///< the map for which the plan was made
+  SharedList<PartitionRecord> last_seen_;  ///< the partitions at the last `update`
+  std::set<PartitionId> unsettled_;
+  DisksFirst disks_first_;
+  std::vector<ZonedMember> members_;  ///< the names of the zones point into `planned_from_`
+  std::vector<NodeId> silent_;
+  std::vector<NodeId> slow_;                          ///< the members that should be the primary of no partition
+  std::vector<std::vector<PartitionId>> old_copies_;  ///< for each member: the partitions that it has an old copy of
+  std::vector<PartitionHolders> target_;
+  std::map<PartitionId, PartitionHolders> ideal_;  ///< only where it differs from `target_`
+  std::map<PartitionId, std::uint64_t> without_room_;
+  std::map<NodeId, Warning> too_small_;
+  std::set<PartitionId> hit_by_failure_;  ///< these lack a copy that no leave has taken
+  Instant next_fit_{Duration::min()};
+};
+
+}  // namespace dht::cluster
