@@ -29,7 +29,7 @@ for version in "$@"; do
   [ "$version" != newest ] || package=rocksdb
   [ -d "$prefix/include/rocksdb" ] || micromamba create -q -y -p "$prefix" --override-channels -c conda-forge "$package"
   echo "== $(basename "$prefix"/lib/librocksdb.so.*.*.*)"
-  compile_as_one "$prefix/storage.o" libdht/rocksdb/src/*.cc
+  compile_as_one "$prefix/storage.o" libdht/rocksdb/src/*.cc libdht/rocksdb/src/*/*.cc
   compile_as_one "$prefix/tests.o" tests/unit/rocksdb/*.cc
   c++ "$prefix/tests.o" "$prefix/storage.o" "$release/tests/libdoctest_main.a" "$release/libdht/testing/libdht-testing.a" \
     "$release/libdht/libdht.a" -L"$prefix/lib" -Wl,-rpath,"$prefix/lib" -lrocksdb -lfmt -pthread -o "$prefix/unit_rocksdb"

@@ -16,11 +16,11 @@
 
 #include "base/fork_guard.h"
 #include "base/threads.h"
-#include "deletion_guard.h"
-#include "directory.h"
-#include "opening.h"
-#include "reserve_file_system.h"
-#include "table_checks.h"
+#include "files/deletion_guard.h"
+#include "files/directory.h"
+#include "files/opening.h"
+#include "files/reserve_file_system.h"
+#include "files/table_checks.h"
 
 namespace dht::rocks {
 namespace {

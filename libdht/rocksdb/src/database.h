@@ -19,21 +19,21 @@
 #include <dht/rocksdb.h>
 
 #include "base/accounting/pacer.h"
-#include "compaction_writes.h"
-#include "descriptor_file_system.h"
-#include "directory.h"
-#include "disk_reserve.h"
 #include "failure.h"
-#include "file_boundaries.h"
+#include "files/compaction_writes.h"
+#include "files/descriptor_file_system.h"
+#include "files/directory.h"
+#include "files/disk_reserve.h"
+#include "files/file_boundaries.h"
+#include "files/log_history.h"
+#include "files/opening.h"
+#include "files/range_scan.h"
+#include "files/sync_number_file.h"
+#include "files/table_damage.h"
+#include "files/tuning.h"
+#include "files/unsynced_marker.h"
 #include "layout.h"
-#include "log_history.h"
-#include "opening.h"
-#include "range_scan.h"
 #include "storage/log_progress.h"
-#include "sync_number_file.h"
-#include "table_damage.h"
-#include "tuning.h"
-#include "unsynced_marker.h"
 
 namespace dht::rocks {
 

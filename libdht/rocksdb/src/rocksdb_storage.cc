@@ -5,10 +5,10 @@
 
 #include "base/assert.h"
 #include "base/integer_text.h"
-#include "directory.h"
+#include "files/directory.h"
 #include "open_error.h"
-#include "recount.h"
 #include "storage/built_in.h"
+#include "upkeep/recount.h"
 
 namespace dht::rocks {
 namespace {

@@ -21,14 +21,14 @@
 
 #include "base/fork_guard.h"
 #include "database.h"
-#include "disk_meter.h"
-#include "disk_space_reclaimer.h"
-#include "durable_partition.h"
-#include "file_scrubber.h"
-#include "mutable_options.h"
-#include "set_aside.h"
-#include "syncer.h"
+#include "files/set_aside.h"
+#include "partition/durable_partition.h"
+#include "partition/syncer.h"
 #include "thread_pool.h"
+#include "upkeep/disk_meter.h"
+#include "upkeep/disk_space_reclaimer.h"
+#include "upkeep/file_scrubber.h"
+#include "upkeep/mutable_options.h"
 
 namespace dht::rocks {
 

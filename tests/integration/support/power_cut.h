@@ -2,7 +2,7 @@
 // shim/synced_shim.cc, which records the syncs. Its process must have been killed before.
 //
 // A file that was never synced is removed. Of bytes that were written after the last sync a part may be left. Some
-// files need no sync by design: RocksDB's LOCK, and `synced` (rocksdb/src/sync_number_file.h). They are left or
+// files need no sync by design: RocksDB's LOCK, and `synced` (rocksdb/src/files/sync_number_file.h). They are left or
 // removed at random.
 //
 // Renaming and removing of files is not undone, even if the directory was not synced.

@@ -10,7 +10,7 @@ test('planted_bugs_apply', python, args: ['-B', files('check_bugs.py'), meson.pr
 # A function can be replaced only if the compiler has not inlined it, so the folders with bugs are compiled once more.
 replaceable = ['-fsemantic-interposition']
 replaceable_options = ['optimization=1', 'unity=on', 'unity_size=40']
-planted_includes = [dht_include, dht_src, dht_rocksdb_include]
+planted_includes = [dht_include, dht_src, dht_rocksdb_include, dht_rocksdb_src]
 planted_parts = [dht_codec_lib, dht_coordination_lib, dht_wire_node_lib]
 foreach folder : ['agreement', 'base', 'client', 'client_protocol', 'client_server', 'leader', 'lease', 'map',
                   'membership', 'model', 'net', 'node', 'plan', 'pubsub', 'replica', 'rocksdb', 'storage', 'table']
@@ -52,7 +52,7 @@ endif
 # clang can precompile their templates, too. It need not be installed before the bugs are built.
 compile_bug = ['env', 'LD_PRELOAD=libjemalloc.so.2', 'clang++', '-std=c++20', '-O0', '-fPIC', '-pthread',
                '-fvisibility-inlines-hidden', '-D_FILE_OFFSET_BITS=64', asio_args, dht_node_args]
-foreach folder : ['include', 'src', 'rocksdb/include', 'server/include', 'server/src']
+foreach folder : ['include', 'src', 'rocksdb/include', 'rocksdb/src', 'server/include', 'server/src']
   compile_bug += '-I' + meson.project_source_root() / 'libdht' / folder
 endforeach
 precompiled = custom_target('planted_headers', input: 'common_headers.h', output: 'common_headers.pch',

@@ -6,7 +6,7 @@
 
 #include <doctest/doctest.h>
 
-#include "disk_reserve.h"
+#include "files/disk_reserve.h"
 
 namespace dht::rocks {
 namespace {

@@ -1,5 +1,5 @@
 // The reserve of disk space: its size, when puts are refused, and what a write takes from it.
-#include "disk_reserve.h"
+#include "files/disk_reserve.h"
 
 #include <cstdint>
 #include <filesystem>

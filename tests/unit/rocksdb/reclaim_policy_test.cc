@@ -9,8 +9,8 @@
 
 #include <doctest/doctest.h>
 
-#include "expiry_bound.h"
-#include "tuning.h"
+#include "files/tuning.h"
+#include "partition/expiry_bound.h"
 
 namespace dht::rocks {
 namespace {

@@ -2,7 +2,7 @@
 #include <cerrno>
 
 #include "damaged_files.h"
-#include "table_verification.h"
+#include "upkeep/table_verification.h"
 
 namespace dht::testing {
 namespace {

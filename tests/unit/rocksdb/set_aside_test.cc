@@ -1,5 +1,5 @@
 // The mark of a clean stop, the replacement of damaged files, and the limit of the directory's size.
-#include "set_aside.h"
+#include "files/set_aside.h"
 
 #include "damaged_files.h"
 #include "trial.h"

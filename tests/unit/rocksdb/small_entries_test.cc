@@ -10,8 +10,8 @@
 #include <rocksdb/filter_policy.h>
 #include <rocksdb/table.h>
 
+#include "files/opening.h"
 #include "many_files.h"
-#include "opening.h"
 
 namespace dht::testing {
 namespace {

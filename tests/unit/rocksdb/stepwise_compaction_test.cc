@@ -1,5 +1,5 @@
 // A compaction in steps frees all space, keeps all entries, and needs little room.
-#include "stepwise_compaction.h"
+#include "upkeep/stepwise_compaction.h"
 
 #include <cstdint>
 #include <map>

@@ -15,9 +15,9 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
-#include "deletion_guard.h"
-#include "directory.h"
-#include "disk_reserve.h"
+#include "files/deletion_guard.h"
+#include "files/directory.h"
+#include "files/disk_reserve.h"
 #include "trial.h"
 
 namespace {

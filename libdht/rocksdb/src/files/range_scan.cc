@@ -1,0 +1,84 @@
+#include "files/range_scan.h"
+
+#include <memory>
+
+#include <rocksdb/table_properties.h>
+
+#include "rocksdb_version.h"
+
+namespace dht::rocks {
+namespace {
+
+std::unique_ptr<rocksdb::Iterator> seek(rocksdb::DB& database, const rocksdb::ReadOptions& options,
+                                        std::string_view begin) {
+  std::unique_ptr<rocksdb::Iterator> at(database.NewIterator(options));
+  at->Seek(begin);
+  return at;
+}
+
+#if DHT_ROCKSDB_BEFORE(8, 7)
+
+/// An ordinary iterator of these versions may drop a read error, and then skips the rest of a level. An iterator that
+/// ignores deleted ranges reports every error, but also shows the keys of dropped partitions. So that iterator leads,
+/// and the ordinary one only confirms each key. A lookup, which reports errors, decides the keys that it does not
+/// confirm. They share no snapshot, because the release of a snapshot starts compactions.
+rocksdb::Status visit_all(rocksdb::DB& database, const rocksdb::ReadOptions& options, std::string_view begin,
+                          RangeVisitor& visit) {
+  rocksdb::ReadOptions with_dropped = options;
+  with_dropped.ignore_range_deletions = true;
+  const auto at = seek(database, with_dropped, begin);
+  const auto witness = seek(database, options, begin);
+  for (; at->Valid(); at->Next()) {
+    while (witness->Valid() && witness->key().compare(at->key()) < 0)
+      witness->Next();
+    if (!witness->status().ok()) return witness->status();
+    const bool is_confirmed = witness->Valid() && witness->key() == at->key() && witness->value() == at->value();
+    rocksdb::PinnableSlice looked_up;
+    if (!is_confirmed) {
+      rocksdb::Status found = database.Get(options, database.DefaultColumnFamily(), at->key(), &looked_up);
+      if (found.IsNotFound()) continue;
+      if (!found.ok()) return found;
+    }
+    if (!visit(at->key().ToStringView(), is_confirmed ? at->value().ToStringView() : looked_up.ToStringView())) break;
+  }
+  return at->status();
+}
+
+#else
+
+rocksdb::Status visit_all(rocksdb::DB& database, const rocksdb::ReadOptions& options, std::string_view begin,
+                          RangeVisitor& visit) {
+  const auto at = seek(database, options, begin);
+  while (at->Valid() && visit(at->key().ToStringView(), at->value().ToStringView()))
+    at->Next();
+  return at->status();
+}
+
+#endif
+
+}  // namespace
+
+rocksdb::Status scan_range(rocksdb::DB& database, std::string_view begin, std::string_view end, RangeVisitor visit) {
+  const rocksdb::Slice upper(end);
+  rocksdb::ReadOptions options;
+  options.iterate_upper_bound = &upper;
+  options.fill_cache = false;  // scanned entries are rarely read again, and would push others out of the cache
+  return visit_all(database, options, begin, visit);
+}
+
+void scan_beside_file(rocksdb::DB& database, std::uint64_t file_number, std::string_view begin, std::string_view end,
+                      RangeVisitor visit) {
+  const rocksdb::Slice upper(end);
+  rocksdb::ReadOptions options;
+  options.iterate_upper_bound = &upper;
+  options.table_filter = [file_number](const rocksdb::TableProperties& table) {
+    return table.orig_file_number != file_number;
+  };
+  for (const auto at = seek(database, options, begin); at->Valid(); at->Next()) {
+    rocksdb::PinnableSlice value;
+    const bool is_read = database.Get({}, database.DefaultColumnFamily(), at->key(), &value).ok();
+    if (is_read && !visit(at->key().ToStringView(), value.ToStringView())) return;
+  }
+}
+
+}  // namespace dht::rocks
