@@ -14,7 +14,7 @@
 #include "http/split_text.h"
 #include "http/target.h"
 #include "listener/progress_timeout.h"
-#include "routes/etag.h"
+#include "routes/entries/etag.h"
 #include "routes/seconds.h"
 
 using namespace dhtd;

@@ -7,18 +7,18 @@
 #include <dht/peer_protocol.h>
 
 #include "http/target.h"
-#include "routes/activity.h"
-#include "routes/batch.h"
-#include "routes/entry_listing.h"
-#include "routes/health.h"
-#include "routes/key_listing.h"
+#include "routes/cluster/activity.h"
+#include "routes/cluster/health.h"
+#include "routes/entries/batch.h"
+#include "routes/entries/entry_listing.h"
+#include "routes/entries/key_listing.h"
+#include "routes/entries/prefix_deletion.h"
+#include "routes/entries/snapshot.h"
+#include "routes/entries/watch.h"
 #include "routes/long_answer.h"
 #include "routes/parameter_reader.h"
-#include "routes/prefix_deletion.h"
-#include "routes/snapshot.h"
 #include "routes/table_errors.h"
 #include "routes/ui.h"
-#include "routes/watch.h"
 #include "routes/web_pages.h"
 
 namespace dhtd {

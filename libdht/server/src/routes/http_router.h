@@ -20,9 +20,9 @@
 #include "http/allowed_hosts.h"
 #include "http/limits.h"
 #include "http/responder.h"
-#include "routes/cluster.h"
-#include "routes/entry.h"
-#include "routes/export.h"
+#include "routes/cluster/cluster.h"
+#include "routes/entries/entry.h"
+#include "routes/entries/export.h"
 #include "routes/program_routes.h"
 #include "routes/routes.h"
 

@@ -12,8 +12,8 @@
 
 #include "fake_admin.h"
 #include "held_table.h"
+#include "routes/entries/key_listing.h"
 #include "routes/http_router.h"
-#include "routes/key_listing.h"
 #include "wire.h"
 
 namespace dhtd::testing {

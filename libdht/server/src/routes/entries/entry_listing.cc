@@ -1,4 +1,4 @@
-#include "routes/entry_listing.h"
+#include "routes/entries/entry_listing.h"
 
 #include <algorithm>
 #include <iterator>
@@ -9,7 +9,7 @@
 
 #include <fmt/format.h>
 
-#include "routes/entry_json.h"
+#include "routes/entries/entry_json.h"
 #include "routes/long_answer.h"
 #include "routes/table_errors.h"
 

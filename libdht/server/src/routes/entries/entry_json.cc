@@ -1,4 +1,4 @@
-#include "routes/entry_json.h"
+#include "routes/entries/entry_json.h"
 
 #include <iterator>
 

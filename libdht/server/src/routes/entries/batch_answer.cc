@@ -1,4 +1,4 @@
-#include "routes/batch_answer.h"
+#include "routes/entries/batch_answer.h"
 
 #include <iterator>
 #include <optional>
@@ -7,7 +7,7 @@
 
 #include <dht/export_format.h>
 
-#include "routes/entry_json.h"
+#include "routes/entries/entry_json.h"
 #include "routes/table_errors.h"
 
 namespace dhtd {

@@ -1,4 +1,4 @@
-#include "routes/etag.h"
+#include "routes/entries/etag.h"
 
 #include "base/integer_text.h"
 #include "http/text.h"

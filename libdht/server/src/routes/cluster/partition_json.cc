@@ -1,4 +1,4 @@
-#include "routes/partition_json.h"
+#include "routes/cluster/partition_json.h"
 
 #include <iterator>
 #include <string_view>

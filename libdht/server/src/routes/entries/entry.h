@@ -19,7 +19,7 @@
 #include "admin/key_locator.h"
 #include "http/limits.h"
 #include "http/responder.h"
-#include "routes/etag.h"
+#include "routes/entries/etag.h"
 
 namespace dhtd {
 

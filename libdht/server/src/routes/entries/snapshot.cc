@@ -1,4 +1,4 @@
-#include "routes/snapshot.h"
+#include "routes/entries/snapshot.h"
 
 #include <chrono>
 #include <memory>
@@ -10,8 +10,8 @@
 #include <dht/export_format.h>
 
 #include "coordination/snapshot_reader.h"
-#include "routes/entry_json.h"
-#include "routes/export_scope.h"
+#include "routes/entries/entry_json.h"
+#include "routes/entries/export_scope.h"
 #include "routes/long_answer.h"
 #include "routes/table_errors.h"
 

@@ -1,4 +1,4 @@
-#include "routes/status_json.h"
+#include "routes/cluster/status_json.h"
 
 #include <algorithm>
 #include <functional>

@@ -1,4 +1,4 @@
-#include "routes/batch.h"
+#include "routes/entries/batch.h"
 
 #include <algorithm>
 #include <array>
@@ -14,9 +14,9 @@
 
 #include "http/text.h"
 #include "model/transaction_run.h"
-#include "routes/batch_answer.h"
-#include "routes/batch_line.h"
-#include "routes/batch_source.h"
+#include "routes/entries/batch_answer.h"
+#include "routes/entries/batch_line.h"
+#include "routes/entries/batch_source.h"
 #include "routes/long_answer.h"
 #include "routes/parameter_reader.h"
 #include "routes/table_errors.h"

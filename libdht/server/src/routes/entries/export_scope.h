@@ -9,7 +9,7 @@
 
 #include "access/account.h"
 #include "http/request.h"
-#include "routes/entry_listing.h"
+#include "routes/entries/entry_listing.h"
 #include "routes/parameter_reader.h"
 
 namespace dhtd {

@@ -1,4 +1,4 @@
-#include "routes/watch.h"
+#include "routes/entries/watch.h"
 
 #include <memory>
 #include <string>
@@ -10,8 +10,8 @@
 #include "coordination/change_request.h"
 #include "coordination/watch_state.h"
 #include "http/text.h"
-#include "routes/entry_json.h"
-#include "routes/entry_listing.h"
+#include "routes/entries/entry_json.h"
+#include "routes/entries/entry_listing.h"
 #include "routes/long_answer.h"
 #include "routes/table_errors.h"
 #include "routes/web_pages.h"

@@ -1,4 +1,4 @@
-#include "routes/key_listing.h"
+#include "routes/entries/key_listing.h"
 
 #include <utility>
 

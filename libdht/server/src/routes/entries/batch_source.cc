@@ -1,4 +1,4 @@
-#include "routes/batch_source.h"
+#include "routes/entries/batch_source.h"
 
 #include <algorithm>
 #include <array>
@@ -7,7 +7,7 @@
 #include <system_error>
 #include <utility>
 
-#include "routes/batch_answer.h"
+#include "routes/entries/batch_answer.h"
 #include "routes/table_errors.h"
 
 namespace dhtd {

@@ -1,4 +1,4 @@
-#include "routes/export.h"
+#include "routes/entries/export.h"
 
 #include <algorithm>
 #include <atomic>
@@ -13,8 +13,8 @@
 
 #include <dht/export_format.h>
 
-#include "routes/entry_json.h"
-#include "routes/export_scope.h"
+#include "routes/entries/entry_json.h"
+#include "routes/entries/export_scope.h"
 #include "routes/long_answer.h"
 #include "routes/table_errors.h"
 

@@ -6,7 +6,7 @@
 // Thread rule: call it on the connection's thread, inside RequestHandler::handle.
 #pragma once
 
-#include "routes/export.h"
+#include "routes/entries/export.h"
 
 namespace dhtd {
 

@@ -1,4 +1,4 @@
-#include "routes/cluster.h"
+#include "routes/cluster/cluster.h"
 
 #include <iterator>
 #include <string>
@@ -12,11 +12,11 @@
 #include "base/assert.h"
 #include "http/target.h"
 #include "http/text.h"
-#include "routes/doctor_report.h"
+#include "routes/cluster/doctor_report.h"
+#include "routes/cluster/partition_json.h"
+#include "routes/cluster/status_json.h"
 #include "routes/parameter_reader.h"
-#include "routes/partition_json.h"
 #include "routes/readiness.h"
-#include "routes/status_json.h"
 #include "routes/table_errors.h"
 #include "wire/client.h"
 

@@ -1,4 +1,4 @@
-#include "routes/activity.h"
+#include "routes/cluster/activity.h"
 
 #include <chrono>
 #include <optional>

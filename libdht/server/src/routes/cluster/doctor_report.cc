@@ -1,4 +1,4 @@
-#include "routes/doctor_report.h"
+#include "routes/cluster/doctor_report.h"
 
 #include <string>
 #include <utility>

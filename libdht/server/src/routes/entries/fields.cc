@@ -1,4 +1,4 @@
-#include "routes/fields.h"
+#include "routes/entries/fields.h"
 
 #include <cstdint>
 #include <optional>
@@ -10,7 +10,7 @@
 
 #include "http/target.h"
 #include "model/collection.h"
-#include "routes/etag.h"
+#include "routes/entries/etag.h"
 #include "routes/parameter_reader.h"
 #include "routes/seconds.h"
 #include "routes/table_errors.h"

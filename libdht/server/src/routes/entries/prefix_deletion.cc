@@ -1,4 +1,4 @@
-#include "routes/prefix_deletion.h"
+#include "routes/entries/prefix_deletion.h"
 
 #include <algorithm>
 #include <cstdint>
@@ -14,7 +14,7 @@
 
 #include "access/shown_text.h"
 #include "admin/key_locator.h"
-#include "routes/entry_listing.h"
+#include "routes/entries/entry_listing.h"
 #include "routes/parameter_reader.h"
 #include "routes/table_errors.h"
 

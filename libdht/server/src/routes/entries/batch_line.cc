@@ -1,4 +1,4 @@
-#include "routes/batch_line.h"
+#include "routes/entries/batch_line.h"
 
 #include <algorithm>
 #include <cstddef>

@@ -1,4 +1,4 @@
-#include "routes/entry.h"
+#include "routes/entries/entry.h"
 
 #include <limits>
 #include <memory>
@@ -8,8 +8,8 @@
 #include <fmt/format.h>
 
 #include "http/target.h"
-#include "routes/etag.h"
-#include "routes/fields.h"
+#include "routes/entries/etag.h"
+#include "routes/entries/fields.h"
 #include "routes/parameter_reader.h"
 #include "routes/seconds.h"
 #include "routes/table_errors.h"

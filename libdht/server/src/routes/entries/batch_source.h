@@ -28,7 +28,7 @@
 #include "http/body_source.h"
 #include "http/limits.h"
 #include "listener/read_window.h"
-#include "routes/batch_line.h"
+#include "routes/entries/batch_line.h"
 
 namespace dhtd {
 

@@ -1,4 +1,4 @@
-#include "routes/health.h"
+#include "routes/cluster/health.h"
 
 #include <string>
 
