@@ -9,8 +9,9 @@ import pathlib
 import re
 import sys
 
-PARTS_IN_QUOTES = ("base", "codec", "map", "wire", "agreement", "lease", "plan", "leader", "membership", "replica",
-                   "storage", "pubsub", "request", "net", "node", "client", "client_server", "coordination")
+PARTS_IN_QUOTES = ("base", "model", "table", "codec", "map", "wire", "agreement", "lease", "plan", "leader",
+                   "membership", "replica", "storage", "pubsub", "request", "net", "node", "client", "client_server",
+                   "coordination")
 SERVER_PARTS = ("admin", "access", "activity", "metrics", "listener", "http", "routes", "redis", "lua", "native",
                 "doctor", "config", "lifecycle")
 
@@ -39,30 +40,32 @@ PLACES = {
 ALLOWED = {
     "contracts": set(),
     "base": {"contracts"},
+    "model": {"base", "contracts"},
+    "table": {"base", "contracts", "model"},
     "codec": {"base", "contracts"},
-    "map": {"base", "contracts", "codec"},
+    "map": {"base", "model", "contracts", "codec"},
     "wire": {"base", "contracts", "codec", "map"},
     "agreement": {"base", "contracts", "wire"},
     "lease": {"base", "contracts", "wire", "agreement"},
     "plan": {"base", "contracts"},
-    "leader": {"base", "contracts", "map", "wire", "lease", "plan"},
+    "leader": {"base", "model", "contracts", "map", "wire", "lease", "plan"},
     "membership": {"base", "contracts", "codec", "map", "wire", "agreement", "lease", "leader"},
-    "replica": {"base", "contracts", "codec", "wire", "request"},
-    "storage": {"base", "contracts"},
-    "pubsub": {"base", "contracts", "codec", "map", "wire"},
-    "request": {"base", "contracts", "wire"},
+    "replica": {"base", "model", "contracts", "codec", "wire", "request"},
+    "storage": {"base", "model", "contracts"},
+    "pubsub": {"base", "table", "contracts", "codec", "map", "wire"},
+    "request": {"base", "model", "contracts", "wire"},
     "net": {"base", "contracts", "codec", "wire", "asio"},
-    "node": {"base", "contracts", "map", "wire", "membership", "replica", "storage", "pubsub", "request", "net", "asio",
-             "facade"},
-    "client": {"base", "contracts", "wire", "pubsub", "request", "net", "asio"},
+    "node": {"base", "model", "table", "contracts", "map", "wire", "membership", "replica", "storage", "pubsub",
+             "request", "net", "asio", "facade"},
+    "client": {"base", "model", "table", "contracts", "wire", "pubsub", "request", "net", "asio"},
     "client_server": {"contracts", "wire", "pubsub", "request"},
-    "coordination": {"base", "contracts", "net"},
-    "rocksdb": {"base", "contracts", "storage"},
+    "coordination": {"base", "table", "contracts", "net"},
+    "rocksdb": {"base", "model", "contracts", "storage"},
     "gnutls": {"contracts"},
     # The simulator reads what nodes have stored, and counts majorities, to know which faults the cluster must survive.
     # Its disk runs the group commit of `storage`.
-    "testing": {"base", "contracts", "facade", "wire", "agreement", "membership", "storage", "pubsub", "client_server",
-                "coordination"},
+    "testing": {"base", "model", "contracts", "facade", "wire", "agreement", "membership", "storage", "pubsub",
+                "client_server", "coordination"},
     "server": {"contracts", "facade"},
     "admin": {"base", "contracts", "facade"},
     "access": {"base", "contracts", "pubsub", "gnutls", "server"},
@@ -71,13 +74,14 @@ ALLOWED = {
     "metrics": {"base", "contracts", "facade", "admin", "access", "activity", "doctor"},
     "listener": {"base", "contracts", "asio", "net", "access", "activity", "metrics"},
     "http": {"base", "contracts", "access", "listener"},
-    "routes": {"base", "contracts", "facade", "wire", "coordination", "server", "admin", "access", "activity", "metrics",
-               "listener", "http", "doctor"},
-    "redis": {"base", "contracts", "codec", "facade", "pubsub", "admin", "access", "metrics", "listener"},
+    "routes": {"base", "model", "contracts", "facade", "wire", "coordination", "server", "admin", "access", "activity",
+               "metrics", "listener", "http", "doctor"},
+    "redis": {"base", "model", "table", "contracts", "codec", "facade", "pubsub", "admin", "access", "metrics",
+              "listener"},
     "lua": {"base", "contracts", "redis"},
     "native": {"base", "contracts", "facade", "wire", "client_server", "admin", "metrics", "listener"},
     "config": {"base", "contracts", "facade", "server", "node", "access", "http", "doctor", "gnutls"},
-    "lifecycle": {"base", "contracts", "asio", "facade", "rocksdb", "server", "pubsub", "net", "node",
+    "lifecycle": {"base", "table", "contracts", "asio", "facade", "rocksdb", "server", "pubsub", "net", "node",
                   *SERVER_PARTS},
     "tool": {"contracts"},
     "apps": {"contracts", "asio", "rocksdb", "server"},
@@ -89,14 +93,20 @@ ASIO_HEADERS = tuple(f"libdht/include/dht/{name}.h"
                      for name in ("asio", "async", "detail/posted_handler", "detail/token_operation"))
 FACADE_HEADERS = ("libdht/include/dht/node.h", "libdht/include/dht/cluster_membership.h")
 
-# The layers of `membership`, lowest first. A file may include its own layer and lower ones. "core" and "top" are the
-# files directly in the folder; MEMBERSHIP_TOP names the latter.
-MEMBERSHIP_LAYERS = ("core", "probes", "drivers", "join", "bootstrap", "recovery", "top")
-MEMBERSHIP_TOP = ("cluster_membership", "membership_calls", "membership_requests")
+# The layers of a part above its shared files, lowest first. A file may include its own layer and lower ones. A layer is
+# a subfolder, or the names of some files that are directly in the part's folder. The other files there are shared.
+LAYERS = {
+    "leader": ("room", "health", "requests", "moves", "integrity",
+               ("leader", "leader_heartbeats", "leader_voters", "member_addresses")),
+    "membership": ("probes", "drivers", "join", "bootstrap", "recovery",
+                   ("cluster_membership", "cluster_membership_impl", "membership_calls", "membership_requests")),
+    "rocksdb": ("files", ("database", "open_batch"), "upkeep", "partition", ("rocksdb_storage",)),
+    "routes": ("entries", "cluster", ("http_router",)),
+}
 
 # The subfolders that a subfolder may include besides itself. "" stands for the files directly in the part's folder.
 SUBFOLDERS = {
-    "base": {"": set(), "accounting": {""}, "model": {""}, "table": {"", "model"}},
+    "base": {"": set(), "accounting": {""}},
     "node": {
         "session/table": {"join"},
         "session/operations": {"session/table"},
@@ -121,7 +131,7 @@ def part_of(path):
 
 def target_of(bracket, name):
     """The part that an included file belongs to; None for foreign headers and for files of the same folder."""
-    if bracket == '"':
+    if bracket == '"' and not name.startswith("dht/"):
         first = name.split("/")[0] if "/" in name else None
         return first if first in PARTS_IN_QUOTES + SERVER_PARTS else None
     if name == "asio.hpp" or name.startswith("asio/") or f"libdht/include/{name}" in ASIO_HEADERS:
@@ -147,20 +157,22 @@ def allowed_for(path, part):
     return ALLOWED[part] | {part}
 
 
-def membership_layer(name):
-    """The layer of a file, given by a path that contains "membership/"."""
-    inside = name.split("membership/", 1)[1]
-    if "/" in inside:
-        return inside.split("/")[0]
-    return "top" if inside.startswith(MEMBERSHIP_TOP) else "core"
+def layer_of(part, name):
+    """The number of a file's layer, or None if its subfolder is unknown. The shared files have zero."""
+    inside = re.sub(rf"^(.*/)?{part}/(src/)?", "", name)
+    folder, stem = inside.rpartition("/")[0], pathlib.PurePath(inside).stem
+    for number, layer in enumerate(LAYERS[part], 1):
+        if folder == layer or (not folder and isinstance(layer, tuple) and stem in layer):
+            return number
+    return None if folder else 0
 
 
-def membership_violations(path, name):
-    own, other = membership_layer(path), membership_layer(name)
-    if own not in MEMBERSHIP_LAYERS or other not in MEMBERSHIP_LAYERS:
-        yield f"{path} includes {name}: name the new folder in MEMBERSHIP_LAYERS"
-    elif MEMBERSHIP_LAYERS.index(other) > MEMBERSHIP_LAYERS.index(own):
-        yield f"{path} includes {name}: in membership, {own} must not know {other}"
+def layer_violations(part, path, name):
+    own, other = layer_of(part, path), layer_of(part, name)
+    if own is None or other is None:
+        yield f"{path} includes {name}: name the new folder in LAYERS"
+    elif other > own:
+        yield f"{path} includes {name}: in {part}, a file must not know a higher layer"
 
 
 def replica_layer(name):
@@ -197,8 +209,9 @@ def violations(root):
                     yield f"{path} includes {name}: in replica, only replica.h may join the roles"
                 if part == target and part in SUBFOLDERS:
                     yield from subfolder_violations(part, path, name)
-                if part == target == "membership":
-                    yield from membership_violations(path, name)
+                # The files of rocksdb name each other without the name of their part.
+                if part in LAYERS and bracket == '"' and target in (part, None):
+                    yield from layer_violations(part, path, name)
 
 
 def main():
