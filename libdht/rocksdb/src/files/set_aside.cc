@@ -12,9 +12,10 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include <dht/storage_decorator.h>
+
 #include "base/read_file.h"
 #include "base/saturating.h"
-#include "dht/storage_decorator.h"
 #include "disk_levels.h"
 #include "files/directory.h"
 #include "files/file_handle.h"

@@ -13,7 +13,8 @@
 #include <mutex>
 #include <string>
 
-#include "dht/rocksdb.h"
+#include <dht/rocksdb.h>
+
 #include "files/disk_reserve.h"
 
 namespace dht::rocks {

@@ -7,7 +7,8 @@
 
 #include <fmt/format.h>
 
-#include "dht/units.h"
+#include <dht/units.h>
+
 #include "lease/rules.h"
 #include "map/map_change.h"
 #include "map/node_roles.h"

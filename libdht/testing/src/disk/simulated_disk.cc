@@ -8,11 +8,11 @@
 #include <vector>
 
 #include <dht/error.h>
+#include <dht/storage_decorator.h>
 #include <dht/testing/simulated_disk.h>
 
 #include "base/assert.h"
 #include "checked_storage.h"
-#include "dht/storage_decorator.h"
 #include "disk_log.h"
 #include "disk_partition.h"
 #include "late_calls.h"
