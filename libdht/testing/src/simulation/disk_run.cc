@@ -350,12 +350,10 @@ class DiskRun {
 
   std::string why_not_at_rest() {
     std::vector<NodeStatus> members;
-    for (const std::size_t place : world_.running()) {
-      const NodeStatus& status = members.emplace_back(node(place).status());
-      if (!status.map) return status.search.value_or(SearchView{}).summary + " The node has no cluster.";
-      if (!status.copy_faults.empty()) return describe(status.copy_faults.front(), *status.map);
-    }
-    return unrest(members).value_or(disk().replacement().has_old_files && !has_notice_ ? "the old files stay" : "");
+    for (const std::size_t place : world_.running())
+      members.push_back(node(place).status());
+    return unrest_or_damage(members).value_or(disk().replacement().has_old_files && !has_notice_ ? "the old files stay"
+                                                                                                 : "");
   }
 
   /// The one manual step. It must lose nothing, because a short partition has taken no writes.

@@ -184,12 +184,9 @@ class ReplacementRun {
 
   std::string why_not_at_rest() {
     std::vector<NodeStatus> members;
-    for (const std::size_t place : world_.running()) {
-      const NodeStatus& status = members.emplace_back(node(place).status());
-      if (!status.map) return status.search.value_or(SearchView{}).summary + " The node has no cluster.";
-      if (!status.copy_faults.empty()) return describe(status.copy_faults.front(), *status.map);
-    }
-    return has_old_files_ ? "the old files stay" : unrest(members).value_or("");
+    for (const std::size_t place : world_.running())
+      members.push_back(node(place).status());
+    return unrest_or_damage(members).value_or(has_old_files_ ? "the old files stay" : "");
   }
 
   /// Longer than the leader defers a replacement.

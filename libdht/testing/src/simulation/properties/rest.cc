@@ -68,6 +68,14 @@ std::optional<std::string> unrest(std::span<const NodeStatus> members) {
   return std::nullopt;
 }
 
+std::optional<std::string> unrest_or_damage(std::span<const NodeStatus> members) {
+  for (const NodeStatus& member : members) {
+    if (!member.map) return member.search.value_or(SearchView{}).summary + " The node has no cluster.";
+    if (!member.copy_faults.empty()) return describe(member.copy_faults.front(), *member.map);
+  }
+  return unrest(members);
+}
+
 std::optional<std::string> lack_of_service(std::span<const NodeStatus> members) {
   std::size_t served = 0;
   for (const NodeStatus& member : members) {

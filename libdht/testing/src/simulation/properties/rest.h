@@ -16,6 +16,10 @@ namespace dht::testing::simulation {
 /// serves it. No member reports a symptom.
 std::optional<std::string> unrest(std::span<const NodeStatus> members);
 
+/// Like `unrest`, for members whose directories may be damaged or replaced. Each must have a cluster, and know of no
+/// faulty copy.
+std::optional<std::string> unrest_or_damage(std::span<const NodeStatus> members);
+
 /// Returns nullopt if the surviving `members` serve all partitions, and list no other node as active. Otherwise returns
 /// what is missing.
 std::optional<std::string> lack_of_service(std::span<const NodeStatus> members);
