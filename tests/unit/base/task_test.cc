@@ -55,7 +55,7 @@ Task<int> hold_in_each_form(Questions* questions, std::shared_ptr<int> owned) {
   co_await hold(questions, named);
   int result = co_await hold(questions, holder_of(owned));
   if (result != 0) result = co_await hold(questions, holder_of(owned));
-  if (result != 0) co_await hold(questions, Holder(named));
+  if (result != 0) co_await hold(questions, named);
   if (result != 0) co_return co_await hold(questions, holder_of(owned));
   co_return 0;
 }
