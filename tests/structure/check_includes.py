@@ -114,6 +114,7 @@ SUBFOLDERS = {
         "session/replication": {"join", "runtime", "session/table"},
         "session/sweeps": {"runtime", "session/table"},
     },
+    "routes": {"cluster": {""}},
     "redis": {"protocol": set(), "topology": {"protocol"}, "transactions": {"", "protocol", "scripts"}},
 }
 
