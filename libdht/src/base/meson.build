@@ -6,5 +6,6 @@ dht_base_sources = files(
   'glob_pattern.cc',
   'handler_scope.cc',
   'mutex.cc',
+  'task.cc',
   'wake_batch.cc',
 )
