@@ -186,7 +186,7 @@ class ReplacementRun {
     std::vector<NodeStatus> members;
     for (const std::size_t place : world_.running())
       members.push_back(node(place).status());
-    return unrest_or_damage(members).value_or(has_old_files_ ? "the old files stay" : "");
+    return has_old_files_ ? "the old files stay" : unrest_or_damage(members).value_or("");
   }
 
   /// Longer than the leader defers a replacement.
