@@ -104,6 +104,7 @@ struct ReplicaActions {
   std::optional<wire::StreamAck> ack{};    ///< send it over the connection on which the piece came
   bool report_changed = false;             ///< `Replica::report()` has changed: tell the leader at once
   bool learner_is_level = false;           ///< a learner has become level: tell the leader soon
+  bool has_read_chunk = false;             ///< a read that `give_chunk` has granted is over
   bool has_dropped_backup_ahead = false;   ///< the map has removed a backup that has changes which this primary lacks
   ClockSkewConflicts doubts{};
   std::size_t expired = 0;  ///< numbers of entries
@@ -129,6 +130,12 @@ struct ReplicaActions {
   void answer(StorageScanHandler& handler, std::optional<StorageScanResult> scanned) {
     if (scanned) scans.push_back({std::move(handler), std::move(*scanned)});
   }
+};
+
+/// The chunks of a copy that its learner has not acknowledged. Live writes do not count.
+struct ChunksInFlight {
+  std::size_t sent_bytes = 0;
+  std::size_t reading_bytes = 0;  ///< zero unless a chunk is being read
 };
 
 }  // namespace dht::replica

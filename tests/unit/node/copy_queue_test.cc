@@ -5,10 +5,12 @@
 #include <cstddef>
 #include <map>
 #include <optional>
+#include <set>
 #include <utility>
 
 #include <doctest/doctest.h>
 
+#include "node/session/replication/copy_sender.h"
 #include "node/session/replication/copy_watchdog.h"
 
 namespace dht::node {
@@ -31,9 +33,12 @@ struct QueueBench {
   }
 
   std::map<std::pair<PartitionId, Revision>, std::size_t> in_flight;  ///< by stream; lacks the ended ones
-  CopyQueue queue{[this](const CopyQueue::Request& request) -> std::optional<std::size_t> {
+  std::set<PartitionId> reading;
+  CopyQueue queue{[this](const CopyQueue::Request& request) -> std::optional<replica::ChunksInFlight> {
     const auto found = in_flight.find({request.stream.partition, request.stream.since});
-    return found == in_flight.end() ? std::nullopt : std::optional(found->second);
+    if (found == in_flight.end()) return std::nullopt;
+    return replica::ChunksInFlight{.sent_bytes = found->second,
+                                   .reading_bytes = reading.count(request.stream.partition)};
   }};
 };
 
@@ -59,6 +64,31 @@ TEST_CASE("a learner with too much in flight holds up no other learner") {
   CHECK(bench.next() == 3);
   const auto held_back = bench.queue.take(QueueBench::kLimit);
   CHECK((held_back && !held_back->request));
+}
+
+TEST_CASE("a node reads two chunks at a time, for all learners together") {
+  QueueBench bench;
+  for (PartitionId partition = 1; partition <= 3; ++partition)
+    bench.begin(partition, 1, NodeId{partition});
+  bench.reading = {1, 2};
+  CHECK(bench.next() == 1);
+  CHECK(bench.next() == 2);
+  CHECK_FALSE(bench.queue.take(QueueBench::kLimit));
+  bench.reading.erase(2);
+  CHECK(bench.next() == 3);
+}
+
+TEST_CASE("late answers enlarge the round trip only after ten seconds without a quick one") {
+  using std::chrono::milliseconds;
+  LeastRoundTrip least;
+  least.add(milliseconds(1), Instant{});
+  for (int second = 1; second <= 10; ++second)
+    least.add(milliseconds(100 + second), Instant{std::chrono::seconds(second)});
+  CHECK(least.get() == milliseconds(1));
+  least.add(milliseconds(500), Instant{std::chrono::seconds(11)});
+  CHECK(least.get() == milliseconds(101));
+  least.add(milliseconds(2), Instant{std::chrono::seconds(12)});
+  CHECK(least.get() == milliseconds(2));
 }
 
 TEST_CASE("ended streams keep no place, even if their partitions are copied again") {

@@ -102,7 +102,7 @@ void ClusterSession::after_unlock(ReplicaActions& effects) {
     const base::Lock lock(mutex_);
     doubts_ += effects.doubts;
   }
-  if (effects.learner_is_level) parts_.host.wake_copies();  // another copy may begin
+  if (effects.learner_is_level || effects.has_read_chunk) parts_.host.wake_copies();  // another copy may go on
   if (effects.opened || effects.report_changed) parts_.host.wake_placement();
   if (effects.report_changed) {
     parts_.membership.report_within(Duration::zero());

@@ -8,46 +8,83 @@
 
 namespace dht::replica {
 
-void ChunkReader::give_chunk(const ReplicaActions::ChunkRequest& ask, ReplicaActions& effects) {
+void ChunkReader::give_chunk(const ReplicaActions::ChunkRequest& ask, ReplicaActions& effects, std::size_t most_bytes) {
+  // The work of the event loops depends more on the number of entries than on their size.
+  constexpr std::uint64_t kEntriesOfLargeChunk = 256;
   StreamSender* stream = followers_.find_stream(ask.learner, ask.stream);
   if (stream == nullptr) return;
-  stream->grant_chunk();
+  const StorageStatistics stored = copy_.storage.statistics();
+  const std::uint64_t mean_bytes =
+      stream->is_comparing() ? 0 : stored.bytes / std::max<std::uint64_t>(stored.entries, 1);
+  const std::uint64_t large_bytes = std::min<std::uint64_t>(kEntriesOfLargeChunk * mean_bytes, most_bytes);
+  stream->grant_chunk(std::max<std::uint64_t>(copy_.options.chunk_bytes, large_bytes));
+  // The scan must see all changes that are in the stream, so it waits for the writes in flight.
   sequencer_.turns().wait(
       kWholePartition, [this, ask](ReplicaActions& later) { read_chunk(ask.learner, ask.stream, later); }, effects);
 }
 
 void ChunkReader::read_chunk(NodeId learner, const wire::StreamId& id, ReplicaActions& effects) {
   StreamSender* stream = followers_.find_stream(learner, id);
-  if (stream == nullptr || stream->is_lost()) return;
-  if (stream->is_comparison_over()) {
+  if (stream != nullptr && !stream->is_lost()) {
+    if (stream->cursor() != kScanEnd || stream->next_difference())
+      return stream->is_comparing() ? read_to_compare(*stream, effects) : read_entries(*stream, effects);
     stream->give_chunk_back();
-    return followers_.end_copy(*stream, effects);
+    if (stream->is_comparison_over()) followers_.end_copy(*stream, effects);
   }
-  const auto difference = stream->next_difference();
-  if (!difference && stream->cursor() == kScanEnd) return stream->give_chunk_back();
-  const ScanCursor from = difference ? difference->from : stream->cursor();
-  const auto place = [this, learner, id, difference](const StorageScanResult& scanned, ReplicaActions& later) {
-    StreamSender* still = followers_.find_stream(learner, id);
-    if (still != nullptr && !still->is_lost()) place_chunk(*still, difference, scanned, later);
+  effects.has_read_chunk = true;
+}
+
+void ChunkReader::read_entries(StreamSender& stream, ReplicaActions& effects) {
+  const auto place = [this, learner = stream.follower(), id = stream.id()](const StorageScanResult& scanned,
+                                                                           ReplicaActions& later) {
+    --reads_in_flight_;
+    if (StreamSender* still = end_read(learner, id, scanned.error, later)) place_entries(*still, scanned.chunk, later);
   };
+  ++reads_in_flight_;
+  if (const auto scanned = copy_.storage.scan(stream.cursor(), stream.chunks_in_flight().reading_bytes))
+    return place(*scanned, effects);
+  copy_.storage.await<StorageScanResult>(place);
+  // A learner skips the writes before its first chunk. The scan may miss the following ones, so an empty chunk goes
+  // first.
+  if (stream.cursor() == 0) followers_.send(stream, {.seq = copy_.history.seq()}, effects);
+  stream.collect_changed_keys();
+}
+
+void ChunkReader::read_to_compare(StreamSender& stream, ReplicaActions& effects) {
+  const auto difference = stream.next_difference();
+  const auto place = [this, learner = stream.follower(), id = stream.id(), difference](const StorageScanResult& scanned,
+                                                                                       ReplicaActions& later) {
+    StreamSender* still = end_read(learner, id, scanned.error, later);
+    if (still == nullptr) return;
+    difference ? place_differences(*still, scanned.chunk, later) : place_digests(*still, scanned.chunk, later);
+    followers_.feed(*still, later);
+  };
+  const ScanCursor from = difference ? difference->from : stream.cursor();
   const std::size_t bytes = difference ? copy_.options.range_bytes : copy_.options.chunk_bytes;
   sequencer_.when_done(copy_.storage.scan(from, bytes), effects, place);
 }
 
-void ChunkReader::place_chunk(StreamSender& stream, const std::optional<wire::ScanRange>& difference,
-                              const StorageScanResult& scanned, ReplicaActions& effects) {
-  if (scanned.error) return Followers::lose(stream, effects);
-  if (stream.is_comparing()) {
-    difference ? place_differences(stream, scanned.chunk, effects) : place_digests(stream, scanned.chunk, effects);
-    return followers_.feed(stream, effects);
-  }
+/// Returns the stream if it can take the chunk.
+StreamSender* ChunkReader::end_read(NodeId learner, const wire::StreamId& id, std::error_code error,
+                                    ReplicaActions& effects) {
+  effects.has_read_chunk = true;
+  StreamSender* stream = followers_.find_stream(learner, id);
+  if (stream == nullptr || stream->is_lost()) return nullptr;
+  if (error) Followers::lose(*stream, effects);
+  return error ? nullptr : stream;
+}
+
+void ChunkReader::place_entries(StreamSender& stream, const ScanChunk& chunk, ReplicaActions& effects) {
+  const std::set<std::string> changed = stream.take_changed_keys();
   std::vector<StorageChange> changes;
-  changes.reserve(scanned.chunk.entries.size());
-  for (const ScannedEntry& scanned_entry : scanned.chunk.entries)
-    changes.push_back(put_of(scanned_entry.key, scanned_entry.entry));
-  if (!changes.empty()) send_chunk(stream, {.seq = copy_.history.seq(), .changes = wire::Changes(changes)}, effects);
-  if (scanned.chunk.next == kScanEnd) followers_.send_copied(stream, effects);
-  stream.end_chunk(scanned.chunk.next);
+  changes.reserve(chunk.entries.size());
+  for (const ScannedEntry& scanned : chunk.entries) {
+    if (!changed.contains(scanned.key)) changes.push_back(put_of(scanned.key, scanned.entry));
+  }
+  if (!changes.empty() || chunk.next != kScanEnd)
+    send_chunk(stream, {.seq = copy_.history.seq(), .changes = wire::Changes(changes)}, effects);
+  if (chunk.next == kScanEnd) followers_.send_copied(stream, effects);
+  stream.end_chunk(chunk.next);
   if (stream.is_level()) effects.learner_is_level = true;
   followers_.feed(stream, effects);
 }

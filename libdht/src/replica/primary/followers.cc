@@ -314,10 +314,10 @@ void Followers::end_copy(StreamSender& stream, ReplicaActions& effects) {
   stream.end_copy();
 }
 
-std::optional<std::size_t> Followers::chunk_bytes_in_flight(const ReplicaActions::ChunkRequest& ask) const {
+std::optional<ChunksInFlight> Followers::chunks_in_flight(const ReplicaActions::ChunkRequest& ask) const {
   for (const StreamSender& stream : streams_) {
     if (stream.follower() == ask.learner && stream.id() == ask.stream && stream.is_sending_copy())
-      return stream.chunk_bytes_in_flight(copy_.options.chunk_bytes);
+      return stream.chunks_in_flight();
   }
   return std::nullopt;
 }
@@ -328,7 +328,7 @@ bool Followers::is_sending_copy() const noexcept {
 
 bool Followers::awaits_chunk_acknowledgement() const noexcept {
   return std::ranges::any_of(streams_, [](const StreamSender& stream) {
-    return stream.is_sending_copy() && stream.chunk_bytes_in_flight(0) != 0;
+    return stream.is_sending_copy() && stream.chunks_in_flight().sent_bytes != 0;
   });
 }
 

@@ -51,9 +51,8 @@ class Followers {
   /// Call it when `backup` may be in reach again. Begins the backup's stream again if `on_backup_down` marked it as
   /// absent.
   void on_backup_up(NodeId backup, ReplicaActions& effects);
-  /// The bytes of the chunks of the request's stream that are being read or are not acknowledged yet. Nullopt if the
-  /// stream's copy has ended.
-  std::optional<std::size_t> chunk_bytes_in_flight(const ReplicaActions::ChunkRequest& ask) const;
+  /// Nullopt if the copy of the request's stream has ended.
+  std::optional<ChunksInFlight> chunks_in_flight(const ReplicaActions::ChunkRequest& ask) const;
   /// True if this primary has a learner that is neither level nor lost.
   bool is_sending_copy() const noexcept;
   /// True if a learner has not acknowledged a chunk yet.

@@ -36,7 +36,7 @@ class PrimaryRole {
   bool is_drained() const noexcept { return status_.is_drained; }
   /// True if this primary answers nothing any more, and so may follow its successor before the map says so.
   bool may_follow() const noexcept { return status_.is_drained || (followers_.has_backup_ahead() && is_idle()); }
-  bool is_idle() const noexcept { return sequencer_.is_idle(); }
+  bool is_idle() const noexcept { return sequencer_.is_idle() && chunks_.is_idle(); }
   /// True while an operation waits for the storage, so that the statistics may lack its changes.
   bool waits_for_storage() const noexcept { return !sequencer_.turns().is_idle(); }
   bool has_waiting_reads() noexcept { return !sequencer_.waiting_reads().empty(); }

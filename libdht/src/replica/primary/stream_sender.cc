@@ -90,6 +90,10 @@ void StreamSender::end_copy() noexcept {
 
 wire::StreamPiece StreamSender::next_piece(wire::StreamPiece&& piece) {
   DHT_ASSERT(is_flowing());
+  if (collects_keys_) {
+    for (const StorageChange& change : piece.changes)
+      changed_keys_.emplace(change.key);
+  }
   return number(std::move(piece));
 }
 

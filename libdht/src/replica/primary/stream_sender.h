@@ -21,6 +21,8 @@
 #include <cstdint>
 #include <deque>
 #include <optional>
+#include <set>
+#include <string>
 #include <utility>
 #include <vector>
 
@@ -88,19 +90,24 @@ class StreamSender {
            unacknowledged_chunk_bytes_ < window_bytes &&
            (cursor_ != kScanEnd || !differing_.empty() || is_comparison_over());
   }
-  /// The bytes of unacknowledged chunks, plus `chunk_bytes` if a chunk is being read. Live writes do not count.
-  std::size_t chunk_bytes_in_flight(std::size_t chunk_bytes) const noexcept {
-    return unacknowledged_chunk_bytes_ + (chunk_under_way_ && is_chunk_granted_ ? chunk_bytes : 0);
+  ChunksInFlight chunks_in_flight() const noexcept {
+    return {.sent_bytes = unacknowledged_chunk_bytes_, .reading_bytes = chunk_under_way_ ? granted_bytes_ : 0};
   }
   /// True from the beginning of a copy or a comparison until its last piece is sent.
   bool is_scanning() const noexcept { return is_copying_ && scan_end_ == 0; }
   ScanCursor cursor() const noexcept { return cursor_; }
   void begin_chunk() noexcept {
     chunk_under_way_ = true;
-    is_chunk_granted_ = false;
+    granted_bytes_ = 0;
   }
   /// Notes that the node lets the chunk of `begin_chunk` be read now.
-  void grant_chunk() noexcept { is_chunk_granted_ = true; }
+  void grant_chunk(std::size_t bytes) noexcept { granted_bytes_ = bytes; }
+  /// Collects the keys of all changes that are sent from now on, until `take_changed_keys`.
+  void collect_changed_keys() noexcept { collects_keys_ = true; }
+  std::set<std::string> take_changed_keys() noexcept {
+    collects_keys_ = false;
+    return std::exchange(changed_keys_, {});
+  }
   /// Notes that the last piece is a chunk, and no live write.
   void mark_chunk() noexcept {
     unacknowledged_.back().is_chunk = true;
@@ -200,6 +207,7 @@ class StreamSender {
   bool is_copying_;  ///< the stream sends a copy; false after `take_up`
   bool has_old_copy_ = false;
   bool is_comparing_ = false;
+  bool collects_keys_ = false;
   Interruption interruption_ = Interruption::none;
   State state_ = State::flowing;
 
@@ -212,7 +220,7 @@ class StreamSender {
   std::size_t unacknowledged_chunk_bytes_ = 0;
   ScanCursor cursor_ = 0;
   bool chunk_under_way_ = false;
-  bool is_chunk_granted_ = false;
+  std::size_t granted_bytes_ = 0;
   std::deque<wire::ScanRange> differing_;
   std::uint64_t last_digests_ = 0;  ///< index of the last piece with digests
   std::uint64_t scan_end_ = 0;      ///< index of the piece that ended the scan; zero before
@@ -224,6 +232,7 @@ class StreamSender {
   std::uint64_t connection_ = 0;
   std::uint64_t chunk_bytes_ = 0;            ///< of all chunks so far
   base::RingQueue<wire::StreamPiece> kept_;  ///< for a learner: the newest unacknowledged pieces, without a gap
+  std::set<std::string> changed_keys_;
 };
 
 }  // namespace dht::replica

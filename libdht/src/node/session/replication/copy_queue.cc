@@ -13,11 +13,15 @@ void CopyQueue::add(const Request& request) {
 
 std::optional<CopyQueue::Turn> CopyQueue::take(std::size_t most_bytes) {
   std::map<NodeId, std::size_t> in_flight;
+  std::size_t reads = 0;
   std::erase_if(running_, [&](const Request& running) {
-    const std::optional<std::size_t> bytes = bytes_in_flight_(running);
-    in_flight[running.learner] += bytes.value_or(0);
-    return !bytes;
+    const std::optional<replica::ChunksInFlight> chunks = bytes_in_flight_(running);
+    if (!chunks) return true;
+    in_flight[running.learner] += chunks->sent_bytes + chunks->reading_bytes;
+    if (chunks->reading_bytes != 0) ++reads;
+    return false;
   });
+  if (reads >= kMostReads) return std::nullopt;
   if (const auto next = take_from(next_, in_flight, most_bytes)) return Turn{.request = next};
   const bool may_begin = running_.size() < kMostRunning;
   if (const auto first = may_begin ? take_from(first_, in_flight, most_bytes) : std::nullopt) {

@@ -24,11 +24,13 @@ namespace dht::node {
 class CopyQueue {
  public:
   using Request = replica::ReplicaActions::ChunkRequest;
-  /// Returns the bytes that the request's stream has in flight, or nullopt if the stream's copy has ended.
-  using BytesInFlight = Function<std::optional<std::size_t>(const Request&)>;
+  /// Returns what the request's stream has in flight, or nullopt if the stream's copy has ended.
+  using BytesInFlight = Function<std::optional<replica::ChunksInFlight>(const Request&)>;
 
   /// Each chunk costs a pass over the running copies.
   static constexpr std::size_t kMostRunning = 64;
+  /// Further reads would only queue in the storage, in front of the scans that clients wait for.
+  static constexpr std::size_t kMostReads = 2;
 
   struct Turn {
     std::optional<Request> request{};  ///< empty if each waiting learner has too much in flight
@@ -39,7 +41,7 @@ class CopyQueue {
 
   void add(const Request& request);
   /// Takes the next request of a learner that has fewer than `most_bytes` in flight. Returns nullopt if no request can
-  /// go on before `add` is called or a copy ends.
+  /// go on before `add` is called, or a read or a copy ends.
   std::optional<Turn> take(std::size_t most_bytes);
   bool is_empty() const noexcept { return next_.empty() && first_.empty(); }
   /// True if copies wait for their first chunk.

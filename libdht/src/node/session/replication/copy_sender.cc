@@ -13,6 +13,8 @@ namespace {
 /// copies to one member together.
 constexpr std::size_t kMostBytesInFlight = 4 * 1024 * 1024;
 constexpr std::size_t kYieldingChunksInFlight = 4;
+/// Each chunk from a disk costs a seek in each level of files, so chunks grow with the window.
+constexpr std::size_t kLargestChunkBytes = std::size_t{256} << 10U;
 /// For urgent copies to a disk. More would only wait there, in front of the live writes.
 constexpr std::size_t kUrgentBytesInFlight = std::size_t{1} << 20U;
 constexpr std::uint64_t kUrgentBytesPerS = 200'000'000;
@@ -45,6 +47,12 @@ bool needs_copies(const ClusterMap& map) {
 
 }  // namespace
 
+void LeastRoundTrip::add(Duration time, Instant now) {
+  constexpr Duration kRemembered = std::chrono::seconds(10);
+  std::erase_if(samples_, [&](const Sample& sample) { return sample.time >= time || now - sample.at > kRemembered; });
+  samples_.push_back({time, now});
+}
+
 CopySender::CopySender(PartitionTable& table, ReplicationStreams& streams, SessionHost& host, const MemoryLimit& memory,
                        const NodeMetrics& metrics)
     : table_(table),
@@ -54,8 +62,7 @@ CopySender::CopySender(PartitionTable& table, ReplicationStreams& streams, Sessi
       streams_(streams),
       queue_([&table](const CopyQueue::Request& request) {
         return table.with_slot(request.stream.partition, [&request](const PartitionSlot& slot) {
-          return slot.as_primary() != nullptr ? slot.as_primary()->followers().chunk_bytes_in_flight(request)
-                                              : std::nullopt;
+          return slot.as_primary() != nullptr ? slot.as_primary()->followers().chunks_in_flight(request) : std::nullopt;
         });
       }),
       operation_rate_(table_.now()) {}
@@ -75,13 +82,15 @@ std::optional<CopyThrottle::Chunk> CopySender::give_chunk(std::uint64_t bytes_pe
       queue_.add(request);
   }
   if (queue_.is_empty()) return std::nullopt;
-  const std::optional<CopyQueue::Turn> turn = queue_.take(most_bytes_in_flight(bytes_per_s));
+  const std::size_t window_bytes = most_bytes_in_flight(bytes_per_s);
+  const std::optional<CopyQueue::Turn> turn = queue_.take(window_bytes);
   if (!turn) return std::nullopt;
   if (const std::optional<CopyQueue::Request>& request = turn->request) {
     watchdog_.note_progress();
     const base::HandlerScope scope;
-    table_.step_primary(request->stream.partition, [&request](PrimaryRole& primary, ReplicaActions& effects) {
-      primary.chunks().give_chunk(*request, effects);
+    const std::size_t most_bytes = std::min(window_bytes / kYieldingChunksInFlight, kLargestChunkBytes);
+    table_.step_primary(request->stream.partition, [&](PrimaryRole& primary, ReplicaActions& effects) {
+      primary.chunks().give_chunk(*request, effects, most_bytes);
     });
   }
   const double load = load_to_yield_to();
@@ -113,7 +122,7 @@ std::size_t CopySender::most_bytes_in_flight(std::uint64_t bytes_per_s) {
   if (bytes_per_s != 0) return std::clamp<std::uint64_t>(bytes_per_s / 10, 1, kMostBytesInFlight);
   const std::uint64_t operations = operations_per_s();
   if (operations == 0 || (are_copies_urgent() && !table_.is_durable())) return kMostBytesInFlight;
-  const auto round_trip_us = static_cast<std::uint64_t>(round_trip_ / std::chrono::microseconds(1));
+  const auto round_trip_us = static_cast<std::uint64_t>(round_trips_.get() / std::chrono::microseconds(1));
   const std::uint64_t for_rate = (are_copies_urgent() ? kUrgentBytesPerS : kQuietBytesPerS) * round_trip_us / 1'000'000;
   const std::size_t least = are_copies_urgent() ? kUrgentBytesInFlight : kYieldingChunksInFlight * table_.chunk_bytes();
   return std::clamp<std::uint64_t>(std::max(kBytesTimesOperationsPerS / operations, for_rate), least,

@@ -3,10 +3,10 @@
 // Thread rule: on the strand; `queue` and `has_more_to_rebalance` from any thread.
 #pragma once
 
-#include <algorithm>
 #include <atomic>
 #include <chrono>
 #include <cstdint>
+#include <deque>
 #include <optional>
 #include <vector>
 
@@ -21,6 +21,22 @@
 
 namespace dht::node {
 
+/// The shortest round trip of the last ten seconds. Longer ones include queueing, which a larger window would worsen.
+class LeastRoundTrip {
+ public:
+  void add(Duration time, Instant now);
+  /// Zero before the first sample.
+  Duration get() const noexcept { return samples_.empty() ? Duration{0} : samples_.front().time; }
+
+ private:
+  struct Sample {
+    Duration time;
+    Instant at;
+  };
+
+  std::deque<Sample> samples_;  ///< ascending in both fields
+};
+
 class CopySender {
  public:
   CopySender(PartitionTable& table, ReplicationStreams& streams, SessionHost& host, const MemoryLimit& memory,
@@ -34,12 +50,9 @@ class CopySender {
   void watch(Instant now, bool is_throttled);
   std::optional<Instant> stalled_since() const { return watchdog_.stalled_since(); }
   /// Takes the round trip to any other member.
-  void note_round_trip(Duration time) noexcept {
-    // A single late answer says little about the network.
-    round_trip_ = std::min(time, round_trip_ * 2 + std::chrono::milliseconds(1));
-  }
+  void note_round_trip(Duration time) { round_trips_.add(time, table_.now()); }
   void on_new_map() { map_has_urgent_copies_.reset(); }
-  bool has_waiting_copies() const noexcept { return queue_.has_waiting_copies(); }
+  bool has_waiting_copies() const noexcept { return !queue_.is_empty(); }
   /// True if more copies wait, and none is urgent.
   bool has_more_to_rebalance() const noexcept { return has_more_to_rebalance_; }
 
@@ -60,7 +73,7 @@ class CopySender {
   CopyQueue queue_;
   CopyWatchdog watchdog_;
   RateMeter operation_rate_;
-  Duration round_trip_{0};
+  LeastRoundTrip round_trips_;
   std::optional<bool> map_has_urgent_copies_;  ///< computed when first needed after a new map
   std::atomic<bool> has_more_to_rebalance_ = false;
   base::Mutex mutex_;
