@@ -233,6 +233,14 @@ class PartitionStorage {
   /// key needs. The call changes no entry, and must be cheap.
   virtual void expect(ExpectedKey& /*expected*/, unsigned /*step*/) const noexcept {}
   static constexpr unsigned kExpectSteps = 4;
+
+  /// A hint: the next `apply` is a chunk of a full copy. The chunks fill an empty partition in scan order. A chunk may
+  /// be empty, and other writes come between them. Returns true if the storage stages the copy apart from its other
+  /// data. The caller then syncs only the whole copy, so `apply` must not complete much faster than the disk writes.
+  ///
+  /// From a result of true until the next completed `sync` or `drop`, `statistics` are approximate. A crash or a close
+  /// in that time may keep any part of the later changes, with the earlier state. The caller then drops the partition.
+  virtual bool expect_chunk() noexcept { return false; }
 };
 
 struct StoredPartitionId {

@@ -12,7 +12,7 @@
 namespace dht {
 
 /// A decorator that changes keys or values must override each function that carries them: `get`, `get_version`,
-/// `apply` and the three scans. The hint `expect` may stay as it is.
+/// `apply` and the three scans. The hints `expect` and `expect_chunk` may stay as they are.
 class PartitionStorageDecorator : public PartitionStorage {
  public:
   explicit PartitionStorageDecorator(std::unique_ptr<PartitionStorage> partition) noexcept
@@ -49,6 +49,7 @@ class PartitionStorageDecorator : public PartitionStorage {
   bool is_durable() const noexcept override { return inner_->is_durable(); }
   std::string state() const override { return inner_->state(); }
   void expect(ExpectedKey& expected, unsigned step) const noexcept override { inner_->expect(expected, step); }
+  bool expect_chunk() noexcept override { return inner_->expect_chunk(); }
 
  protected:
   PartitionStorage& inner() const noexcept { return *inner_; }

@@ -93,6 +93,7 @@ class StorageCalls {
   void expect(PartitionStorage::ExpectedKey& expected, unsigned step) const noexcept {
     storage_->expect(expected, step);
   }
+  bool expect_chunk() noexcept { return storage_->expect_chunk(); }
 
   /// Runs `continuation` with the result of the latest storage call, when that call completes.
   template <typename Result>

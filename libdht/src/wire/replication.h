@@ -74,8 +74,8 @@ struct RangeDigest {
   bool operator==(const RangeDigest&) const = default;
 };
 
-/// One message of a stream. The replica applies each piece as a whole, in the order of `index` (1, 2, ...). It treats
-/// live writes and copied entries in the same way, because the primary sends both in the right order.
+/// One message of a stream. The replica applies each piece as a whole, in the order of `index` (1, 2, ...). The primary
+/// sends live writes and chunks of copied entries in the right order. A chunk has the `seq` of the piece before it.
 struct StreamPiece {
   StreamId stream{};
   std::uint64_t index = 0;

@@ -99,6 +99,7 @@ void FollowerRole::resume_following(ReplicaActions& effects) {
   differing_.clear();
   if (copy_.stream.term != before.term) differing_digest_ = 0;
   followed_.resume(copy_.stream);
+  full_copy_ = FullCopy::none;
   if (can_patch_again()) copy_.history.begin_copy(copy_.patched_from->seq, {});
   tell_position(effects);
 }
@@ -155,11 +156,23 @@ std::optional<StorageWriteResult> FollowerRole::apply_piece(const wire::StreamPi
   const bool follows = piece.seq == copy_.history.seq() || piece.seq == copy_.history.seq() + 1;
   const bool begins = piece.start == wire::PieceKind::copy || piece.start == wire::PieceKind::compare;
   if (!follows && !begins) return StorageWriteResult{.error = Errc::corrupt};
+  if (full_copy_ != FullCopy::none && piece.start == wire::PieceKind::none) return apply_to_full_copy(piece);
+  const bool awaits_chunk = piece.start == wire::PieceKind::copy && piece.changes.empty() && copy_.is_durable;
+  full_copy_ = awaits_chunk ? FullCopy::awaits_chunk : FullCopy::none;
   const bool is_news = !piece.changes.empty() || !piece.starts.empty() || !piece.merges.empty();
   const bool says_more = piece.start == wire::PieceKind::copied || piece.start == wire::PieceKind::compare;
   if (!is_news && !says_more) return StorageWriteResult{};
   if (piece.changes.empty() && !copy_.is_durable) return StorageWriteResult{};
   if (lacks_room(copy_, piece)) return StorageWriteResult{.error = Errc::out_of_memory};
+  return await_piece(copy_.storage.apply(ChangeViews(piece.changes), copy_.state_after(piece)));
+}
+
+std::optional<StorageWriteResult> FollowerRole::apply_to_full_copy(const wire::StreamPiece& piece) {
+  const bool is_chunk = piece.seq == copy_.history.seq();
+  // The chunks include the writes before the first of them, and a storage can stage only into an empty partition.
+  if (!is_chunk && full_copy_ == FullCopy::awaits_chunk) return StorageWriteResult{};
+  if (lacks_room(copy_, piece)) return StorageWriteResult{.error = Errc::out_of_memory};
+  if (is_chunk) full_copy_ = copy_.storage.expect_chunk() ? FullCopy::staging : FullCopy::writing;
   return await_piece(copy_.storage.apply(ChangeViews(piece.changes), copy_.state_after(piece)));
 }
 
@@ -194,20 +207,25 @@ void FollowerRole::end_piece(const StorageWriteResult& written, ReplicaActions& 
 /// A storage may skip the syncs of answers. But a holder must have a complete copy after a power cut, or it could
 /// become a primary that has nothing to serve. An acknowledgement covers all earlier pieces, so later ones wait, too.
 void FollowerRole::acknowledge_when_durable(std::uint64_t index, bool gives_role, ReplicaActions& effects) {
+  if (full_copy_ == FullCopy::staging) return acknowledge(copy_.stream, index, effects);
   if (gives_role) ++role_syncs_;
   copy_.sync_then(
       role_syncs_ > 0 ? SyncPurpose::role : SyncPurpose::answer,
       [this, stream = copy_.stream, index, gives_role](ReplicaActions& later) {
         if (gives_role) --role_syncs_;
-        if (!followed_.note_durable(stream, index)) return;
-        wire::StreamAck ack = followed_.acknowledgement();
-        ack.differing = std::exchange(differing_, {});
-        // This acknowledgement replaces an earlier one that is not sent yet. Keep the differing ranges of both.
-        if (later.ack)
-          ack.differing.insert(ack.differing.end(), later.ack->differing.begin(), later.ack->differing.end());
-        later.ack = std::move(ack);
+        acknowledge(stream, index, later);
       },
       effects);
+}
+
+void FollowerRole::acknowledge(const wire::StreamId& stream, std::uint64_t index, ReplicaActions& effects) {
+  if (!followed_.note_durable(stream, index)) return;
+  wire::StreamAck ack = followed_.acknowledgement();
+  ack.differing = std::exchange(differing_, {});
+  // This acknowledgement replaces an earlier one that is not sent yet. Keep the differing ranges of both.
+  if (effects.ack)
+    ack.differing.insert(ack.differing.end(), effects.ack->differing.begin(), effects.ack->differing.end());
+  effects.ack = std::move(ack);
 }
 
 void FollowerRole::note_applied(wire::StreamPiece&& piece) {

@@ -1,5 +1,5 @@
 // FollowerRole: a replica as learner or backup. It applies the pieces of its stream, and acknowledges them once they
-// are durable.
+// are durable. A full copy that the storage stages is durable only at its end, because a restart drops it until then.
 //
 // A backup whose primary is down is *sealed*: it takes no more changes from that primary. So the position that it
 // reports stays true.
@@ -43,6 +43,8 @@ class FollowerRole {
  private:
   /// The task of reading this copy's entries in the ranges of a piece.
   struct RangeJob;
+  /// How far a full copy to a durable storage has come.
+  enum class FullCopy : std::uint8_t { none, awaits_chunk, writing, staging };
 
   bool may_begin(const wire::StreamPiece& piece) const noexcept;
   void follow_copy(const wire::StreamId& stream);
@@ -52,10 +54,12 @@ class FollowerRole {
   void apply_pieces(ReplicaActions& effects);
   std::optional<StorageWriteResult> forget_then_apply(const wire::StreamPiece& piece);
   std::optional<StorageWriteResult> apply_piece(const wire::StreamPiece& piece);
+  std::optional<StorageWriteResult> apply_to_full_copy(const wire::StreamPiece& piece);
   std::optional<StorageWriteResult> await_piece(std::optional<StorageWriteResult> written);
   void go_on_after(std::optional<StorageWriteResult> written, ReplicaActions& effects);
   void end_piece(const StorageWriteResult& written, ReplicaActions& effects);
   void acknowledge_when_durable(std::uint64_t index, bool gives_role, ReplicaActions& effects);
+  void acknowledge(const wire::StreamId& stream, std::uint64_t index, ReplicaActions& effects);
   /// True if the copy is partly updated, and only by the present primary. All keys that were updated have then changed
   /// since the copy's former position, so the update can begin again from there.
   bool can_patch_again() const noexcept { return copy_.patched_from && patched_in_ == copy_.stream.term; }
@@ -72,6 +76,7 @@ class FollowerRole {
   std::optional<wire::StreamId> resuming_;  ///< the stream that begins when all received pieces are applied
   /// For a partly updated old copy: the primary term whose entries it has got; zero if it has those of several terms.
   Epoch patched_in_ = 0;
+  FullCopy full_copy_ = FullCopy::none;
   unsigned role_syncs_ = 0;  ///< in flight
   Epoch sealed_until_ = 0;   ///< refuse streams of this primary term and of older ones
   Epoch sealed_in_ = 0;      ///< the epoch in which the map called the primary down

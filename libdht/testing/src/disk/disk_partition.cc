@@ -37,7 +37,7 @@ StorageWriteResult SimulatedDisk::Partition::apply(std::span<const StorageChange
     if (change.kind == StorageChange::Kind::put && change.version == 0) return {Errc::invalid_argument};
   }
   if (!changes.empty()) seed_of_entries_ = scan_seed_;
-  Undo undo{.state = std::exchange(state_, std::string(state))};
+  Undo undo{.state = std::exchange(state_, std::string(state)), .is_staged = std::exchange(is_staged_, false)};
   for (const StorageChange& change : changes) {
     const Place place = place_of(change.key);
     undo.entries.emplace_back(place, get(change.key));
@@ -48,8 +48,23 @@ StorageWriteResult SimulatedDisk::Partition::apply(std::span<const StorageChange
   return {};
 }
 
+StorageWriteResult SimulatedDisk::Partition::stage(std::span<const StorageChange> changes) {
+  const StorageWriteResult written = apply(changes, state_);
+  if (!written.error) is_staged_ = true;
+  return written;
+}
+
+void SimulatedDisk::Partition::lose_staged(std::mt19937_64& random) {
+  if (!std::exchange(is_staged_, false)) return;
+  for (const auto& [place, entry] : Entries(entries_)) {
+    if (random() % 2 == 0) put(place, std::nullopt);
+  }
+}
+
 StorageWriteResult SimulatedDisk::Partition::drop() {
-  undos_.push_back({.all = std::exchange(entries_, {}), .state = std::exchange(state_, {})});
+  undos_.push_back({.all = std::exchange(entries_, {}),
+                    .state = std::exchange(state_, {}),
+                    .is_staged = std::exchange(is_staged_, false)});
   statistics_ = {};
   ++position_;
   return {};
@@ -106,6 +121,7 @@ void SimulatedDisk::Partition::undo(std::uint64_t count) {
     DHT_ASSERT(!undos_.empty());
     Undo& last = undos_.back();
     state_ = std::move(last.state);
+    is_staged_ = last.is_staged;
     if (last.all) {
       for (auto& [place, entry] : *last.all)
         put(place, std::move(entry));

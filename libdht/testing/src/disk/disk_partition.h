@@ -8,6 +8,7 @@
 #include <deque>
 #include <map>
 #include <optional>
+#include <random>
 #include <span>
 #include <string>
 #include <string_view>
@@ -29,6 +30,10 @@ class SimulatedDisk::Partition {
 
   std::optional<StoredEntry> get(std::string_view key) const;
   StorageWriteResult apply(std::span<const StorageChange> changes, std::string_view state);
+  /// Like `apply`, for a staged copy, which keeps the earlier state. The next `apply` or `drop` ends the copy.
+  StorageWriteResult stage(std::span<const StorageChange> changes);
+  /// Loses any of the entries of a staged copy that has not ended. All calls must be synced.
+  void lose_staged(std::mt19937_64& random);
   StorageWriteResult drop();
   ScanChunk scan(ScanCursor from, std::size_t max_bytes) const;
   ScanChunk scan_expired(std::uint64_t up_to_ms, std::size_t most) const;
@@ -55,6 +60,7 @@ class SimulatedDisk::Partition {
     std::vector<std::pair<Place, std::optional<StoredEntry>>> entries{};
     std::optional<Entries> all{};  ///< all former entries, after a drop
     std::string state{};
+    bool is_staged = false;
   };
 
   Place place_of(std::string_view key) const;
@@ -64,6 +70,7 @@ class SimulatedDisk::Partition {
   std::uint64_t seed_of_entries_ = 0;
   Entries entries_;
   std::string state_;
+  bool is_staged_ = false;
   StorageStatistics statistics_;
   std::uint64_t position_ = 0;
   std::deque<Undo> undos_;  ///< one per call that is not synced

@@ -60,8 +60,10 @@ struct SimulatedDisk::Contents {
   void settle() {
     log = {};
     fails_next_sync = false;
-    for (auto& [name, partition] : partitions)
+    for (auto& [name, partition] : partitions) {
       partition->sync(partition->position());
+      partition->lose_staged(random);
+    }
     std::erase_if(partitions, [](const auto& item) { return item.second->is_empty(); });
   }
 
@@ -251,14 +253,19 @@ class SimulatedDisk::OpenedPartition final : public PartitionStorage {
                                           StorageWriteHandler later) override {
     if (!owner_.is_in_use()) return std::nullopt;
     if (owner_.failure()) return StorageWriteResult{owner_.failure()};
-    const StorageWriteResult written = content().apply(changes, state);
+    const StorageWriteResult written = staged_state_ ? content().stage(changes) : content().apply(changes, state);
     if (written.error) return written;
+    if (staged_state_) staged_state_ = state;
     if (is_checked()) checked().apply(name_, changes, state);
     add_to_batch();
     return answer<StorageWriteResult>(written, std::move(later));
   }
   std::optional<StorageWriteResult> sync(SyncPurpose purpose, StorageWriteHandler later) override {
     if (owner_.failure()) return StorageWriteResult{owner_.failure()};
+    if (staged_state_ && owner_.is_in_use()) {
+      content().apply({}, *std::exchange(staged_state_, std::nullopt));
+      add_to_batch();
+    }
     if (purpose == SyncPurpose::answer && !owner_.times().syncs_answers) return StorageWriteResult{};
     if (is_checked()) checked().sync(name_, purpose);
     if (owner_.times().group_commit) return sync_batch(std::move(later));
@@ -294,6 +301,7 @@ class SimulatedDisk::OpenedPartition final : public PartitionStorage {
     if (!owner_.is_in_use()) return std::nullopt;
     if (owner_.failure()) return StorageWriteResult{owner_.failure()};
     const StorageWriteResult dropped = content().drop();
+    staged_state_.reset();
     if (is_checked()) checked().drop(name_);
     owner_.contents().marks.flipped.erase(name_);
     add_to_batch();
@@ -301,7 +309,13 @@ class SimulatedDisk::OpenedPartition final : public PartitionStorage {
   }
   StorageStatistics statistics() const override { return content().statistics(); }
   bool is_durable() const noexcept override { return true; }
-  std::string state() const override { return content().state(); }
+  std::string state() const override { return staged_state_.value_or(content().state()); }
+  /// Stages every other partition, so that a run has both kinds of copies. A DiskStorage gets no hint.
+  bool expect_chunk() noexcept override {
+    if (!staged_state_ && name_.partition % 2 == 0 && !checked().is_open() && statistics().entries == 0)
+      staged_state_ = content().state();
+    return staged_state_.has_value();
+  }
 
  private:
   Partition& content() const { return owner_.contents().at(name_); }
@@ -353,8 +367,9 @@ class SimulatedDisk::OpenedPartition final : public PartitionStorage {
   Opened& owner_;
   const StoredPartitionId name_;
   LateCalls calls_;
-  std::list<StorageWriteHandler> syncs_;  ///< of the requests that wait for the syncer
-  storage::BatchNumber last_batch_ = 0;   ///< no later batch has a change of this partition
+  std::list<StorageWriteHandler> syncs_;     ///< of the requests that wait for the syncer
+  storage::BatchNumber last_batch_ = 0;      ///< no later batch has a change of this partition
+  std::optional<std::string> staged_state_;  ///< the newest state, while a copy is staged
   std::shared_ptr<void> lifetime_ = std::make_shared<bool>();
 };
 

@@ -8,7 +8,7 @@
 //
 // A crash undoes the last calls of `apply` and `drop` on each partition, but none that was synced. The seed decides how
 // many. With `DiskTimes::group_commit` the partitions share one log, as in RocksDB, and a crash undoes its last
-// batches.
+// batches. Of a staged copy (`PartitionStorage::expect_chunk`), the next process finds any part.
 //
 // Opening a partition that is open already ends the test's process.
 //
