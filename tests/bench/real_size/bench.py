@@ -74,8 +74,9 @@ class Bench:
         self.verdict.expect(self.settings.is_brief or memory <= self.settings.most_resident_bytes,
                             f"{name}: a node has {memory >> 20} MiB resident, more than its budgets")
         longest = max((request.seconds for request in requests), default=0.0)
-        self.figures[name] = Figures(seconds, sent_bytes, written_bytes, memory, p99(requests), longest, failed,
-                                     self.cluster.take_lapsed_leases())
+        longest_call = max((request.call_seconds for request in requests), default=0.0)
+        self.figures[name] = Figures(seconds, sent_bytes, written_bytes, memory, p99(requests), longest, longest_call,
+                                     failed, self.cluster.take_lapsed_leases())
         print_figures(name, self.figures[name])
 
     def measure_usual(self, name: str) -> None:

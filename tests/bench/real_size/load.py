@@ -31,6 +31,8 @@ class Request:
     port: int
     key: bytes
     seconds: float
+    # Without the wait for the previous request.
+    call_seconds: float
     # The code of a Redis error, or one of the constants above.
     failure: str | None
 
@@ -72,8 +74,10 @@ class Client(threading.Thread):
             with self._lock:
                 if ports := self.ports:
                     port = self._random.choice(ports)
+                    sent = time.monotonic()
                     number, failure = self._request(port, turn)
-                    self._results.put(Request(port, entries.key(number), time.monotonic() - begin, failure))
+                    end = time.monotonic()
+                    self._results.put(Request(port, entries.key(number), end - begin, end - sent, failure))
 
     def _request(self, port: int, turn: int) -> tuple[int, str | None]:
         if turn % 4 == 0:

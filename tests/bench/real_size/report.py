@@ -21,6 +21,7 @@ class Figures:
     peak_memory_bytes: int
     p99_seconds: float
     longest_seconds: float
+    longest_call_seconds: float
     failed_requests: int
     lapsed_leases: int
 
@@ -32,6 +33,7 @@ COLUMNS: dict[str, Callable[[Figures], float]] = {
     "peak MiB": lambda figures: figures.peak_memory_bytes / 2**20,
     "p99 ms": lambda figures: figures.p99_seconds * 1000,
     "longest ms": lambda figures: figures.longest_seconds * 1000,
+    "one call ms": lambda figures: figures.longest_call_seconds * 1000,
     "failed": lambda figures: figures.failed_requests,
     "lapsed leases": lambda figures: figures.lapsed_leases,
 }

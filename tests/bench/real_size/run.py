@@ -7,6 +7,8 @@ others have 32 kB, and are four fifths of the bytes. The load and the overwrites
     sent MB        TCP payload between the nodes. That of "restart" includes the overwrites
     written MB     by all nodes, including the flushes and compactions that follow the step
     peak MiB       resident memory of the largest node
+    longest ms     of a request, with its wait behind the client's earlier requests; likewise p99
+    one call ms    the longest request without that wait
     lapsed leases  of running nodes; these fail nothing
 
 The rates of "load alone" are subtracted from the bytes of later steps. The data is kept in TMPDIR, which must be on a
