@@ -51,6 +51,10 @@ if rocksdb_dep.found()
     'src/upkeep/table_verification.cc',
     'src/files/unsynced_marker.cc',
     'src/upkeep/recount.cc',
+    'src/upkeep/partition_compaction.cc',
+    'src/partition/ingester.cc',
+    'src/partition/partition_staging.cc',
+    'src/partition/staged_copy.cc',
   )
   dht_rocksdb_lib = library('dht-rocksdb', dht_rocksdb_sources,
     include_directories: [dht_include, dht_rocksdb_include, dht_rocksdb_src, dht_src], link_with: dht_lib,

@@ -7,8 +7,10 @@
 #include <future>
 #include <iostream>
 #include <utility>
+#include <vector>
 
 #include <fmt/format.h>
+#include <rocksdb/perf_context.h>
 #include <rocksdb/perf_level.h>
 #if __has_include(<rocksdb/advanced_cache.h>)
 #include <rocksdb/advanced_cache.h>  // defines rocksdb::Cache from 8.0 on
@@ -70,6 +72,7 @@ Database::Database(const RocksdbOptions& options, const Tuning& tuning)
       failure_(options.directory),
       damage_(options.directory),
       reserve_(options.directory, tuning.most_reserve_bytes, options.log, options.max_disk_bytes),
+      file_boundaries_(std::make_shared<FileBoundaries>(tuning.partition_file_bytes)),
       descriptors_(std::make_shared<DescriptorFileSystem>(tuning.env->GetFileSystem(), options.directory, options.log)),
       files_(with_reserve(with_deletion_guard(with_table_checks(descriptors_), KeptFiles::current_manifest), reserve_,
                           *compaction_writes_, options.sync_answers ? LogErrors::at_next_sync : LogErrors::at_once)) {
@@ -98,6 +101,7 @@ void Database::open(const RocksdbOptions& options, const Tuning& tuning) {
                     "are kept. A power failure leaves such gaps; if there was none, check the disk",
                     log));
   }
+  remove_staged_files(directory_);
   sync_file_.emplace(directory_, mark_);
   stopped_uncleanly_ = take_closed_file(directory_) != mark_ && state == DirectoryState::used;
   if (state == DirectoryState::founded) sync_directory(directory_);
@@ -115,6 +119,7 @@ void Database::open_rocks_as(Opening opening, DirectoryState state, const Rocksd
   made.wal_filter = &replay_limit_.emplace(checked.flushed);
   made.listeners.push_back(compaction_writes_);
   made.sst_partitioner_factory = file_boundaries_;
+  most_staged_files_ = take_staging_descriptors(made);
   if (reserve_.bytes() != 0) fit_to_reserve(made, reserve_.bytes());
   if (options.max_disk_bytes != 0) {
     made.allow_fallocate = false;          // a quota of btrfs counts such space even after its release
@@ -171,9 +176,13 @@ rocksdb::Status Database::read(std::string_view key, ReadScope reach, rocksdb::P
   return status;
 }
 
-std::error_code Database::scan(std::string_view begin, std::string_view end, RangeVisitor visit) {
+std::error_code Database::scan(std::string_view begin, std::string_view end, RangeVisitor visit,
+                               std::uint64_t* tombstones) {
   const WithoutPerfCounters uncounted;
+  if (tombstones != nullptr) rocksdb::SetPerfLevel(rocksdb::PerfLevel::kEnableCount);
+  const std::uint64_t before = rocksdb::get_perf_context()->internal_delete_skipped_count;
   const rocksdb::Status status = scan_range(*rocks_, begin, end, std::move(visit));
+  if (tombstones != nullptr) *tombstones = rocksdb::get_perf_context()->internal_delete_skipped_count - before;
   if (!status.ok()) note_read_error(status, "cannot read entries");
   if (failure_.failed()) return failure_.code();
   return status.ok() ? std::error_code() : code_of(status);
@@ -216,6 +225,22 @@ rocksdb::Status Database::write(rocksdb::WriteBatch& batch, SyncNumber number) {
   } else if (!status.IsIncomplete()) {
     failure_.fail(status, "cannot write to the log");
   }
+  return status;
+}
+
+rocksdb::Status Database::ingest(const std::string& path) {
+  rocksdb::IngestExternalFileOptions options;
+  options.move_files = true;
+  options.failed_move_fall_back_to_copy = false;
+  options.allow_blocking_flush = false;
+  // Before 7.10, ingested files can corrupt level 0.
+  options.fail_if_not_bottommost_level = true;
+  // A sequence number that no log has would look like a lost write.
+  options.allow_global_seqno = options.write_global_seqno = options.snapshot_consistency = false;
+  const std::vector<std::string> files{path};
+  ++ingestions_;
+  rocksdb::Status status = rocks_->IngestExternalFile(files, options);
+  --ingestions_;
   return status;
 }
 

@@ -65,6 +65,7 @@ class Database {
   rocksdb::DB& rocks() noexcept { return *rocks_; }
   CompactionWrites& compaction_writes() noexcept { return *compaction_writes_; }
   FileBoundaries& file_boundaries() noexcept { return *file_boundaries_; }
+  int most_staged_files() const noexcept { return most_staged_files_; }
   bool syncs_answers() const noexcept { return sync_answers_; }
   bool stopped_uncleanly() const noexcept { return stopped_uncleanly_; }
   void note_copies_compared() noexcept {
@@ -78,13 +79,19 @@ class Database {
   /// Reads the value of `key`. Returns NotFound if the key does not exist. Returns Incomplete if `reach` is `memory`
   /// and the read needs the disk. Corruption is already reported to `damage()`, and any other error to `failure()`.
   rocksdb::Status read(std::string_view key, ReadScope reach, rocksdb::PinnableSlice& value);
-  /// Like `scan_range`. Errors are reported as in `read`.
-  std::error_code scan(std::string_view begin, std::string_view end, RangeVisitor visit);
+  /// Like `scan_range`. Errors are reported as in `read`. `tombstones` gets the number of skipped deletions.
+  std::error_code scan(std::string_view begin, std::string_view end, RangeVisitor visit,
+                       std::uint64_t* tombstones = nullptr);
   /// Reports to `failure()` that an entry on disk is malformed.
   void malformed_entry();
   /// Writes without waiting. Returns Incomplete if nothing was written, because writes must wait for a flush or a
   /// compaction. Other errors go to `failure()`. Only OpenBatch calls this, so a write has the number of its batch.
   rocksdb::Status write(rocksdb::WriteBatch& batch, SyncNumber number);
+  /// Moves a table file onto the last level, below all later writes. RocksDB refuses if a key, a deleted range, a file
+  /// of that level or a running compaction overlaps the file. Reports no error to `failure()`.
+  rocksdb::Status ingest(const std::string& path);
+  /// True if `write` may have to wait for a sync of the MANIFEST.
+  bool is_ingesting() const noexcept { return ingestions_.load(std::memory_order_relaxed) != 0; }
   /// Limits the bytes per second of `write`. Zero lifts the limit, except while the reserve is short.
   void limit_writes(std::uint64_t bytes_per_s) noexcept { write_rate_ = bytes_per_s; }
   /// Lifts every limit for good, so that the last batch is written when the storage is closed.
@@ -116,7 +123,7 @@ class Database {
   TableDamage damage_;
   DiskReserve reserve_;
   const std::shared_ptr<CompactionWrites> compaction_writes_ = std::make_shared<CompactionWrites>();
-  const std::shared_ptr<FileBoundaries> file_boundaries_ = std::make_shared<FileBoundaries>();
+  const std::shared_ptr<FileBoundaries> file_boundaries_;
   const std::shared_ptr<DescriptorFileSystem> descriptors_;
   const std::unique_ptr<rocksdb::Env> files_;
   std::shared_ptr<rocksdb::Cache> block_cache_;
@@ -126,6 +133,8 @@ class Database {
   std::optional<UnsyncedMarker> unsynced_;
   std::atomic<bool> stopped_uncleanly_ = false;
   std::map<StoredPartitionId, StoredPartitionState> partitions_;
+  int most_staged_files_ = 0;
+  std::atomic<int> ingestions_ = 0;            ///< in flight
   std::uint64_t mark_ = 0;                     ///< the last sync number in the log
   std::optional<std::uint64_t> marked_write_;  ///< the write that has carried a number for the next sync
   storage::LogProgress progress_;

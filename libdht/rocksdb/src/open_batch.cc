@@ -13,7 +13,7 @@ WriteOutcome OpenBatch::write_up_to(Number batch, SyncNumber number) noexcept {
 WriteOutcome OpenBatch::write_if_quick(Number batch) noexcept {
   if (is_written(batch)) return WriteOutcome::done;
   const std::unique_lock writing(writing_mutex_, std::try_to_lock);
-  if (!writing) return WriteOutcome::must_wait;
+  if (!writing || database_.is_ingesting()) return WriteOutcome::must_wait;
   const std::size_t bytes = open_bytes_.load(std::memory_order_relaxed) + sealed_.changes.GetDataSize();
   return bytes < full_bytes_ + kLongWriteBytes ? write_locked(batch, SyncNumber::omit) : WriteOutcome::must_wait;
 }

@@ -79,7 +79,8 @@ class OpenBatch {
   /// Passes all batches up to `batch` to RocksDB.
   WriteOutcome write_up_to(Number batch, SyncNumber number = SyncNumber::omit) noexcept;
   WriteOutcome write_all(SyncNumber number = SyncNumber::omit) noexcept { return write_up_to(newest(), number); }
-  /// Like `write_up_to`, for an event loop. Returns `must_wait` if another thread is writing, or if the batch is long.
+  /// Like `write_up_to`, for an event loop. Returns `must_wait` if another thread writes or ingests, or if the batch is
+  /// long.
   WriteOutcome write_if_quick(Number batch) noexcept;
   bool is_full() const noexcept { return open_bytes_.load(std::memory_order_relaxed) >= full_bytes_; }
   /// An event loop calls this before `add`, and adds nothing unless the result is `done`. This bounds the memory.

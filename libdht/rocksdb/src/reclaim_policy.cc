@@ -1,5 +1,7 @@
 #include "reclaim_policy.h"
 
+#include <algorithm>
+
 namespace dht::rocks {
 namespace {
 
@@ -13,6 +15,10 @@ constexpr double kPausePerCompactionTime = 10;
 constexpr int kRestFactor = 4;
 /// If nothing has changed, a failed compaction is repeated after so many quiet times.
 constexpr int kRetryFactor = 60;
+/// About what a compaction of any partition rewrites on the first levels.
+constexpr std::uint64_t kFirstLevelsBytes = std::uint64_t{256} << 20U;
+/// Drops that free less than that wait for further ones, for so many quiet times.
+constexpr int kFewDropsQuietFactor = 24;
 
 }  // namespace
 
@@ -24,7 +30,24 @@ std::optional<ReclaimPolicy::Reason> ReclaimPolicy::check(const SpaceUsage& usag
   began_at_ = now;
   if (usage.needs_steps) return may_succeed(usage, now) ? std::optional(Reason::no_space) : std::nullopt;
   if (now < next_at_) return std::nullopt;
-  if (const std::optional<Reason> reason = check_space(usage, now)) return reason;
+  std::optional<Reason> reason = check_space(usage, now);
+  if (!reason) reason = check_deleted(usage, now);
+  if (!reason) return check_partitions(usage, now);
+  const bool is_mostly_dropped = usage.dropped_bytes > usage.deleted_bytes / 2;
+  return is_mostly_dropped && reason != Reason::disk_full ? Reason::dropped : reason;
+}
+
+std::optional<ReclaimPolicy::Reason> ReclaimPolicy::check_partitions(const SpaceUsage& usage,
+                                                                     Clock::time_point now) const {
+  const bool frees_much = usage.dropped_bytes >= std::min(usage.live_bytes / kLiveBytesPerDeleted, kFirstLevelsBytes);
+  const auto quiet_time = (frees_much ? kPartialQuietFactor : kFewDropsQuietFactor) * limits_.quiet_time;
+  if (usage.dropped_bytes > limits_.min_bytes && now - last_growth_ >= quiet_time) return Reason::dropped;
+  const std::uint64_t cost_bytes = std::max(limits_.min_bytes, std::min(usage.live_bytes, kFirstLevelsBytes));
+  if (usage.skipped_bytes > cost_bytes && now >= next_for_tombstones_at_) return Reason::tombstones;
+  return std::nullopt;
+}
+
+std::optional<ReclaimPolicy::Reason> ReclaimPolicy::check_deleted(const SpaceUsage& usage, Clock::time_point now) {
   const bool is_enough = usage.deleted_bytes != 0 && usage.deleted_bytes >= limits_.min_bytes;
   if (is_enough && usage.deleted_bytes >= usage.live_bytes) {
     if (!mostly_deleted_since_) mostly_deleted_since_ = now;
@@ -58,10 +81,13 @@ std::optional<ReclaimPolicy::Reason> ReclaimPolicy::check_space(const SpaceUsage
 void ReclaimPolicy::on_ended(Reason reason, const SpaceUsage& usage, bool has_succeeded, Clock::time_point now) {
   last_deleted_bytes_ = 0;
   mostly_deleted_since_.reset();
-  has_compacted_ = has_compacted_ || has_succeeded;
+  has_compacted_ = has_compacted_ || (has_succeeded && reason != Reason::dropped && reason != Reason::tombstones);
   next_at_ = now + limits_.quiet_time;
   rested_at_ = now + kRestFactor * (now - began_at_);
   failed_with_ = reason == Reason::no_space && !has_succeeded ? std::optional(usage) : std::nullopt;
+  if (reason == Reason::tombstones)
+    next_for_tombstones_at_ =
+        now + std::chrono::duration_cast<Clock::duration>(kPausePerCompactionTime * (now - began_at_));
   if (reason != Reason::partly_deleted) return;
   const std::chrono::duration<double> time(static_cast<double>(usage.live_bytes) /
                                            static_cast<double>(limits_.bytes_per_s));

@@ -1,6 +1,7 @@
-// ReclaimPolicy: decides when a compaction of the whole database is worth its writes.
+// ReclaimPolicy: decides when a compaction is worth its writes.
 //
-// Such a compaction writes the live entries about once, and frees the space of all deleted ones. It is due:
+// A compaction of the whole database writes the live entries about once, and frees the space of all deleted ones. It is
+// due:
 // - when as much was deleted as is left. However long the deletions go on, these compactions together write no more
 //   than was deleted.
 // - when a tenth of that was deleted and the deletions have nearly ended, as after a join. A long pause follows, so
@@ -8,6 +9,9 @@
 // - when the disk is nearly full and a hundredth was deleted, because a repair may wait for the space.
 // - when the disk is full, and anything was deleted or a hundredth was overwritten.
 // - when a compaction of RocksDB does not fit on the disk.
+//
+// Dropped partitions with files of their own are compacted alone. That rewrites only the upper levels, so it needs no
+// long pause. Tombstones are compacted when scans have spent about as much time on them as the compaction takes.
 //
 // Thread rule: use an object from one thread at a time. Pure.
 #pragma once
@@ -33,14 +37,24 @@ struct SpaceUsage {
   std::uint64_t overwritten_bytes = 0;  ///< likewise
   std::uint64_t room_bytes = 0;         ///< the disk's capacity less the used bytes
   bool is_disk_full = false;
-  bool is_nearly_full = false;  ///< little room is left, and the deleted bytes would add much to it
-  bool needs_steps = false;     ///< RocksDB's compactions are suspended until a stepwise one succeeds
+  bool is_nearly_full = false;      ///< little room is left, and the deleted bytes would add much to it
+  bool needs_steps = false;         ///< RocksDB's compactions are suspended until a stepwise one succeeds
+  std::uint64_t dropped_bytes = 0;  ///< the part of `deleted_bytes` that can be freed partition by partition
+  std::uint64_t skipped_bytes = 0;  ///< what a compaction rewrites in the time that scans have spent on tombstones
 };
 
 class ReclaimPolicy {
  public:
   using Clock = std::chrono::steady_clock;
-  enum class Reason : unsigned char { mostly_deleted, partly_deleted, disk_full, nearly_full, no_space };
+  enum class Reason : unsigned char {
+    mostly_deleted,
+    partly_deleted,
+    disk_full,
+    nearly_full,
+    no_space,
+    dropped,
+    tombstones
+  };
 
   explicit ReclaimPolicy(const ReclaimLimits& limits) noexcept : limits_(limits) {}
 
@@ -51,6 +65,8 @@ class ReclaimPolicy {
 
  private:
   bool may_succeed(const SpaceUsage& usage, Clock::time_point now) const;
+  std::optional<Reason> check_deleted(const SpaceUsage& usage, Clock::time_point now);
+  std::optional<Reason> check_partitions(const SpaceUsage& usage, Clock::time_point now) const;
   std::optional<Reason> check_space(const SpaceUsage& usage, Clock::time_point now) const;
 
   ReclaimLimits limits_;
@@ -59,6 +75,7 @@ class ReclaimPolicy {
   std::optional<Clock::time_point> mostly_deleted_since_;
   Clock::time_point next_at_;
   Clock::time_point next_partial_at_;
+  Clock::time_point next_for_tombstones_at_;
   Clock::time_point began_at_;
   Clock::time_point rested_at_;            ///< a multiple of the last compaction's duration after its end
   std::optional<SpaceUsage> failed_with_;  ///< set if the last compaction was stepwise, and has failed

@@ -15,13 +15,6 @@ namespace {
 
 constexpr std::size_t kBatchesInWriteBuffer = 32;
 
-StorageStatistics sum_of(const std::map<StoredPartitionId, StoredPartitionState>& partitions) {
-  StorageStatistics sum;
-  for (const auto& [name, record] : partitions)
-    sum += record.statistics;
-  return sum;
-}
-
 }  // namespace
 
 class RocksdbStorage::Partition final : public PartitionStorage {
@@ -58,6 +51,7 @@ class RocksdbStorage::Partition final : public PartitionStorage {
   std::optional<StorageWriteResult> drop(StorageWriteHandler later) override { return core_->drop(std::move(later)); }
   StorageStatistics statistics() const override { return core_->statistics(); }
   void expect(ExpectedKey& expected, unsigned step) const noexcept override { core_->expect(expected, step); }
+  bool expect_chunk() noexcept override { return core_->expect_chunk(); }
 
   bool is_durable() const noexcept override { return true; }
   std::string state() const override { return core_->state(); }
@@ -79,8 +73,9 @@ RocksdbStorage::RocksdbStorage(const RocksdbOptions& options, const Tuning& tuni
       closed_(recount_after_damage(database_, batches_, options.log)),
       meter_(directory_, database_, batches_, set_aside_),
       options_(database_.rocks()),
-      reclaimer_(database_, meter_, options_, tuning.reclaim, sum_of(closed_)),
+      reclaimer_(database_, meter_, options_, tuning.reclaim, closed_),
       scrubber_(database_, tuning.env->GetFileSystem()),
+      ingester_(database_, meter_),
       syncer_(database_, batches_),
       writer_("dht-write", 1),
       readers_("dht-read", std::max(1U, options.read_threads)),
@@ -88,8 +83,8 @@ RocksdbStorage::RocksdbStorage(const RocksdbOptions& options, const Tuning& tuni
       counter_("dht-count", 1),
       watcher_("dht-meter", 1),
       finders_("dht-find", 2 * std::max(1U, options.read_threads)),
-      engine_{database_, batches_, entry_caches_, meter_,   reclaimer_, syncer_,
-              writer_,   readers_, scanners_,     counter_, watcher_,   finders_} {
+      engine_{database_, batches_,  entry_caches_, meter_,   reclaimer_, syncer_,  writer_,
+              readers_,  scanners_, counter_,      watcher_, finders_,   ingester_} {
   detail::BuiltInStorage::mark(*this);
   for (const auto& [name, record] : closed_)
     stored_.push_back(name);
@@ -104,7 +99,8 @@ RocksdbStorage::~RocksdbStorage() {
   on_failure(nullptr);
   database_.wait_for_descriptors(false);
   database_.end_write_limits();
-  writer_.stop();  // its tasks and those of the readers submit to each other
+  ingester_.threads().stop();  // they use the syncer and the other threads
+  writer_.stop();              // its tasks and those of the readers submit to each other
 }
 
 std::unique_ptr<PartitionStorage> RocksdbStorage::open(const StoredPartitionId& name, const PartitionOptions& options) {
@@ -150,6 +146,10 @@ void RocksdbStorage::watch_disk_and_memory(std::chrono::milliseconds each) {
 }
 
 void RocksdbStorage::fit_to_disk() {
+  database_.file_boundaries().fit({.live_bytes = reclaimer_.live_bytes(),
+                                   .partitions = reclaimer_.partitions(),
+                                   .open_files = open_table_files_,
+                                   .manifest_bytes = meter_.manifest_bytes()});
   const std::optional<DiskUsage> usage = meter_.usage();
   if (!usage || database_.failure().failed()) return;
   database_.limit_writes(meter_.levels().write_rate(usage->used_bytes));

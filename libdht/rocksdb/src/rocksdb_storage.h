@@ -89,6 +89,7 @@ class RocksdbStorage final : public Storage, public base::KeptAfterFork<RocksdbS
   std::atomic<std::uint64_t> cache_bytes_ = 0;     ///< set by `watcher_`, because asking RocksDB takes a lock
   std::atomic<std::uint32_t> write_pressure_ = 0;  ///< likewise
   Database database_;
+  const std::uint64_t open_table_files_ = static_cast<std::uint64_t>(database_.rocks().GetDBOptions().max_open_files);
   SetAside set_aside_;
   OpenBatch batches_;
   std::map<StoredPartitionId, StoredPartitionState> closed_;  ///< records of partitions that are not open
@@ -96,6 +97,7 @@ class RocksdbStorage final : public Storage, public base::KeptAfterFork<RocksdbS
   MutableOptions options_;
   DiskSpaceReclaimer reclaimer_;
   FileScrubber scrubber_;
+  Ingester ingester_;
   Syncer syncer_;
   ThreadPool writer_;
   ThreadPool readers_;

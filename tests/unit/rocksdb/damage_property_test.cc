@@ -13,7 +13,7 @@
 #include <unistd.h>
 
 #include "base/read_file.h"
-#include "damaged_files.h"
+#include "copy_source.h"
 #include "rocksdb_version.h"
 
 namespace dht::testing {
@@ -23,6 +23,7 @@ namespace {
 constexpr const char* kDamagedFile = "DHT_TEST_DAMAGED_FILE";
 constexpr std::uint64_t kStages = 4;
 constexpr std::uint64_t kKeysOfStage = 12;
+constexpr std::uint64_t kIngestedKeys = 30;
 
 /// Each stage overwrites half of the keys of the stage before it.
 std::map<std::string, std::string> entries_of_stage(std::uint64_t stage) {
@@ -32,8 +33,9 @@ std::map<std::string, std::string> entries_of_stage(std::uint64_t stage) {
   return entries;
 }
 
-/// Leaves a table file from a start, one from a flush, and two logs. All entries are synced.
+/// Leaves a table file from a start, one from a flush, an ingested one, and two logs. All entries are synced.
 void fill_small_directory(Trial& trial) {
+  ingest_small_copies(trial);
   trial.open();
   for (std::uint64_t stage = 0; stage < kStages; ++stage) {
     if (stage == 1) {
@@ -42,6 +44,10 @@ void fill_small_directory(Trial& trial) {
     }
     if (stage == 2) REQUIRE(trial.rocks().Flush({}).ok());
     require_eventually([&] { return files_ending(trial.path(), ".log").size() == 1; });
+    if (stage == 2) {
+      REQUIRE_FALSE(CopySource(kIngestedKeys).send_rest(*trial.partition(1)));
+      REQUIRE(table_files(trial.path()).size() == 3);
+    }
     if (stage == 3) begin_new_log(trial, trial.rocks());
     const auto partition = trial.partition();
     for (const auto& [key, value] : entries_of_stage(stage)) {
@@ -79,6 +85,8 @@ void check_entries_or_error(const std::filesystem::path& damaged) {
   const StorageScanResult scanned = scan(*partition);
   CHECK((scanned.error || scanned.chunk.entries.size() == expected.size()));
   CHECK(partition->statistics().entries == expected.size());
+  const StorageScanResult copied = scan(*trial.partition(1));
+  CHECK((copied.error || CopySource(kIngestedKeys).has_same_entries(copied.chunk)));
 }
 
 /// Starts this program again, because a forked child would lack RocksDB's threads. Returns the status of `waitpid`.

@@ -142,9 +142,20 @@ void FaultFileSystem::freeze() {
   frozen_ = true;
 }
 
+void FaultFileSystem::freeze_after(std::uint64_t actions) {
+  const std::lock_guard lock(mutex_);
+  actions_until_frozen_ = actions;
+}
+
+bool FaultFileSystem::is_frozen() const {
+  const std::lock_guard lock(mutex_);
+  return frozen_;
+}
+
 void FaultFileSystem::thaw(bool machine_crashed) {
   const std::lock_guard lock(mutex_);
   frozen_ = false;
+  actions_until_frozen_.reset();
   const std::map<std::string, Written> written = std::exchange(written_, {});
   if (!machine_crashed) return;
   for (const auto& [path, file] : written) {
@@ -168,8 +179,9 @@ IOStatus FaultFileSystem::before(Action action, const std::string& path) {
     released_.wait(lock, [&] { return !concerns(held_); });
     --holding_;
   }
-  if (frozen_ && action != Action::read && action != Action::open_for_reading)
-    return IOStatus::IOError("the disk is gone");
+  const bool is_change = action != Action::read && action != Action::open_for_reading;
+  if (is_change && actions_until_frozen_ && (*actions_until_frozen_)-- == 0) frozen_ = true;
+  if (frozen_ && is_change) return IOStatus::IOError("the disk is gone");
   if (concerns(failing_)) ++failures_;
   return concerns(failing_) ? failing_->status : IOStatus::OK();
 }
@@ -245,6 +257,23 @@ IOStatus FaultFileSystem::RenameFile(const std::string& from, const std::string&
     written_.insert(std::move(moved));
   }
   return target()->RenameFile(from, to, options, debug);
+}
+
+IOStatus FaultFileSystem::LinkFile(const std::string& from, const std::string& to, const IOOptions& options,
+                                   IODebugContext* debug) {
+  const IOStatus status = before(Action::link, to);
+  if (!status.ok()) return status;
+  const std::lock_guard lock(mutex_);
+  written_[to] = written_[from];
+  return target()->LinkFile(from, to, options, debug);
+}
+
+IOStatus FaultFileSystem::ReopenWritableFile(const std::string& path, const rocksdb::FileOptions& options,
+                                             std::unique_ptr<rocksdb::FSWritableFile>* made, IODebugContext* debug) {
+  std::unique_ptr<rocksdb::FSWritableFile> file;
+  IOStatus status = target()->ReopenWritableFile(path, options, &file, debug);
+  if (status.ok()) *made = std::make_unique<WritableFile>(*this, path, std::move(file));
+  return status;
 }
 
 }  // namespace dht::testing

@@ -29,7 +29,7 @@ void zero_sector(const std::string& path, std::uint64_t at);
 
 class FaultFileSystem final : public rocksdb::FileSystemWrapper {
  public:
-  enum class Action : unsigned char { write, sync, read, open_for_reading };
+  enum class Action : unsigned char { write, sync, read, open_for_reading, link };
 
   explicit FaultFileSystem(std::uint64_t seed = 1) : FileSystemWrapper(rocksdb::FileSystem::Default()), random_(seed) {}
   const char* Name() const override { return "FaultFileSystem"; }
@@ -61,6 +61,9 @@ class FaultFileSystem final : public rocksdb::FileSystemWrapper {
 
   /// From now on every change of a file fails.
   void freeze();
+  /// The same after so many further changes and syncs.
+  void freeze_after(std::uint64_t actions);
+  bool is_frozen() const;
   /// Ends a `freeze`; all files must be closed. If the machine crashed, each file loses a random part of the bytes that
   /// were written and not synced: its end, and in a log also a sector before that.
   void thaw(bool machine_crashed);
@@ -83,6 +86,11 @@ class FaultFileSystem final : public rocksdb::FileSystemWrapper {
                                rocksdb::IODebugContext* debug) override;
   rocksdb::IOStatus RenameFile(const std::string& from, const std::string& to, const rocksdb::IOOptions& options,
                                rocksdb::IODebugContext* debug) override;
+  rocksdb::IOStatus LinkFile(const std::string& from, const std::string& to, const rocksdb::IOOptions& options,
+                             rocksdb::IODebugContext* debug) override;
+  rocksdb::IOStatus ReopenWritableFile(const std::string& path, const rocksdb::FileOptions& options,
+                                       std::unique_ptr<rocksdb::FSWritableFile>* made,
+                                       rocksdb::IODebugContext* debug) override;
 
  private:
   struct Rule {
@@ -111,6 +119,7 @@ class FaultFileSystem final : public rocksdb::FileSystemWrapper {
   std::set<std::string> unsynced_logs_;
   std::uint64_t created_table_files_ = 0;
   bool frozen_ = false;
+  std::optional<std::uint64_t> actions_until_frozen_;
   std::map<std::string, Written> written_;
   std::mt19937_64 random_;
 };

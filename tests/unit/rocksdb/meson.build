@@ -29,6 +29,8 @@ if dht_rocksdb_dep.found()
       'table_damage_test.cc',
       'damage_property_test.cc',
       'log_history_test.cc',
+      'ingestion_test.cc',
+      'partition_files_test.cc',
     ),
     cpp_args: light_test_args,
     include_directories: [dht_src, dht_rocksdb_src],

@@ -200,6 +200,7 @@ std::vector<fs::path> data_files_in(const std::string& directory, std::error_cod
   constexpr std::array kPatterns{"[0-9][0-9][0-9][0-9][0-9]*[0-9].log",
                                  "[0-9]*.sst",
                                  "*.dbtmp",
+                                 "incoming-[0-9]*",
                                  "MANIFEST-[0-9]*",
                                  "OPTIONS-[0-9]*",
                                  "CURRENT",
@@ -217,6 +218,15 @@ std::vector<fs::path> data_files_in(const std::string& directory, std::error_cod
     if (std::ranges::any_of(kPatterns, matches)) files.push_back(at->path());
   }
   return files;
+}
+
+void remove_staged_files(const std::string& directory) {
+  // A leftover may be a second link to a live file, so no new file must be written under its name.
+  for (const std::string& name : names_in(directory)) {
+    const bool is_staged = name.starts_with(kStagedFilePrefix) &&
+                           base::parse_decimal<std::uint64_t>(name.substr(kStagedFilePrefix.size())).has_value();
+    if (is_staged && ::unlink((fs::path(directory) / name).c_str()) != 0) throw cannot_use(directory, errno);
+  }
 }
 
 void raise_format_of(const std::string& directory, std::uint32_t format) {

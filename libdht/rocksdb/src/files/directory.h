@@ -40,4 +40,9 @@ std::error_code replace_file(const std::string& directory, std::string_view name
 /// Makes new files in the directory survive a crash of the machine. Throws OpenError.
 void sync_directory(const std::string& directory);
 
+/// A table file of a copy has this name and a number until it is ingested.
+inline constexpr std::string_view kStagedFilePrefix = "incoming-";
+/// Unlinks the staged files of earlier processes.
+void remove_staged_files(const std::string& directory);
+
 }  // namespace dht::rocks

@@ -51,7 +51,7 @@ bool is_oldest_log(const std::filesystem::path& log) {
   return !error;
 }
 
-class SyncNumberFinder final : public rocksdb::WriteBatch::Handler {
+class BatchReader final : public rocksdb::WriteBatch::Handler {
  public:
   void Put(const rocksdb::Slice& key, const rocksdb::Slice& value) override {
     if (key.ToStringView() == kSyncKey) number_ = parse_number_value(value.ToStringView()).value_or(0);
@@ -60,11 +60,14 @@ class SyncNumberFinder final : public rocksdb::WriteBatch::Handler {
                                 const rocksdb::Slice& /*end*/) override {
     return rocksdb::Status::OK();
   }
-  /// Zero if the batch has none.
+  void LogData(const rocksdb::Slice& witness) override { witnesses_.push_back(witness.ToString()); }
+  const std::vector<std::string>& witnesses() const noexcept { return witnesses_; }
+  /// The sync number, or zero if the batch has none.
   std::uint64_t number() const noexcept { return number_; }
 
  private:
   std::uint64_t number_ = 0;
+  std::vector<std::string> witnesses_;
 };
 
 }  // namespace
@@ -77,14 +80,18 @@ LogHistory::WalProcessingOption LogHistory::LogRecordFound(unsigned long long /*
   if (runs_.empty() || runs_.back().log.native() != log_path || runs_.back().last + 1 != first)
     runs_.push_back({.log = log_path, .first = first});
   runs_.back().last = first + batch.Count() - 1;
-  SyncNumberFinder finder;
+  BatchReader finder;
   if (batch.Iterate(&finder).ok()) last_sync_number_ = std::max(last_sync_number_, finder.number());
+  for (const std::string& witness : finder.witnesses())
+    witnesses_.emplace(first, witness);
   return WalProcessingOption::kIgnoreCurrentRecord;
 }
 
 LogFindings LogHistory::findings(rocksdb::SequenceNumber flushed, bool are_logs_ordered) const {
   LogFindings found{.flushed = flushed,
                     .synced = last_sync_number_ - std::min(last_sync_number_, kMostNumbersOfOneSync)};
+  for (auto witness = witnesses_.upper_bound(flushed); witness != witnesses_.end(); ++witness)
+    found.witnesses.push_back(witness->second);
   rocksdb::SequenceNumber last = flushed;
   for (const Run& run : runs_) {
     if (run.first <= last + 1) {

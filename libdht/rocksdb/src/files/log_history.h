@@ -5,11 +5,14 @@
 // - The disk has lost synced bytes. The directory is damaged.
 // - A power cut has kept later unsynced bytes and lost earlier ones. The history then ends at the gap.
 //
+// An ingestion takes no sequence number. So the log gets a *witness* of it: the file's last key, as log data.
+//
 // Thread rule: one thread. Each object serves one opening of a database, and must outlive the database.
 #pragma once
 
 #include <cstdint>
 #include <filesystem>
+#include <map>
 #include <optional>
 #include <string>
 #include <vector>
@@ -27,6 +30,8 @@ struct LogFindings {
   std::uint64_t synced = 0;
   /// Describes a gap that no power cut explains.
   std::optional<std::string> damage{};
+  /// Of the ingestions after `flushed`. No compaction can have removed these keys.
+  std::vector<std::string> witnesses{};
 };
 
 /// Notes all batches, and replays none.
@@ -50,6 +55,7 @@ class LogHistory final : public rocksdb::WalFilter {
   };
 
   std::vector<Run> runs_;
+  std::multimap<rocksdb::SequenceNumber, std::string> witnesses_;  ///< by the first number of their batch
   std::uint64_t last_sync_number_ = 0;
 };
 

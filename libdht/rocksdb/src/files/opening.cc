@@ -14,6 +14,7 @@
 
 #include "failure.h"
 #include "files/deletion_guard.h"
+#include "files/file_boundaries.h"
 #include "files/log_history.h"
 #include "files/table_checks.h"
 #include "files/unsynced_marker.h"
@@ -173,6 +174,10 @@ CheckedFiles inspect_files(const std::string& directory, std::uint64_t synced, c
   if (found.damage) throw damaged(directory, *found.damage, FileChanges::as_they_were);
   ReplayLimit limit(found.flushed);
   const std::unique_ptr<rocksdb::DB> database = open_for_reading(directory, options, opening, limit);
+  const LastLevel last_level(*database);
+  if (!std::ranges::all_of(found.witnesses, [&](const std::string& key) { return last_level.overlaps(key, key); }))
+    throw damaged(directory, "a copy lacks a table file, because the MANIFEST is incomplete",
+                  FileChanges::as_they_were);
   if (opening == Opening::lenient) check_tables_exist(*database, directory);
   check_mark(mark_in(*database, directory, FileChanges::as_they_were), std::max(synced, found.synced), directory,
              FileChanges::as_they_were);

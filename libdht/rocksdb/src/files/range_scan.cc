@@ -1,7 +1,10 @@
 #include "files/range_scan.h"
 
+#include <algorithm>
 #include <memory>
+#include <string>
 
+#include <fmt/format.h>
 #include <rocksdb/table_properties.h>
 
 #include "rocksdb_version.h"
@@ -71,8 +74,15 @@ void scan_beside_file(rocksdb::DB& database, std::uint64_t file_number, std::str
   const rocksdb::Slice upper(end);
   rocksdb::ReadOptions options;
   options.iterate_upper_bound = &upper;
-  options.table_filter = [file_number](const rocksdb::TableProperties& table) {
-    return table.orig_file_number != file_number;
+  const rocksdb::Range range(begin, end);
+  rocksdb::TablePropertiesCollection tables;
+  database.GetPropertiesOfTablesInRange(database.DefaultColumnFamily(), &range, 1, &tables);
+  const std::string name = fmt::format("/{:06}.sst", file_number);
+  const auto file = std::ranges::find_if(tables, [&name](const auto& table) { return table.first.ends_with(name); });
+  // An ingested file has another number than its name, which is unique only within its session.
+  options.table_filter = [&](const rocksdb::TableProperties& table) {
+    return file == tables.end() || table.orig_file_number != file->second->orig_file_number ||
+           table.db_session_id != file->second->db_session_id;
   };
   for (const auto at = seek(database, options, begin); at->Valid(); at->Next()) {
     rocksdb::PinnableSlice value;

@@ -164,6 +164,13 @@ std::shared_ptr<rocksdb::Cache> make_block_cache(std::uint64_t bytes) {
   return rocksdb::NewLRUCache(static_cast<std::size_t>(bytes), shard_bits(bytes, kLeastBytesOfShard));
 }
 
+int take_staging_descriptors(rocksdb::Options& options) {
+  constexpr int kMostStagedFiles = 128;
+  const int taken = std::clamp((options.max_open_files - kLeastOpenTableFiles) / 16, 0, kMostStagedFiles);
+  options.max_open_files -= taken;
+  return taken;
+}
+
 void fit_to_reserve(rocksdb::Options& options, std::uint64_t reserve_bytes) {
   options.write_buffer_size = std::min<std::uint64_t>(options.write_buffer_size, reserve_bytes / 4);
   options.manifest_preallocation_size = reserve_bytes / 32;

@@ -30,6 +30,8 @@ struct Tuning {
   /// A compaction begins a new table file at this size. The sizes of the levels follow from it, and grow with a larger
   /// write buffer.
   std::uint64_t table_file_bytes = std::uint64_t{64} << 20;
+  /// From this mean size on, partitions have table files of their own, and their copies are ingested.
+  std::uint64_t partition_file_bytes = std::uint64_t{1} << 20;
   /// The largest size of the reserve of disk space. Zero: no reserve.
   std::uint64_t most_reserve_bytes = 4 * std::max<std::uint64_t>(write_buffer_bytes, base::kUsualWriteBufferBytes);
   /// Time between two checks of the disk's free space.
@@ -54,6 +56,8 @@ std::shared_ptr<rocksdb::Cache> make_block_cache(std::uint64_t bytes);
 rocksdb::Options writing_options(const RocksdbOptions& options, const Tuning& tuning, StorageFailure& failure,
                                  TableDamage& damage, std::shared_ptr<rocksdb::Cache> block_cache,
                                  const UnpartitionedFiles& old_files);
+/// Takes the descriptors for staged copies from the limit of open table files, and returns their number.
+int take_staging_descriptors(rocksdb::Options& options);
 /// Limits the sizes of a flush and of the MANIFEST to a part of the reserve.
 void fit_to_reserve(rocksdb::Options& options, std::uint64_t reserve_bytes);
 /// Returns options to open a database for reading. No file is changed.

@@ -31,6 +31,7 @@
 #include "partition/entry_cache.h"
 #include "partition/expiry_bound.h"
 #include "partition/pending_handlers.h"
+#include "partition/staged_copy.h"
 #include "partition/syncer.h"
 #include "partition/write_batch_builder.h"
 #include "thread_pool.h"
@@ -52,6 +53,7 @@ struct SharedStorageParts {
   ThreadPool& counter;   ///< apart from `scanners`, because clients wait for those
   ThreadPool& watcher;   ///< measures the disk
   ThreadPool& finders;   ///< read the entries that writes replace; apart from `readers`, which clients wait for
+  Ingester& ingester;
 };
 
 class DurablePartition : public std::enable_shared_from_this<DurablePartition> {
@@ -80,6 +82,7 @@ class DurablePartition : public std::enable_shared_from_this<DurablePartition> {
   StorageStatistics statistics() const;
   std::string state() const;
   void expect(PartitionStorage::ExpectedKey& expected, unsigned step) const noexcept { cache_.expect(expected, step); }
+  bool expect_chunk() noexcept;
 
   struct Closed {
     StoredPartitionState record;
@@ -89,27 +92,17 @@ class DurablePartition : public std::enable_shared_from_this<DurablePartition> {
   Closed close();
 
  private:
-  struct OwnedChange {
-    explicit OwnedChange(const StorageChange& of) : change(of), key(of.key), value(of.value) {}
-    StorageChange view() const noexcept {
-      StorageChange viewed = change;
-      viewed.key = key;
-      viewed.value = value;
-      return viewed;
-    }
-
-    StorageChange change;  ///< its views are not valid any more: see `view`
-    std::string key;
-    std::string value;
-    std::optional<ReplacedEntry> replaced{};  ///< set by `find_all_replaced`
-  };
+  /// What a chunk tells about the size of its copy, if it is the first one.
+  enum class Chunk : unsigned char { none, of_small_copy, of_large_copy };
   struct Queued {
-    enum class Kind : unsigned char { apply, drop, sync };
+    enum class Kind : unsigned char { apply, drop, sync, read, count_staged };
     Kind kind{};
     std::vector<OwnedChange> changes{};
     std::string state{};
     SyncPurpose purpose{};
     PendingHandlers::Number call = 0;
+    Chunk chunk = Chunk::none;
+    Function<void()> begin_read{};  ///< a read is queued only to end a staged copy
   };
   using Outcome = WriteOutcome;
   enum class ExpiringCount : unsigned char { due, running, done };
@@ -138,6 +131,8 @@ class DurablePartition : public std::enable_shared_from_this<DurablePartition> {
   void submit_sync(PendingHandlers::Number call, OpenBatch::Number batch);
 
   // The caller of these functions must hold `mutex_`.
+  /// True if the owner may write and sync by itself.
+  bool is_inline() const noexcept { return queue_.empty() && !staged_; }
   /// True if a key that is not in the cache does not exist.
   bool is_all_cached() const noexcept { return queue_.empty() && cache_.entries() == record_.statistics.entries; }
   /// Returns the batch that RocksDB must have before it can answer for a key at `position`.
@@ -161,6 +156,20 @@ class DurablePartition : public std::enable_shared_from_this<DurablePartition> {
   void work();
   Outcome run(const Queued& queued);
   Outcome run_apply(const Queued& queued);
+  /// Removes the first call from the queue, and completes it. Returns the following call, if there is one.
+  Queued* complete_first(Outcome outcome);
+
+  // See partition_staging.cc. While a copy is staged, the ingester's threads take the place of the writer's.
+  Chunk classify(std::span<const StorageChange> chunk) const;
+  void work_on_copy(Queued& first);
+  bool stage(Queued& call);
+  bool end_segment();
+  bool write_segment_to_log();
+  bool write_held(bool is_end);
+  bool add_to_log(Function<void(rocksdb::WriteBatch&)> fill);
+  bool run_to_end(const Queued& call);
+  bool await_synced();
+  bool is_working() const;
 
   const SharedStorageParts engine_;
   const StoredPartitionId name_;
@@ -182,6 +191,9 @@ class DurablePartition : public std::enable_shared_from_this<DurablePartition> {
   std::deque<Queued> queue_;
   std::atomic<std::size_t> finding_ = 0;  ///< the unfinished calls of `find_all_replaced`
   bool closed_ = false;
+  bool expects_chunk_ = false;
+  std::unique_ptr<StagedCopy> staged_;  ///< changed like `record_`
+  std::string staged_state_;            ///< the newest state while `staged_` is set
 };
 
 }  // namespace dht::rocks

@@ -50,6 +50,7 @@ std::optional<StorageReadResult> DurablePartition::read_from(ScanCursor position
   if (failed()) return StorageReadResult{failure(), std::nullopt};
   const bool is_owner = reach == ReadScope::memory;
   std::unique_lock lock(mutex_);
+  if (is_owner && staged_) return std::nullopt;
   if (is_owner && is_all_cached()) return StorageReadResult{};
   const bool may_cache = is_owner && queue_.empty() && with_value;
   const std::uint64_t changes_before = changes_.load(std::memory_order_acquire);
@@ -105,6 +106,12 @@ bool DurablePartition::find_replaced(ScanCursor position, std::string_view key, 
 void DurablePartition::submit_after_writes(ThreadPool& threads, std::optional<ScanCursor> position,
                                            Function<void()> task) {
   std::unique_lock lock(mutex_);
+  if (staged_) {
+    auto again = [this, &threads, position, task = std::move(task)]() mutable {
+      submit_after_writes(threads, position, std::move(task));
+    };
+    return enqueue({.kind = Queued::Kind::read, .begin_read = std::move(again)});
+  }
   const OpenBatch::Number batch = position ? batch_for(*position) : last_write_.batch;
   lock.unlock();
   if (engine_.batches.is_written(batch)) return threads.submit(std::move(task));
@@ -127,7 +134,7 @@ bool DurablePartition::await_written(OpenBatch::Number batch, ThreadPool& thread
 
 bool DurablePartition::is_empty() const {
   const std::lock_guard lock(mutex_);
-  return queue_.empty() && record_.statistics.entries == 0;
+  return is_inline() && record_.statistics.entries == 0;
 }
 
 std::optional<StorageScanResult> DurablePartition::scan(ScanCursor from, std::size_t max_bytes,
@@ -186,7 +193,9 @@ StorageScanResult DurablePartition::scan_now(ScanCursor from, std::size_t max_by
     chunk.entries.push_back({std::string(short_key), stored_entry(*entry, true), position});
     return true;
   };
-  const std::error_code error = engine_.database.scan(entries_from(name_, from), entries_end(name_), take);
+  std::uint64_t tombstones = 0;
+  const std::error_code error = engine_.database.scan(entries_from(name_, from), entries_end(name_), take, &tombstones);
+  if (tombstones > chunk.entries.size()) engine_.reclaimer.note_tombstones(name_, statistics(), tombstones);
   if (error && !failed()) {
     const ScannedEntry* const last = chunk.entries.empty() ? nullptr : &chunk.entries.back();
     const std::string gap = last != nullptr ? entry_key(name_, last->at, last->key) + '\0' : entries_from(name_, from);

@@ -34,12 +34,20 @@ std::optional<StorageWriteResult> DurablePartition::apply(std::span<const Storag
   }
   if (failed()) return StorageWriteResult{failure()};
   const std::lock_guard lock(mutex_);
-  if (queue_.empty() && bytes < kLongWriteBytes && apply_inline(changes, state)) return complete_write(later);
+  const Chunk chunk = std::exchange(expects_chunk_, false) ? classify(changes) : Chunk::none;
+  if (staged_ && queue_.empty()) {
+    if (changes.empty()) {
+      staged_state_ = state;
+      return StorageWriteResult{};
+    }
+    if (chunk == Chunk::of_small_copy && staged_->is_unused()) staged_.reset();
+  }
+  if (is_inline() && bytes < kLongWriteBytes && apply_inline(changes, state)) return complete_write(later);
   for (const StorageChange& change : changes)
     cache_.erase(order_(change.key), change.key);
   // Queue the write even if it has just failed, so that the caller gets the error later. An inline error would mean
   // that nothing was changed.
-  Queued queued{.kind = Queued::Kind::apply, .state = std::string(state)};
+  Queued queued{.kind = Queued::Kind::apply, .state = std::string(state), .chunk = chunk};
   queued.changes.reserve(changes.size());
   for (const StorageChange& change : changes)
     queued.changes.emplace_back(change);
@@ -54,7 +62,7 @@ std::optional<StorageWriteResult> DurablePartition::drop(StorageWriteHandler lat
   if (failed()) return StorageWriteResult{failure()};
   const std::lock_guard lock(mutex_);
   cache_.clear();
-  if (queue_.empty() && engine_.batches.make_room() == Outcome::done) {
+  if (is_inline() && !engine_.ingester.is_ingesting(name_) && engine_.batches.make_room() == Outcome::done) {
     write_drop();
     return complete_write(later);
   }
@@ -65,9 +73,9 @@ std::optional<StorageWriteResult> DurablePartition::drop(StorageWriteHandler lat
 std::optional<StorageWriteResult> DurablePartition::sync(SyncPurpose purpose, StorageWriteHandler later) {
   if (failed()) return StorageWriteResult{failure()};
   const std::lock_guard lock(mutex_);
-  if (queue_.empty() && is_synced(purpose)) return StorageWriteResult{};
+  if (is_inline() && is_synced(purpose)) return StorageWriteResult{};
   const PendingHandlers::Number call = calls_.add(std::move(later));
-  if (queue_.empty()) {
+  if (is_inline()) {
     submit_sync(call, last_write_.batch);
   } else {
     enqueue({.kind = Queued::Kind::sync, .purpose = purpose, .call = call});
@@ -143,6 +151,7 @@ void DurablePartition::write(const WriteBatchBuilder& maker, std::size_t changes
     maker.add_to(batch);
     bytes = batch.GetDataSize() - before;
   });
+  if (maker.omits_entries()) bytes += footprint_bytes(maker.statistics()) - footprint_bytes(record_.statistics);
   if (engine_.meter.note_write(bytes + state.size())) engine_.watcher.wake();
   if (to_release != nullptr) to_release->lock();
   if (engine_.batches.is_written(last_write_.batch)) unwritten_ = 0;
@@ -172,7 +181,7 @@ void DurablePartition::write_drop() {
       batch.DeleteRange(expiries_from(name_, 0), expiries_from(name_, PartitionStorage::kNeverExpires));
   });
   unwritten_ = ~std::uint64_t{0};
-  engine_.reclaimer.note_write(record_.statistics, {}, {});
+  engine_.reclaimer.note_drop(name_, record_.statistics, last_write_.batch);
   record_ = {};
   known_.reset();
   expiry_.note_drop();
@@ -187,8 +196,10 @@ void DurablePartition::enqueue(Queued queued) {
   if (queue_.size() == 1) begin(queue_.front());
 }
 
-/// Only `work` removes a call from the queue, so `first` stays valid.
+/// Only the thread that works on it removes a call from the queue, so `first` stays valid.
 void DurablePartition::begin(Queued& first) {
+  if (staged_)
+    return engine_.ingester.threads().submit([core = shared_from_this(), &first] { core->work_on_copy(first); });
   if (first.changes.empty()) return engine_.writer.submit([core = shared_from_this()] { core->work(); });
   // A long call leaves half of the threads to the other partitions.
   const std::size_t tasks = std::min(first.changes.size(), engine_.finders.size() / 2);
@@ -224,34 +235,41 @@ void DurablePartition::work() {
     const Outcome outcome = run(*next);
     if (outcome == Outcome::must_wait && engine_.writer.pause(kTryWriteAgainAfter)) continue;
     if (outcome == Outcome::must_wait) return;
-    std::unique_lock lock(mutex_);
-    const Queued done = std::move(queue_.front());
-    queue_.pop_front();
-    Queued* const following = queue_.empty() ? nullptr : &queue_.front();
-    const bool needs_sync = done.kind == Queued::Kind::sync && outcome == Outcome::done && !is_synced(done.purpose);
-    const OpenBatch::Number batch = last_write_.batch;
-    lock.unlock();
-    if (needs_sync) {
-      submit_sync(done.call, batch);
-    } else {
-      calls_.complete(done.call, StorageWriteResult{outcome == Outcome::failed ? failure() : std::error_code()});
-    }
+    Queued* const following = complete_first(outcome);
     // Stop if the queue was empty at the unlock: a call that the owner has queued since then has its own task.
     if (following == nullptr) return;
     if (!following->changes.empty()) return begin(*following);
   }
 }
 
+DurablePartition::Queued* DurablePartition::complete_first(Outcome outcome) {
+  std::unique_lock lock(mutex_);
+  Queued done = std::move(queue_.front());
+  queue_.pop_front();
+  Queued* const following = queue_.empty() ? nullptr : &queue_.front();
+  const bool needs_sync = done.kind == Queued::Kind::sync && outcome == Outcome::done && !is_synced(done.purpose);
+  const OpenBatch::Number batch = last_write_.batch;
+  lock.unlock();
+  if (needs_sync) {
+    submit_sync(done.call, batch);
+  } else if (done.begin_read) {
+    done.begin_read();
+  } else {
+    calls_.complete(done.call, StorageWriteResult{outcome == Outcome::failed ? failure() : std::error_code()});
+  }
+  return following;
+}
+
 DurablePartition::Outcome DurablePartition::run(const Queued& queued) {
   if (failed()) return Outcome::failed;
-  if (queued.kind == Queued::Kind::sync) return Outcome::done;
+  if (queued.kind == Queued::Kind::sync || queued.kind == Queued::Kind::read) return Outcome::done;
   const Outcome room = engine_.batches.is_full() ? engine_.batches.write_all() : Outcome::done;
   if (room != Outcome::done) return room;
-  if (queued.kind == Queued::Kind::apply) {
+  if (queued.kind != Queued::Kind::drop) {
     if (const Outcome applied = run_apply(queued); applied != Outcome::done) return applied;
   } else {
     const std::lock_guard lock(mutex_);
-    if (closed_) return Outcome::must_wait;
+    if (closed_ || engine_.ingester.is_ingesting(name_)) return Outcome::must_wait;
     write_drop();
   }
   // Write a full batch here, because owners do not write a long one.
@@ -266,6 +284,7 @@ DurablePartition::Outcome DurablePartition::run_apply(const Queued& queued) {
     changes.push_back(change.view());
   // No lock is needed: only this thread writes while the queue is not empty.
   WriteBatchBuilder maker(name_, record_.statistics, changes);
+  if (queued.kind == Queued::Kind::count_staged) maker.omit_entries();
   auto next = queued.changes.begin();  // the builder asks in this order, and skips repeated keys
   const auto find = [&](ScanCursor /*position*/, std::string_view key, std::optional<ReplacedEntry>& found) {
     next = std::ranges::find(next, queued.changes.end(), key, &OwnedChange::key);
@@ -287,13 +306,16 @@ StorageStatistics DurablePartition::statistics() const {
 
 std::string DurablePartition::state() const {
   const std::lock_guard lock(mutex_);
-  return record_.state;
+  return staged_ ? staged_state_ : record_.state;
 }
 
 DurablePartition::Closed DurablePartition::close() {
   {
     const std::lock_guard lock(mutex_);
     closed_ = true;
+    for (Queued& queued : queue_)
+      queued.begin_read = nullptr;                       // it would keep this object alive
+    if (staged_) enqueue({.kind = Queued::Kind::drop});  // only removes the file, which the owner must not wait for
   }
   calls_.close();
   cache_.clear();

@@ -31,7 +31,7 @@ bool WriteBatchBuilder::look_up(const base::ScanOrder& order, Find find) {
     if (after && target.before) overwritten_ += {1, change.key.size() + target.before->value_bytes};
     if (after) statistics_ += {1, change.key.size() + after->value_bytes};
     if (after && after->expires_at_ms != 0) ++added_expiring_;
-    if (&change != &changes_.back()) changed[change.key] = after;
+    if (&change != &changes_.back() && !omits_entries_) changed[change.key] = after;
   }
   return true;
 }
@@ -44,7 +44,7 @@ void WriteBatchBuilder::add_to(rocksdb::WriteBatch& batch) const {
     if (before && before->expires_at_ms != 0)
       batch.Delete(expiry_key(partition_, before->expires_at_ms, position, change.key));
     if (change.kind == StorageChange::Kind::put) {
-      batch.Put(key, entry_value(change));
+      if (!omits_entries_) batch.Put(key, entry_value(change));
       if (change.expires_at_ms != 0) batch.Put(expiry_key(partition_, change.expires_at_ms, position, change.key), {});
     } else if (before) {
       batch.Delete(key);

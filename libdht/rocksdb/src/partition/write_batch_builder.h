@@ -35,6 +35,22 @@ struct KnownEntry {
   std::optional<ReplacedEntry> entry{};
 };
 
+/// A change that waits, with its own copy of the key and the value.
+struct OwnedChange {
+  explicit OwnedChange(const StorageChange& of) : change(of), key(of.key), value(of.value) {}
+  StorageChange view() const noexcept {
+    StorageChange viewed = change;
+    viewed.key = key;
+    viewed.value = value;
+    return viewed;
+  }
+
+  StorageChange change;  ///< its views are not valid any more: see `view`
+  std::string key;
+  std::string value;
+  std::optional<ReplacedEntry> replaced{};  ///< looked up before the write
+};
+
 class WriteBatchBuilder {
  public:
   /// Sets `found` to the present entry of the key. Returns false if this entry cannot be read now.
@@ -47,6 +63,9 @@ class WriteBatchBuilder {
 
   /// Finds the entries that the changes replace. Call this once, first. Returns false if `find` does.
   bool look_up(const base::ScanOrder& order, Find find);
+  /// For entries that are in a staged file: `add_to` then adds only the keys of their expiries.
+  void omit_entries() noexcept { omits_entries_ = true; }
+  bool omits_entries() const noexcept { return omits_entries_; }
   void add_to(rocksdb::WriteBatch& batch) const;
 
   /// The place of a change's key in the scan order.
@@ -73,6 +92,7 @@ class WriteBatchBuilder {
   const std::span<const StorageChange> changes_;
   std::vector<Target> targets_;  ///< one for each change
   std::int64_t added_expiring_ = 0;
+  bool omits_entries_ = false;
 };
 
 }  // namespace dht::rocks

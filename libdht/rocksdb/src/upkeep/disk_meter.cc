@@ -39,7 +39,9 @@ void DiskMeter::measure() {
   if (total_bytes_ == 0) return;
   batches_.write_all();
   const std::uint64_t written = written_bytes_;
-  const std::uint64_t used = batches_.unwritten_bytes() + manifest_bytes_ + table_and_buffer_bytes(database_.rocks());
+  const std::uint64_t staged = staged_bytes_;  // read first, so that an ingestion hides no file
+  const std::uint64_t used =
+      staged + batches_.unwritten_bytes() + manifest_bytes_ + table_and_buffer_bytes(database_.rocks());
   used_less_written_ = used - written;
   measure_at_written_ = written_bytes_ + levels().headroom_bytes() / 32;
   // Puts return a hundredth below their level, so that the state does not flap.
@@ -72,6 +74,11 @@ bool DiskMeter::is_full() const noexcept {
 std::uint64_t DiskMeter::room_bytes() const noexcept {
   if (total_bytes_ == 0) return 0;
   return was_full_ ? 1 : std::max<std::uint64_t>(1, saturating_sub(levels().put_level_bytes(), used_bytes()));
+}
+
+bool DiskMeter::has_room_to_stage() const noexcept {
+  if (total_bytes_ == 0) return true;
+  return !database_.reserve().is_short() && room_bytes() > staged_bytes_ + database_.reserve().bytes();
 }
 
 void DiskMeter::measure_capacity() {

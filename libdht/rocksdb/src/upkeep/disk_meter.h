@@ -1,7 +1,7 @@
 // DiskMeter: measures how full the storage is, and decides whether clients' puts are refused.
 //
-// Used are the live table files, the write buffers and the MANIFEST. The output of a running compaction and the
-// preallocated part of the log count as free, so that the figures do not swing.
+// Used are the live and the staged table files, the write buffers and the MANIFEST. The output of a running compaction
+// and the preallocated part of the log count as free, so that the figures do not swing.
 //
 // Thread rule: may be used from any thread. Only one thread at a time may call `measure`.
 #pragma once
@@ -30,6 +30,12 @@ class DiskMeter {
   void measure();
   /// Counts applied changes at their uncompressed size. Returns true if a measurement should now correct the count.
   bool note_write(std::uint64_t bytes) noexcept;
+  /// Call this when the size of a staged file has changed. The next measurement counts it.
+  void note_staged(std::uint64_t before, std::uint64_t after) noexcept { staged_bytes_ += after - before; }
+  /// False if puts could be refused because the staged files must be written once more.
+  bool has_room_to_stage() const noexcept;
+  /// Only for the thread that calls `measure`.
+  std::uint64_t manifest_bytes() const noexcept { return manifest_bytes_; }
 
   /// Empty if the storage has no reserve, or the system does not tell the size of the disk.
   std::optional<DiskUsage> usage() const noexcept;
@@ -58,6 +64,7 @@ class DiskMeter {
   bool lacks_files_ = false;
 
   std::atomic<std::uint64_t> written_bytes_ = 0;
+  std::atomic<std::uint64_t> staged_bytes_ = 0;
   std::atomic<std::uint64_t> used_less_written_ = 0;  ///< wraps around
   std::atomic<std::uint64_t> measure_at_written_ = 0;
   std::atomic<std::uint64_t> capacity_bytes_ = 0;

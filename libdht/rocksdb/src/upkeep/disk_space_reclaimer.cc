@@ -2,8 +2,11 @@
 
 #include <algorithm>
 #include <chrono>
+#include <functional>
 #include <string>
+#include <utility>
 
+#include "upkeep/partition_compaction.h"
 #include "upkeep/stepwise_compaction.h"
 
 namespace dht::rocks {
@@ -17,6 +20,10 @@ constexpr std::uint64_t kMostNewLevel0Files = 16;
 /// A step cannot be cancelled, so it must be short.
 constexpr std::uint64_t kLargestStepBytes = std::uint64_t{256} << 20;
 constexpr std::chrono::milliseconds kCompactionPoll{20};
+/// A compaction rewrites about so many bytes in the time in which a scan skips one deleted entry.
+constexpr std::uint64_t kBytesPerTombstone = 128;
+/// Each partition that is compacted alone splits the files around it.
+constexpr std::size_t kMostPartitionsWithTombstones = 64;
 
 /// About the space that the entries take on disk, if they do not compress.
 std::uint64_t disk_bytes(const StorageStatistics& statistics) noexcept {
@@ -53,14 +60,13 @@ bool level0_compaction_exceeds(rocksdb::DB& database, std::uint64_t bytes) {
 }  // namespace
 
 DiskSpaceReclaimer::DiskSpaceReclaimer(Database& database, const DiskMeter& meter, MutableOptions& options,
-                                       const ReclaimLimits& limits, const StorageStatistics& stored)
-    : database_(database),
-      meter_(meter),
-      options_(options),
-      bytes_per_s_(limits.bytes_per_s),
-      live_bytes_(disk_bytes(stored)),
-      deleted_bytes_(excess_bytes(database.rocks(), disk_bytes(stored))),
-      policy_(limits) {}
+                                       const ReclaimLimits& limits,
+                                       const std::map<StoredPartitionId, StoredPartitionState>& stored)
+    : database_(database), meter_(meter), options_(options), bytes_per_s_(limits.bytes_per_s), policy_(limits) {
+  for (const auto& [name, record] : stored)
+    note_write({}, record.statistics, {});
+  deleted_bytes_ = excess_bytes(database.rocks(), live_bytes_);
+}
 
 DiskSpaceReclaimer::~DiskSpaceReclaimer() {
   is_cancelled_ = true;
@@ -74,12 +80,59 @@ void DiskSpaceReclaimer::note_write(const StorageStatistics& before, const Stora
   const std::uint64_t new_bytes = disk_bytes(after);
   if (new_bytes == old_bytes) return;
   live_bytes_.fetch_add(new_bytes - old_bytes, std::memory_order_relaxed);  // wraps around to subtract
+  if (before.entries == 0) ++partitions_;
+  if (after.entries == 0) --partitions_;
   // Overwrites do not count here: as they go on, ordinary compaction frees their space.
   if (after.entries < before.entries && new_bytes < old_bytes)
     deleted_bytes_.fetch_add(old_bytes - new_bytes, std::memory_order_relaxed);
 }
 
-SpaceUsage DiskSpaceReclaimer::space_usage() const {
+void DiskSpaceReclaimer::note_drop(StoredPartitionId partition, const StorageStatistics& before,
+                                   OpenBatch::Number batch) {
+  if (before.entries == 0) return;
+  note_write(before, {}, {});
+  const std::lock_guard lock(garbage_mutex_);
+  Garbage& garbage = garbage_[partition];
+  garbage = {.dropped_bytes = garbage.dropped_bytes + disk_bytes(before), .dropped_in = batch};
+}
+
+void DiskSpaceReclaimer::note_tombstones(StoredPartitionId partition, const StorageStatistics& stored,
+                                         std::uint64_t skipped) {
+  const std::lock_guard lock(garbage_mutex_);
+  Garbage& garbage = garbage_[partition];
+  garbage.skipped_bytes += skipped * kBytesPerTombstone;
+  garbage.live_bytes = disk_bytes(stored);
+}
+
+bool DiskSpaceReclaimer::has_dropped(StoredPartitionId partition) const {
+  const std::lock_guard lock(garbage_mutex_);
+  const auto found = garbage_.find(partition);
+  return found != garbage_.end() && found->second.dropped_bytes != 0;
+}
+
+DiskSpaceReclaimer::GarbageMap DiskSpaceReclaimer::written_garbage() const {
+  const std::lock_guard lock(garbage_mutex_);
+  GarbageMap written = garbage_;
+  std::erase_if(written, [this](const auto& item) { return item.second.dropped_in > database_.written(); });
+  return written;
+}
+
+std::uint64_t DiskSpaceReclaimer::forget(const GarbageMap& compacted) {
+  const std::lock_guard lock(garbage_mutex_);
+  std::uint64_t dropped_bytes = 0;
+  for (const auto& [partition, removed] : compacted) {
+    dropped_bytes += removed.dropped_bytes;
+    if ((garbage_[partition].dropped_bytes -= removed.dropped_bytes) == 0) garbage_.erase(partition);
+  }
+  return dropped_bytes;
+}
+
+SpaceUsage DiskSpaceReclaimer::space_usage(const GarbageMap& garbage) const {
+  Garbage sum;
+  for (const auto& [partition, its] : garbage) {
+    sum.dropped_bytes += its.dropped_bytes;
+    if (its.slows_scans()) sum.skipped_bytes += its.skipped_bytes;
+  }
   const DiskUsage disk = meter_.usage().value_or(DiskUsage{});
   return {.live_bytes = live_bytes_,
           .deleted_bytes = deleted_bytes_,
@@ -88,7 +141,9 @@ SpaceUsage DiskSpaceReclaimer::space_usage() const {
           .is_disk_full = meter_.is_full(),
           .is_nearly_full = disk.used_bytes > disk.put_level_bytes / 5 * 4 &&
                             deleted_bytes_ >= saturating_sub(disk.put_level_bytes, disk.used_bytes) / 2,
-          .needs_steps = needs_steps_};
+          .needs_steps = needs_steps_,
+          .dropped_bytes = database_.file_boundaries().splits_partitions() ? sum.dropped_bytes : 0,
+          .skipped_bytes = sum.skipped_bytes};
 }
 
 bool DiskSpaceReclaimer::lacks_compaction_room(const DiskUsage& disk) {
@@ -110,7 +165,8 @@ void DiskSpaceReclaimer::check() {
   }
   const std::optional<DiskUsage> disk = meter_.usage();
   if (disk && !needs_steps_) needs_steps_ = lacks_compaction_room(*disk);
-  const SpaceUsage usage = space_usage();
+  const GarbageMap garbage = written_garbage();
+  const SpaceUsage usage = space_usage(garbage);
   const bool was_running = running_.has_value();
   if (!was_running) running_ = policy_.check(usage, ReclaimPolicy::Clock::now());
   if (!was_running && running_ && disk && disk->used_bytes > disk->most_bytes) {
@@ -124,18 +180,43 @@ void DiskSpaceReclaimer::check() {
   database_.compaction_writes().set_limit(must_hurry ? 0 : bytes_per_s_);
   if (!was_running) {
     is_cancelled_ = false;
-    thread_.submit([this, reason = *running_, usage] { compact(reason, usage); });
+    thread_.submit([this, reason = *running_, usage, garbage] { compact(reason, usage, garbage); });
   } else if (needs_steps_ ? running_ != Reason::no_space : running_ == Reason::disk_full && !is_tight) {
     is_cancelled_ = true;
   }
 }
 
-void DiskSpaceReclaimer::compact(ReclaimPolicy::Reason reason, const SpaceUsage& usage) {
+/// Returns no partition if the whole database must be compacted.
+std::vector<StoredPartitionId> DiskSpaceReclaimer::choose_partitions(ReclaimPolicy::Reason reason,
+                                                                     const SpaceUsage& usage,
+                                                                     const GarbageMap& garbage) {
+  const bool frees_drops = reason == ReclaimPolicy::Reason::dropped;
+  if (!frees_drops && reason != ReclaimPolicy::Reason::tombstones) return {};
+  std::vector<StoredPartitionId> chosen;
+  for (const auto& [partition, its] : garbage) {
+    if (frees_drops ? its.dropped_bytes != 0 : its.slows_scans()) chosen.push_back(partition);
+  }
+  if (frees_drops || chosen.size() <= kMostPartitionsWithTombstones) return chosen;
+  if (usage.skipped_bytes > usage.live_bytes) return {};
+  std::ranges::sort(chosen, std::greater(),
+                    [&](const StoredPartitionId& one) { return garbage.at(one).skipped_bytes; });
+  chosen.resize(kMostPartitionsWithTombstones);
+  std::ranges::sort(chosen);
+  return chosen;
+}
+
+void DiskSpaceReclaimer::compact(ReclaimPolicy::Reason reason, const SpaceUsage& usage, GarbageMap garbage) {
+  const std::vector<StoredPartitionId> chosen = choose_partitions(reason, usage, garbage);
   const bool is_stepwise = reason == ReclaimPolicy::Reason::no_space;
   // Both fail if they are cancelled or find no disk space. RocksDB reports other errors to `BackgroundErrorListener`.
-  const Result result = is_stepwise ? compact_stepwise() : compact_all();
+  const Result result = is_stepwise ? compact_stepwise() : compact_ranges(reason, chosen);
   const std::lock_guard lock(mutex_);
-  if (result == Result::complete) {
+  if (result == Result::complete && !chosen.empty()) {
+    std::erase_if(garbage, [&](const auto& item) { return !std::ranges::binary_search(chosen, item.first); });
+    // A compaction of the whole database has also subtracted the drops that RocksDB did not have at its beginning.
+    deleted_bytes_ -= std::min(forget(garbage), usage.deleted_bytes);
+  } else if (result == Result::complete) {
+    forget(garbage);
     deleted_bytes_ -= usage.deleted_bytes;
     overwritten_bytes_ -= usage.overwritten_bytes;
   }
@@ -148,12 +229,19 @@ void DiskSpaceReclaimer::compact(ReclaimPolicy::Reason reason, const SpaceUsage&
   database_.compaction_writes().set_limit(0);
 }
 
-DiskSpaceReclaimer::Result DiskSpaceReclaimer::compact_all() {
+DiskSpaceReclaimer::Result DiskSpaceReclaimer::compact_ranges(ReclaimPolicy::Reason reason,
+                                                              const std::vector<StoredPartitionId>& partitions) {
   rocksdb::CompactRangeOptions options;
   options.exclusive_manual_compaction = false;
   options.max_subcompactions = 1;
   options.canceled = &is_cancelled_;
-  return database_.rocks().CompactRange(options, nullptr, nullptr).ok() ? Result::complete : Result::failed;
+  // A file that overlaps no other one moves down as it is, with its tombstones.
+  if (reason == ReclaimPolicy::Reason::tombstones)
+    options.bottommost_level_compaction = rocksdb::BottommostLevelCompaction::kForceOptimized;
+  const bool is_done = partitions.empty()
+                           ? database_.rocks().CompactRange(options, nullptr, nullptr).ok()
+                           : compact_partitions(database_.rocks(), database_.file_boundaries(), options, partitions);
+  return is_done ? Result::complete : Result::failed;
 }
 
 DiskSpaceReclaimer::Result DiskSpaceReclaimer::compact_stepwise() {

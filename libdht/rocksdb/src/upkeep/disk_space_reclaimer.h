@@ -2,9 +2,8 @@
 //
 // A deletion only writes a marker. The space is freed when a compaction brings the marker to the entry, and without
 // further writes RocksDB never starts one. So the reclaimer counts what is deleted, and compacts the database when
-// `ReclaimPolicy` says so. It always compacts all keys at once: the newest files span all partitions, so each
-// compaction of a part would write nearly everything again. RocksDB could also delete the files of a range directly,
-// but then entries that were deleted or overwritten could appear again.
+// `ReclaimPolicy` says so. Only partitions with files of their own, or with many tombstones, are compacted alone.
+// RocksDB could also delete the files of a range directly, but then deleted or overwritten entries could appear again.
 //
 // If a compaction does not fit, the reclaimer suspends RocksDB's compactions until a StepwiseCompaction succeeds.
 // After damage it never resumes the compactions, because each one that reads the damaged block would fail.
@@ -14,8 +13,10 @@
 
 #include <atomic>
 #include <cstdint>
+#include <map>
 #include <mutex>
 #include <optional>
+#include <vector>
 
 #include <dht/storage.h>
 
@@ -29,9 +30,9 @@ namespace dht::rocks {
 
 class DiskSpaceReclaimer {
  public:
-  /// `stored` is the sum of all partitions in the database.
+  /// `stored` has all partitions in the database.
   DiskSpaceReclaimer(Database& database, const DiskMeter& meter, MutableOptions& options, const ReclaimLimits& limits,
-                     const StorageStatistics& stored);
+                     const std::map<StoredPartitionId, StoredPartitionState>& stored);
   /// Cancels a running compaction.
   ~DiskSpaceReclaimer();
   DiskSpaceReclaimer(const DiskSpaceReclaimer&) = delete;
@@ -40,6 +41,14 @@ class DiskSpaceReclaimer {
   /// Call this with a partition's statistics before and after each write.
   void note_write(const StorageStatistics& before, const StorageStatistics& after,
                   const StorageStatistics& overwritten) noexcept;
+  /// Call this instead after a drop. `batch` has its deleted range.
+  void note_drop(StoredPartitionId partition, const StorageStatistics& before, OpenBatch::Number batch);
+  /// Call this after a scan that has skipped more tombstones than it has found entries.
+  void note_tombstones(StoredPartitionId partition, const StorageStatistics& stored, std::uint64_t skipped);
+  /// True while the deleted range of a drop awaits its compaction.
+  bool has_dropped(StoredPartitionId partition) const;
+  /// The number of partitions with entries.
+  std::uint64_t partitions() const noexcept { return partitions_; }
   /// About the space that all entries take on disk, if they do not compress.
   std::uint64_t live_bytes() const noexcept { return live_bytes_; }
   /// Begins a compaction if one is due, and adjusts the rate of a running one. Call this regularly.
@@ -48,19 +57,39 @@ class DiskSpaceReclaimer {
  private:
   enum class Result : unsigned char { complete, partial, failed };
 
-  void compact(ReclaimPolicy::Reason reason, const SpaceUsage& usage);
-  Result compact_all();
+  /// What a compaction of one partition would remove.
+  struct Garbage {
+    std::uint64_t dropped_bytes = 0;
+    OpenBatch::Number dropped_in = 0;
+    std::uint64_t skipped_bytes = 0;  ///< see SpaceUsage
+    std::uint64_t live_bytes = 0;
+
+    bool slows_scans() const noexcept { return skipped_bytes > live_bytes; }
+  };
+  using GarbageMap = std::map<StoredPartitionId, Garbage>;
+
+  void compact(ReclaimPolicy::Reason reason, const SpaceUsage& usage, GarbageMap garbage);
+  Result compact_ranges(ReclaimPolicy::Reason reason, const std::vector<StoredPartitionId>& partitions);
+  static std::vector<StoredPartitionId> choose_partitions(ReclaimPolicy::Reason reason, const SpaceUsage& usage,
+                                                          const GarbageMap& garbage);
+  /// Leaves out the partitions whose drop RocksDB does not have yet.
+  GarbageMap written_garbage() const;
+  /// Returns the dropped bytes of `compacted`.
+  std::uint64_t forget(const GarbageMap& compacted);
   Result compact_stepwise();
   bool lacks_compaction_room(const DiskUsage& disk);
-  SpaceUsage space_usage() const;
+  SpaceUsage space_usage(const GarbageMap& garbage) const;
 
   Database& database_;
   const DiskMeter& meter_;
   MutableOptions& options_;
   const std::uint64_t bytes_per_s_;
-  std::atomic<std::uint64_t> live_bytes_;
-  std::atomic<std::uint64_t> deleted_bytes_;
+  std::atomic<std::uint64_t> live_bytes_ = 0;
+  std::atomic<std::uint64_t> partitions_ = 0;
+  std::atomic<std::uint64_t> deleted_bytes_ = 0;
   std::atomic<std::uint64_t> overwritten_bytes_ = 0;
+  mutable std::mutex garbage_mutex_;  ///< event loops take it, so it is never held during a call of RocksDB
+  GarbageMap garbage_;
   std::mutex mutex_;
   ReclaimPolicy policy_;
   std::optional<ReclaimPolicy::Reason> running_;
