@@ -101,14 +101,15 @@ void DiskMeter::measure_capacity() {
 }
 
 std::optional<DiskMeter::FileBytes> DiskMeter::measure_files() {
-  constexpr std::time_t kSettledAfterSeconds = 600;
+  constexpr std::time_t kSettledAfterSeconds = 2;
+  const std::time_t now = std::time(nullptr);
   FileBytes sum;
-  std::unordered_map<std::string, std::uint64_t> settled;
+  std::unordered_map<std::string, SettledFile> settled;
   std::error_code error;
   for (std::filesystem::directory_iterator at(directory_, error), end; !error && at != end; at.increment(error)) {
     const std::string name = at->path().filename().string();
-    if (auto known = settled_files_.extract(name)) {
-      sum.all += known.mapped();
+    if (auto known = settled_files_.extract(name); known && now < known.mapped().valid_until) {
+      sum.all += known.mapped().bytes;
       settled.insert(std::move(known));
       continue;
     }
@@ -121,7 +122,8 @@ std::optional<DiskMeter::FileBytes> DiskMeter::measure_files() {
     const std::uint64_t bytes = is_table ? std::max(length, allocated) : allocated;
     sum.all += bytes;
     if (name.starts_with("MANIFEST")) sum.manifest += length;
-    if (is_table && file.st_mtime + kSettledAfterSeconds < std::time(nullptr)) settled.emplace(name, bytes);
+    const std::time_t age = now - file.st_mtime;
+    if (is_table && age > kSettledAfterSeconds) settled.emplace(name, SettledFile{bytes, now + age});
   }
   settled_files_ = std::move(settled);
   return error ? std::nullopt : std::optional(sum);

@@ -8,6 +8,7 @@
 
 #include <atomic>
 #include <cstdint>
+#include <ctime>
 #include <optional>
 #include <string>
 #include <unordered_map>
@@ -50,6 +51,12 @@ class DiskMeter {
     std::uint64_t manifest = 0;
   };
 
+  /// A table file is measured again only when its age has doubled, because there may be thousands.
+  struct SettledFile {
+    std::uint64_t bytes = 0;
+    std::time_t valid_until = 0;
+  };
+
   std::optional<FileBytes> measure_files();
   void measure_capacity();
   std::uint64_t used_bytes() const noexcept;
@@ -58,7 +65,7 @@ class DiskMeter {
   Database& database_;
   OpenBatch& batches_;
   const SetAside& set_aside_;
-  std::unordered_map<std::string, std::uint64_t> settled_files_;  ///< the sizes of table files that no longer change
+  std::unordered_map<std::string, SettledFile> settled_files_;
   std::uint64_t last_capacity_sample_ = 0;
   std::uint64_t manifest_bytes_ = 0;
   bool lacks_files_ = false;
