@@ -74,6 +74,52 @@ TEST_CASE("a copy asks for one chunk at a time, and goes on when it is given one
   CHECK(primary.replica().report().level.empty());
 }
 
+TEST_CASE("requests do not wait while a chunk is read, and the chunk undoes none of them") {
+  Host primary;
+  Host learner(std::string_view{});
+  primary.serve(1);
+  primary.put("stays", "0");
+  primary.put("changes", "0");
+  primary.disk.slow = primary.disk.early_effect = true;
+  primary.configure({{kLearner, 5}});
+  REQUIRE(primary.disk.waiting() == 1);
+  primary.disk.slow = false;
+  CHECK(primary.get("stays")->is_there());
+  CHECK(primary.put("changes", "1")->is_there());
+  CHECK(primary.put("new", "1")->is_there());
+  primary.disk.complete();
+  deliver(primary, learner);
+  CHECK(learner.value("changes") == "1");
+  CHECK(learner.entries() == primary.entries());
+}
+
+TEST_CASE("a durable learner skips the writes before its first chunk, and syncs a staged copy only at its end") {
+  for (const bool stages : {false, true}) {
+    Host primary(kSmall);
+    Host learner(std::string_view{});
+    learner.disk.stages_copies = stages;
+    primary.serve(1);
+    primary.gives_chunks = false;
+    primary.configure({{kLearner, 5}});
+    for (int i = 0; i < 50; ++i)
+      primary.put("key" + std::to_string(i), "value");
+    deliver(primary, learner);
+    CHECK(learner.entries().empty());
+    learner.disk.sync();
+
+    primary.gives_chunks = true;
+    primary.give_chunk(std::exchange(primary.chunk_asks, {}).front());
+    deliver(primary, learner);
+    CHECK((learner.entries() == primary.entries()) == stages);
+    CHECK(primary.replica().report().level.empty());
+    if (!stages) continue;
+    CHECK(learner.disk.waiting_syncs() == 1);
+    learner.disk.sync();
+    deliver(primary, learner);
+    CHECK(primary.replica().report().level.size() == 1);
+  }
+}
+
 TEST_CASE("a complete learner without room refuses a write, unless the write waits for it") {
   for (const bool is_counted : {false, true}) {
     Host primary;

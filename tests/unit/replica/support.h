@@ -34,6 +34,7 @@ class Disk {
   std::error_code error;      ///< further calls fail with it, if it is set, and change nothing
   bool durable = false;       ///< whether the disk keeps the state, and makes syncs wait until `sync`
   bool sync_fails = false;
+  bool stages_copies = false;
   std::string state;  ///< the last one that was stored, or that of a former run
   /// Disks with the same order, other than zero, can be compared, as long as all entries fit into one chunk.
 
@@ -119,6 +120,7 @@ class SlowStorage final : public PartitionStorage {
   StorageStatistics statistics() const override { return inner_->statistics(); }
   bool is_durable() const noexcept override { return disk_.durable; }
   std::string state() const override { return disk_.state; }
+  bool expect_chunk() noexcept override { return disk_.stages_copies; }
 
  private:
   template <typename Result>

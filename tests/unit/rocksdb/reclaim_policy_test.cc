@@ -58,6 +58,32 @@ TEST_CASE("a join that drops partitions in bursts costs at most twice the data, 
   }
 }
 
+TEST_CASE("dropped partitions are freed during the long pause after a compaction of everything") {
+  for (const auto& [dropped_mb, seconds] : {std::pair(2000U, 16), std::pair(20U, 121)}) {
+    ModelDisk disk;
+    disk.run(1, 2000 * kMB);
+    disk.run(60);
+    REQUIRE(disk.compactions == 1);
+    disk.usage.deleted_bytes = disk.usage.dropped_bytes = dropped_mb * kMB;
+    disk.run(seconds - 1);
+    CHECK(disk.compactions == 1);
+    CHECK(disk.policy.check(disk.usage, disk.now + std::chrono::seconds(1)) == ReclaimPolicy::Reason::dropped);
+  }
+}
+
+TEST_CASE("tombstones are compacted once they have cost as much, and for at most a tenth of the time") {
+  using std::chrono::seconds;
+  constexpr auto kReason = ReclaimPolicy::Reason::tombstones;
+  ModelDisk disk;
+  disk.usage.skipped_bytes = 200 * kMB;
+  CHECK_FALSE(disk.policy.check(disk.usage, disk.now));
+  disk.usage.skipped_bytes = 300 * kMB;
+  CHECK(disk.policy.check(disk.usage, disk.now) == kReason);
+  disk.policy.on_ended(kReason, disk.usage, true, disk.now + seconds(10));
+  CHECK_FALSE(disk.policy.check(disk.usage, disk.now + seconds(109)));
+  CHECK(disk.policy.check(disk.usage, disk.now + seconds(110)) == kReason);
+}
+
 TEST_CASE("when everything is deleted, all space is free seconds later") {
   ModelDisk disk;
   disk.run(200, 50 * kMB);
