@@ -223,6 +223,10 @@ class MembershipCallbacks {
   /// can use the same storage.
   virtual void on_unusable(std::string /*sentence*/, bool /*may_start_again*/) {}
 
+  /// Called just before `stand_alone` if the node has asked to leave, and takes no entries into another cluster. The
+  /// cluster may still have force-removed the node meanwhile.
+  virtual void on_requested_leave() {}
+
  protected:
   ~MembershipCallbacks() = default;
 };

@@ -149,6 +149,7 @@ struct NodeOptions {
   std::optional<std::uint32_t> min_copies{};
   /// True: after this node has left its cluster, or was forgotten, it is not ready and its operations fail with
   /// Errc::no_cluster, until it is in a cluster with another node again. With durable storage this outlasts a restart.
+  /// After an orderly `leave` such a node keeps no entries. A forgotten node keeps its entries in any case.
   bool refuse_after_leave = false;
   /// Up to 16 prefixes whose keys this node indexes in memory. A listing or watch under one of them then reads no other
   /// entries. For prefixes with few keys beside many others; the results are the same without it.
@@ -290,7 +291,8 @@ class Node final : public Table {
   void join(std::string_view peers, StatusHandler handler) { join(peers, JoinGoal::one_peer, std::move(handler)); }
   void join(std::string_view peers, JoinGoal goal, StatusHandler handler);
   /// Hands this node's partitions over to the other members. The node is then a cluster of one, with a copy of the
-  /// entries for which it was the primary. If the node is already a cluster of one, `leave` succeeds immediately.
+  /// entries for which it was the primary, unless `NodeOptions::refuse_after_leave` is set. If the node is already a
+  /// cluster of one, `leave` succeeds immediately, and keeps all entries.
   /// Errors: conflict (a join or `step_aside` is under way), not_applied (there is no leader, or the leave was
   /// interrupted), outcome_unknown (the leader has not answered, so the node may still leave), stopped.
   /// A copy for which no member has room is dropped, unless it is the last one or the minimum of copies needs it.

@@ -193,7 +193,7 @@ Status ServerPool::judge(const wire::RoutesReply& reply) const {
   if (reply.state == stopping) return {Errc::unreachable, "is stopping"};
   if (reply.state == no_cluster) return {Errc::no_cluster, "is still looking for its cluster"};
   if (reply.state == has_left)
-    return {Errc::conflict, "has left its cluster, and has only an old copy of some entries"};
+    return {Errc::conflict, "has left its cluster, and has at most an old copy of some entries"};
   if (!cluster_ || reply.table == cluster_) return {};
   return {Errc::conflict,
           "belongs to another cluster than at first: it has joined one, or was restarted without its entries. Make a "

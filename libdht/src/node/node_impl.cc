@@ -356,6 +356,15 @@ void Node::Impl::abandon_join(Function<void()> done) {
   });
 }
 
+void Node::Impl::on_requested_leave() {
+  if (!options_.refuse_after_leave) return;
+  if (!current()->retained().try_forgo_private_copy() && options_.log) {
+    options_.log(LogLevel::warning,
+                 "this node keeps a copy of its entries, because its former cluster may lack some: a member has failed "
+                 "or was force-removed during the leave");
+  }
+}
+
 void Node::Impl::stand_alone(ClusterMapPtr alone, StatusHandler done) {
   standing_.on_left();
   placement_.wake();

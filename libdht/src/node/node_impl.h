@@ -124,6 +124,7 @@ class Node::Impl final : public detail::OutcomeFinder,
   void finish_copy(StatusHandler done) override;
   void switch_to(ClusterMapPtr map) override;
   void abandon_join(Function<void()> done) override;
+  void on_requested_leave() override;
   void stand_alone(ClusterMapPtr alone, StatusHandler done) override;
   void on_standing_alone() override;
   void await_takeovers(std::vector<PartitionId> partitions, Duration patience, Function<void()> done) override;

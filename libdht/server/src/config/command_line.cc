@@ -194,7 +194,8 @@ void CommandLineParser::add_cluster() {
       "(default: 1, or the setting of the joined cluster)")
       ->check(check_replicas);
   app_.add_flag("--refuse-after-leave", options_.refuse_after_leave,
-                "After this node has left its cluster, refuse clients until it joins again");
+                "After this node has left its cluster, refuse clients until it joins again. An orderly leave then "
+                "keeps no entries");
   add("--lease", lease_ms_, "MS",
       "Milliseconds without contact until a member refuses requests and is\n"
       "marked down: 10 to 60000, fixed at bootstrap\n"

@@ -133,7 +133,7 @@ void ClusterSearch::on_greeted(const Greeting& greeting) {
   if (!peer) {
     peers_.on_silence(address, greeting.fault());
   } else if (peer->has_left && is_seeking()) {
-    peers_.on_silence(address, "the node has left its cluster, and has only an old copy");
+    peers_.on_silence(address, "the node has left its cluster, and has at most an old copy");
   } else if (peer->seeker && peer->node != member_.id() && peer->seeker->address != address) {
     greet_where_advertised(address, *peer);
   } else {

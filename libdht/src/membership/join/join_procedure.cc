@@ -24,7 +24,10 @@ constexpr Duration kHelloPatience = std::chrono::seconds(1);
 }  // namespace
 
 JoinProcedure::JoinProcedure(MembershipParts parts)
-    : parts_(parts), member_(parts.member), leader_(parts.leader), leave_(parts) {}
+    : parts_(parts),
+      member_(parts.member),
+      leader_(parts.leader),
+      leave_(parts, LeaveProcedure::Purpose::join_another) {}
 
 Task<Status> JoinProcedure::run(std::vector<NamedAddress> peers, JoinGoal goal, ClusterId only_table) {
   running_ = Running{.goal = goal, .only_table = only_table};

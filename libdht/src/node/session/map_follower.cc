@@ -91,6 +91,7 @@ void MapFollower::adopt(const ClusterMapPtr& map) {
   DHT_ASSERT(map->table() == table_.id());
   if (map->revision <= before->revision) return;
   table_.set_map(map);
+  parts_.retained.note_map(*before, *map);
   if (is_down(*map, table_.self())) parts_.retained.note_absence();
   parts_.copies.on_new_map();
   parts_.forwarder.note_changed_members(*before, *map);

@@ -119,4 +119,35 @@ void RetainedCopies::drop_all_kept() {
     drop_kept(partition);
 }
 
+void RetainedCopies::note_map(const ClusterMap& before, const ClusterMap& map) {
+  const NodeId self = table_.self();
+  if (cluster::is_active(map, self)) {
+    has_seen_loss_ = false;  // an active member has no kept copies
+    return;
+  }
+  // Each accepted loss raises a floor, so it shows even if this node has missed maps.
+  has_seen_loss_ |= map.cluster != before.cluster;
+  for (const std::size_t p : map.partitions.differing_indices(before.partitions))
+    has_seen_loss_ |= map.partitions[p].floor != before.partitions[p].floor;
+  if (map.find(self) != nullptr || before.find(self) == nullptr) return;
+  // The leader also confirms the leave of a node that was force-removed meanwhile.
+  is_removed_early_ = cluster::is_down(before, self);
+  table_.for_each_slot([this](PartitionId, const PartitionSlot& slot) {
+    if (slot.has_role(replica::Role::primary) && !slot.as_primary()->is_drained()) is_removed_early_ = true;
+  });
+}
+
+bool RetainedCopies::is_force_removed() const {
+  return table_.map()->find(table_.self()) != nullptr || is_removed_early_;
+}
+
+bool RetainedCopies::try_forgo_private_copy() {
+  const ClusterMapPtr map = table_.map();
+  const auto is_served = [&](const PartitionRecord& record) {
+    return !cluster::is_down(*map, record.primary) && !map->is_short(record);
+  };
+  needs_private_copy_ = is_force_removed() || has_seen_loss_ || !std::ranges::all_of(map->partitions, is_served);
+  return !needs_private_copy_;
+}
+
 }  // namespace dht::node

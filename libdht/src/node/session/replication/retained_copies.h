@@ -38,6 +38,14 @@ class RetainedCopies {
   /// For a node that has left: drops all replicas but the primaries, because a later join would find them outdated.
   void drop_followers();
 
+  /// Call this for each new map, before the replicas follow it.
+  void note_map(const ClusterMap& before, const ClusterMap& map);
+  /// For a node that has left. A force-removed node may have the only copy of an entry.
+  bool is_force_removed() const;
+  /// For a node that has left and serves no clients. Returns false unless the cluster certainly has the kept entries.
+  bool try_forgo_private_copy();
+  bool needs_private_copy() const noexcept { return needs_private_copy_; }
+
  private:
   PartitionTable& table_;
   PartitionDropper& drops_;
@@ -47,6 +55,9 @@ class RetainedCopies {
   /// ones.
   bool keeps_what_it_loses_ = false;
   bool is_about_to_stop_ = false;
+  bool is_removed_early_ = false;  ///< this node was force-removed during its leave
+  bool has_seen_loss_ = false;     ///< the cluster has accepted a loss since this node was last active
+  bool needs_private_copy_ = true;
   std::optional<Instant> back_since_;     ///< the time at which this node had a lease again
   std::optional<Instant> settled_since_;  ///< since this time no copy is missing or moving
   std::optional<Instant> quiet_since_;    ///< since this time no copy is moving
