@@ -6,6 +6,8 @@
 
 #include <fmt/format.h>
 
+#include <dht/units.h>
+
 #include "output.h"
 #include "stopwatch.h"
 
@@ -56,6 +58,14 @@ MemberRow to_member(const Json& json) {
           .scrub = to_scrub(json.value("scrub", Json()))};
 }
 
+std::string format_time_left(std::uint64_t seconds) {
+  const std::uint64_t minutes = seconds / 60;
+  const std::uint64_t hours = minutes / 60;
+  if (hours >= 24) return fmt::format("{} d {} h", hours / 24, hours % 24);
+  if (hours > 0) return fmt::format("{} h {} min", hours, minutes % 60);
+  return minutes > 0 ? fmt::format("{} min {} s", minutes, seconds % 60) : fmt::format("{} s", seconds);
+}
+
 }  // namespace
 
 ClusterStatus::ClusterStatus(Json json) : json_(std::move(json)) {
@@ -104,6 +114,15 @@ std::string ClusterStatus::describe_copies() const {
   const std::uint64_t wanted = json_.value("wanted_min_copies", min_copies());
   return fmt::format("up to {}, at least {}{}", counted(json_.at("replicas"), "copy", "copies"), min_copies(),
                      wanted == min_copies() ? "" : fmt::format(" ({} when the copies are made)", wanted));
+}
+
+std::string ClusterStatus::describe_move() const {
+  const Json move = json_.value("move", Json::object());
+  const auto rate = number_if_known(move, "bytes_per_s");
+  if (!rate) return {};
+  if (*rate == 0) return "stalled";
+  const auto seconds = number_if_known(move, "remaining_seconds");
+  return dht::format_byte_size(*rate) + "/s" + (seconds ? ", " + format_time_left(*seconds) + " left" : "");
 }
 
 std::vector<std::string> ClusterStatus::messages_in(const char* list, std::string_view kind) const {

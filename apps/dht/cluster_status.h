@@ -82,6 +82,8 @@ class ClusterStatus {
   std::uint64_t min_copies() const { return json_.value("min_copies", std::uint64_t{1}); }
   /// Such as "up to 3 copies, at least 2".
   std::string describe_copies() const;
+  /// Such as "12.0 MiB/s, 3 min 5 s left". Empty without a rate; a server or leader of 0.6.0 reports none.
+  std::string describe_move() const;
   /// False if the node has no contact with a majority of the voters. Then its view of the members may be old.
   bool has_majority() const;
   /// The messages of the symptoms, the most important first. A server of version 0.2.0 reports none.

@@ -32,16 +32,19 @@ ProgressBar::~ProgressBar() {
   if (is_on_terminal_ && !shown_.empty()) std::fputs(kEraseLine, stderr);
 }
 
-void ProgressBar::show(std::uint64_t done, std::uint64_t total) {
+void ProgressBar::show(std::uint64_t done, std::uint64_t total, std::string_view detail) {
   const auto now = std::chrono::steady_clock::now();
   if (is_quiet_ || now < next_) return;
   next_ = now + (is_on_terminal_ ? kTerminalInterval : kLogInterval);
   std::string line = fmt::format("{}: {} {}", label_, done, unit_);
   if (total != 0) {
     total = std::max(total, done);
-    line = fmt::format("{} [{:-<{}}] {:3}%  {} of {} {}", label_, std::string(done * kBarWidth / total, '#'), kBarWidth,
-                       done * 100 / total, done, total, unit_);
+    const std::uint64_t width = detail.empty() ? kBarWidth : kBarWidth / 2;
+    const std::string percent = detail.empty() ? fmt::format("{:3}%  ", done * 100 / total) : "";
+    line = fmt::format("{} [{:-<{}}] {}{} of {} {}", label_, std::string(done * width / total, '#'), width, percent,
+                       done, total, unit_);
   }
+  if (!detail.empty()) line += fmt::format(", {}", detail);
   if (std::exchange(shown_, line) == line) return;
   if (!is_on_terminal_) return print_notice(line);
   // A line that wraps could not be erased.

@@ -7,6 +7,7 @@
 #include <chrono>
 #include <cstdint>
 #include <string>
+#include <string_view>
 
 namespace dht_tool {
 
@@ -18,8 +19,8 @@ class ProgressBar {
   ProgressBar(const ProgressBar&) = delete;
   ProgressBar& operator=(const ProgressBar&) = delete;
 
-  /// `total` is zero if it is not known.
-  void show(std::uint64_t done, std::uint64_t total);
+  /// `total` is zero if it is not known. A `detail` takes the place of the percentage, and of half of the bar.
+  void show(std::uint64_t done, std::uint64_t total, std::string_view detail = {});
 
  private:
   const std::string label_;

@@ -246,6 +246,10 @@ Call sample_call_with_eligible_copies() {
 
 Answer sample_answer_with_known_map() { return {.knows_map = true}; }
 
+Answer sample_answer_with_move() {
+  return {.statistics = std::make_shared<ClusterStatistics>(ClusterStatistics{.move = MoveProgress{1, 0, 2}})};
+}
+
 Answer sample_answer_with_bad_disk() {
   return {.warnings = {{Warning::Kind::slow_disk, kA, 1, 2, 3, kB, 4, 5, Warning::Relief::copies},
                        {Warning::Kind::copies_differ, kA},

@@ -44,6 +44,7 @@ Call sample_call_with_bad_disk();
 Call sample_call_with_eligible_copies();
 Answer sample_answer_with_bad_disk();
 Answer sample_answer_with_known_map();
+Answer sample_answer_with_move();
 ClusterMap sample_map_with_copies();
 
 /// The queries that servers send each other, and their edits of sorted sets.

@@ -29,6 +29,16 @@ class Cluster(ToolTest):
         primary, backup = (a, b) if a.get("/db") else (b, a)
         self.assertRegex(self.dht(a, "where", "k").decode(), rf"primary +{primary.name}.*\nbackup +{backup.name}")
 
+    def test_a_move_shows_its_rate_and_remaining_time(self):
+        a, b = (self.node("--move-rate", "100K", "--replicas", "1") for _ in range(2))
+        self.fill(a, 1200, value_bytes=1000)
+        self.assertRegex(self.on_terminal(b, "join", address(a)), r"Joining .* partitions, \S+ KiB/s, \d+ s left")
+        leave = self.begin(b, "leave")
+        self.servers.wait_for("there is an estimate", lambda: "remaining_seconds" in a.status().get("move", {}))
+        self.assertRegex(self.dht(a, "status").decode(), r"\nCopying: about \S+ KiB to go, \S+ KiB/s, \d+ s left\.\n")
+        self.end(leave, says=" s left")
+        self.assertNotIn("move", self.healthy(a))
+
     def test_a_plan_says_what_the_join_and_the_leave_then_move(self):
         a, b, _ = self.cluster(3)
         self.fill(a, 3200, value_bytes=1000)

@@ -46,6 +46,19 @@ export function clusterTests() {
     });
   });
 
+  it('shows the rate and the remaining time of a move', async (test) => {
+    const a = await startNode(test, { 'move-rate': '50K' });
+    await a.write(...Array.from({ length: 300 }, (_, i) => ({ key: `key${i}`, value: 'v'.repeat(10_000) })));
+    await visit(a, async (page) => {
+      const b = await startNode(test, { name: 'b', join: a.address });
+      await shows(page, '#move', /^Copying: about \S+ [KM]iB to go, \S+ KiB\/s, .+ s left$/);
+      await screenshot(page, 'move');
+      await checkFitsTelephone(page);
+      await b.kill();
+      await shows(page, '#move', '');
+    });
+  });
+
   it('shows a killed member and its unserved partitions', async (test) => {
     const [a, , c] = await startCluster(test, ['a', 'b', 'c'], { replicas: 1 });
     await visit(a, async (page) => {

@@ -60,7 +60,8 @@ void join_or_leave(HttpClient& sender, const ServerOptions& node, const std::str
   bar.show(0, 0);
   post_with_progress(sender, node, target, body, [&bar](const ClusterStatus& status) {
     for (const Json& operation : status.json().at("operations")) {
-      if (operation.at("node") == status.name()) bar.show(operation.at("done"), operation.at("total"));
+      if (operation.at("node") == status.name())
+        bar.show(operation.at("done"), operation.at("total"), status.describe_move());
     }
   });
 }
@@ -105,7 +106,7 @@ void wait_for_copies(Invocation call) {
   wait_for_status(client, call, [&](const ClusterStatus& status) -> std::string {
     const std::uint64_t missing = status.partitions("under_replicated");
     most_missing = std::max(most_missing, missing);
-    bar.show(most_missing - missing, most_missing);
+    bar.show(most_missing - missing, most_missing, status.describe_move());
     warn_once_of_room(status, has_warned);
     return missing == 0 && status.json().at("ready") == true
                ? ""
@@ -232,7 +233,7 @@ void run_set_copies(const Invocation& call) {
     const std::uint64_t wanted = count_wanted_copies(status);
     if (wanted <= first) return;
     if (!bar) bar.emplace("Copying", "partitions", call.quiet);
-    bar->show(std::clamp(count_copies(status), first, wanted) - first, wanted - first);
+    bar->show(std::clamp(count_copies(status), first, wanted) - first, wanted - first, status.describe_move());
   };
   post_with_progress(client, call.server, target, {}, show);
   Invocation without_notices = call;

@@ -71,6 +71,15 @@ void print_section(const char* title, const std::vector<std::string>& messages) 
     print_line("  " + message);
 }
 
+void print_move(const ClusterStatus& status) {
+  if (!status.json().contains("move")) return;
+  std::vector<std::string> parts;
+  if (const std::uint64_t bytes = status.json().at("move").at("remaining_bytes"); bytes != 0)
+    parts.push_back(fmt::format("about {} to go", dht::format_byte_size(bytes)));
+  if (const std::string speed = status.describe_move(); !speed.empty()) parts.push_back(speed);
+  print_line(fmt::format("\nCopying: {}.", fmt::join(parts, ", ")));
+}
+
 /// A loss that does not fit has a warning.
 void print_room_for_loss(const ClusterStatus& status) {
   const Json fits = status.json().value("room_for_loss", Json::object());
@@ -190,6 +199,7 @@ void run_status(const Invocation& call) {
                          status.json().at("leader").dump(),
                          counted(status.partitions("total"), "partition", "partitions"), status.describe_copies()));
   print_members(status);
+  print_move(status);
   print_section("Faults of copies", status.copy_fault_messages());
   print_section("Symptoms", status.symptoms());
   print_section("Warnings", status.warnings());

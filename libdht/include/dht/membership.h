@@ -260,10 +260,21 @@ struct JoinLeaveProgress {
   bool operator==(const JoinLeaveProgress&) const = default;
 };
 
+/// The leader's estimate for all copies that are planned or in flight: those of joins, leaves, repairs and rebalancing.
+struct MoveProgress {
+  std::uint64_t remaining_bytes = 0;           ///< still to send, without the changes that old copies have missed
+  std::optional<std::uint64_t> bytes_per_s{};  ///< empty for the first seconds; zero while the move is stalled
+  /// Empty without a rate, while old copies catch up, and while `remaining_bytes` does not decrease.
+  std::optional<std::uint64_t> remaining_s{};
+
+  bool operator==(const MoveProgress&) const = default;
+};
+
 /// What the leader knows from the members' last heartbeats.
 struct ClusterStatistics {
   std::vector<MemberStatistics> members{};      ///< in ascending order of id
   std::vector<JoinLeaveProgress> operations{};  ///< the joins and leaves under way
+  std::optional<MoveProgress> move{};           ///< empty if no entries move, or the leader runs 0.6.0 or older
 
   bool operator==(const ClusterStatistics&) const = default;
 };

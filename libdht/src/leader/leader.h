@@ -33,6 +33,7 @@
 #include "leader/leader_context.h"
 #include "leader/member_tracker.h"
 #include "leader/moves/move_driver.h"
+#include "leader/moves/move_meter.h"
 #include "leader/requests/copy_changes.h"
 #include "leader/requests/forget_requests.h"
 #include "leader/requests/join_requests.h"
@@ -184,6 +185,7 @@ class Leader {
   ProtocolGate protocol_;
   CopyChanges copies_;
   MoveDriver moves_;
+  MoveMeter move_meter_{lease_};
   RoomOutlook outlook_;
   SuspectPartitions suspects_{return_patience_, forgets_};
   EligibleTakeover takeover_;

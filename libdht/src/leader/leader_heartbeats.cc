@@ -117,6 +117,11 @@ void Leader::survey_members(const LeaderContext& at) {
   for (const std::vector<Warning>& more : {relief_.warnings(at), warn_of_copies(at, copy_faults_)})
     warnings_.insert(warnings_.end(), more.begin(), more.end());
   scrub_request_ = newest_scrub_request(at);
+  if (moves_.moves_left().empty()) {
+    move_meter_.reset();
+  } else if (move_meter_.is_due(now) && members_.have_reported(answering_members(*map_, at))) {
+    move_meter_.add(now, sample_moves(*map_, members_, moves_.planned_copies()));
+  }
 }
 
 void Leader::note_condition(const NodeRecord& node, Instant now) {
@@ -128,6 +133,7 @@ void Leader::note_condition(const NodeRecord& node, Instant now) {
 
 ClusterStatistics Leader::statistics(Instant now) const {
   ClusterStatistics result{.operations = operations(now)};
+  if (!moves_.moves_left().empty()) result.move = move_meter_.progress(now);
   for (const auto& [node, member] : members_.all())
     result.members.push_back({node, member.report.statistics, member.report.usage});
   if (!has_limits(*map_, members_)) return result;

@@ -23,6 +23,7 @@ dht_leader_sources = files(
   'member_addresses.cc',
   'member_tracker.cc',
   'moves/move_driver.cc',
+  'moves/move_meter.cc',
   'moves/move_scheduling.cc',
   'requests/protocol_gate.cc',
   'integrity/replacements.cc',

@@ -226,8 +226,12 @@ static void visit_fields(FieldVisitor visit, JoinLeaveProgress& operation) {
   });
 }
 
+static void visit_fields(FieldVisitor visit, MoveProgress& move) {
+  visit({{1, move.remaining_bytes, kAlways}, {2, move.bytes_per_s}, {3, move.remaining_s}});
+}
+
 void visit_fields(FieldVisitor visit, ClusterStatistics& statistics) {
-  visit({{1, statistics.members}, {2, statistics.operations}});
+  visit({{1, statistics.members}, {2, statistics.operations}, {3, statistics.move}});
 }
 
 }  // namespace dht::wire

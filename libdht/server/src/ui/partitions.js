@@ -1,6 +1,6 @@
 // The bar of all partitions. They are grouped by primary, because there may be more partitions than pixels.
 import { byId, element, fill } from './dom.js';
-import { compareNames, formatCount } from './format.js';
+import { compareNames, formatBytes, formatCount, formatTimeLeft } from './format.js';
 import { colourOf, memberLabel } from './member_colours.js';
 
 const CONDITIONS = Object.entries({
@@ -36,7 +36,16 @@ function progress({ kind, node, done, total }) {
   return element('li', {}, memberLabel(node), kind === 'join' ? ' joins ' : ' leaves ', bar);
 }
 
-export function showPartitionCounts({ partitions, operations, replicas, min_copies: minimum, fault_tolerance: left }) {
+function moveItem({ remaining_bytes: bytes, bytes_per_s: rate, remaining_seconds: seconds }) {
+  const parts = [];
+  if (bytes > 0) parts.push(`about ${formatBytes(bytes)} to go`);
+  if (rate !== undefined) parts.push(rate === 0 ? 'stalled' : `${formatBytes(rate)}/s`);
+  if (seconds !== undefined) parts.push(`${formatTimeLeft(seconds)} left`);
+  return element('li', { id: 'move' }, `Copying: ${parts.join(', ')}`);
+}
+
+export function showPartitionCounts(status) {
+  const { partitions, operations, move, replicas, min_copies: minimum, fault_tolerance: left } = status;
   const legendItem = ([condition, words]) => {
     const count = element('b', {}, formatCount(partitions[condition]));
     return element('li', {}, element('i', { class: `swatch ${condition}` }), count, ` ${words}`);
@@ -47,5 +56,5 @@ export function showPartitionCounts({ partitions, operations, replicas, min_copi
   const below = partitions.below_minimum > 0 ? `; ${formatCount(partitions.below_minimum)} below the minimum` : '';
   fill(byId('partition-total'), `${formatCount(partitions.total)}, grouped by primary${copies}${below}`);
   fill(byId('partition-counts'), ...CONDITIONS.map(legendItem));
-  fill(byId('operations'), ...operations.map(progress));
+  fill(byId('operations'), ...(move ? [moveItem(move)] : []), ...operations.map(progress));
 }

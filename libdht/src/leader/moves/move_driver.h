@@ -34,6 +34,7 @@
 #include <map>
 #include <optional>
 #include <set>
+#include <utility>
 #include <vector>
 
 #include "leader/leader_actions.h"
@@ -67,6 +68,8 @@ class MoveDriver {
 
   /// For each receiving node: the number of moves that are running or planned, as counted by the last `begin`.
   const std::map<NodeId, std::uint64_t>& moves_left() const noexcept { return moves_left_; }
+  /// The copies that had not begun before the last `begin`, each with its receiver.
+  const std::vector<std::pair<PartitionId, NodeId>>& planned_copies() const noexcept { return planned_copies_; }
   /// Says which copies wait for room, as found by the last `begin`.
   const std::vector<Warning>& warnings() const noexcept { return warnings_; }
   void note_room_news() noexcept { plan_.note_room_news(); }
@@ -118,6 +121,7 @@ class MoveDriver {
   std::map<std::pair<PartitionId, NodeId>, Instant> catch_ups_due_;  ///< see `begin_beside_hole`
   TargetLayout plan_;
   std::map<NodeId, std::uint64_t> moves_left_;
+  std::vector<std::pair<PartitionId, NodeId>> planned_copies_;
   std::optional<Instant> retry_at_;
   std::vector<Warning> warnings_;
   Revision lowered_at_ = 0;      ///< the map in which this leader has lowered the number of copies

@@ -111,6 +111,7 @@ void MoveDriver::begin(const ClusterMap& chosen, const MoveInputs& inputs, MapCh
   if (!is_batch_) return;
   const auto reports = inputs.members.reports_of_primaries(chosen);
   moves_left_.clear();
+  planned_copies_.clear();
   is_only_rebalancing_ = change.map().replicas() > 1;
   retry_at_.reset();
   plan_.update(change.map(), inputs);
@@ -178,6 +179,8 @@ void MoveDriver::begin_partition(PartitionId p, const PartitionReport* report, c
     if (record.primary != target.primary && record.is_held_by(target.primary)) ++moves_left_[target.primary];
     return;
   }
+  for (const NodeId node : wanted)
+    planned_copies_.emplace_back(p, node);
   const auto has_old_copy = [&](NodeId node) { return inputs.members.of(node).old_copy(p).has_value(); };
   std::stable_partition(wanted.begin(), wanted.end(), has_old_copy);
   // The reports tell sizes, room and weights. A missing copy waits only for those of its sender and its receiver.

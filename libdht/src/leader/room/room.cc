@@ -163,6 +163,7 @@ RoomSurvey::RoomSurvey(const ClusterMap& map, const MemberTracker& members) {
   const double compression = compression_of(loads);
   for (const NodeRecord& node : map.nodes) {
     const MemberLoad& load = load_of(node.id);
+    in_flight_bytes_ += std::min(load.learned_bytes, awaited_bytes(load));
     const Space space = space_of(node, load.member->report, load.held_bytes, map.settings.when_full);
     if (!is_limited(*load.member, space)) continue;
     // A storage that does not tell the size of its disk counts entries, and not files.

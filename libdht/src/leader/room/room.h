@@ -32,6 +32,8 @@ class RoomSurvey {
   RoomSurvey(const ClusterMap& map, const MemberTracker& members);
 
   std::uint64_t size(PartitionId partition) const { return sizes_[partition]; }
+  /// What the learners of full copies have not received yet.
+  std::uint64_t in_flight_bytes() const noexcept { return in_flight_bytes_; }
   /// A member that has not reported has kUnlimitedRoom.
   std::uint64_t room(NodeId node, CopyPurpose purpose) const;
   /// An old copy needs only what it has missed. So it may try to catch up, unless the member has run short.
@@ -52,6 +54,7 @@ class RoomSurvey {
   };
 
   std::vector<std::uint64_t> sizes_;
+  std::uint64_t in_flight_bytes_ = 0;
   std::map<NodeId, Room> rooms_;  ///< only of the members with a limit
 };
 

@@ -214,6 +214,13 @@ Json to_json(const dht::JoinLeaveProgress& operation) {
           {"seconds", static_cast<double>(operation.age_ms) / 1000}};
 }
 
+Json to_json(const dht::MoveProgress& move) {
+  Json json{{"remaining_bytes", move.remaining_bytes}};
+  if (move.bytes_per_s) json["bytes_per_s"] = *move.bytes_per_s;
+  if (move.remaining_s) json["remaining_seconds"] = *move.remaining_s;
+  return json;
+}
+
 Json to_json(const dht::SearchView& search) {
   Json addresses = Json::array();
   for (const dht::SearchedAddress& searched : search.addresses)
@@ -286,6 +293,7 @@ std::string to_json(const dht::NodeStatus& status, const dht::ClusterStatistics&
   json["operations"] = Json::array();
   for (const auto& operation : statistics.operations)
     json["operations"].push_back(to_json(operation));
+  if (statistics.move) json["move"] = to_json(*statistics.move);
   return json.dump(-1, ' ', false, Json::error_handler_t::replace) + "\n";
 }
 
