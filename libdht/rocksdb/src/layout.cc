@@ -57,7 +57,7 @@ std::string entries_from(StoredPartitionId partition, ScanCursor from) {
 
 std::string entries_end(StoredPartitionId partition) { return entries_from(partition, kScanEnd); }
 
-std::string mark_key(StoredPartitionId partition) { return FixedFields(kEntryKeys, partition).bytes(); }
+std::string boundary_key(StoredPartitionId partition) { return FixedFields(kEntryKeys, partition).bytes(); }
 
 ScanCursor position_in(std::string_view entry_key) noexcept { return number_at(entry_key, kEntryPrefixBytes - 8); }
 

@@ -2,7 +2,7 @@
 // numbers.
 //
 //   'e' cluster(8) partition(4) position(8) key  an entry: form(1) version(8) [copy_of(8)] [expires_at_ms(8)] value
-//   'e' cluster(8) partition(4)                 a mark, which no read meets (see partition_compaction.h)
+//   'e' cluster(8) partition(4)                 a boundary key, which no read meets (see partition_compaction.h)
 //   'x' cluster(8) partition(4) expires_at_ms(8) position(8) key   for each entry that expires: nothing
 //   'p' cluster(8) partition(4)                 a partition: form(1) entries(8) bytes(8) state
 //   's'                                         the number of the last sync (see sync_number_file.h)
@@ -48,7 +48,7 @@ std::string entries_from(StoredPartitionId partition, ScanCursor from);
 /// Returns a key that sorts after all entries of the partition.
 std::string entries_end(StoredPartitionId partition);
 /// Returns a key that sorts before all entries of the partition.
-std::string mark_key(StoredPartitionId partition);
+std::string boundary_key(StoredPartitionId partition);
 /// Returns the position in an entry's key on disk, which must be at least `kEntryPrefixBytes` long.
 ScanCursor position_in(std::string_view entry_key) noexcept;
 

@@ -1,6 +1,7 @@
 #include "reclaim_policy.h"
 
 #include <algorithm>
+#include <utility>
 
 namespace dht::rocks {
 namespace {
@@ -15,9 +16,7 @@ constexpr double kPausePerCompactionTime = 10;
 constexpr int kRestFactor = 4;
 /// If nothing has changed, a failed compaction is repeated after so many quiet times.
 constexpr int kRetryFactor = 60;
-/// About what a compaction of any partition rewrites on the first levels.
-constexpr std::uint64_t kFirstLevelsBytes = std::uint64_t{256} << 20U;
-/// Drops that free less than that wait for further ones, for so many quiet times.
+/// Drops that free less than their compaction writes wait for further ones, for so many quiet times.
 constexpr int kFewDropsQuietFactor = 24;
 
 }  // namespace
@@ -27,6 +26,7 @@ std::optional<ReclaimPolicy::Reason> ReclaimPolicy::check(const SpaceUsage& usag
     last_deleted_bytes_ = usage.deleted_bytes;
     last_growth_ = now;
   }
+  if (usage.dropped_bytes > std::exchange(last_dropped_bytes_, usage.dropped_bytes)) last_drop_ = now;
   began_at_ = now;
   if (usage.needs_steps) return may_succeed(usage, now) ? std::optional(Reason::no_space) : std::nullopt;
   if (now < next_at_) return std::nullopt;
@@ -39,10 +39,11 @@ std::optional<ReclaimPolicy::Reason> ReclaimPolicy::check(const SpaceUsage& usag
 
 std::optional<ReclaimPolicy::Reason> ReclaimPolicy::check_partitions(const SpaceUsage& usage,
                                                                      Clock::time_point now) const {
-  const bool frees_much = usage.dropped_bytes >= std::min(usage.live_bytes / kLiveBytesPerDeleted, kFirstLevelsBytes);
+  const bool frees_much =
+      usage.dropped_bytes >= std::min(usage.live_bytes / kLiveBytesPerDeleted, limits_.first_levels_bytes);
   const auto quiet_time = (frees_much ? kPartialQuietFactor : kFewDropsQuietFactor) * limits_.quiet_time;
-  if (usage.dropped_bytes > limits_.min_bytes && now - last_growth_ >= quiet_time) return Reason::dropped;
-  const std::uint64_t cost_bytes = std::max(limits_.min_bytes, std::min(usage.live_bytes, kFirstLevelsBytes));
+  if (usage.dropped_bytes > limits_.min_bytes && now - last_drop_ >= quiet_time) return Reason::dropped;
+  const std::uint64_t cost_bytes = std::max(limits_.min_bytes, std::min(usage.live_bytes, limits_.first_levels_bytes));
   if (usage.skipped_bytes > cost_bytes && now >= next_for_tombstones_at_) return Reason::tombstones;
   return std::nullopt;
 }
@@ -80,6 +81,7 @@ std::optional<ReclaimPolicy::Reason> ReclaimPolicy::check_space(const SpaceUsage
 
 void ReclaimPolicy::on_ended(Reason reason, const SpaceUsage& usage, bool has_succeeded, Clock::time_point now) {
   last_deleted_bytes_ = 0;
+  if (reason != Reason::tombstones) last_dropped_bytes_ = 0;
   mostly_deleted_since_.reset();
   has_compacted_ = has_compacted_ || (has_succeeded && reason != Reason::dropped && reason != Reason::tombstones);
   next_at_ = now + limits_.quiet_time;

@@ -29,6 +29,8 @@ struct ReclaimLimits {
   std::uint64_t min_bytes = std::uint64_t{8} << 20;
   /// The rate at which the compaction writes.
   std::uint64_t bytes_per_s = std::uint64_t{32} << 20;
+  /// About what a compaction of any partition rewrites on the first levels.
+  std::uint64_t first_levels_bytes = std::uint64_t{256} << 20;
 };
 
 struct SpaceUsage {
@@ -72,6 +74,8 @@ class ReclaimPolicy {
   ReclaimLimits limits_;
   std::uint64_t last_deleted_bytes_ = 0;
   Clock::time_point last_growth_;  ///< of `deleted_bytes`, by more than a hundredth
+  std::uint64_t last_dropped_bytes_ = 0;
+  Clock::time_point last_drop_;
   std::optional<Clock::time_point> mostly_deleted_since_;
   Clock::time_point next_at_;
   Clock::time_point next_partial_at_;

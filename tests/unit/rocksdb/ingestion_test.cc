@@ -171,6 +171,8 @@ TEST_CASE_FIXTURE(IngestionTrial, "ingestion: a close does not wait for it, but 
 
 TEST_CASE_FIXTURE(IngestionTrial, "ingestion: no call of an owner waits for the MANIFEST") {
   options.cache_bytes = 0;
+  SUBCASE("with syncs") {}
+  SUBCASE("without") { options.sync_answers = false; }
   open();
   const auto copy = partition(0);
   const auto other = partition(1);
@@ -178,8 +180,9 @@ TEST_CASE_FIXTURE(IngestionTrial, "ingestion: no call of an owner waits for the 
   files().hold(FaultFileSystem::Action::sync, manifest().filename());
   REQUIRE_FALSE(copy->sync(SyncPurpose::role, nullptr));
   require_eventually([&] { return files().is_holding(); });
-  REQUIRE_FALSE(put(*other, "k", "v"));
-  CHECK_FALSE(other->get("k", nullptr));
+  CHECK(other->apply(std::vector{StorageChange{.key = "k", .version = 1}}, {}, nullptr).has_value() ==
+        options.sync_answers);
+  if (options.sync_answers) CHECK_FALSE(other->get("k", nullptr));
   files().release();
 }
 

@@ -18,9 +18,9 @@ struct PartitionFilesTrial : Trial {
     tuning.reclaim = {.quiet_time = std::chrono::milliseconds(2), .min_bytes = 10'000};
   }
   /// Each partition has one file on the last level.
-  void fill() {
+  void fill(PartitionId partitions = kPartitions) {
     open();
-    for (PartitionId id = 0; id < kPartitions; ++id)
+    for (PartitionId id = 0; id < partitions; ++id)
       REQUIRE_FALSE(CopySource(kKeys, id).send_rest(*partition(id)));
   }
   std::size_t count_large_files() {
@@ -97,9 +97,9 @@ TEST_CASE("partition files: a crash at any step of the freeing neither loses an 
   for (std::uint64_t steps = 0; !is_freed; ++steps) {
     CAPTURE(steps);
     PartitionFilesTrial trial;
-    trial.tuning.table_file_bytes = std::uint64_t{48} << 10U;
+    trial.tuning.table_file_bytes = std::uint64_t{32} << 10U;
     trial.tuning.reclaim = {};
-    trial.fill();
+    trial.fill(4);
     CopySource returned(5, 99);
     REQUIRE_FALSE(drop(*trial.partition(2)));
     REQUIRE_FALSE(returned.send_rest(*trial.partition(2)));
@@ -108,7 +108,7 @@ TEST_CASE("partition files: a crash at any step of the freeing neither loses an 
       rocks::Database database(trial.options, trial.tuning);
       trial.files().freeze_after(steps);
       is_freed = rocks::compact_partitions(database.rocks(), database.file_boundaries(), {},
-                                           std::vector{StoredPartitionId{ClusterId{1}, 2}});
+                                           std::vector{StoredPartitionId{ClusterId{1}, 2}}, [](auto) { return true; });
       trial.files().freeze();
     }
     trial.files().thaw(true);
@@ -123,10 +123,13 @@ TEST_CASE_FIXTURE(PartitionFilesTrial,
                   "partition files: tombstones that slow scans are compacted, although they free little") {
   tuning.write_buffer_bytes = std::size_t{32} << 20U;
   tuning.reclaim.min_bytes = 1'000'000;
+  tuning.reclaim.first_levels_bytes = 1'000'000;
   PartitionId queues = 1;
-  SUBCASE("in one partition") {}
-  SUBCASE("in many") { queues = 100; }
   open();
+  SUBCASE("of one partition beside much data") {
+    REQUIRE_FALSE(put(*partition(1), "large", std::string(20'000'000, 'v')));
+  }
+  SUBCASE("of many partitions") { queues = 100; }
   for (PartitionId id = 0; id < queues; ++id) {
     const auto queue = partition(id);
     REQUIRE_FALSE(put(*queue, "stays", "v"));

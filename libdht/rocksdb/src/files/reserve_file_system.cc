@@ -51,6 +51,10 @@ class WritableFile final : public rocksdb::FSWritableFileOwnerWrapper {
                   IODebugContext* debug) override {
     return Append(data, options, debug);
   }
+  /// A file that ends with its partition would have to give most of that space back.
+  void SetPreallocationBlockSize(std::size_t bytes) override {
+    if (compactions_ == nullptr) target()->SetPreallocationBlockSize(bytes);
+  }
   IOStatus Truncate(std::uint64_t size, const IOOptions& options, IODebugContext* debug) override {
     IOStatus status = target()->Truncate(size, options, debug);
     if (status.ok()) size_ = size;

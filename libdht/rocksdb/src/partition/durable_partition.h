@@ -131,8 +131,12 @@ class DurablePartition : public std::enable_shared_from_this<DurablePartition> {
   void submit_sync(PendingHandlers::Number call, OpenBatch::Number batch);
 
   // The caller of these functions must hold `mutex_`.
-  /// True if the owner may write and sync by itself.
+  /// True if no call is queued or staged.
   bool is_inline() const noexcept { return queue_.empty() && !staged_; }
+  /// Without `sync_answers` the owner also passes its write to RocksDB, which would wait for an ingestion.
+  bool writes_inline() const noexcept {
+    return is_inline() && (engine_.database.syncs_answers() || !engine_.database.is_ingesting());
+  }
   /// True if a key that is not in the cache does not exist.
   bool is_all_cached() const noexcept { return queue_.empty() && cache_.entries() == record_.statistics.entries; }
   /// Returns the batch that RocksDB must have before it can answer for a key at `position`.

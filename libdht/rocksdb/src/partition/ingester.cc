@@ -17,40 +17,40 @@ bool Ingester::can_stage() const noexcept {
   return !lacks_hard_links_ && !database_.damage().is_found() && meter_.has_room_to_stage();
 }
 
-void Ingester::announce(StoredPartitionId partition) {
-  const std::lock_guard lock(mutex_);
-  ingesting_.insert(partition);
-}
-
 bool Ingester::is_ingesting(StoredPartitionId partition) const {
   const std::lock_guard lock(mutex_);
   return ingesting_.contains(partition);
 }
 
-bool Ingester::ingest(StoredPartitionId partition, const std::string& path) {
-  const rocksdb::Status status = ingest_after_compaction(path);
+bool Ingester::ingest(StoredPartitionId partition, const std::string& path, Function<bool()> is_open) {
+  // A compaction may be in the way. The learner is silent meanwhile, so the wait is short, and not repeated in vain.
+  constexpr std::chrono::milliseconds kPause{100};
+  constexpr int kMostPauses = 5;
+  rocksdb::Status status;
+  for (int pauses = 0;; ++pauses) {
+    std::uint64_t compactions = 0;
+    database_.rocks().GetIntProperty(rocksdb::DB::Properties::kNumRunningCompactions, &compactions);
+    status = try_ingest(partition, path, is_open);
+    if (!status.IsTryAgain() || compactions == 0 || was_refused_ || pauses == kMostPauses || !threads_.pause(kPause))
+      break;
+  }
   if (status.IsNotSupported() || has_errno(status, EPERM) || has_errno(status, ENOSYS)) {
     lacks_hard_links_ = true;
   } else if (status.IsIOError() && !status.IsNoSpace() && !has_errno(status, EDQUOT) && !lacks_descriptors(status)) {
     database_.failure().fail(status, "cannot store a copy");
   }
-  was_refused_ = !status.ok();
-  const std::lock_guard lock(mutex_);
-  ingesting_.erase(ingesting_.find(partition));
+  if (!status.IsAborted()) was_refused_ = !status.ok();
   return status.ok();
 }
 
-/// The learner is silent meanwhile, so the wait is short. After a wait in vain, further files do not wait.
-rocksdb::Status Ingester::ingest_after_compaction(const std::string& path) {
-  constexpr std::chrono::milliseconds kPause{100};
-  constexpr int kMostPauses = 5;
-  for (int pauses = 0;; ++pauses) {
-    std::uint64_t compactions = 0;
-    database_.rocks().GetIntProperty(rocksdb::DB::Properties::kNumRunningCompactions, &compactions);
-    rocksdb::Status status = database_.ingest(path);
-    if (!status.IsTryAgain() || compactions == 0 || was_refused_ || pauses == kMostPauses || !threads_.pause(kPause))
-      return status;
-  }
+rocksdb::Status Ingester::try_ingest(StoredPartitionId partition, const std::string& path, Function<bool()>& is_open) {
+  std::unique_lock lock(mutex_);
+  const auto noted = ingesting_.insert(partition);
+  lock.unlock();
+  rocksdb::Status status = is_open() ? database_.ingest(path) : rocksdb::Status::Aborted();
+  lock.lock();
+  ingesting_.erase(noted);
+  return status;
 }
 
 }  // namespace dht::rocks

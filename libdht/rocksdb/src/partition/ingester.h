@@ -23,24 +23,24 @@ class Ingester {
   Ingester(Database& database, DiskMeter& meter) : database_(database), meter_(meter) {}
 
   ThreadPool& threads() noexcept { return threads_; }
-  /// A staged file ends at this size, which bounds the pause if RocksDB refuses it.
+  /// A staged file ends at this size, because it must be written again if RocksDB refuses it.
   std::uint64_t segment_bytes() const noexcept;
   /// False if copies must go through the log now.
   bool can_stage() const noexcept;
 
-  /// Call this before `ingest`, while the partition is known to be open.
-  void announce(StoredPartitionId partition);
-  /// True from `announce` until `ingest` returns. A drop must wait meanwhile, or the entries could outlast it.
+  /// Returns false if RocksDB refuses the file, if the storage has failed, or unless `is_open`. Waits for the disk.
+  bool ingest(StoredPartitionId partition, const std::string& path, Function<bool()> is_open);
+  /// A drop must wait while this is true, or the entries of a closed partition could outlast it.
   bool is_ingesting(StoredPartitionId partition) const;
-  /// Returns false if RocksDB refuses the file, or if the storage has failed. Waits for the disk.
-  bool ingest(StoredPartitionId partition, const std::string& path);
   /// Refused files are written through the log one at a time, because each takes its space twice meanwhile.
   std::mutex& fallback_mutex() noexcept { return fallback_mutex_; }
 
  private:
   friend class StagedCopy;
 
-  rocksdb::Status ingest_after_compaction(const std::string& path);
+  rocksdb::Status try_ingest(StoredPartitionId partition, const std::string& path, Function<bool()>& is_open);
+  /// Refused files queue for the log while their learners are silent. So after a refusal, one file tries alone.
+  int most_open_files() const noexcept { return was_refused_ ? 1 : database_.most_staged_files(); }
 
   Database& database_;
   DiskMeter& meter_;

@@ -60,7 +60,7 @@ void DurablePartition::work_on_copy(Queued& first) {
   begin(first);
 }
 
-/// Also returns false, and changes nothing, if the call must take the usual way.
+/// Also returns false if the call must take the usual way. Only then does it keep its changes.
 bool DurablePartition::stage(Queued& call) {
   if (!is_working() || !engine_.ingester.can_stage()) return false;
   if (call.chunk == Chunk::none) {
@@ -82,14 +82,9 @@ bool DurablePartition::end_segment() {
   if (staged_->path().empty()) return true;
   // A drop trusts the count. So the count must be durable before the entries, or a crash would leave orphans.
   if (!is_working() || !staged_->finish_segment() || !await_synced()) return false;
-  {
-    const std::lock_guard lock(mutex_);
-    if (closed_) return false;
-    engine_.ingester.announce(name_);
-  }
+  const bool is_ingested = engine_.ingester.ingest(name_, staged_->path(), [this] { return is_working(); });
   const auto add_witness = [this](rocksdb::WriteBatch& batch) { batch.PutLogData(staged_->last_key()); };
-  const bool is_stored =
-      engine_.ingester.ingest(name_, staged_->path()) ? add_to_log(add_witness) : write_segment_to_log();
+  const bool is_stored = is_ingested ? add_to_log(add_witness) : is_working() && write_segment_to_log();
   staged_->remove_segment();
   return is_stored;
 }

@@ -42,7 +42,7 @@ std::optional<StorageWriteResult> DurablePartition::apply(std::span<const Storag
     }
     if (chunk == Chunk::of_small_copy && staged_->is_unused()) staged_.reset();
   }
-  if (is_inline() && bytes < kLongWriteBytes && apply_inline(changes, state)) return complete_write(later);
+  if (writes_inline() && bytes < kLongWriteBytes && apply_inline(changes, state)) return complete_write(later);
   for (const StorageChange& change : changes)
     cache_.erase(order_(change.key), change.key);
   // Queue the write even if it has just failed, so that the caller gets the error later. An inline error would mean
@@ -62,7 +62,7 @@ std::optional<StorageWriteResult> DurablePartition::drop(StorageWriteHandler lat
   if (failed()) return StorageWriteResult{failure()};
   const std::lock_guard lock(mutex_);
   cache_.clear();
-  if (is_inline() && !engine_.ingester.is_ingesting(name_) && engine_.batches.make_room() == Outcome::done) {
+  if (writes_inline() && !engine_.ingester.is_ingesting(name_) && engine_.batches.make_room() == Outcome::done) {
     write_drop();
     return complete_write(later);
   }
@@ -158,6 +158,7 @@ void DurablePartition::write(const WriteBatchBuilder& maker, std::size_t changes
   for (std::size_t i = 0; i < changes; ++i)
     unwritten_ |= bit_of(maker.position_of(i));
   last_write_ = place;
+  if (record_.statistics.entries == 0 && maker.statistics().entries != 0) engine_.reclaimer.note_return(name_);
   engine_.reclaimer.note_write(record_.statistics, maker.statistics(), maker.overwritten());
   record_.statistics = maker.statistics();
   record_.state = state;

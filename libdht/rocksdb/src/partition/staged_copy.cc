@@ -44,7 +44,7 @@ bool StagedCopy::append(const std::vector<OwnedChange>& chunk) {
 bool StagedCopy::begin_segment(const std::string& first_key) {
   Database& database = ingester_.database_;
   if (LastLevel(database.rocks()).overlaps(first_key, entries_end(name_))) return false;
-  if (++ingester_.open_files_ > database.most_staged_files()) {
+  if (++ingester_.open_files_ > ingester_.most_open_files()) {
     --ingester_.open_files_;
     return false;
   }

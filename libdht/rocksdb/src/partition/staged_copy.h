@@ -38,8 +38,8 @@ class StagedCopy {
   const std::string& path() const noexcept { return path_; }
   bool is_segment_full() const noexcept { return footprint_bytes(segment_) >= ingester_.segment_bytes(); }
 
-  /// Adds the entries to the segment. Returns false if they are no sorted puts, if the segment could not be ingested,
-  /// or if the storage has failed.
+  /// Adds the entries to the segment. Returns false if they are no sorted puts, if the last level has no gap for them,
+  /// if too many files are staged, or if the storage has failed.
   bool append(const std::vector<OwnedChange>& chunk);
   /// Completes and syncs the file. Like `read_segment`, it returns false if the storage has failed.
   bool finish_segment();

@@ -22,8 +22,8 @@ constexpr std::uint64_t kLargestStepBytes = std::uint64_t{256} << 20;
 constexpr std::chrono::milliseconds kCompactionPoll{20};
 /// A compaction rewrites about so many bytes in the time in which a scan skips one deleted entry.
 constexpr std::uint64_t kBytesPerTombstone = 128;
-/// Each partition that is compacted alone splits the files around it.
-constexpr std::size_t kMostPartitionsWithTombstones = 64;
+/// A compaction of everything may cost so many times what the tombstones have cost, because it certainly removes them.
+constexpr std::uint64_t kWholeCompactionFactor = 4;
 
 /// About the space that the entries take on disk, if they do not compress.
 std::uint64_t disk_bytes(const StorageStatistics& statistics) noexcept {
@@ -62,7 +62,7 @@ bool level0_compaction_exceeds(rocksdb::DB& database, std::uint64_t bytes) {
 DiskSpaceReclaimer::DiskSpaceReclaimer(Database& database, const DiskMeter& meter, MutableOptions& options,
                                        const ReclaimLimits& limits,
                                        const std::map<StoredPartitionId, StoredPartitionState>& stored)
-    : database_(database), meter_(meter), options_(options), bytes_per_s_(limits.bytes_per_s), policy_(limits) {
+    : database_(database), meter_(meter), options_(options), limits_(limits), policy_(limits) {
   for (const auto& [name, record] : stored)
     note_write({}, record.statistics, {});
   deleted_bytes_ = excess_bytes(database.rocks(), live_bytes_);
@@ -92,8 +92,12 @@ void DiskSpaceReclaimer::note_drop(StoredPartitionId partition, const StorageSta
   if (before.entries == 0) return;
   note_write(before, {}, {});
   const std::lock_guard lock(garbage_mutex_);
-  Garbage& garbage = garbage_[partition];
-  garbage = {.dropped_bytes = garbage.dropped_bytes + disk_bytes(before), .dropped_in = batch};
+  garbage_[partition] = {.dropped_bytes = disk_bytes(before), .dropped_in = batch};
+}
+
+void DiskSpaceReclaimer::note_return(StoredPartitionId partition) noexcept {
+  const std::lock_guard lock(garbage_mutex_);
+  if (const auto found = garbage_.find(partition); found != garbage_.end()) found->second.dropped_bytes = 0;
 }
 
 void DiskSpaceReclaimer::note_tombstones(StoredPartitionId partition, const StorageStatistics& stored,
@@ -121,8 +125,10 @@ std::uint64_t DiskSpaceReclaimer::forget(const GarbageMap& compacted) {
   const std::lock_guard lock(garbage_mutex_);
   std::uint64_t dropped_bytes = 0;
   for (const auto& [partition, removed] : compacted) {
-    dropped_bytes += removed.dropped_bytes;
-    if ((garbage_[partition].dropped_bytes -= removed.dropped_bytes) == 0) garbage_.erase(partition);
+    const auto present = garbage_.find(partition);
+    if (present->second.dropped_in != removed.dropped_in) continue;  // dropped again meanwhile
+    dropped_bytes += present->second.dropped_bytes;
+    garbage_.erase(present);
   }
   return dropped_bytes;
 }
@@ -177,7 +183,7 @@ void DiskSpaceReclaimer::check() {
   if (!running_) return;
   const bool is_tight = usage.is_disk_full || usage.is_nearly_full;
   const bool must_hurry = is_tight || needs_steps_ || level0_files(database_.rocks()) >= kUrgentLevel0Files;
-  database_.compaction_writes().set_limit(must_hurry ? 0 : bytes_per_s_);
+  database_.compaction_writes().set_limit(must_hurry ? 0 : limits_.bytes_per_s);
   if (!was_running) {
     is_cancelled_ = false;
     thread_.submit([this, reason = *running_, usage, garbage] { compact(reason, usage, garbage); });
@@ -189,18 +195,18 @@ void DiskSpaceReclaimer::check() {
 /// Returns no partition if the whole database must be compacted.
 std::vector<StoredPartitionId> DiskSpaceReclaimer::choose_partitions(ReclaimPolicy::Reason reason,
                                                                      const SpaceUsage& usage,
-                                                                     const GarbageMap& garbage) {
+                                                                     const GarbageMap& garbage) const {
   const bool frees_drops = reason == ReclaimPolicy::Reason::dropped;
   if (!frees_drops && reason != ReclaimPolicy::Reason::tombstones) return {};
   std::vector<StoredPartitionId> chosen;
   for (const auto& [partition, its] : garbage) {
     if (frees_drops ? its.dropped_bytes != 0 : its.slows_scans()) chosen.push_back(partition);
   }
-  if (frees_drops || chosen.size() <= kMostPartitionsWithTombstones) return chosen;
-  if (usage.skipped_bytes > usage.live_bytes) return {};
+  if (frees_drops) return chosen;
+  if (kWholeCompactionFactor * usage.skipped_bytes > usage.live_bytes) return {};
   std::ranges::sort(chosen, std::greater(),
                     [&](const StoredPartitionId& one) { return garbage.at(one).skipped_bytes; });
-  chosen.resize(kMostPartitionsWithTombstones);
+  chosen.resize(std::clamp<std::size_t>(usage.skipped_bytes / limits_.first_levels_bytes, 1, chosen.size()));
   std::ranges::sort(chosen);
   return chosen;
 }
@@ -238,9 +244,12 @@ DiskSpaceReclaimer::Result DiskSpaceReclaimer::compact_ranges(ReclaimPolicy::Rea
   // A file that overlaps no other one moves down as it is, with its tombstones.
   if (reason == ReclaimPolicy::Reason::tombstones)
     options.bottommost_level_compaction = rocksdb::BottommostLevelCompaction::kForceOptimized;
-  const bool is_done = partitions.empty()
-                           ? database_.rocks().CompactRange(options, nullptr, nullptr).ok()
-                           : compact_partitions(database_.rocks(), database_.file_boundaries(), options, partitions);
+  const auto is_due = [&](StoredPartitionId one) {
+    return reason != ReclaimPolicy::Reason::dropped || has_dropped(one);
+  };
+  const bool is_done = partitions.empty() ? database_.rocks().CompactRange(options, nullptr, nullptr).ok()
+                                          : compact_partitions(database_.rocks(), database_.file_boundaries(), options,
+                                                               partitions, is_due);
   return is_done ? Result::complete : Result::failed;
 }
 

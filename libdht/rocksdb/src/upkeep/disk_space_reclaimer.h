@@ -43,6 +43,9 @@ class DiskSpaceReclaimer {
                   const StorageStatistics& overwritten) noexcept;
   /// Call this instead after a drop. `batch` has its deleted range.
   void note_drop(StoredPartitionId partition, const StorageStatistics& before, OpenBatch::Number batch);
+  /// Call this when an empty partition gets entries. Its drop is then left to a compaction of the whole database,
+  /// because each compaction of a partition with new writes rewrites the first levels.
+  void note_return(StoredPartitionId partition) noexcept;
   /// Call this after a scan that has skipped more tombstones than it has found entries.
   void note_tombstones(StoredPartitionId partition, const StorageStatistics& stored, std::uint64_t skipped);
   /// True while the deleted range of a drop awaits its compaction.
@@ -70,8 +73,8 @@ class DiskSpaceReclaimer {
 
   void compact(ReclaimPolicy::Reason reason, const SpaceUsage& usage, GarbageMap garbage);
   Result compact_ranges(ReclaimPolicy::Reason reason, const std::vector<StoredPartitionId>& partitions);
-  static std::vector<StoredPartitionId> choose_partitions(ReclaimPolicy::Reason reason, const SpaceUsage& usage,
-                                                          const GarbageMap& garbage);
+  std::vector<StoredPartitionId> choose_partitions(ReclaimPolicy::Reason reason, const SpaceUsage& usage,
+                                                   const GarbageMap& garbage) const;
   /// Leaves out the partitions whose drop RocksDB does not have yet.
   GarbageMap written_garbage() const;
   /// Returns the dropped bytes of `compacted`.
@@ -83,7 +86,7 @@ class DiskSpaceReclaimer {
   Database& database_;
   const DiskMeter& meter_;
   MutableOptions& options_;
-  const std::uint64_t bytes_per_s_;
+  const ReclaimLimits limits_;
   std::atomic<std::uint64_t> live_bytes_ = 0;
   std::atomic<std::uint64_t> partitions_ = 0;
   std::atomic<std::uint64_t> deleted_bytes_ = 0;

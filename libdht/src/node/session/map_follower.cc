@@ -102,7 +102,7 @@ void MapFollower::adopt(const ClusterMapPtr& map) {
       adopt_slot(partition, *map, has_news[partition], nobody_joins);
   }
   log_lost_changes();
-  if (parts_.copies.has_waiting_copies()) parts_.host.wake_copies();  // the map may have ended other copies
+  if (parts_.copies.has_requests()) parts_.host.wake_copies();  // the map may have ended other copies
   parts_.forwarder.follow_primaries(*map);
   // This node was down and is back. Report immediately which copies it has, because the leader waits for this.
   if (is_down(*before, table_.self()) && !is_down(*map, table_.self()))

@@ -15,7 +15,7 @@ std::optional<CopyQueue::Turn> CopyQueue::take(std::size_t most_bytes) {
   std::map<NodeId, std::size_t> in_flight;
   std::size_t reads = 0;
   std::erase_if(running_, [&](const Request& running) {
-    const std::optional<replica::ChunksInFlight> chunks = bytes_in_flight_(running);
+    const std::optional<replica::ChunksInFlight> chunks = find_in_flight_(running);
     if (!chunks) return true;
     in_flight[running.learner] += chunks->sent_bytes + chunks->reading_bytes;
     if (chunks->reading_bytes != 0) ++reads;
@@ -42,7 +42,7 @@ std::optional<CopyQueue::Request> CopyQueue::take_from(std::deque<Request>& requ
       continue;
     }
     place = requests.erase(place);
-    if (bytes_in_flight_(request)) return request;
+    if (find_in_flight_(request)) return request;
   }
   return std::nullopt;
 }

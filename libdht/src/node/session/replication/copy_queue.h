@@ -25,7 +25,7 @@ class CopyQueue {
  public:
   using Request = replica::ReplicaActions::ChunkRequest;
   /// Returns what the request's stream has in flight, or nullopt if the stream's copy has ended.
-  using BytesInFlight = Function<std::optional<replica::ChunksInFlight>(const Request&)>;
+  using FindInFlight = Function<std::optional<replica::ChunksInFlight>(const Request&)>;
 
   /// Each chunk costs a pass over the running copies.
   static constexpr std::size_t kMostRunning = 64;
@@ -37,7 +37,7 @@ class CopyQueue {
     bool is_first = false;             ///< the copy begins with this chunk
   };
 
-  explicit CopyQueue(BytesInFlight bytes_in_flight) : bytes_in_flight_(std::move(bytes_in_flight)) {}
+  explicit CopyQueue(FindInFlight find_in_flight) : find_in_flight_(std::move(find_in_flight)) {}
 
   void add(const Request& request);
   /// Takes the next request of a learner that has fewer than `most_bytes` in flight. Returns nullopt if no request can
@@ -51,7 +51,7 @@ class CopyQueue {
   std::optional<Request> take_from(std::deque<Request>& requests, std::map<NodeId, std::size_t>& in_flight,
                                    std::size_t most_bytes);
 
-  BytesInFlight bytes_in_flight_;
+  FindInFlight find_in_flight_;
   std::vector<Request> running_;
   std::deque<Request> next_;   ///< of running copies
   std::deque<Request> first_;  ///< of copies that have not begun

@@ -52,7 +52,7 @@ class CopySender {
   /// Takes the round trip to any other member.
   void note_round_trip(Duration time) { round_trips_.add(time, table_.now()); }
   void on_new_map() { map_has_urgent_copies_.reset(); }
-  bool has_waiting_copies() const noexcept { return !queue_.is_empty(); }
+  bool has_requests() const noexcept { return !queue_.is_empty(); }
   /// True if more copies wait, and none is urgent.
   bool has_more_to_rebalance() const noexcept { return has_more_to_rebalance_; }
 
