@@ -128,6 +128,10 @@ endif
 
 # For code that parses input. The fuzz targets link the same objects as the tests.
 fuzzed = get_option('fuzz') ? ['-fsanitize=fuzzer-no-link'] : []
+if get_option('fuzz') and cpp.version().version_compare('<15')
+  # The fuzzer gives each function a section, and this version then cannot compile the check into a coroutine.
+  fuzzed += '-fno-sanitize=function'
+endif
 
 # Only for the example of a storage, and the tests that use it. No library or program needs SQLite.
 sqlite_dep = dependency(builds_tests ? 'sqlite3' : '', required: false)
