@@ -136,6 +136,7 @@ struct ReplicaActions {
 struct ChunksInFlight {
   std::size_t sent_bytes = 0;
   std::size_t reading_bytes = 0;  ///< zero unless a chunk is being read
+  bool reads_range = false;       ///< that chunk is only one differing range of an old copy
 };
 
 }  // namespace dht::replica

@@ -34,11 +34,13 @@ struct QueueBench {
 
   std::map<std::pair<PartitionId, Revision>, std::size_t> in_flight;  ///< by stream; lacks the ended ones
   std::set<PartitionId> reading;
+  bool reads_ranges = false;
   CopyQueue queue{[this](const CopyQueue::Request& request) -> std::optional<replica::ChunksInFlight> {
     const auto found = in_flight.find({request.stream.partition, request.stream.since});
     if (found == in_flight.end()) return std::nullopt;
     return replica::ChunksInFlight{.sent_bytes = found->second,
-                                   .reading_bytes = reading.count(request.stream.partition)};
+                                   .reading_bytes = reading.count(request.stream.partition),
+                                   .reads_range = reads_ranges};
   }};
 };
 
@@ -74,7 +76,9 @@ TEST_CASE("a node reads two chunks at a time, for all learners together") {
   CHECK(bench.next() == 1);
   CHECK(bench.next() == 2);
   CHECK_FALSE(bench.queue.take(QueueBench::kLimit));
-  bench.reading.erase(2);
+  CHECK(bench.queue.learners() == 2);
+  SUBCASE("a read ends") { bench.reading.erase(2); }
+  SUBCASE("short reads count less") { bench.reads_ranges = true; }
   CHECK(bench.next() == 3);
 }
 

@@ -91,7 +91,9 @@ class StreamSender {
            (cursor_ != kScanEnd || !differing_.empty() || is_comparison_over());
   }
   ChunksInFlight chunks_in_flight() const noexcept {
-    return {.sent_bytes = unacknowledged_chunk_bytes_, .reading_bytes = chunk_under_way_ ? granted_bytes_ : 0};
+    return {.sent_bytes = unacknowledged_chunk_bytes_,
+            .reading_bytes = chunk_under_way_ ? granted_bytes_ : 0,
+            .reads_range = !differing_.empty()};
   }
   /// True from the beginning of a copy or a comparison until its last piece is sent.
   bool is_scanning() const noexcept { return is_copying_ && scan_end_ == 0; }

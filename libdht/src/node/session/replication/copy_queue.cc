@@ -13,15 +13,16 @@ void CopyQueue::add(const Request& request) {
 
 std::optional<CopyQueue::Turn> CopyQueue::take(std::size_t most_bytes) {
   std::map<NodeId, std::size_t> in_flight;
-  std::size_t reads = 0;
+  std::size_t ranges = 0;  // that are being read
   std::erase_if(running_, [&](const Request& running) {
     const std::optional<replica::ChunksInFlight> chunks = find_in_flight_(running);
     if (!chunks) return true;
     in_flight[running.learner] += chunks->sent_bytes + chunks->reading_bytes;
-    if (chunks->reading_bytes != 0) ++reads;
+    if (chunks->reading_bytes != 0) ranges += chunks->reads_range ? 1 : kRangesPerRead;
     return false;
   });
-  if (reads >= kMostReads) return std::nullopt;
+  learners_ = in_flight.size();
+  if (ranges >= kMostReads * kRangesPerRead) return std::nullopt;
   if (const auto next = take_from(next_, in_flight, most_bytes)) return Turn{.request = next};
   const bool may_begin = running_.size() < kMostRunning;
   if (const auto first = may_begin ? take_from(first_, in_flight, most_bytes) : std::nullopt) {

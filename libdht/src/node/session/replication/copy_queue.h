@@ -31,6 +31,8 @@ class CopyQueue {
   static constexpr std::size_t kMostRunning = 64;
   /// Further reads would only queue in the storage, in front of the scans that clients wait for.
   static constexpr std::size_t kMostReads = 2;
+  /// So many reads of a range count as one, because they take about as long as the way to the storage's threads.
+  static constexpr std::size_t kRangesPerRead = 4;
 
   struct Turn {
     std::optional<Request> request{};  ///< empty if each waiting learner has too much in flight
@@ -43,6 +45,8 @@ class CopyQueue {
   /// Takes the next request of a learner that has fewer than `most_bytes` in flight. Returns nullopt if no request can
   /// go on before `add` is called, or a read or a copy ends.
   std::optional<Turn> take(std::size_t most_bytes);
+  /// The number of members with running copies, at the last `take`.
+  std::size_t learners() const noexcept { return learners_; }
   bool is_empty() const noexcept { return next_.empty() && first_.empty(); }
   /// True if copies wait for their first chunk.
   bool has_waiting_copies() const noexcept { return !first_.empty(); }
@@ -53,6 +57,7 @@ class CopyQueue {
 
   FindInFlight find_in_flight_;
   std::vector<Request> running_;
+  std::size_t learners_ = 0;
   std::deque<Request> next_;   ///< of running copies
   std::deque<Request> first_;  ///< of copies that have not begun
 };

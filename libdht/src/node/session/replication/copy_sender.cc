@@ -124,8 +124,11 @@ std::size_t CopySender::most_bytes_in_flight(std::uint64_t bytes_per_s) {
   if (operations == 0 || (are_copies_urgent() && !table_.is_durable())) return kMostBytesInFlight;
   const auto round_trip_us = static_cast<std::uint64_t>(round_trips_.get() / std::chrono::microseconds(1));
   const std::uint64_t for_rate = (are_copies_urgent() ? kUrgentBytesPerS : kQuietBytesPerS) * round_trip_us / 1'000'000;
-  const std::size_t least = are_copies_urgent() ? kUrgentBytesInFlight : kYieldingChunksInFlight * table_.chunk_bytes();
-  return std::clamp<std::uint64_t>(std::max(kBytesTimesOperationsPerS / operations, for_rate), least,
+  std::uint64_t for_load =
+      std::max<std::uint64_t>(kBytesTimesOperationsPerS / operations, are_copies_urgent() ? kUrgentBytesInFlight : 0);
+  // In a leave all members send to each other, and their chunks queue for the same disks and cores.
+  if (table_.is_durable()) for_load /= std::max<std::size_t>(queue_.learners(), 1);
+  return std::clamp<std::uint64_t>(std::max(for_load, for_rate), kYieldingChunksInFlight * table_.chunk_bytes(),
                                    kMostBytesInFlight);
 }
 
