@@ -23,6 +23,7 @@
 #include "files/opening.h"
 #include "files/reserve_file_system.h"
 #include "files/table_checks.h"
+#include "rocksdb_version.h"
 
 namespace dht::rocks {
 namespace {
@@ -234,9 +235,13 @@ rocksdb::Status Database::ingest(const std::string& path) {
   options.failed_move_fall_back_to_copy = false;
   options.allow_blocking_flush = false;
   // Before 7.10, ingested files can corrupt level 0.
+#if DHT_ROCKSDB_BEFORE(7, 2)
+  return rocksdb::Status::NotSupported();
+#else
   options.fail_if_not_bottommost_level = true;
+#endif
   // A sequence number that no log has would look like a lost write.
-  options.allow_global_seqno = options.write_global_seqno = options.snapshot_consistency = false;
+  options.allow_global_seqno = options.snapshot_consistency = false;
   const std::vector<std::string> files{path};
   ++ingestions_;
   rocksdb::Status status = rocks_->IngestExternalFile(files, options);

@@ -5,8 +5,8 @@
 // damage of the log. The files `reserve.*` reserve disk space for the time when the disk is full: an eighth of the
 // disk, at most four write buffers. `damaged` names a damaged table file, and `unsynced` says that answered writes may
 // be missing. `closed` marks a clean stop. `origin` names the cluster of the data. The folder `set-aside` has damaged
-// files, `set-aside.kept` those of earlier replacements, and `replaced` the time of the last replacement. Only one
-// process at a time may use the directory.
+// files, `set-aside.kept` those of earlier replacements, and `replaced` the time of the last replacement. The files
+// `incoming-*` are parts of unfinished copies. Only one process at a time may use the directory.
 //
 // Thread rule: the function may be called from any thread. The storage follows the thread rule of dht/storage.h. Calls
 // that do not complete inline complete on the storage's own threads.

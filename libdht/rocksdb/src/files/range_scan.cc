@@ -1,6 +1,7 @@
 #include "files/range_scan.h"
 
 #include <algorithm>
+#include <functional>
 #include <memory>
 #include <string>
 
@@ -80,10 +81,15 @@ void scan_beside_file(rocksdb::DB& database, std::uint64_t file_number, std::str
   const std::string name = fmt::format("/{:06}.sst", file_number);
   const auto file = std::ranges::find_if(tables, [&name](const auto& table) { return table.first.ends_with(name); });
   // An ingested file has another number than its name, which is unique only within its session.
-  options.table_filter = [&](const rocksdb::TableProperties& table) {
+  std::function<bool(const rocksdb::TableProperties&)> is_other = [&](const rocksdb::TableProperties& table) {
     return file == tables.end() || table.orig_file_number != file->second->orig_file_number ||
            table.db_session_id != file->second->db_session_id;
   };
+#if DHT_ROCKSDB_BEFORE(11, 9)
+  options.table_filter = is_other;
+#else
+  options.table_filter = &is_other;
+#endif
   for (const auto at = seek(database, options, begin); at->Valid(); at->Next()) {
     rocksdb::PinnableSlice value;
     const bool is_read = database.Get({}, database.DefaultColumnFamily(), at->key(), &value).ok();

@@ -14,7 +14,7 @@ std::uint64_t Ingester::segment_bytes() const noexcept {
 }
 
 bool Ingester::can_stage() const noexcept {
-  return !lacks_hard_links_ && !database_.damage().is_found() && meter_.has_room_to_stage();
+  return !is_unsupported_ && !database_.damage().is_found() && meter_.has_room_to_stage();
 }
 
 bool Ingester::is_ingesting(StoredPartitionId partition) const {
@@ -35,7 +35,7 @@ bool Ingester::ingest(StoredPartitionId partition, const std::string& path, Func
       break;
   }
   if (status.IsNotSupported() || has_errno(status, EPERM) || has_errno(status, ENOSYS)) {
-    lacks_hard_links_ = true;
+    is_unsupported_ = true;
   } else if (status.IsIOError() && !status.IsNoSpace() && !has_errno(status, EDQUOT) && !lacks_descriptors(status)) {
     database_.failure().fail(status, "cannot store a copy");
   }

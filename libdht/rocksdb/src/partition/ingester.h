@@ -48,8 +48,8 @@ class Ingester {
   std::atomic<int> open_files_ = 0;
   std::atomic<std::uint64_t> last_file_number_ = 0;
   std::atomic<std::uint64_t> held_bytes_ = 0;
-  std::atomic<bool> lacks_hard_links_ = false;
-  std::atomic<bool> was_refused_ = false;  ///< the last file
+  std::atomic<bool> is_unsupported_ = false;  ///< the file system lacks hard links, or RocksDB is too old
+  std::atomic<bool> was_refused_ = false;     ///< the last file
   std::mutex fallback_mutex_;
   mutable std::mutex mutex_;
   std::multiset<StoredPartitionId> ingesting_;
