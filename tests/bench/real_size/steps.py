@@ -6,7 +6,7 @@ from collections.abc import Callable
 import tool
 from bench import Bench
 from cluster import FIRST_NODES
-from disk import SpaceWatch, table_bytes, wait_until_quiet
+from disk import SpaceWatch, table_bytes, table_files, wait_until_quiet
 from harness.nodes import Node
 from report import note
 from settings import MB
@@ -25,7 +25,13 @@ def fill(bench: Bench) -> None:
         wait_until_quiet(bench)
         note(f"a node has up to {max(map(table_bytes, bench.cluster.serving)) / MB:.0f} MB of table files")
     bench.cluster.set_load(True)
-    bench.measure_usual("load alone")
+    # A disk that stalls looks quiet. The bytes of a compaction must not be subtracted from all later steps.
+    while True:
+        files = list(map(table_files, bench.cluster.serving))
+        bench.measure_usual("load alone")
+        if files == list(map(table_files, bench.cluster.serving)):
+            return
+        wait_until_quiet(bench)
 
 
 def restart_with_writes(bench: Bench, node: Node) -> None:
