@@ -258,7 +258,9 @@ class SimulatedDisk::OpenedPartition final : public PartitionStorage {
     if (staged_state_) staged_state_ = state;
     if (is_checked()) checked().apply(name_, changes, state);
     add_to_batch();
-    return answer<StorageWriteResult>(written, std::move(later));
+    if (!std::exchange(expects_chunk_, false) || changes.empty()) return answer(written, std::move(later));
+    // No sync paces a staged copy, so each chunk takes as long as one.
+    return after_sync_time([] { return StorageWriteResult{}; }, std::move(later));
   }
   std::optional<StorageWriteResult> sync(SyncPurpose purpose, StorageWriteHandler later) override {
     if (owner_.failure()) return StorageWriteResult{owner_.failure()};
@@ -273,8 +275,7 @@ class SimulatedDisk::OpenedPartition final : public PartitionStorage {
       content().sync(position);
       return StorageWriteResult{};
     };
-    const Duration time = calls_.draw(owner_.times().sync_min, owner_.times().sync_max);
-    return owner_.after(time, /*is_sync=*/true, std::move(settle), std::move(later), calls_);
+    return after_sync_time(std::move(settle), std::move(later));
   }
   std::optional<StorageScanResult> scan(ScanCursor from, std::size_t max_bytes, StorageScanHandler later) override {
     write_own_changes();
@@ -314,7 +315,8 @@ class SimulatedDisk::OpenedPartition final : public PartitionStorage {
   bool expect_chunk() noexcept override {
     if (!staged_state_ && name_.partition % 2 == 0 && !checked().is_open() && statistics().entries == 0)
       staged_state_ = content().state();
-    return staged_state_.has_value();
+    expects_chunk_ = staged_state_.has_value();
+    return expects_chunk_;
   }
 
  private:
@@ -335,6 +337,10 @@ class SimulatedDisk::OpenedPartition final : public PartitionStorage {
     if (!owner_.times().group_commit) return;
     last_batch_ = owner_.contents().log.add(name_);
     if (!owner_.times().syncs_answers || writes_early()) write_own_changes();
+  }
+  std::optional<StorageWriteResult> after_sync_time(Function<StorageWriteResult()> result, StorageWriteHandler later) {
+    const Duration time = calls_.draw(owner_.times().sync_min, owner_.times().sync_max);
+    return owner_.after(time, /*is_sync=*/true, std::move(result), std::move(later), calls_);
   }
   std::optional<StorageWriteResult> sync_batch(StorageWriteHandler later) {
     if (!owner_.is_in_use()) return std::nullopt;
@@ -370,6 +376,7 @@ class SimulatedDisk::OpenedPartition final : public PartitionStorage {
   std::list<StorageWriteHandler> syncs_;     ///< of the requests that wait for the syncer
   storage::BatchNumber last_batch_ = 0;      ///< no later batch has a change of this partition
   std::optional<std::string> staged_state_;  ///< the newest state, while a copy is staged
+  bool expects_chunk_ = false;
   std::shared_ptr<void> lifetime_ = std::make_shared<bool>();
 };
 
