@@ -387,7 +387,7 @@ TEST_CASE("a merge and a drop of copies are answered when every counted learner 
   CHECK(pair.learner.value("m") == "(none)");
 }
 
-TEST_CASE("with a slow storage a chunk is read alone, so no write overtakes it or is overtaken by it") {
+TEST_CASE("with a slow storage a chunk waits for the earlier writes, and no later write waits for it") {
   Host primary;
   Host learner;
   primary.serve(1);
@@ -400,7 +400,7 @@ TEST_CASE("with a slow storage a chunk is read alone, so no write overtakes it o
   primary.disk.complete();  // reads for the first write
   primary.disk.complete();  // the first write is applied
   CHECK(before->is_there());
-  CHECK(primary.disk.waiting() == 1);  // the chunk, alone
+  CHECK(primary.disk.waiting() == 2);  // the chunk, and the second write
   primary.disk.complete();
   CHECK(primary.disk.waiting() == 1);  // the second write
   primary.disk.complete_all();
