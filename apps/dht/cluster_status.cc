@@ -216,15 +216,18 @@ CommandError cluster_changed_error(const ServerOptions& server) {
 
 ClusterStatus wait_for_status(HttpClient& client, const Invocation& call,
                               const std::function<std::string(const ClusterStatus&)>& obstacle) {
+  constexpr double kSecondsBetweenMoveNotices = 10;
   const Stopwatch waited;
   Stopwatch since_notice;
   std::string last_notice;
   for (;; std::this_thread::sleep_for(kPollInterval)) {
     std::string reason;
+    std::string move;
     try {
       ClusterStatus status = ClusterStatus::fetch(client);
       reason = obstacle(status);
       if (reason.empty()) return status;
+      move = status.describe_move();
       if (!status.has_majority()) client.give_up_node();
     } catch (const CommandError& error) {
       if (!error.is_temporary()) throw;
@@ -232,6 +235,10 @@ ClusterStatus wait_for_status(HttpClient& client, const Invocation& call,
     }
     if (call.server.timeout_s && waited.seconds() >= *call.server.timeout_s)
       throw CommandError(ExitCode::unavailable, fmt::format("Gave up after {} s. {}", *call.server.timeout_s, reason));
+    if (!call.quiet && !move.empty() && since_notice.seconds() >= kSecondsBetweenMoveNotices) {
+      print_notice(fmt::format("Copying: {}.", move));
+      since_notice = {};
+    }
     if (call.quiet || reason == last_notice || since_notice.seconds() < 1) continue;
     print_notice(reason.starts_with("Waiting ") ? reason : "Waiting: " + reason);
     last_notice = reason;
