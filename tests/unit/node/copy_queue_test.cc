@@ -68,6 +68,30 @@ TEST_CASE("a learner with too much in flight holds up no other learner") {
   CHECK((held_back && !held_back->request));
 }
 
+TEST_CASE("a learner whose copies take all reads holds up no other learner") {
+  QueueBench bench;
+  const CopyQueue::Request busy = bench.begin(1);
+  for (PartitionId partition = 2; partition <= 9; ++partition)
+    bench.begin(partition);
+  REQUIRE(bench.next() == 1);
+  REQUIRE(bench.next() == 2);
+  bench.reading = {2};
+  bench.queue.add(busy);
+  bench.begin(10, 1, NodeId{3});
+  bench.begin(11, 1, NodeId{3});
+  CHECK(bench.next() == 10);
+  CHECK(bench.next() == 11);
+  CHECK(bench.next() == 1);
+}
+
+TEST_CASE("learners with equally much in flight take turns") {
+  QueueBench bench;
+  for (PartitionId partition = 1; partition <= 4; ++partition)
+    bench.begin(partition, 1, NodeId{partition <= 2 ? 2U : 3U});
+  for (const int partition : {1, 3, 2, 4})
+    CHECK(bench.next() == partition);
+}
+
 TEST_CASE("a node reads two chunks at a time, for all learners together") {
   QueueBench bench;
   for (PartitionId partition = 1; partition <= 3; ++partition)

@@ -1,6 +1,7 @@
 #include "node/session/replication/copy_queue.h"
 
 #include <algorithm>
+#include <map>
 
 namespace dht::node {
 
@@ -8,7 +9,13 @@ void CopyQueue::add(const Request& request) {
   const bool is_running = std::ranges::any_of(running_, [&request](const Request& running) {
     return running.learner == request.learner && running.stream == request.stream;
   });
-  (is_running ? next_ : first_).push_back(request);
+  auto waiting = std::ranges::find(waiting_, request.learner, &Waiting::learner);
+  if (waiting == waiting_.end()) waiting = waiting_.insert(waiting, {.learner = request.learner});
+  (is_running ? waiting->next : waiting->first).push_back(request);
+}
+
+bool CopyQueue::has_waiting_copies() const noexcept {
+  return std::ranges::any_of(waiting_, [](const Waiting& waiting) { return !waiting.first.empty(); });
 }
 
 std::optional<CopyQueue::Turn> CopyQueue::take(std::size_t most_bytes) {
@@ -23,29 +30,29 @@ std::optional<CopyQueue::Turn> CopyQueue::take(std::size_t most_bytes) {
   });
   learners_ = in_flight.size();
   if (ranges >= kMostReads * kRangesPerRead) return std::nullopt;
-  if (const auto next = take_from(next_, in_flight, most_bytes)) return Turn{.request = next};
-  const bool may_begin = running_.size() < kMostRunning;
-  if (const auto first = may_begin ? take_from(first_, in_flight, most_bytes) : std::nullopt) {
-    running_.push_back(*first);
-    return Turn{.request = first, .is_first = true};
+  for (;;) {
+    auto least = waiting_.end();
+    for (auto each = waiting_.begin(); each != waiting_.end(); ++each) {
+      if (each->next.empty() && running_.size() >= kMostRunning) continue;
+      if (least == waiting_.end() || in_flight[each->learner] < in_flight[least->learner]) least = each;
+    }
+    if (least == waiting_.end()) return std::nullopt;
+    if (in_flight[least->learner] >= most_bytes) return Turn{};
+    if (const Turn turn = take_from(least); turn.request) return turn;
   }
-  const bool is_held_back = !next_.empty() || (may_begin && !first_.empty());
-  return is_held_back ? std::optional(Turn{}) : std::nullopt;
 }
 
-std::optional<CopyQueue::Request> CopyQueue::take_from(std::deque<Request>& requests,
-                                                       std::map<NodeId, std::size_t>& in_flight,
-                                                       std::size_t most_bytes) {
-  for (auto place = requests.begin(); place != requests.end();) {
-    const Request request = *place;
-    if (in_flight[request.learner] >= most_bytes) {
-      ++place;
-      continue;
-    }
-    place = requests.erase(place);
-    if (find_in_flight_(request)) return request;
-  }
-  return std::nullopt;
+/// Takes one request. The turn is empty if its stream has ended.
+CopyQueue::Turn CopyQueue::take_from(std::list<Waiting>::iterator waiting) {
+  const bool is_first = waiting->next.empty();
+  std::deque<Request>& requests = is_first ? waiting->first : waiting->next;
+  const Request request = requests.front();
+  requests.pop_front();
+  waiting_.splice(waiting_.end(), waiting_, waiting);
+  if (waiting->next.empty() && waiting->first.empty()) waiting_.erase(waiting);
+  if (!find_in_flight_(request)) return {};
+  if (is_first) running_.push_back(request);
+  return {.request = request, .is_first = is_first};
 }
 
 }  // namespace dht::node

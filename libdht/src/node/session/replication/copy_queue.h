@@ -1,7 +1,8 @@
 // CopyQueue: decides which stream to a learner may send its next chunk.
 //
-// Copies that have begun come first. So they end one after the other, and few partitions move at once. A place among
-// the running copies belongs to a stream, and is free as soon as that stream has ended. Requests of ended streams are
+// The learner with the least in flight comes first, so one learner's backlog holds up no other. Of its copies, those
+// that have begun come first. So they end one after the other, and few partitions move at once. A place among the
+// running copies belongs to a stream, and is free as soon as that stream has ended. Requests of ended streams are
 // dropped.
 //
 // Thread rule: none of its own; use one object from one thread at a time.
@@ -9,7 +10,7 @@
 
 #include <cstddef>
 #include <deque>
-#include <map>
+#include <list>
 #include <optional>
 #include <utility>
 #include <vector>
@@ -47,19 +48,24 @@ class CopyQueue {
   std::optional<Turn> take(std::size_t most_bytes);
   /// The number of members with running copies, at the last `take`.
   std::size_t learners() const noexcept { return learners_; }
-  bool is_empty() const noexcept { return next_.empty() && first_.empty(); }
+  bool is_empty() const noexcept { return waiting_.empty(); }
   /// True if copies wait for their first chunk.
-  bool has_waiting_copies() const noexcept { return !first_.empty(); }
+  bool has_waiting_copies() const noexcept;
 
  private:
-  std::optional<Request> take_from(std::deque<Request>& requests, std::map<NodeId, std::size_t>& in_flight,
-                                   std::size_t most_bytes);
+  /// The requests of one learner; at least one.
+  struct Waiting {
+    NodeId learner{};
+    std::deque<Request> next{};   ///< of running copies
+    std::deque<Request> first{};  ///< of copies that have not begun
+  };
+
+  Turn take_from(std::list<Waiting>::iterator waiting);
 
   FindInFlight find_in_flight_;
   std::vector<Request> running_;
   std::size_t learners_ = 0;
-  std::deque<Request> next_;   ///< of running copies
-  std::deque<Request> first_;  ///< of copies that have not begun
+  std::list<Waiting> waiting_;  ///< in the order of their last turns
 };
 
 }  // namespace dht::node
