@@ -149,7 +149,7 @@ struct NodeOptions {
   std::optional<std::uint32_t> min_copies{};
   /// True: after this node has left its cluster, or was forgotten, it is not ready and its operations fail with
   /// Errc::no_cluster, until it is in a cluster with another node again. With durable storage this outlasts a restart.
-  /// After an orderly `leave` such a node keeps no entries. A forgotten node keeps its entries in any case.
+  /// After a `leave` such a node keeps no entries, unless its former cluster may lack them, as after a force-removal.
   bool refuse_after_leave = false;
   /// Up to 16 prefixes whose keys this node indexes in memory. A listing or watch under one of them then reads no other
   /// entries. For prefixes with few keys beside many others; the results are the same without it.

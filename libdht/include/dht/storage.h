@@ -238,8 +238,9 @@ class PartitionStorage {
   /// be empty, and other writes come between them. Returns true if the storage stages the copy apart from its other
   /// data. The caller then syncs only the whole copy, so `apply` must not complete much faster than the disk writes.
   ///
-  /// From a result of true until the next completed `sync` or `drop`, `statistics` are approximate. A crash or a close
-  /// in that time may keep any part of the later changes, with the earlier state. The caller then drops the partition.
+  /// From a result of true until a later `sync` or `drop` has completed, `statistics` are approximate. A crash or a
+  /// close in that time may keep any part of the later changes, with the earlier state. The caller then drops the
+  /// partition. So no staged change may become durable before the calls that preceded the hint.
   virtual bool expect_chunk() noexcept { return false; }
 };
 

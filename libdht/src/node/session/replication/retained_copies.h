@@ -42,6 +42,7 @@ class RetainedCopies {
   void note_map(const ClusterMap& before, const ClusterMap& map);
   /// For a node that has left. A force-removed node may have the only copy of an entry.
   bool is_force_removed() const;
+  bool has_seen_loss() const noexcept { return has_seen_loss_; }
   /// For a node that has left and serves no clients. Returns false unless the cluster certainly has the kept entries.
   bool try_forgo_private_copy();
   bool needs_private_copy() const noexcept { return needs_private_copy_; }
