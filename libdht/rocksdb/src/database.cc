@@ -102,7 +102,6 @@ void Database::open(const RocksdbOptions& options, const Tuning& tuning) {
                     "are kept. A power failure leaves such gaps; if there was none, check the disk",
                     log));
   }
-  remove_staged_files(directory_);
   sync_file_.emplace(directory_, mark_);
   stopped_uncleanly_ = take_closed_file(directory_) != mark_ && state == DirectoryState::used;
   if (state == DirectoryState::founded) sync_directory(directory_);
@@ -128,6 +127,7 @@ void Database::open_rocks_as(Opening opening, DirectoryState state, const Rocksd
   }
   made.create_if_missing = state == DirectoryState::founded;
   if (opening == Opening::lenient) make_lenient(made);
+  remove_staged_files(directory_);  // first, because a full disk needs their space to open
   rocks_ = open_rocks(directory_, made);
   skip_rocksdb_at_exit_of_child();
   // `open_rocks` has moved the log's contents, with the number of the last sync, into files that are synced.

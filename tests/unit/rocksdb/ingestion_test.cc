@@ -1,4 +1,7 @@
 // Full copies that are staged in table files and ingested: their cost, their fallbacks, and crashes at each step.
+#include <cerrno>
+#include <system_error>
+
 #include <fmt/format.h>
 
 #include "copy_source.h"
@@ -84,6 +87,11 @@ TEST_CASE_FIXTURE(IngestionTrial, "ingestion: a copy that cannot be staged or in
   SUBCASE("without hard links") {
     open();
     files().fail(FaultFileSystem::Action::link, "", rocksdb::IOStatus::NotSupported());
+  }
+  SUBCASE("without the permission for them") {
+    open();
+    files().fail(FaultFileSystem::Action::link, "",
+                 rocksdb::IOStatus::IOError(std::generic_category().message(EACCES)));
   }
   SUBCASE("with too many live writes") {
     open();

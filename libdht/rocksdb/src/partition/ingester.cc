@@ -34,7 +34,8 @@ bool Ingester::ingest(StoredPartitionId partition, const std::string& path, Func
     if (!status.IsTryAgain() || compactions == 0 || was_refused_ || pauses == kMostPauses || !threads_.pause(kPause))
       break;
   }
-  if (status.IsNotSupported() || has_errno(status, EPERM) || has_errno(status, ENOSYS)) {
+  // File systems and security modules refuse a hard link in different ways.
+  if (status.IsNotSupported() || has_errno(status, EPERM) || has_errno(status, EACCES) || has_errno(status, ENOSYS)) {
     is_unsupported_ = true;
   } else if (status.IsIOError() && !status.IsNoSpace() && !has_errno(status, EDQUOT) && !lacks_descriptors(status)) {
     database_.failure().fail(status, "cannot store a copy");
