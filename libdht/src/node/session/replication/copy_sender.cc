@@ -126,8 +126,9 @@ std::size_t CopySender::most_bytes_in_flight(std::uint64_t bytes_per_s) {
   const std::uint64_t for_rate = (are_copies_urgent() ? kUrgentBytesPerS : kQuietBytesPerS) * round_trip_us / 1'000'000;
   std::uint64_t for_load =
       std::max<std::uint64_t>(kBytesTimesOperationsPerS / operations, are_copies_urgent() ? kUrgentBytesInFlight : 0);
-  // In a leave all members send to each other, and their chunks queue for the same disks and cores.
-  if (table_.is_durable()) for_load /= std::max<std::size_t>(queue_.learners(), 1);
+  // In a leave all members send to each other. So a node with n learners also receives from about n members, and each
+  // write queues behind the chunks of both directions.
+  if (table_.is_durable()) for_load /= std::max<std::size_t>(queue_.learners() * queue_.learners(), 1);
   return std::clamp<std::uint64_t>(std::max(for_load, for_rate), kYieldingChunksInFlight * table_.chunk_bytes(),
                                    kMostBytesInFlight);
 }
