@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Takes three durable nodes through restarts, a kill, a long absence, a new disk, a join, a leave and an export,
+"""Takes three durable nodes through restarts, four kills, a long absence, a new disk, a join, a leave and an export,
 under a load of 200 requests a second that checks its values. Values do not compress. Seven of eight have 1 kB; the
 others have 32 kB, and are four fifths of the bytes. The load and the overwrites use values of 1 kB.
 

@@ -15,6 +15,8 @@ from settings import MB
 CATCH_UP_FACTOR = 3
 # To free space after a join, a node may write this many times its data.
 RECLAIM_FACTOR = 2
+# Each start writes one table file, and so many of them cause a compaction. Fewer kills would meet it only by chance.
+KILLS = 4
 
 
 def fill(bench: Bench) -> None:
@@ -64,10 +66,13 @@ def restart(bench: Bench) -> None:
 def kill(bench: Bench) -> None:
     with bench.measure("kill") as step:
         node = step.killed = bench.cluster.nodes[1]
-        bench.cluster.kill(node)
-        bench.cluster.start(node)
-        step.end = bench.cluster.wait_until_settled()
-        wait_until_quiet(bench)
+        for _ in range(1 if bench.settings.is_brief else KILLS):
+            killed = time.monotonic()
+            bench.cluster.kill(node)
+            bench.cluster.start(node)
+            step.end = bench.cluster.wait_until_settled()
+            note(f"{node.name} was back with all its copies after {step.end - killed:.1f} s")
+            wait_until_quiet(bench)
 
 
 def absence(bench: Bench) -> None:
