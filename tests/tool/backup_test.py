@@ -98,7 +98,7 @@ class BackupTest(ToolTest):
         c.kill()
         backup = self.backup(b)
         self.assertEqual(json.loads(backup.read_bytes().splitlines()[-1])["count"], 500)
-        self.assertRegex(b.log(), "audit: consistent export requested by .* is done")
+        b.wait_for_log("audit: consistent export requested by .* is done")
 
     def test_a_dry_run_tells_what_the_import_of_a_part_then_does(self):
         node = self.node()
