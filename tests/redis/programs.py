@@ -99,7 +99,8 @@ MAIN_PORT_SENTINEL_PROGRAMS = [
     # After it has connected again, ioredis sends the commands that got no reply once more.
     Program("ioredis", "use_ioredis_sentinel.js", SENTINEL_WORKLOADS, repeats_writes=True),
     Program("php-redis", "use_php_redis_sentinel.php", SENTINEL_WORKLOADS, reads_may_fail=True,
-            unknown_outcome="OUTCOMEUNKNOWN|read error|went away|Connection (lost|refused|reset)|No master found"),
+            unknown_outcome="OUTCOMEUNKNOWN|read error|socket error on read|went away|Connection (lost|refused|reset)"
+                            "|No master found"),
 ]
 SENTINEL_PROGRAMS = [
     *MAIN_PORT_SENTINEL_PROGRAMS,
