@@ -86,9 +86,6 @@ class Cluster(Servers):
         wanted = self._load.acknowledged + 5
         self.wait_for("clients go on", lambda: self._load.acknowledged >= wanted)
 
-    def wait_for_log(self, node, text):
-        self.wait_for(f"{node} logs '{text}'", lambda: text in node.log())
-
     def wait_for_fault(self, asked, text):
         self.wait_for(f"the status says '{text}'",
                       lambda: any(text in fault["message"] for fault in asked.status().get("copy_faults", ())))

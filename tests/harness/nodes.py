@@ -10,6 +10,7 @@ The end of the block kills all servers. The test fails if a server has ended by 
 import contextlib
 import json
 import pathlib
+import re
 import shutil
 import tempfile
 
@@ -182,6 +183,14 @@ class Servers(contextlib.ExitStack):
     def wait_until_safe(self, nodes, pause=0.05):
         self.wait_for(f"{[node.name for node in nodes]} are the members and have all copies",
                       lambda: all(node.is_safe_with(nodes) for node in nodes), pause)
+
+    def wait_for_log(self, server, text, times=1):
+        """A thread writes the log, so a line may come after the answer that has caused it. `text` may be a Pattern."""
+        pattern = text if isinstance(text, re.Pattern) else re.compile(re.escape(text))
+        try:
+            self.wait_for(f"{server} logs {text!r}", lambda: len(pattern.findall(server.log())) >= times)
+        except SystemExit as failure:
+            raise SystemExit(f"{failure}\n{self.log_ends()}") from None
 
     def wait_for(self, what, condition, pause=0.05):
         return wait_for(what, lambda: condition() or self.check(), self.patience, pause)

@@ -7,7 +7,7 @@ import re
 import signal
 import subprocess
 
-from . import PATIENCE, require, wait_for
+from . import PATIENCE, require
 
 SIGNS_OF_DEFECTS = ("runtime error:", "Sanitizer", "invariant broken")
 
@@ -48,10 +48,6 @@ class Process:
 
     def log(self):
         return self.log_path.read_text(encoding="utf-8", errors="replace")
-
-    def wait_for_log(self, pattern):
-        """A thread writes the log, so a line may come after the answer that has caused it."""
-        wait_for(f"{self} logs {pattern!r}", lambda: re.search(pattern, self.log()))
 
     def stop(self, seconds=PATIENCE):
         """Sends SIGTERM and waits for a clean end."""

@@ -59,7 +59,8 @@ class CommandLineTest(NodeTest):
 
     def test_a_node_warns_of_a_prefix_in_quotes(self):
         self.dhtd("make-token tokens shop write '\"shop/\"'")
-        self.wait_for_log(self.launch(f"--tokens={self.directory / 'tokens'}"), 'token "shop" begins with a quote')
+        node = self.launch(f"--tokens={self.directory / 'tokens'}")
+        self.servers.wait_for_log(node, 'token "shop" begins with a quote')
 
     def test_make_token_refuses(self):
         self.dhtd("make-token tokens a read")

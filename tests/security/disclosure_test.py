@@ -66,7 +66,7 @@ class DisclosureTest(NodeTest):
         replace_file(self.tokens.path, f"pasted read * {self.reader}\n")
         self.secret.set(MARK)
         for node in cluster:
-            self.wait_for_log(node, "The former contents stay in use", times=2)
+            self.servers.wait_for_log(node, "The former contents stay in use", times=2)
             for line in ('(role) to token "reader" at 127.0.0.1', '(prefix) to token "reader" at 127.0.0.1',
                          "(no_token) to a client at 127.0.0.1", "(unknown_token) to a client at 127.0.0.1",
                          "slow request: http put", "slow request: redis set"):
@@ -81,7 +81,7 @@ class DisclosureTest(NodeTest):
             node = self.start(*VERBOSE)
             with node.http() as client:
                 client.send(text.encode())
-                self.wait_for_log(node, "the first came from 127.0.0.1")
+                self.servers.wait_for_log(node, "the first came from 127.0.0.1")
             self.assert_discloses_nothing(node.log())
 
     def test_log_says_who_changed_the_cluster(self):
@@ -90,9 +90,10 @@ class DisclosureTest(NodeTest):
 
         def check_logged(path, change, outcome, body=b""):
             self.assertEqual(second.request("POST", path, body, token=self.reader, source="127.0.0.8").status, 403)
-            self.wait_for_log(second, f'refused (role) to token "reader" at 127.0.0.8: {path.partition("?")[0]}')
+            self.servers.wait_for_log(
+                second, f'refused (role) to token "reader" at 127.0.0.8: {path.partition("?")[0]}')
             second.request("POST", path, body, source="127.0.0.7")
-            self.wait_for_log(second, f'{change} requested by token "admin" at 127.0.0.7 {outcome}')
+            self.servers.wait_for_log(second, f'{change} requested by token "admin" at 127.0.0.7 {outcome}')
 
         check_logged("/dht/join", "join", "is done", first.address.encode())
         self.wait_for_members(first, second)
@@ -110,7 +111,7 @@ class DisclosureTest(NodeTest):
             client.send(encode("DEL", "public/key") * 1000)
             self.assertEqual({client.read().code for _ in range(1000)}, {"NOPERM"})
         node.request("GET", "/kv", token=MARK)
-        self.wait_for_log(node, "access refused (unknown_token)")
+        self.servers.wait_for_log(node, "access refused (unknown_token)")
         self.assertEqual(node.metric("dhtd_refused_total", reason="role"), 1000)
         self.assertLess(node.log().count("access refused (role)"), 200)
 

@@ -42,7 +42,7 @@ class OverloadTest(AttackTest):
         with self.under_attack(node):
             self.fill_memory_with_incomplete_puts(node)
             self.wait_for("a large value is accepted", puts_large_value)
-        self.wait_for_log(node, "access refused (too_slow)")
+        self.servers.wait_for_log(node, "access refused (too_slow)")
 
     def test_the_kernel_keeps_little_for_a_client_that_does_not_read(self):
         node = self.start(*OPTIONS)

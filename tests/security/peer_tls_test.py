@@ -48,10 +48,10 @@ class PeerTlsTest(NodeTest):
         node = self.start(*self.shared, self.certificate, tls=self.tls)
         expired = self.new(Certificate, self.authority, days=-1)
         joiner = self.launch(*self.shared, expired, join=node, tls=self.tls)
-        self.wait_for_log(node, "certificate has expired")
+        self.servers.wait_for_log(node, "certificate has expired")
         self.assert_join_refused(joiner, "has expired, so clients and other nodes refuse it")
         expired.overwrite_with(self.certificate)
-        self.wait_for_log(joiner, "now using the changed certificate")
+        self.servers.wait_for_log(joiner, "now using the changed certificate")
         self.check_cluster_works(node, joiner)
 
     def test_certificate_without_addresses_is_enough_for_a_join_by_name(self):

@@ -76,7 +76,7 @@ class ProtectedTest(NodeTest):
         self.assertEqual(first.request("PUT", "/kv/key", b"value", source=self.outside).status, 201)
         with second.redis(source=self.outside) as client:
             self.assertEqual(client.call("GET", "key"), b"value")
-        self.wait_for_log(first, "with --insecure they may read and change everything")
+        self.servers.wait_for_log(first, "with --insecure they may read and change everything")
 
     def test_secret_lets_only_peers_in(self):
         node, _ = self.start_cluster(2, self.new(Secret), host=self.outside)

@@ -30,7 +30,7 @@ class RotationTest(NodeTest):
         counts = [node.log().count(line) for node in nodes]
         yield
         for node, count in zip(nodes, counts):
-            self.wait_for_log(node, line, count + 1)
+            self.servers.wait_for_log(node, line, count + 1)
 
     def proven_peer(self, node, secret):
         peer = self.enterContext(Peer(node, tls=None))
@@ -96,7 +96,7 @@ class RotationTest(NodeTest):
         old, new = self.certificate.der(), self.new(Certificate, self.authority)
 
         def check_refused(reason):
-            self.wait_for_log(node, f"{reason}. The former contents stay in use")
+            self.servers.wait_for_log(node, f"{reason}. The former contents stay in use")
             self.assertEqual(presented_certificate(node), old)
             self.wait_for("the metric is set", lambda: node.metric("dhtd_credentials_refused") == 1)
 
@@ -113,7 +113,7 @@ class RotationTest(NodeTest):
         node = self.start(self.certificate, **self.as_admin)
         leaf = self.certificate.path.read_text()
         replace_file(self.certificate.path, leaf + self.new(Certificate, self.authority, days=-1).path.read_text())
-        self.wait_for_log(node, "has expired. The former contents stay in use")
+        self.servers.wait_for_log(node, "has expired. The former contents stay in use")
         replace_file(self.certificate.path, leaf + self.new(Certificate, self.authority, days=1).path.read_text())
         self.wait_for("the metric has the earliest expiry of the chain",
                       lambda: node.metric("dhtd_certificate_expiry_timestamp_seconds") < time.time() + 2 * 86400)
@@ -124,7 +124,7 @@ class RotationTest(NodeTest):
         node = self.start(self.tokens, secret)
         self.tokens.path.unlink()
         secret.set()
-        self.wait_for_log(node, "The former contents stay in use", times=2)
+        self.servers.wait_for_log(node, "The former contents stay in use", times=2)
         self.assertEqual(node.request("GET", "/kv").status, 401)
         self.assertEqual(node.request("GET", "/kv", token=self.tokens.admin).status, 200)
         self.assertIsNone(self.proven_peer(node, "").ask_for_map())

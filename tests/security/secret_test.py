@@ -60,7 +60,7 @@ class SecretTest(NodeTest):
         for secrets, reason in (([], "the connecting node has none"), ([self.new(Secret)], "another cluster secret")):
             stranger = self.launch(*secrets, *options, join=node, tls=tls)
             self.assert_join_refused(stranger, reason)
-            self.wait_for_log(node, reason)
+            self.servers.wait_for_log(node, reason)
             self.assertNotIn(node.name, stranger.log() + stranger.get("/dht/status").decode())
         self.wait_for_members(node, self.start(self.secret, *options, join=node, tls=tls))
 

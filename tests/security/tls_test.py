@@ -89,7 +89,7 @@ class Tls13Test(NodeTest):
     def test_plain_request_inside_a_session_is_not_carried_out(self):
         self.assertEqual(self.http.request("GET", "/kv/key").status, 404)
         socket.socket.sendall(self.http.socket, self.http.encode("PUT", "/kv/key", b"injected"))
-        self.wait_for_log(self.node, "access refused (tls_error)")
+        self.servers.wait_for_log(self.node, "access refused (tls_error)")
         self.assertIsNone(self.redis.call("GET", "key"))
 
 

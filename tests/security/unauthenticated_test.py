@@ -68,8 +68,8 @@ class UnauthenticatedTest(NodeTest):
         with repeating(lambda: [stranger.try_send(b"x") for stranger in trickling], pause=0.1):
             for stranger in silent + trickling:
                 stranger.read_to_end()
-        self.wait_for_log(node, "not authenticated in time")
-        self.wait_for_log(node, "did not complete the handshake in time")
+        self.servers.wait_for_log(node, "not authenticated in time")
+        self.servers.wait_for_log(node, "did not complete the handshake in time")
 
 
 if __name__ == "__main__":

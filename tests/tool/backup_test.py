@@ -1,6 +1,7 @@
 """dht backup, and the import of a part."""
 import json
 import pathlib
+import re
 import shutil
 import unittest
 
@@ -98,7 +99,7 @@ class BackupTest(ToolTest):
         c.kill()
         backup = self.backup(b)
         self.assertEqual(json.loads(backup.read_bytes().splitlines()[-1])["count"], 500)
-        b.wait_for_log("audit: consistent export requested by .* is done")
+        self.servers.wait_for_log(b, re.compile("audit: consistent export requested by .* is done"))
 
     def test_a_dry_run_tells_what_the_import_of_a_part_then_does(self):
         node = self.node()

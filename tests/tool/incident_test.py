@@ -85,7 +85,8 @@ class IncidentTest(ToolTest):
         self.type('dht clients --kill "$ID"', ID=re.search(r"^(node-2/\d+) .* importer ", connections, re.M)[1])
         culprit.join(PATIENCE)
         self.assertFalse(culprit.is_alive())
-        self.nodes[0].wait_for_log(r'audit: closing the connection .* token "admin" at 127.0.0.1 is done')
+        self.servers.wait_for_log(
+            self.nodes[0], re.compile('audit: closing the connection .* token "admin" at 127.0.0.1 is done'))
         self.dht(self.nodes[1], "clients", "--kill=node-2/999999", code=NO)
         self.assertNotIn("shop:price", "".join(node.log() for node in self.nodes))
 

@@ -53,7 +53,7 @@ class PartitionerTest(ToolTest):
                                  binascii.crc_hqx(tenant, 0) % 64)
 
     def test_the_cluster_port_gets_a_warning(self):
-        self.node().wait_for_log('--redis-cluster-port does not work with the partitioner "tenant-v1"')
+        self.servers.wait_for_log(self.node(), '--redis-cluster-port does not work with the partitioner "tenant-v1"')
 
 
 if __name__ == "__main__":

@@ -64,7 +64,7 @@ class Surroundings(ToolTest):
 
     def test_a_misspelled_variable_gets_a_warning(self):
         with mock.patch.dict(os.environ, {"DHTD_MAXMEMORY": "1G"}):
-            self.node().wait_for_log(r"Did you mean DHTD_MAX_MEMORY\?")
+            self.servers.wait_for_log(self.node(), "Did you mean DHTD_MAX_MEMORY?")
 
     @unittest.skipUnless(os.environ["HAS_ROCKSDB"], "needs --data-dir")
     def test_a_stored_zone_and_the_lease_of_the_cluster_win(self):

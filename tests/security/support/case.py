@@ -33,7 +33,7 @@ class NodeTest(unittest.TestCase):
         node = self.servers.launch_node(f"node-{len(self.servers.all)}", free_port(), *words, **node_options,
                                         access={"token": token, "tls": tls, "source": HOST},
                                         excused=ConnectionRefusedError)
-        self.wait_for_log(node, "listening")
+        self.servers.wait_for_log(node, "listening")
         return node
 
     def start(self, *options, **node_options):
@@ -53,9 +53,6 @@ class NodeTest(unittest.TestCase):
         self.wait_for(f"{names} are the members, and are ready",
                       lambda: all(node.is_ready() and node.members() == names for node in cluster))
 
-    def wait_for_log(self, node, text, times=1):
-        self.wait_for(f"{node.name} logs '{text}'", lambda: node.log().count(text) >= times)
-
     def wait_for(self, what, condition):
         try:
             self.servers.wait_for(what, condition, pause=0.01)
@@ -63,7 +60,7 @@ class NodeTest(unittest.TestCase):
             self.fail(f"{failure}\n{self.servers.log_ends()}")
 
     def assert_join_refused(self, joiner, reason):
-        self.wait_for_log(joiner, reason)
+        self.servers.wait_for_log(joiner, reason)
         self.assertEqual(joiner.request("GET", "/readyz", tls=None).status, 503)
 
     @contextlib.contextmanager
