@@ -162,6 +162,7 @@ server_redis_sources = files(
 )
 server_runtime_sources = files(
   'src/lifecycle/closable_table.cc',
+  'src/lifecycle/part_options.cc',
   'src/lifecycle/server.cc',
   'src/lifecycle/service.cc',
   'src/lifecycle/stable_table.cc',

@@ -1,14 +1,11 @@
 #include "lifecycle/service.h"
 
-#include <algorithm>
 #include <chrono>
-#include <ctime>
 #include <filesystem>
 #include <iterator>
 #include <stdexcept>
 #include <utility>
 
-#include <asio/ip/host_name.hpp>
 #include <asio/steady_timer.hpp>
 #include <fmt/format.h>
 #include <unistd.h>
@@ -22,6 +19,7 @@
 #include "config/option_checks.h"
 #include "http/http_protocol.h"
 #include "lifecycle/own_facts.h"
+#include "lifecycle/part_options.h"
 #include "lifecycle/start_log.h"
 #include "metrics/metrics_page.h"
 #include "native/native_protocol.h"
@@ -34,16 +32,6 @@
 namespace dhtd {
 namespace {
 
-http::Limits to_limits(const dht::ServerOptions& options) {
-  http::Limits limits;
-  limits.max_key_bytes = options.max_key_bytes;
-  limits.max_value_bytes = options.max_value_bytes;
-  limits.max_batch_bytes = options.max_batch_bytes;
-  limits.max_in_flight = options.max_in_flight;
-  limits.wall_clock_s = []() -> std::int64_t { return std::time(nullptr); };
-  return limits;
-}
-
 /// The destructor of Service waits at most this long until the last answers are sent.
 constexpr std::chrono::milliseconds kLastAnswers{1000};
 
@@ -55,36 +43,6 @@ constexpr std::chrono::milliseconds kMembersInterval{250};
 constexpr std::chrono::seconds kLargeValuesPeriod{30};
 
 constexpr std::chrono::seconds kCollectionFillInterval{1};
-
-/// Returns the host without the brackets of an IPv6 address, because dht::Address stores it without them.
-std::string bare_host(const std::string& host) {
-  const bool bracketed = host.size() > 2 && host.front() == '[' && host.back() == ']';
-  return bracketed ? host.substr(1, host.size() - 2) : host;
-}
-
-/// Returns the host names that clients may use. They include all names in the options, which clients and nodes use.
-http::AllowedHosts allowed_hosts(const dht::ServerOptions& options) {
-  http::AllowedHosts hosts(options.allowed_hosts);
-  std::error_code ignored;  // on an error `host_name` returns an empty name
-  hosts.add(asio::ip::host_name(ignored));
-  for (const std::string& name : {options.host, options.advertise, options.name})
-    hosts.add(name);
-  for (const dht::NamedAddress& peer : dht::parse_peer_list(options.join).value_or(std::vector<dht::NamedAddress>()))
-    hosts.add(peer.address.host);
-  return hosts;
-}
-
-/// Where clients reach the cluster port. An empty host is the advertised one; port zero means that there is no port.
-dht::Address cluster_address(const dht::ServerOptions& options) {
-  return dht::parse_address(options.advertise_redis_cluster)
-      .value_or(dht::Address{.port = options.redis_cluster_port.value_or(0)});
-}
-
-/// See redis::metadata_for.
-std::string sentinel_address(const dht::ServerOptions& options) {
-  if (!options.sentinel_port) return {};
-  return options.advertise_sentinel.empty() ? std::to_string(*options.sentinel_port) : options.advertise_sentinel;
-}
 
 dht::Instant steady_now() { return {std::chrono::steady_clock::now().time_since_epoch()}; }
 
@@ -187,8 +145,7 @@ Service::Service(const dht::ServerOptions& options, const dht::ServerParts& part
                                                     redis_->sentinel.listed_names(), steady_now, log_);
   }
   log_start(options_, parts, bound);
-  log_(dht::LogLevel::info, fmt::format("listening on {} as \"{}\"",
-                                        to_string(dht::Address{bare_host(options_.host), bound.port}), node_->name()));
+  log_(dht::LogLevel::info, fmt::format("listening on {} as \"{}\"", listen_address(options_), node_->name()));
   log_copies_and_page(options_, *node_, bound);
 
   listener::ListenerOptions serve;
@@ -405,52 +362,14 @@ void Service::keep_ports_in(dht::ServerOptions& options) const {
 dht::NodeStorage Service::open_storage(const dht::ServerParts& parts) {
   if (parts.storage) return parts.storage;
   if (options_.data_dir.empty()) return dht::make_memory_storage();
-  return parts.open_data_dir({.directory = options_.data_dir,
-                              .sync_answers = options_.sync_answers,
-                              .cache_bytes = options_.cache_bytes,
-                              .read_threads = options_.read_threads != 0
-                                                  ? options_.read_threads
-                                                  : std::max(dht::kDefaultReadThreads, 2 * options_.threads),
-                              .max_open_files = static_cast<int>(budget_.table_files),
-                              .log = log_,
-                              .sync_durations = &storage_syncs_,
-                              .replace_damaged = options_.replace_damaged,
-                              .max_disk_bytes = options_.max_disk_bytes,
-                              .write_buffer_bytes = options_.write_buffer_bytes});
+  dht::RocksdbOptions disk = to_disk_options(options_);
+  disk.max_open_files = static_cast<int>(budget_.table_files);
+  disk.sync_durations = &storage_syncs_;
+  return parts.open_data_dir(disk);
 }
 
 dht::NodeOptions Service::node_options() {
-  dht::NodeOptions node;
-  node.listen = to_string(dht::Address{bare_host(options_.host), options_.port});
-  node.advertise = options_.advertise.empty() ? node.listen : options_.advertise;
-  node.name = options_.name.empty() ? node.advertise : options_.name;
-  node.metadata = redis::metadata_for(cluster_address(options_), options_.advertise_redis, sentinel_address(options_));
-  node.join = options_.join;
-  node.discover_seeds = options_.discover_seeds;
-  node.expect = options_.expect;
-  node.zone = options_.zone;
-  node.former_zone = options_.former_zone;
-  node.weight = options_.weight;
-  node.scrub_interval = options_.scrub_interval;
-  node.scrub_bytes_per_s = options_.scrub_bytes_per_s;
-  node.partitions = options_.partitions;
-  node.replicas = options_.replicas;
-  node.min_copies = options_.min_copies;
-  node.refuse_after_leave = options_.refuse_after_leave;
-  node.forward_after_last_leave = true;
-  node.when_full = options_.when_full;
-  node.lease = options_.lease;
-  node.adopts_cluster_lease = options_.adopts_cluster_lease;
-  node.max_key_bytes = options_.max_key_bytes;
-  node.max_value_bytes = options_.max_value_bytes;
-  node.max_memory_bytes = options_.max_memory_bytes;
-  // The listener limits requests fairly. The node's own limit is higher, because it would refuse any client.
-  node.max_requests_in_flight = std::max<std::size_t>(1'000'000, 4 * options_.max_connections);
-  node.return_patience = options_.return_patience;
-  node.move_bytes_per_s = options_.move_bytes_per_s;
-  node.index_prefixes = options_.index_prefixes;
-  node.keep_protocol = options_.keep_protocol;
-  node.watch_history_bytes = options_.watch_history_bytes;
+  dht::NodeOptions node = to_node_options(options_);
   // The node's last warning is about NodeOptions, and the stop sequence has said more exactly what is left behind.
   node.log = [this](dht::LogLevel level, std::string_view line) {
     if (!is_ending_) log_(level, line);
