@@ -173,6 +173,7 @@ void AcceptedConnection::answer(const wire::Hello& hello, std::string_view paylo
   info_.node = hello.opener.node;
   info_.cluster = hello.wanted_cluster;
   info_.lane = hello.lane;
+  advertised_ = hello.opener.address;
   phase_ = Phase::confirm;
   if (security().secret) prepare_proofs(wire::Side::acceptor, payload, encoded);
 }
@@ -198,6 +199,7 @@ void AcceptedConnection::take_proof() {
 
 void AcceptedConnection::wait_for_predecessor() {
   phase_ = Phase::waiting;
+  context().sources().note(advertised_, remote_.address(), SourceAddresses::Clock::now());
   auto self = std::static_pointer_cast<AcceptedConnection>(shared_from_this());
   // Use a weak pointer: the older connection keeps this handler, and its io_context may outlive the io_context of this
   // connection.

@@ -75,6 +75,7 @@ class AcceptedConnection final : public PeerConnection {
   const std::shared_ptr<AcceptedConnections> links_;
   LinkInfo info_;
   asio::ip::tcp::endpoint remote_;  ///< 0.0.0.0 if the peer was gone at once
+  Address advertised_;              ///< by the peer
   Phase phase_ = Phase::first_byte;
   bool paused_ = false;  ///< too many replies wait, so no requests are read
   bool has_moved_ = false;

@@ -19,8 +19,8 @@
 namespace dht::net {
 namespace {
 
-/// How long a connection waits for a look-up before it tries the last known addresses. A healthy name server answers
-/// sooner, so a peer that has moved is found at the first attempt.
+/// How long a connection waits for a look-up before it tries the last known addresses, and for these before it tries
+/// the source address. A healthy name server answers sooner, so a peer that has moved is found at the first attempt.
 constexpr std::chrono::milliseconds kLookUpWait{100};
 
 std::string_view lane_name(Lane lane) {
@@ -55,7 +55,8 @@ OpenedConnection::OpenedConnection(std::shared_ptr<TransportContext> context, co
     : PeerConnection(std::move(context), asio::ip::tcp::socket(executor)),
       target_(std::move(target)),
       on_end_(std::move(on_end)),
-      look_up_timer_(executor) {}
+      look_up_timer_(executor),
+      source_socket_(executor) {}
 
 void OpenedConnection::start() {
   asio::post(strand(), [this, self = shared_from_this()] {
@@ -74,14 +75,20 @@ void OpenedConnection::resolve() {
       target_.peer.address.host, strand(), [this, self = shared_from_this()](const NameResolver::Answer& answer) {
         if (!ended()) on_resolved(answer);
       });
+  try_others_later();
+}
+
+/// Repeats, because the peer may call while this attempt waits at its former address.
+void OpenedConnection::try_others_later() {
   look_up_timer_.expires_after(kLookUpWait);
   look_up_timer_.async_wait(on_strand([this, self = shared_from_this()](std::error_code error) {
-    if (!error && !ended() && addresses_.empty()) connect_to_last_known();
+    if (error || ended() || phase_ != Phase::connecting) return;
+    try_others_later();
+    if (!addresses_.empty() || !connect_to_last_known()) connect_to_source();
   }));
 }
 
 void OpenedConnection::on_resolved(const NameResolver::Answer& answer) {
-  look_up_timer_.cancel();
   if (!addresses_.empty()) {
     // An old address may drop all packets. Do not wait for the deadline: the next attempt knows the new addresses.
     const bool has_moved =
@@ -91,7 +98,7 @@ void OpenedConnection::on_resolved(const NameResolver::Answer& answer) {
     addresses_ = answer.addresses;
     connect();
   } else if (!connect_to_last_known()) {
-    fail(Errc::unreachable, why_unreachable(answer.error));
+    fail_unless_source_connects(answer.error);
   }
 }
 
@@ -103,25 +110,60 @@ bool OpenedConnection::connect_to_last_known() {
   return true;
 }
 
-void OpenedConnection::connect(std::size_t failed) {
-  const asio::ip::tcp::endpoint endpoint(addresses_[(target_.first + failed) % addresses_.size()],
-                                         target_.peer.address.port);
-  auto on_connected = [this, self = shared_from_this(), failed](std::error_code error) {
-    if (ended()) return;
-    if (!error) return shake_hands();
-    failed + 1 < addresses_.size() ? connect(failed + 1) : fail(Errc::unreachable, why_unreachable(error));
-  };
-  close_socket();
+template <typename Handler>
+void OpenedConnection::begin_connect(asio::ip::tcp::socket& socket, const asio::ip::address& address, Handler handler) {
+  const asio::ip::tcp::endpoint endpoint(address, target_.peer.address.port);
   std::error_code error;
-  open_socket(socket(), endpoint.protocol(), error);
-  if (error) return on_connected(error);
+  open_socket(socket, endpoint.protocol(), error);
+  if (error) return handler(error);
   // Leases and cluster maps must pass a path that drops large packets, or nobody could act on that fault. The probes
   // that detect it use guest connections.
-  if (target_.lane == Lane::control && !target_.peer.is_guest()) use_small_segments(socket());
-  socket().async_connect(endpoint, on_strand(std::move(on_connected)));
+  if (target_.lane == Lane::control && !target_.peer.is_guest()) use_small_segments(socket);
+  socket.async_connect(endpoint, on_strand(std::move(handler)));
+}
+
+void OpenedConnection::connect(std::size_t failed) {
+  close_socket();
+  begin_connect(
+      socket(), addresses_[(target_.first + failed) % addresses_.size()],
+      [this, self = shared_from_this(), failed, was_connecting = phase_ == Phase::connecting](std::error_code error) {
+        if (ended() || (was_connecting && phase_ != Phase::connecting)) return;  // the other socket has won
+        if (!error) return shake_hands();
+        failed + 1 < addresses_.size() ? connect(failed + 1) : fail_unless_source_connects(error);
+      });
+}
+
+void OpenedConnection::connect_to_source() {
+  if (source_ || phase_ != Phase::connecting) return;
+  const auto source = context().sources().find(target_.peer.address, Clock::now());
+  if (!source || std::ranges::count(addresses_, *source) != 0) return;
+  source_ = source;
+  begin_connect(source_socket_, *source, [this, self = shared_from_this()](std::error_code error) {
+    if (!ended() && phase_ == Phase::connecting) on_source_connected(error);
+  });
+}
+
+void OpenedConnection::on_source_connected(std::error_code error) {
+  if (error) {
+    net::close_socket(source_socket_);
+    if (name_error_) fail(Errc::unreachable, why_unreachable(name_error_));
+    return;
+  }
+  close_socket();
+  socket() = std::move(source_socket_);
+  addresses_ = {*source_};
+  shake_hands();
+}
+
+void OpenedConnection::fail_unless_source_connects(std::error_code error) {
+  connect_to_source();
+  name_error_ = error;
+  if (!source_socket_.is_open()) fail(Errc::unreachable, why_unreachable(error));
 }
 
 void OpenedConnection::shake_hands() {
+  look_up_timer_.cancel();
+  net::close_socket(source_socket_);
   connected();
   set_deadline(context().options().handshake_timeout, Errc::unreachable, failure_level(),
                "is no dht node: it did not answer the handshake in time");
@@ -235,6 +277,9 @@ LogLevel OpenedConnection::failure_level() const { return target_.was_failing ? 
 void OpenedConnection::after_end(std::error_code reason) {
   context().resolver().cancel(target_.peer.address.host, look_up_request_);
   look_up_timer_.cancel();
+  net::close_socket(source_socket_);
+  // Behind a NAT, the source address may lead to nothing, or to another node.
+  if (source_ && !opened_at_) context().sources().forget(target_.peer.address, *source_);
   // No frame is sent before the handshake is complete. So the queued frames were certainly not delivered.
   if (!opened_at_ && reason == Errc::outcome_unknown) reason = Errc::unreachable;
   on_end_(*this, reason);

@@ -2,6 +2,9 @@
 // until the connection ends. It looks up the peer's address, connects, does the handshake, and then sends frames and
 // receives replies.
 //
+// If the addresses of the peer's name fail or are slow, a second socket tries the peer's source address
+// (source_addresses.h). The first socket that connects gets the usual handshake, which checks name and identity.
+//
 // Thread rule: as for PeerConnection. `start` may be called from any thread, once.
 #pragma once
 
@@ -58,9 +61,16 @@ class OpenedConnection final : public PeerConnection {
   void set_connect_deadline();
   void resolve();
   void on_resolved(const NameResolver::Answer& answer);
+  void try_others_later();
   bool connect_to_last_known();
   /// Tries the addresses in turn. `failed` of them have been tried.
   void connect(std::size_t failed = 0);
+  void connect_to_source();
+  void on_source_connected(std::error_code error);
+  /// The addresses of the name have failed.
+  void fail_unless_source_connects(std::error_code error);
+  template <typename Handler>
+  void begin_connect(asio::ip::tcp::socket& socket, const asio::ip::address& address, Handler handler);
   void shake_hands();
   void take_greeting();
   void take_hello_reply();
@@ -74,7 +84,10 @@ class OpenedConnection final : public PeerConnection {
   EndHandler on_end_;
   NameResolver::RequestId look_up_request_ = 0;
   asio::steady_timer look_up_timer_;
-  NameResolver::Addresses addresses_;  ///< empty until this node begins to connect
+  NameResolver::Addresses addresses_;        ///< empty until this node begins to connect
+  std::optional<asio::ip::address> source_;  ///< set once it is tried
+  asio::ip::tcp::socket source_socket_;      ///< open while it connects
+  std::error_code name_error_;               ///< set when the addresses of the name have failed
   Phase phase_ = Phase::connecting;
   bool tries_tls_ = security().tls != nullptr;
   std::string hello_;

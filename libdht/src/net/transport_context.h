@@ -16,6 +16,7 @@
 #include "base/accounting/log_budget.h"
 #include "net/name_resolver.h"
 #include "net/receiver_gate.h"
+#include "net/source_addresses.h"
 #include "wire/handshake.h"
 
 namespace dht::net {
@@ -28,6 +29,7 @@ class TransportContext {
   const TcpTransportOptions& options() const noexcept { return options_; }
   ReceiverGate& gate() noexcept { return gate_; }
   NameResolver& resolver() noexcept { return resolver_; }
+  SourceAddresses& sources() noexcept { return sources_; }
 
   LocalIdentity identity() const {
     std::lock_guard lock(mutex_);
@@ -67,6 +69,7 @@ class TransportContext {
   const TcpTransportOptions options_;
   ReceiverGate gate_;
   NameResolver resolver_;
+  SourceAddresses sources_;
   base::LogBudget log_budget_;
   std::atomic<std::uint16_t> least_protocol_ = wire::kMinProtocolVersion;
   mutable std::mutex mutex_;

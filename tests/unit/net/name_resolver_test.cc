@@ -19,6 +19,7 @@
 #include <asio/steady_timer.hpp>
 #include <doctest/doctest.h>
 
+#include "net/source_addresses.h"
 #include "net/tcp_transport.h"
 #include "tcp_world.h"
 
@@ -189,6 +190,12 @@ struct NamedPeerFixture {
     }) && world->run_until([&] { return !bert_heard.all_of(lane).empty(); });
   }
 
+  void let_bert_call_as(const Address& advertised) {
+    bert->set_identity({contract::kBert, ClusterId{7}, advertised});
+    bert->send({*anna->listening(), ClusterId{7}, contract::kAnna}, Lane::control, {5, ""});
+    REQUIRE(world->run_until([&] { return !anna_heard.all_of(Lane::control).empty(); }));
+  }
+
   std::unique_ptr<TcpWorld> world = std::make_unique<TcpWorld>();
   std::shared_ptr<FakeNameServer> names = std::make_shared<FakeNameServer>();
   Recorder anna_heard;
@@ -251,6 +258,60 @@ TEST_CASE_FIXTURE(NamedPeerFixture, "a late answer with a new address ends the w
   REQUIRE(world->run_until([&] { return anna_heard.count(Event::Kind::broken) == 1; }));
   CHECK(anna_heard.events.front().reason == Errc::unreachable);
   CHECK(reaches_bert(Lane::control));
+}
+
+TEST_CASE_FIXTURE(NamedPeerFixture,
+                  "a peer whose name is outdated is reached at the address from which it has called") {
+  const asio::ip::tcp::endpoint old_endpoint(asio::ip::make_address("127.0.0.2"), bert->listening()->port);
+  asio::ip::tcp::acceptor silent(world->loop);
+  asio::ip::tcp::socket filler(world->loop);
+  names->set("bert", answer_with("127.0.0.2"));
+  SUBCASE("the old address refuses") {}
+  SUBCASE("the name does not exist yet") { names->set("bert", {.error = asio::error::host_not_found}); }
+  SUBCASE("the look-up hangs") { names->hang("bert"); }
+  SUBCASE("the old address is silent, and the attempt has begun before the call") {
+    silent = {world->loop, old_endpoint};
+    silent.listen(0);
+    filler.connect(old_endpoint);
+    anna->send(peer("bert"), Lane::control, {5, ""});
+    REQUIRE(world->run_until([&] { return names->look_ups() == 1; }));
+  }
+  let_bert_call_as(peer("bert").address);
+  CHECK(reaches_bert(Lane::control));
+  CHECK(reaches_bert(Lane::request));
+  CHECK(anna_heard.count(Event::Kind::broken) == 0);
+}
+
+TEST_CASE_FIXTURE(NamedPeerFixture, "a source address gets the usual handshake, and is forgotten if that fails") {
+  names->set("carl", answer_with("127.0.0.2"));
+  Peer carl = peer("carl");
+  carl.node = NodeId{99};
+  let_bert_call_as(carl.address);
+  const auto send_to_carl = [&](Lane lane) {
+    anna_heard.events.clear();
+    anna->send(carl, lane, {5, ""});
+    REQUIRE(world->run_until([&] { return anna_heard.count(Event::Kind::broken) == 1; }));
+    return anna_heard.events.back().reason;
+  };
+  CHECK(send_to_carl(Lane::control) == Errc::incompatible);
+  CHECK(send_to_carl(Lane::request) == Errc::unreachable);
+  CHECK(bert_heard.all_of(Lane::control).empty());
+}
+
+TEST_CASE("source addresses are kept only for names, and only for a while") {
+  net::SourceAddresses sources;
+  const net::SourceAddresses::Clock::time_point now{};
+  const auto later = now + net::SourceAddresses::kLifetime;
+  const asio::ip::address source = asio::ip::make_address("10.0.0.2");
+  sources.note({"10.0.0.1", 1}, source, now);
+  CHECK_FALSE(sources.find({"10.0.0.1", 1}, now));
+  for (std::uint16_t port = 0; port <= net::SourceAddresses::kMostPeers; ++port)
+    sources.note({"bert", port}, asio::ip::make_address("::ffff:10.0.0.2"), now);
+  CHECK(sources.find({"bert", 1}, now) == source);
+  CHECK_FALSE(sources.find({"bert", net::SourceAddresses::kMostPeers}, now));
+  CHECK_FALSE(sources.find({"bert", 1}, later));
+  sources.note({"carl", 1}, source, later);
+  CHECK(sources.find({"carl", 1}, later) == source);
 }
 
 TEST_CASE_FIXTURE(NamedPeerFixture, "a look-up may outlive its transport and its io_context") {
