@@ -199,7 +199,7 @@ void AcceptedConnection::take_proof() {
 
 void AcceptedConnection::wait_for_predecessor() {
   phase_ = Phase::waiting;
-  context().sources().note(advertised_, remote_.address(), SourceAddresses::Clock::now());
+  context().sources().note(advertised_, info_.node, remote_.address(), SourceAddresses::Clock::now());
   auto self = std::static_pointer_cast<AcceptedConnection>(shared_from_this());
   // Use a weak pointer: the older connection keeps this handler, and its io_context may outlive the io_context of this
   // connection.

@@ -136,9 +136,9 @@ void OpenedConnection::connect(std::size_t failed) {
 void OpenedConnection::connect_to_source() {
   if (source_ || phase_ != Phase::connecting) return;
   const auto source = context().sources().find(target_.peer.address, Clock::now());
-  if (!source || std::ranges::count(addresses_, *source) != 0) return;
+  if (!source || std::ranges::count(addresses_, source->address) != 0) return;
   source_ = source;
-  begin_connect(source_socket_, *source, [this, self = shared_from_this()](std::error_code error) {
+  begin_connect(source_socket_, source->address, [this, self = shared_from_this()](std::error_code error) {
     if (!ended() && phase_ == Phase::connecting) on_source_connected(error);
   });
 }
@@ -151,7 +151,7 @@ void OpenedConnection::on_source_connected(std::error_code error) {
   }
   close_socket();
   socket() = std::move(source_socket_);
-  addresses_ = {*source_};
+  addresses_ = {source_->address};
   shake_hands();
 }
 
@@ -215,6 +215,9 @@ void OpenedConnection::take_hello_reply() {
                std::min(failure_level(), refusal_level(reply->verdict)),
                fmt::format("refused the connection: {}", wire::to_string(reply->verdict)));
   }
+  // A guest names no node, but a source address is right only for the node that has called from there.
+  if (source_ && addresses_.front() == source_->address && reply->node != source_->node)
+    return fail(Errc::unreachable, "cannot be reached: another node is at the address from which it has called");
   set_version(reply->version);
   if (is_outdated() || reply->version > wire::kProtocolVersion) {
     return fail(Errc::incompatible,
@@ -279,7 +282,7 @@ void OpenedConnection::after_end(std::error_code reason) {
   look_up_timer_.cancel();
   net::close_socket(source_socket_);
   // Behind a NAT, the source address may lead to nothing, or to another node.
-  if (source_ && !opened_at_) context().sources().forget(target_.peer.address, *source_);
+  if (source_ && !opened_at_) context().sources().forget(target_.peer.address, source_->address);
   // No frame is sent before the handshake is complete. So the queued frames were certainly not delivered.
   if (!opened_at_ && reason == Errc::outcome_unknown) reason = Errc::unreachable;
   on_end_(*this, reason);

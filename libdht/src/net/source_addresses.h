@@ -26,20 +26,27 @@ class SourceAddresses {
   static constexpr std::chrono::minutes kLifetime{10};
   static constexpr std::size_t kMostPeers = 4096;
 
-  void note(const Address& advertised, asio::ip::address source, Clock::time_point now) {
+  struct Source {
+    NodeId node{};
+    asio::ip::address address{};
+    Clock::time_point until{};
+  };
+
+  void note(const Address& advertised, NodeId node, asio::ip::address source, Clock::time_point now) {
     if (base::is_numeric_host(advertised.host)) return;
     if (source.is_v6() && source.to_v6().is_v4_mapped())
       source = asio::ip::make_address_v4(asio::ip::v4_mapped, source.to_v6());
     const std::lock_guard lock(mutex_);
     if (sources_.size() >= kMostPeers && !sources_.contains(advertised))
       std::erase_if(sources_, [now](const auto& item) { return item.second.until <= now; });
-    if (sources_.size() < kMostPeers || sources_.contains(advertised)) sources_[advertised] = {source, now + kLifetime};
+    if (sources_.size() < kMostPeers || sources_.contains(advertised))
+      sources_[advertised] = {node, source, now + kLifetime};
   }
 
-  std::optional<asio::ip::address> find(const Address& advertised, Clock::time_point now) const {
+  std::optional<Source> find(const Address& advertised, Clock::time_point now) const {
     const std::lock_guard lock(mutex_);
     const auto found = sources_.find(advertised);
-    return found != sources_.end() && now < found->second.until ? std::optional(found->second.address) : std::nullopt;
+    return found != sources_.end() && now < found->second.until ? std::optional(found->second) : std::nullopt;
   }
 
   void forget(const Address& advertised, const asio::ip::address& source) {
@@ -49,11 +56,6 @@ class SourceAddresses {
   }
 
  private:
-  struct Source {
-    asio::ip::address address{};
-    Clock::time_point until{};
-  };
-
   mutable std::mutex mutex_;
   std::map<Address, Source> sources_;
 };

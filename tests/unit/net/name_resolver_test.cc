@@ -293,7 +293,12 @@ TEST_CASE_FIXTURE(NamedPeerFixture, "a source address gets the usual handshake, 
     REQUIRE(world->run_until([&] { return anna_heard.count(Event::Kind::broken) == 1; }));
     return anna_heard.events.back().reason;
   };
-  CHECK(send_to_carl(Lane::control) == Errc::incompatible);
+  SUBCASE("a member") { CHECK(send_to_carl(Lane::control) == Errc::incompatible); }
+  SUBCASE("a guest") {
+    bert->set_identity({NodeId{98}, ClusterId{7}, carl.address});
+    carl = {.address = carl.address};
+    CHECK(send_to_carl(Lane::control) == Errc::unreachable);
+  }
   CHECK(send_to_carl(Lane::request) == Errc::unreachable);
   CHECK(bert_heard.all_of(Lane::control).empty());
 }
@@ -303,15 +308,15 @@ TEST_CASE("source addresses are kept only for names, and only for a while") {
   const net::SourceAddresses::Clock::time_point now{};
   const auto later = now + net::SourceAddresses::kLifetime;
   const asio::ip::address source = asio::ip::make_address("10.0.0.2");
-  sources.note({"10.0.0.1", 1}, source, now);
+  sources.note({"10.0.0.1", 1}, contract::kBert, source, now);
   CHECK_FALSE(sources.find({"10.0.0.1", 1}, now));
   for (std::uint16_t port = 0; port <= net::SourceAddresses::kMostPeers; ++port)
-    sources.note({"bert", port}, asio::ip::make_address("::ffff:10.0.0.2"), now);
-  CHECK(sources.find({"bert", 1}, now) == source);
+    sources.note({"bert", port}, contract::kBert, asio::ip::make_address("::ffff:10.0.0.2"), now);
+  CHECK(sources.find({"bert", 1}, now).value().address == source);
   CHECK_FALSE(sources.find({"bert", net::SourceAddresses::kMostPeers}, now));
   CHECK_FALSE(sources.find({"bert", 1}, later));
-  sources.note({"carl", 1}, source, later);
-  CHECK(sources.find({"carl", 1}, later) == source);
+  sources.note({"carl", 1}, contract::kBert, source, later);
+  CHECK(sources.find({"carl", 1}, later).value().address == source);
 }
 
 TEST_CASE_FIXTURE(NamedPeerFixture, "a look-up may outlive its transport and its io_context") {
