@@ -22,6 +22,7 @@
 #include "files/directory.h"
 #include "files/opening.h"
 #include "files/reserve_file_system.h"
+#include "files/start_files.h"
 #include "files/table_checks.h"
 #include "rocksdb_version.h"
 
@@ -128,12 +129,15 @@ void Database::open_rocks_as(Opening opening, DirectoryState state, const Rocksd
   made.create_if_missing = state == DirectoryState::founded;
   if (opening == Opening::lenient) make_lenient(made);
   remove_staged_files(directory_);  // first, because a full disk needs their space to open
+  const bool merges = checked.may_merge_start_files && !std::exchange(made.disable_auto_compactions, true);
   rocks_ = open_rocks(directory_, made);
   skip_rocksdb_at_exit_of_child();
   // `open_rocks` has moved the log's contents, with the number of the last sync, into files that are synced.
   mark_ = mark_in(*rocks_, directory_, FileChanges::all_that_is_readable);
   check_mark(mark_, synced, directory_, FileChanges::all_that_is_readable);
   partitions_ = read_partitions();
+  if (merges) merge_small_level0_files(*rocks_);
+  if (merges && !damage_.is_found()) rocks_->SetOptions({{"disable_auto_compactions", "false"}});
 }
 
 Database::~Database() {

@@ -15,7 +15,7 @@ from settings import MB
 CATCH_UP_FACTOR = 3
 # To free space after a join, a node may write this many times its data.
 RECLAIM_FACTOR = 2
-# Each start writes one table file, and so many of them cause a compaction. Fewer kills would meet it only by chance.
+# Each start writes one table file, and so many of them may cause a compaction.
 KILLS = 4
 
 

@@ -1,4 +1,7 @@
 // Table files that end with their partition, and the compactions of single partitions.
+#include <algorithm>
+#include <random>
+
 #include <rocksdb/perf_context.h>
 
 #include "copy_source.h"
@@ -144,6 +147,36 @@ TEST_CASE_FIXTURE(PartitionFilesTrial,
       REQUIRE(scan(*partition(id)).chunk.entries.size() == 1);
     return count_tombstones(0) + count_tombstones(queues - 1) == 0;
   });
+}
+
+TEST_CASE("restarts with few writes between them leave the large table files alone") {
+  Trial trial;
+  const auto run_with = [&](const std::string& key, const std::string& value) {
+    trial.open();
+    {
+      const auto partition = trial.partition();
+      REQUIRE_FALSE(put(*partition, key, value));
+      REQUIRE_FALSE(sync(*partition));
+    }
+    trial.close();
+  };
+  const auto table_files = [&] {
+    auto files = files_in(trial.path());
+    std::erase_if(files, [](const auto& file) { return !file.first.ends_with(".sst"); });
+    return files;
+  };
+  std::string large(2 << 20, ' ');
+  std::ranges::generate(large, std::minstd_rand(1));
+  run_with("large", large);
+  run_with("0", "small");
+  const std::string large_file = table_files().begin()->first;
+  for (int start = 1; start < 9; ++start) {
+    run_with(std::to_string(start), "small");
+    CHECK(table_files().contains(large_file));
+    CHECK(table_files().size() < 4);
+  }
+  trial.open();
+  CHECK(scan(*trial.partition()).chunk.entries.size() == 10);
 }
 
 }  // namespace

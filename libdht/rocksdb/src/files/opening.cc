@@ -16,6 +16,7 @@
 #include "files/deletion_guard.h"
 #include "files/file_boundaries.h"
 #include "files/log_history.h"
+#include "files/start_files.h"
 #include "files/table_checks.h"
 #include "files/unsynced_marker.h"
 #include "layout.h"
@@ -181,7 +182,9 @@ CheckedFiles inspect_files(const std::string& directory, std::uint64_t synced, c
   if (opening == Opening::lenient) check_tables_exist(*database, directory);
   check_mark(mark_in(*database, directory, FileChanges::as_they_were), std::max(synced, found.synced), directory,
              FileChanges::as_they_were);
-  return {.old_files = measure_unpartitioned_files(*database), .flushed = found.flushed};
+  return {.old_files = measure_unpartitioned_files(*database),
+          .flushed = found.flushed,
+          .may_merge_start_files = !small_level0_files(*database, kLevel0FilesOfCompaction - 1).empty()};
 }
 
 std::unique_ptr<rocksdb::DB> open_rocks(const std::string& directory, const rocksdb::Options& options) {

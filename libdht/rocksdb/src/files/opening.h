@@ -51,6 +51,7 @@ struct CheckedFiles {
   UnpartitionedFiles old_files{};
   /// The last write in the table files.
   rocksdb::SequenceNumber flushed = 0;
+  bool may_merge_start_files = false;  ///< see start_files.h
 };
 
 /// Checks the database. Throws OpenError if synced writes are missing or other damage is found. Opens the files only

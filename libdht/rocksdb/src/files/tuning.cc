@@ -14,6 +14,7 @@
 #include <rocksdb/table.h>
 #include <sys/resource.h>
 
+#include "files/start_files.h"
 #include "layout.h"
 #include "rocksdb_version.h"
 
@@ -133,7 +134,7 @@ void set_table(rocksdb::Options& made, std::shared_ptr<rocksdb::Cache> block_cac
 /// again. RocksDB may still stop writes. They then wait on the writer's thread.
 void set_stops(rocksdb::Options& made) {
   made.max_write_buffer_number = 3;  // with more, RocksDB slows writes down before it stops them
-  made.level0_file_num_compaction_trigger = 4;
+  made.level0_file_num_compaction_trigger = kLevel0FilesOfCompaction;
   made.level0_slowdown_writes_trigger = kMostLevel0Files;
   made.level0_stop_writes_trigger = kMostLevel0Files;
   made.soft_pending_compaction_bytes_limit = 0;  // zero: the same as the hard limit
