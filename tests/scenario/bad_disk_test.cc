@@ -396,14 +396,32 @@ TEST_CASE("a slow disk loses its primaries, and its copies if others can take th
   }
 }
 
-TEST_CASE("two slow members keep their copies") {
+TEST_CASE("two slow members of five give their copies away in turn") {
   Site site(5);
+  site.disk(0).slow_down(150ms);
+  site.disk(1).slow_down(150ms);
+  const auto count_shedding = [&] {
+    const std::vector<Warning> warnings = site.node(2).status().warnings;
+    return std::ranges::count(warnings, Warning::Relief::copies, &Warning::relief);
+  };
+  const auto held_by = [&](std::size_t i) { return site.member(i).primary + site.member(i).backup; };
+  for (int step = 0; step < 900 && count_shedding() < 2; ++step)
+    site.run_for(100ms);
+  CHECK(std::min(held_by(0), held_by(1)) == 0);
+  site.run_for(30s);
+  CHECK(held_by(0) + held_by(1) == 0);
+  CHECK(site.is_whole());
+}
+
+TEST_CASE("two slow members of five keep their copies if a fast member is down") {
+  Site site(5);
+  site.crash(4);
+  site.run_for(30s);
   site.disk(0).slow_down(150ms);
   site.disk(1).slow_down(150ms);
   site.run_for(60s);
   for (const std::size_t i : {0U, 1U}) {
-    CHECK(site.member(i).primary == 0);
-    CHECK(site.member(i).backup >= 9);
+    CHECK(site.member(i).primary + site.member(i).backup >= 9);
   }
 }
 

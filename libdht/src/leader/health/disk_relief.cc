@@ -32,9 +32,10 @@ bool sends_or_gets_copies(NodeId node, const ClusterMap& map) {
 }
 
 /// The members that would hold the copies of `slow`. Empty if that would cost a copy or a zone.
-std::vector<NodeId> substitutes_for(NodeId slow, const ClusterMap& map, const LeaderContext& at) {
+std::vector<NodeId> substitutes_for(NodeId slow, const std::set<NodeId>& all_slow, const ClusterMap& map,
+                                    const LeaderContext& at) {
   std::vector<NodeId> others = staying_members(map, at);
-  std::erase_if(others, [&](NodeId node) { return node == slow || !map.is_durable(node); });
+  std::erase_if(others, [&](NodeId node) { return all_slow.contains(node) || !map.is_durable(node); });
   std::set<std::string_view> zones;
   for (const NodeId node : others)
     zones.insert(map.find(node)->zone_name());
@@ -47,8 +48,10 @@ std::vector<NodeId> substitutes_for(NodeId slow, const ClusterMap& map, const Le
 DiskRelief::DiskRelief(const std::vector<Warning>& told, Instant now) {
   for (const Warning& warning : told) {
     if (warning.relief == Warning::Relief::none) continue;
-    disks_[warning.node] = {.warning = warning, .last_slow = now, .is_relieved = true};
-    if (warning.relief == Warning::Relief::copies) shedding_ = warning.node;
+    disks_[warning.node] = {.warning = warning,
+                            .last_slow = now,
+                            .is_relieved = true,
+                            .has_had_turn = warning.relief == Warning::Relief::copies};
   }
 }
 
@@ -98,29 +101,35 @@ bool DiskRelief::update(const LeaderContext& at) {
                                          : at.now - disk.slow_since.value_or(at.now) >= kUntilRelief;
     if (std::exchange(disk.is_relieved, is_due) == is_due) continue;
     if (is_due) ++disk.warning.count;
-    disk.lacks_room = false;
+    disk.lacks_room = disk.has_had_turn = false;
     has_changed = true;
   }
-  if (!disks_.contains(shedding_) || !disks_[shedding_].is_relieved) shedding_ = {};
   return has_changed;
 }
 
 void DiskRelief::apply(const LeaderContext& at, const ClusterMap& next, bool lacks_room) {
-  const auto slow =
-      std::ranges::count_if(disks_, [](const auto& item) { return item.second.is_relieved || item.second.slow_since; });
+  std::set<NodeId> relieved;
+  std::set<NodeId> slow;
+  bool is_turn_over = true;
+  for (const auto& [node, disk] : disks_) {
+    if (disk.is_relieved) relieved.insert(node);
+    if (disk.is_relieved || disk.slow_since) slow.insert(node);
+    if (disk.has_had_turn && holds_any_partition(next, node)) is_turn_over = false;
+  }
   for (auto& [node, disk] : disks_) {
     if (next.find(node) == nullptr) continue;
     Warning::Relief& relief = at.members.find(node)->relief;
     relief = disk.is_relieved ? Warning::Relief::primaries : Warning::Relief::none;
     disk.lacks_room = disk.lacks_room || lacks_room;
     if (!disk.is_relieved || disk.lacks_room) continue;
-    const std::vector<NodeId> others = substitutes_for(node, next, at);
+    // A disk that has only just become slow must not bring moved copies back.
+    const std::vector<NodeId> others = substitutes_for(node, disk.has_had_turn ? relieved : slow, next, at);
     if (others.empty()) continue;
-    if (!shedding_ && slow == 1) {
-      shedding_ = node;
+    if (!disk.has_had_turn && std::exchange(is_turn_over, false)) {
       disk.lacks_room = !RoomSurvey(next, at.members).why_too_small(others, next.replicas(), next).empty();
+      disk.has_had_turn = !disk.lacks_room;
     }
-    if (shedding_ == node && !disk.lacks_room) relief = Warning::Relief::copies;
+    if (disk.has_had_turn) relief = Warning::Relief::copies;
   }
 }
 

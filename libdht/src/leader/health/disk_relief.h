@@ -1,8 +1,8 @@
 // DiskRelief: names the members whose syncs are far slower than those of the others, and takes work away from them.
 // Such a member keeps its lease. exclusions.h deals with a disk that hangs.
 //
-// A member that stays slow hands its primaries over. The copies of at most one member move away, and only while the
-// others can hold all copies in as many zones. An idle disk may look fast, so each relapse lengthens the relief.
+// A member that stays slow hands its primaries over. The copies of such members move away in turn, and only while the
+// fast members can hold all copies in as many zones. An idle disk may look fast, so each relapse lengthens the relief.
 //
 // Thread rule: that of the Leader.
 #pragma once
@@ -34,13 +34,13 @@ class DiskRelief {
     std::optional<Instant> noticed_since{};
     std::optional<Instant> slow_since{};
     bool is_relieved = false;
-    bool lacks_room = false;  ///< the other members cannot take the copies during this relief
+    bool has_had_turn = false;  ///< its copies move, or have moved
+    bool lacks_room = false;    ///< the other members cannot take the copies during this relief
   };
 
   void measure(const LeaderContext& at);
 
   std::map<NodeId, Disk> disks_;
-  NodeId shedding_;  ///< the one member whose copies may move
 };
 
 }  // namespace dht::cluster
