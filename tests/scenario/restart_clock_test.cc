@@ -49,6 +49,30 @@ struct RestartedClocks {
 
 }  // namespace
 
+TEST_CASE("a restarted node logs the downtime that its wall clock shows") {
+  std::string log;
+  std::chrono::hours ahead{0};
+  ClusterOptions options = durable(1);
+  options.on_new_process = [&](const NewProcess& process) {
+    process.scheduler.set_wall_offset(ahead);
+    process.options.log = [&](LogLevel, std::string_view line) { log += line; };
+    return nullptr;
+  };
+  Cluster cluster(std::move(options));
+  cluster.run_for(2s);
+  std::string expected = "down for about 8 h 5 min";
+  SUBCASE("ahead") { ahead = 8h; }
+  SUBCASE("behind") {
+    ahead = -1h;
+    expected = "54 min earlier than at the last run";
+  }
+  cluster.crash(0);
+  cluster.run_for(5min);
+  cluster.restart(0);
+  cluster.run_for(1s);
+  CHECK(log.find(expected) != std::string::npos);
+}
+
 TEST_CASE("one wrong wall clock does not move the time of three restarted voters") {
   for (std::size_t wrong = 0; wrong < 3; ++wrong) {
     for (const auto step : {24h, -24h}) {

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include <fmt/format.h>
+
 namespace dht::cluster {
 namespace {
 
@@ -9,6 +11,18 @@ namespace {
 constexpr std::chrono::milliseconds kLatestEstimate = std::chrono::years(230);
 
 }  // namespace
+
+std::string describe_downtime(std::chrono::milliseconds downtime) {
+  // The time is stored once a minute.
+  const auto minutes = std::chrono::duration_cast<std::chrono::minutes>(downtime).count();
+  if (minutes < 0)
+    return fmt::format("the wall clock is {} min earlier than at the last run, so this node assumes no downtime",
+                       -minutes);
+  return fmt::format(
+      "by its wall clock this node was down for about {} h {} min. Unless other members know better, entries expire by "
+      "that",
+      minutes / 60, minutes % 60);
+}
 
 void MemberClock::on_map(const ClusterMap& before, const ClusterMap& map) {
   if (map.leader_term != before.leader_term) clock_.on_new_leader(member_.scheduler().now());
@@ -65,6 +79,13 @@ void MemberClock::keep_time() {
   if (std::chrono::abs(time - stored) < std::chrono::minutes(1)) return;
   stored = time;
   restart_record_.note_change();
+}
+
+void MemberClock::log_downtime() const {
+  const std::chrono::milliseconds stored = restart_record_.content().cluster_time;
+  if (stored.count() == 0) return;  // older releases have not stored it
+  const std::chrono::milliseconds wall(member_.scheduler().wall_ms());
+  member_.log(LogLevel::info, describe_downtime(wall + member_.options().past->time_ahead_of_wall - stored));
 }
 
 /// The stored time limits the harm of a wall clock that was set back: the earlier of two estimates counts.

@@ -7,6 +7,7 @@
 #include <chrono>
 #include <cstdint>
 #include <optional>
+#include <string>
 
 #include "lease/cluster_clock.h"
 #include "lease/time_poll.h"
@@ -14,6 +15,9 @@
 #include "membership/restart_record.h"
 
 namespace dht::cluster {
+
+/// For the log of a start. A negative `downtime` means that the wall clock was set back.
+std::string describe_downtime(std::chrono::milliseconds downtime);
 
 class MemberClock {
  public:
@@ -38,6 +42,8 @@ class MemberClock {
   std::chrono::milliseconds target_time_ahead() const noexcept;
   /// Stores the cluster's time, for the case that all members are restarted.
   void keep_time();
+  /// For a restarted node: tells how long its wall clock says that it was down, because entries expire by that.
+  void log_downtime() const;
   /// From now on `at` shows the time of this node's cluster, and is no estimate.
   void trust() { clock_table_ = member_.map()->table(); }
   /// Fills in this node's reading for the TimePoll of another node.

@@ -11,6 +11,7 @@
 
 #include "base/mutex.h"
 #include "membership/durable_record.h"
+#include "membership/member_clock.h"
 #include "membership/static_record.h"
 #include "node/runtime/stored_partitions.h"
 #include "wire/message_type.h"
@@ -47,7 +48,7 @@ class StaticMember final : public MembershipDecorator {
                .scan_seed = map_->settings.scan_seed,
                .is_adopted = !partitions.with_entries.empty() && (!past || past->is_adopted)};
     if (!partitions.with_entries.empty()) lists_.note_entries();
-    set_clock(past, partitions.may_have_ttls);
+    set_clock(past, partitions.may_have_ttls, parts.log);
     is_recorded_ = !stored_.is_durable();
     update_lease();
   }
@@ -122,14 +123,18 @@ class StaticMember final : public MembershipDecorator {
   Milliseconds time_now() const { return Milliseconds(cluster_time(strand_.now()).now_ms); }
   Milliseconds wall_now() const { return Milliseconds(strand_.wall_ms()); }
 
-  void set_clock(const std::optional<cluster::StaticRecord>& past, bool may_have_ttls) {
+  void set_clock(const std::optional<cluster::StaticRecord>& past, bool may_have_ttls, const LogSink& log) {
     const Instant now = strand_.now();
     const Milliseconds given(cluster_time(now).now_ms);
     const bool is_uptime = std::chrono::abs(given - now.since_start) <= Milliseconds(1);
     if (!is_uptime) return;              // the membership has a clock of its own
     if (may_have_ttls && !past) return;  // release 0.4.0 has stored expiries as uptimes
     Milliseconds time = wall_now();
-    if (may_have_ttls && past) time = past->time + std::max(time - past->wall, Milliseconds(0));
+    if (may_have_ttls && past) {
+      const Milliseconds downtime = std::max(time - past->wall, Milliseconds(0));
+      if (log) log(LogLevel::info, cluster::describe_downtime(time - past->wall));
+      time = past->time + downtime;
+    }
     clock_shift_ = time - given;
   }
 
