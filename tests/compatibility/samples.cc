@@ -229,6 +229,7 @@ void add_messages(WireSamples& all, MessageType type) {
       add("call.integrity", sample_of(decode_call, sample_call_with_integrity()), Lane::control);
       add("call.use", sample_of(decode_call, sample_call_with_use()), Lane::control);
       add("call.bad_disk", sample_of(decode_call, sample_call_with_bad_disk()), Lane::control);
+      add("call.to_seed", sample_of(decode_call, sample_call_to_seed()), Lane::control);
       add("call.eligible_copies", sample_of(decode_call, sample_call_with_eligible_copies()), Lane::control);
       add("call.static", sample_of(decode_call, {.node = {.id = NodeId{1}}, .static_list = StaticList{2, true, true}}),
           Lane::control);

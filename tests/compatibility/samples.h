@@ -43,6 +43,7 @@ Answer sample_answer_with_use();
 Call sample_call_with_bad_disk();
 Call sample_call_with_eligible_copies();
 Answer sample_answer_with_bad_disk();
+Call sample_call_to_seed();
 Answer sample_answer_with_known_map();
 Answer sample_answer_with_move();
 ClusterMap sample_map_with_copies();

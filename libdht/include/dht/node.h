@@ -170,6 +170,9 @@ struct NodeOptions {
   /// Memory for the results of recent writes, from which their senders learn the outcome after a failover. At most a
   /// fiftieth of `max_memory_bytes` is used.
   std::uint64_t write_record_bytes = kDefaultWriteRecordBytes;
+  /// True: `step_aside` waits without a limit for members that are down, if the others would lack a majority or the
+  /// minimum of copies without this node. It does not wait if all others step aside, too.
+  bool stop_waits_for_members = false;
 };
 
 /// The storage that a program passes to a node. A smart pointer makes the node the owner. With a plain pointer the
@@ -309,7 +312,8 @@ class Node final : public Table {
   /// only forwards operations and messages, and the process should end. May be called again. Errors: conflict (a join
   /// or leave is under way), not_applied (there is no leader), stopped.
   /// The node waits for the minimum of copies as long as copies advance. If it gives up, the call succeeds with a
-  /// message that says how many partitions are not served without this node.
+  /// message that says how many partitions are not served without this node. If the cluster needs this node in place
+  /// of an excluded member, the node waits up to 45 s for that member. See also `NodeOptions::stop_waits_for_members`.
   void step_aside(StatusHandler handler);
   /// Removes members that are down. Use this only if an operator accepts the loss of their data. `names` is one name,
   /// or several names with commas. If only these members held a partition, it continues with the newest copy that

@@ -95,7 +95,10 @@ class Leader {
   void on_tick(Instant now, LeaderActions& effects);
 
   /// Until `resume`, this node gets no copies, because it is about to leave or stop.
-  void expect_departure() noexcept { is_departing_ = true; }
+  void expect_departure(Instant now) noexcept {
+    is_departing_ = true;
+    wants_to_depart_until_ = now + lease_;
+  }
   /// Stops proposing maps until `resume`, so that another member can lead. A change of voters that has begun is still
   /// completed.
   void resign();
@@ -164,6 +167,8 @@ class Leader {
   ClusterMapPtr proposal_;  ///< the proposed map, or null
   bool resigned_ = false;
   bool is_departing_ = false;
+  /// Outlasts `resume`, so that other stopping members do not wait for a leader that finds no successor.
+  Instant wants_to_depart_until_{Duration::min()};
   bool has_news_ = true;              ///< something has changed since the last proposal; a new one may be due
   bool must_check_orders_ = true;     ///< something has changed since the last orders
   bool is_advance_deferred_ = false;  ///< `advance` was skipped, and must run at `next_advance_`

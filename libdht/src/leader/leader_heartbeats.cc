@@ -105,7 +105,8 @@ void Leader::survey_members(const LeaderContext& at) {
   for (const NodeRecord& node : map_->nodes) {
     TrackedMember& member = *members_.find(node.id);
     member.is_draining = is_draining(node.id, now);
-    if (member.is_draining && node.state == NodeState::active) draining_.push_back(node.id);
+    const bool departs = node.id == self_ && now < wants_to_depart_until_;
+    if ((member.is_draining || departs) && node.state == NodeState::active) draining_.push_back(node.id);
     note_condition(node, now);
     if (node.state == NodeState::down || (is_member(&node) && !member.reported_at)) lacks_reports_ = true;
     if (node.state != NodeState::down) common = std::min(common, member.protocol);

@@ -120,7 +120,8 @@ class ClusterMembership final : public Membership {
     if (!has_ended() && type == static_cast<std::uint16_t>(wire::MessageType::answer))
       member_.calls().on_answer(payload);
   }
-  void on_broken(const Peer&, ConnectionId connection, std::error_code reason) override {
+  void on_broken(const Peer& peer, ConnectionId connection, std::error_code reason) override {
+    search_.on_broken(peer);
     member_.calls().on_broken(connection, reason);
   }
 
@@ -193,6 +194,7 @@ class ClusterMembership final : public Membership {
 
   void answer_call(const LinkInfo& from, wire::Call call, LeaderDriver::Answerer answer);
   void admit(wire::Call join, LeaderDriver::Answerer answer);
+  void call_back(const LinkInfo& from, wire::Call hello, LeaderDriver::Answerer answer);
   wire::Answer greet(const wire::Call& hello);
   void on_push(const wire::Call& call, LeaderDriver::Answerer answer);
 

@@ -40,6 +40,8 @@ void ClusterMembership::answer_call(const LinkInfo& from, wire::Call call, Leade
   }
   std::optional<wire::Answer> rejected = member_.identity().filter.check_caller(call);
   if (call.kind == hello) {
+    if (call.wants_call_back && !rejected) return call_back(from, std::move(call), std::move(answer));
+    if (call.seeds_digest != 0 && !rejected) search_.on_member_calls(call);
     if (call.replacement_obstacle && !rejected && leader_.holds_lease() && !search_.is_seeking() &&
         !member_.store().has_left())
       return leader_.on_call(std::move(call), std::move(answer));
@@ -107,6 +109,16 @@ void ClusterMembership::admit(wire::Call join, LeaderDriver::Answerer answer) {
           return answer(refusal_for_now(Errc::conflict, "the node is joining another cluster itself"));
         }
         leader_.on_call(std::move(join), std::move(answer));
+      });
+}
+
+void ClusterMembership::call_back(const LinkInfo& from, wire::Call hello, LeaderDriver::Answerer answer) {
+  const NodeRecord caller = hello.node;
+  hello.wants_call_back = false;
+  newcomers_.check_address(
+      caller, member_.lease(),
+      [this, from, hello = std::move(hello), answer = std::move(answer)](std::optional<wire::Answer> refused) mutable {
+        refused ? answer(*std::move(refused)) : answer_call(from, std::move(hello), std::move(answer));
       });
 }
 

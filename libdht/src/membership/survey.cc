@@ -51,10 +51,13 @@ void Survey::greet_any(const ClusterMap& map, Handler handler) {
   if (!others.empty()) greet(others[member_.scheduler().random() % others.size()], member_.lease(), std::move(handler));
 }
 
-void Survey::check_address(const NodeRecord& node, Duration timeout, CheckHandler handler, const Address& found_at) {
+void Survey::check(const NodeRecord& node, const Address& found_at, bool wants_call_back, Duration timeout,
+                   CheckHandler handler) {
   wire::Call hello = member_.make_call(wire::CallKind::hello);
   hello.wants_no_map = true;
-  auto judge = [this, node, handler = std::move(handler)](const Greeting& greeting) mutable {
+  hello.wants_call_back = wants_call_back;
+  auto judge = [this, node, wants_call_back, handler = std::move(handler)](const Greeting& greeting) mutable {
+    if (wants_call_back && !greeting.error && greeting.answer.error) return handler(greeting.answer);
     auto refused = judge_address(node, greeting.error ? NodeId{} : greeting.answer.who);
     // Disconnect after a refusal, so that the next check resolves the name again: the name may lead to the right node
     // later. Otherwise stay connected, because a call on a closing connection would fail.

@@ -111,6 +111,8 @@ static void visit_fields(FieldVisitor visit, Call& call) {
       {33, call.static_list},
       {34, call.replacement_obstacle},
       {35, call.eligible_copies},
+      {36, call.wants_call_back},
+      {37, call.seeds_digest},
   });
 }
 

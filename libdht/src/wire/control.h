@@ -116,6 +116,10 @@ struct Call {
   std::optional<std::string> replacement_obstacle{};
   /// For `heartbeat`: in ascending order of partition.
   std::vector<EligibleCopies> eligible_copies{};
+  /// For `hello`: answer with an error unless the caller can be reached at the address that it advertises.
+  bool wants_call_back = false;
+  /// For `hello`: the caller has a cluster, and the called address is among its seeds. Identifies the list of seeds.
+  std::uint64_t seeds_digest = 0;
 };
 
 struct Answer {

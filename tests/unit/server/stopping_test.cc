@@ -39,8 +39,8 @@ void set_cluster(FakeAdmin& admin, std::uint64_t cluster) {
 
 struct Stop {
   explicit Stop(bool comes_back = false, std::optional<std::chrono::milliseconds> timeout = 10s,
-                std::chrono::seconds copy_pause = 0s)
-      : comes_back_(comes_back), timeout_(timeout), copy_pause_(copy_pause) {
+                std::chrono::seconds copy_pause = 0s, bool waits_for_members = false)
+      : comes_back_(comes_back), timeout_(timeout), copy_pause_(copy_pause), waits_for_members_(waits_for_members) {
     admin.node_status.members = {{admin.node_status.id, "this", {}, "", dht::NodeState::active, true, 1},
                                  {dht::NodeId{2}, "other", {}, "", dht::NodeState::active, true, 1}};
   }
@@ -48,6 +48,7 @@ struct Stop {
   const bool comes_back_;
   const std::optional<std::chrono::milliseconds> timeout_;
   const std::chrono::seconds copy_pause_;
+  const bool waits_for_members_;
   std::uint64_t copied_bytes = 0;
   FakeAdmin admin;
   Lines log;
@@ -57,12 +58,20 @@ struct Stop {
   int finished = 0;
   std::vector<std::error_code> ends;
   dht::testing::ManualScheduler scheduler{1};
-  StopSequence sequence{
-      StopSequence::Parts{admin, scheduler, state, log.sink(), [this] { ++finished; },
-                          [this] { return !accepts && connections == 0; }, [this] { return connections; },
-                          [this](const dht::Status& end) { ends.push_back(end.code); }, comes_back_,
-                          [this] { return copied_bytes; }, copy_pause_},
-      timeout_};
+  StopSequence sequence{StopSequence::Parts{admin,
+                                            scheduler,
+                                            state,
+                                            log.sink(),
+                                            [this] { ++finished; },
+                                            [this] { return !accepts && connections == 0; },
+                                            [this] { return connections; },
+                                            [this](const dht::Status& end) { ends.push_back(end.code); },
+                                            comes_back_,
+                                            [this] { return copied_bytes; },
+                                            copy_pause_,
+                                            {},
+                                            waits_for_members_},
+                        timeout_};
 };
 
 }  // namespace
@@ -217,6 +226,35 @@ TEST_CASE("a stopping node waits while another primary makes a copy for the mini
   stop.scheduler.run_for(62s);
   CHECK(stop.ends == std::vector{std::make_error_code(std::errc::timed_out)});
   CHECK(stop.log.mention("below the minimum of 2 copies, and are not served until they have these copies: 1."));
+}
+
+TEST_CASE("the wait for a member that is down is no stall, if the option asks for it") {
+  for (const bool waits : {false, true}) {
+    Stop stop(true, std::nullopt, 0s, waits);
+    dht::NodeStatus& status = stop.admin.node_status;
+    status.ready = status.holds_lease = true;
+    status.members.push_back({dht::NodeId{3}, "dead", {}, "", dht::NodeState::down});
+    stop.sequence.begin();
+    stop.scheduler.run_for(10min);
+    CHECK(stop.ends.empty() == waits);
+    status.members.pop_back();
+    stop.scheduler.run_for(62s);
+    CHECK(stop.ends == std::vector{std::make_error_code(std::errc::timed_out)});
+  }
+}
+
+TEST_CASE("a stop waits for a join as long as the node gets partitions") {
+  Stop stop(true, std::nullopt);
+  stop.admin.node_status.ready = true;
+  stop.sequence.begin();
+  for (int step = 0; step < 5; ++step) {
+    stop.scheduler.run_for(50s);
+    ++stop.admin.node_status.members[0].backup;
+  }
+  stop.scheduler.run_for(50s);
+  CHECK(stop.ends.empty());
+  stop.scheduler.run_for(12s);
+  CHECK(stop.ends == std::vector{std::make_error_code(std::errc::timed_out)});
 }
 
 TEST_CASE("the pause that a low rate makes after a large value is no stall") {

@@ -210,6 +210,9 @@ void CommandLineParser::add_cluster() {
               "Time limit for the hand-over after SIGTERM (default: none while it makes\n"
               "progress, and 60 s without progress)")
       ->check(check_seconds);
+  app_.add_flag("--stop-waits-for-members", options_.stop_waits_for_members,
+                "With --data-dir: after SIGTERM keep serving while the cluster needs this node because other members "
+                "are down, unless all others stop, too");
   add("--move-rate", options_.move_bytes_per_s, "BYTES",
       "Fixed rate for rebalancing and repair, in bytes that this node sends per\n"
       "second: 16K or more (default: 0, full speed under light load, and\n"

@@ -125,6 +125,9 @@ bool HandOverProgress::has_advanced(const dht::NodeStatus& status, std::uint64_t
       roles_of_others += roles_of(member);
     }
   }
+  // A stop waits for a join, which adds roles.
+  if (roles > most_roles_) *this = {};
+  most_roles_ = std::max(most_roles_, roles);
   const bool have_others_advanced = roles_of_others < std::exchange(roles_of_others_, roles_of_others);
   const std::vector<dht::PartitionId> short_partitions = short_without_self(status);
   if (roles >= fewest_roles_ && short_partitions.size() >= fewest_short_partitions_) {

@@ -16,12 +16,13 @@ namespace dhtd {
 
 class HandOverProgress {
  public:
-  /// True if the node has fewer roles than at any earlier call, or has sent more of its entries. Also true if other
-  /// leaving members advance, because a leader lets them go first, and while other primaries make the copies that the
-  /// minimum needs. `copied_bytes` is `NodeMetrics::copied_bytes`.
+  /// True if the node has fewer or more roles than at any earlier call, or has sent more of its entries. Also true if
+  /// other leaving members advance, because a leader lets them go first, and while other primaries make the copies that
+  /// the minimum needs. `copied_bytes` is `NodeMetrics::copied_bytes`.
   bool has_advanced(const dht::NodeStatus& status, std::uint64_t copied_bytes, dht::Instant now);
 
  private:
+  std::uint64_t most_roles_ = 0;
   std::uint64_t fewest_roles_ = std::numeric_limits<std::uint64_t>::max();
   std::size_t fewest_short_partitions_ = std::numeric_limits<std::size_t>::max();
   dht::Instant last_decrease_{};  ///< of one of the two numbers above

@@ -168,7 +168,7 @@ Service::Service(const dht::ServerOptions& options, const dht::ServerParts& part
                           [this](dht::Status result) { end(std::move(result)); },
                           storage_->is_durable() || storage_->replacement().is_unreadable,
                           [this] { return node_->metrics().copied_bytes.load(); }, longest_copy_pause,
-                          [this] { give_back_scripts(); }},
+                          [this] { give_back_scripts(); }, options.stop_waits_for_members},
       options.stop_timeout);
 }
 

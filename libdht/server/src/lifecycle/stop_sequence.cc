@@ -149,7 +149,13 @@ void StopSequence::drain() {
 
 void StopSequence::watch_progress(dht::Instant last_progress) {
   const dht::Instant now = parts_.scheduler.now();
-  if (progress_.has_advanced(parts_.admin.status(), parts_.copied_bytes(), now)) last_progress = now;
+  const dht::NodeStatus status = parts_.admin.status();
+  const bool may_wait_for_members = parts_.waits_for_members && parts_.comes_back && status.holds_lease &&
+                                    std::ranges::any_of(status.members, [](const dht::MemberStatus& member) {
+                                      return member.state == dht::NodeState::down && !member.is_dispensable;
+                                    });
+  if (may_wait_for_members) progress_ = {};
+  if (progress_.has_advanced(status, parts_.copied_bytes(), now)) last_progress = now;
   const std::chrono::seconds longest = kLongestStall + parts_.longest_copy_pause;
   if (now - last_progress >= longest) {
     return give_up(fmt::format("not everything was handed over, and there was no progress for {} s", longest.count()));

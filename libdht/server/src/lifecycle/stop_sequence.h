@@ -46,6 +46,7 @@ class StopSequence {
     std::function<std::uint64_t()> copied_bytes;  ///< see dht::NodeMetrics
     std::chrono::seconds longest_copy_pause{0};   ///< a low `--move-rate` pauses this long after a large value
     std::function<void()> after_hand_over{};      ///< may be empty; its messages to other members are still sent
+    bool waits_for_members = false;               ///< see dht::NodeOptions::stop_waits_for_members
   };
 
   /// Without `timeout` the hand-over goes on as long as it makes progress.

@@ -48,7 +48,9 @@ bool do_copies_advance(NodeId node, const std::set<NodeId>& fit, const LeaderCon
   for (const NodeId receiver : fit)  // a sender of release 0.4.0 does not tell
     sent_bytes += context.members.of(receiver).report.copies.incoming_bytes;
   TrackedMember::PlannedRestart& request = *member->step_aside;
-  if (sent_bytes > request.sent_bytes || needed_for < request.needed_for) request.last_progress = context.now;
+  // A request that is repeated while no copy can be made begins its wait when a member returns.
+  if (sent_bytes > request.sent_bytes || needed_for < request.needed_for || request.needed_for == 0)
+    request.last_progress = context.now;
   request.sent_bytes = sent_bytes;
   request.needed_for = needed_for;
   // Reports come several times in a lease.

@@ -22,6 +22,9 @@ inline constexpr Duration kSearchInterval = std::chrono::seconds(1);
 inline constexpr Duration kAnswerTime = std::chrono::seconds(3);
 /// How long seekers wait for silent addresses before the founding goes on without these.
 inline constexpr Duration kFoundersPatience = std::chrono::seconds(10);
+/// A seeker founds no cluster until no member has greeted it for this long. An attempt to connect to a silent address
+/// pauses for up to two seconds.
+inline constexpr Duration kListeningTime = std::chrono::milliseconds(2500);
 
 class Bootstrap {
  public:
@@ -31,6 +34,10 @@ class Bootstrap {
   /// True while this node proposes a first map, or enters a cluster.
   bool is_running() const noexcept { return is_entering_ || round_; }
   bool waits_for_silent() const { return member_.scheduler().now() - began_ < kFoundersPatience; }
+  /// Call this when a member of a cluster has greeted this node as one of its seeds.
+  void on_member_calls() { called_at_ = member_.scheduler().now(); }
+  bool is_called() const { return member_.scheduler().now() < called_at_ + kListeningTime; }
+  bool is_listening() const { return member_.scheduler().now() < began_ + kListeningTime; }
   /// Why a node refused the last attempt to found a cluster, or empty.
   const std::string& last_refusal() const noexcept { return refusal_; }
 
@@ -76,6 +83,7 @@ class Bootstrap {
   std::string refusal_;
   std::string refused_now_;  ///< why a node refuses the present attempt, or empty
   Instant began_{};
+  Instant called_at_{Duration::min()};
   std::optional<Instant> due_;  ///< when this node may propose the first map of a cluster
   std::optional<agreement::FoundingRound> round_;
   FoundPeers::Seekers asked_;  ///< the seekers that this node has asked in its last attempt

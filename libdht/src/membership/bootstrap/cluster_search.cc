@@ -51,6 +51,22 @@ void ClusterSearch::start() {
   bootstrap_.start();
   publish(kJustStarted, {});
   watch();
+  member_.later(kListeningTime, [this] {
+    if (is_seeking()) consider();
+  });
+}
+
+void ClusterSearch::on_member_calls(const wire::Call& hello) {
+  if (is_stopped_ || member_.map()->find(hello.node.id) != nullptr) return;
+  bootstrap_.on_member_calls();
+  last_caller_ = hello.node.address;
+  // A cluster with other seeds may only have a stale address in its list, so an operator decides.
+  if (hello.seeds_digest == peers_.digest() && peers_.add_caller(hello.node, member_.scheduler().now()))
+    greet_sample({hello.node.address});
+}
+
+void ClusterSearch::on_broken(const Peer& peer) {
+  if (peer.is_guest() && peers_.has_member_at(peer.address, *member_.map())) next_member_look_ = {};
 }
 
 void ClusterSearch::watch() {
@@ -80,7 +96,10 @@ void ClusterSearch::look() {
   const bool is_served = !is_seeking() && parts_.heartbeats.holds_lease();
   // DirectoryReplacement needs recent answers.
   const bool is_damaged = member_.replacement().is_allowed && !member_.options().storage->damage().empty();
-  if (is_served && !watch_.suspects_split_brain() && !is_damaged && now < next_member_look_) return;
+  if (is_served && !watch_.suspects_split_brain() && !is_damaged && now < next_member_look_)
+    return greet_vacant_seeds();
+  if (!is_served && !is_seeking()) greet_vacant_seeds();
+  peers_.forget_old_callers(member_.map()->cluster, now);
   next_member_look_ = is_served ? now + kMemberInterval : now;
   // Decide now, without waiting for silent addresses.
   if (!forget_former_cluster() && !peers_.addresses().empty()) consider();
@@ -111,9 +130,46 @@ void ClusterSearch::greet_sample(const std::vector<Address>& addresses) {
       peers_.on_silence(address, "not in this node's sample of the list");
     } else if (!survey_.is_greeting(address)) {
       member_.identity().confinement.release(address);
-      survey_.greet(address, kAnswerTime, [this](const Greeting& greeting) { on_greeted(greeting); });
+      survey_.greet(
+          address, kAnswerTime, [this](const Greeting& greeting) { on_greeted(greeting); },
+          make_hello(peers_.is_seed(address)));
     }
   }
+}
+
+wire::Call ClusterSearch::make_hello(bool is_to_seed) const {
+  wire::Call hello = member_.make_call(CallKind::hello);
+  if (is_to_seed && !is_seeking() && !member_.store().has_left()) hello.seeds_digest = peers_.digest();
+  return hello;
+}
+
+void ClusterSearch::greet_vacant_seeds() {
+  const ClusterMapPtr map = member_.map();
+  if (member_.store().has_left() || (map->nodes.size() > kSmallCluster && !map->is_voter(member_.id()))) return;
+  if (peers_.address_count() > kSmallCluster) return;  // so many seeds do not restart together
+  for (const Address& name : peers_.names_without_member(*map)) {
+    vacant_seeds_.resolve(name, [this](std::error_code, const std::vector<Address>& addresses) {
+      for (const Address& address : addresses)
+        greet_vacant(address);
+    });
+  }
+}
+
+void ClusterSearch::greet_vacant(const Address& address) {
+  if (is_stopped_ || vacant_seeds_.is_greeting(address) || peers_.has_member_at(address, *member_.map())) return;
+  wire::Call hello = make_hello(true);
+  hello.wants_no_map = true;
+  const auto on_answer = [this](const Greeting& greeting) {
+    if (!greeting.error) {
+      if (is_member(member_.map()->find(greeting.answer.who))) next_member_look_ = {};
+      return;
+    }
+    // TCP retransmits ever more rarely, so only a new attempt reaches a new process soon.
+    if (greeting.error == Errc::outcome_unknown) member_.transport().disconnect({.address = greeting.address});
+    if (member_.scheduler().now() - greeting.asked_at >= kSearchInterval) greet_vacant(greeting.address);
+  };
+  // The transport's attempt must end first, or it would take the next greeting with it.
+  vacant_seeds_.greet(address, kAnswerTime + kSearchInterval, on_answer, std::move(hello));
 }
 
 void ClusterSearch::resolve(const Address& name) {
@@ -219,6 +275,12 @@ void ClusterSearch::tell_wait() {
   }
   if (!silent.empty()) silent = " Unreachable: " + silent + ".";
   if (!member_.may_bootstrap()) return publish(member_.replacement().has_old_files ? kWasDamaged : kWasMember, silent);
+  if (bootstrap_.is_called()) {
+    return publish("This node does not bootstrap a cluster, because a running cluster has its address as a seed.",
+                   fmt::format(" To join that cluster, give this node the same seed addresses (--join), and make sure "
+                               "that it reaches {}. Otherwise remove its address from the seeds of that cluster.",
+                               to_string(last_caller_)));
+  }
   if (!peers_.may_found()) {
     return publish(
         "Waiting for a cluster to join. This node does not bootstrap one, because it has only one seed address and no "
@@ -228,6 +290,8 @@ void ClusterSearch::tell_wait() {
   if (!bootstrap_.last_refusal().empty()) {
     return publish(fmt::format("Cannot bootstrap a cluster: {}.", bootstrap_.last_refusal()), silent);
   }
+  if (bootstrap_.is_listening() && found.found >= found.needed && silent.empty())
+    return publish("Ready to bootstrap, but first listening for a running cluster.", {});
   if (found.found < found.needed || silent.empty() || !bootstrap_.waits_for_silent()) {
     return publish(fmt::format("Waiting to bootstrap: {} of {} required nodes reachable.", found.found, found.needed),
                    silent);

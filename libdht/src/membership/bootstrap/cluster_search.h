@@ -11,7 +11,8 @@
 // Internally, a seeker is alone in a cluster that nobody uses. So it joins another cluster like any other node.
 //
 // A node that has a cluster keeps asking the addresses behind its list, every ten seconds, and passes the answers to
-// its ClusterWatch.
+// its ClusterWatch. It greets an address without a member each second, so that a new process there joins this cluster
+// and founds no other.
 //
 // Thread rule: the membership's strand; `add_to` and `cluster_watch` from any thread.
 #pragma once
@@ -47,6 +48,10 @@ class ClusterSearch {
   void stop();
   /// True while this node has no cluster.
   bool is_seeking() const { return parts_.lifecycle.is_in(MemberState::bootstrapping); }
+  /// Takes a `hello` with a `seeds_digest`.
+  void on_member_calls(const wire::Call& hello);
+  /// Call this when a connection to `peer` has ended, because its process may be gone before the map says so.
+  void on_broken(const Peer& peer);
   /// Sets `view.search`, `view.other_cluster` and `view.outage`.
   void add_to(MembershipView& view) const;
   /// Shows `state` and `details` in the view. Logs them when `state` changes, and every 30 s.
@@ -61,6 +66,9 @@ class ClusterSearch {
   /// Drops all answers if they came while this node was in another cluster. Returns true if so.
   bool forget_former_cluster();
   void resolve(const Address& name);
+  wire::Call make_hello(bool is_to_seed) const;
+  void greet_vacant_seeds();
+  void greet_vacant(const Address& address);
   bool needs_all_answers() const;
   void greet_sample(const std::vector<Address>& addresses);
   void on_greeted(const Greeting& greeting);
@@ -77,6 +85,7 @@ class ClusterSearch {
   LocalMember& member_;
   Join join_;
   Survey survey_{member_};
+  Survey vacant_seeds_{member_};  ///< their answers decide nothing
   FoundPeers peers_;
   ClusterWatch watch_;
   Bootstrap bootstrap_;
@@ -88,6 +97,7 @@ class ClusterSearch {
   Instant next_join_{};         ///< the earliest time for another join, after a refused one
   Instant next_member_look_{};  ///< when a member with a lease asks the addresses again
 
+  Address last_caller_;
   Instant logged_at_{};
   std::string logged_;
   mutable std::mutex mutex_;

@@ -1,10 +1,14 @@
 #include "membership/bootstrap/found_peers.h"
 
 #include <algorithm>
+#include <chrono>
 #include <utility>
 
 #include <fmt/format.h>
 
+#include "base/sip_hash.h"
+#include "map/node_roles.h"
+#include "membership/address_book.h"
 #include "membership/join/peer_search.h"
 
 namespace dht::cluster {
@@ -43,6 +47,8 @@ std::set<Address> FoundPeers::addresses() const {
   std::set<Address> addresses;
   for (const auto& [address, place] : places_)
     addresses.insert(address);
+  for (const auto& [address, caller] : callers_)
+    addresses.insert(address);
   return addresses;
 }
 
@@ -61,6 +67,8 @@ void FoundPeers::on_resolved(const Address& name, std::vector<Address> addresses
 }
 
 void FoundPeers::on_answer(const Address& address, FoundPeer peer) {
+  if (!peer.map) callers_.erase(address);
+  if (const auto caller = callers_.find(address); caller != callers_.end()) caller->second.peer = peer;
   const auto place = places_.find(address);
   if (place == places_.end()) return;
   if (peer.seeker) met_[peer.node] = *peer.seeker;
@@ -68,6 +76,7 @@ void FoundPeers::on_answer(const Address& address, FoundPeer peer) {
 }
 
 void FoundPeers::on_silence(const Address& address, std::string fault) {
+  callers_.erase(address);
   const auto place = places_.find(address);
   if (place != places_.end()) place->second = {.fault = std::move(fault)};
 }
@@ -75,6 +84,50 @@ void FoundPeers::on_silence(const Address& address, std::string fault) {
 void FoundPeers::forget_answers() {
   for (auto& [address, place] : places_)
     place = {};
+  callers_.clear();
+}
+
+bool FoundPeers::add_caller(const NodeRecord& caller, Instant now) {
+  constexpr std::size_t kMostCallers = 3;
+  if (const auto known = callers_.find(caller.address); known != callers_.end()) known->second.called_at = now;
+  const bool is_at_seed = is_seed(caller.address) || std::ranges::any_of(places_, [&](const auto& item) {
+                            return item.second.peer && item.second.peer->node == caller.id;
+                          });
+  return !is_at_seed && callers_.size() < kMostCallers && callers_.try_emplace(caller.address, Caller{now}).second;
+}
+
+void FoundPeers::forget_old_callers(ClusterId own, Instant now) {
+  // A cached name may lead a stranger here for a while.
+  constexpr Duration kLongestSilence = std::chrono::seconds(25);
+  std::erase_if(callers_, [&](const auto& item) {
+    const auto& [called_at, peer] = item.second;
+    return (peer && peer->map->cluster == own) || now - called_at > kLongestSilence;
+  });
+}
+
+std::uint64_t FoundPeers::digest() const {
+  std::uint64_t digest = 0;
+  for (const auto& [name, found] : names_)
+    digest = base::sip_hash(digest, name.port, name.host);
+  return digest | 1U;
+}
+
+bool FoundPeers::has_member_at(const Address& address, const ClusterMap& map) const {
+  const auto place = places_.find(address);
+  return place != places_.end() && place->second.peer && is_member(map.find(place->second.peer->node));
+}
+
+std::vector<Address> FoundPeers::names_without_member(const ClusterMap& map) const {
+  const auto has_member = [&](const Address& address) { return has_member_at(address, map); };
+  std::vector<Address> names;
+  for (const auto& [name, found] : names_) {
+    // A node may listen on only one of its IPv4 and IPv6 addresses.
+    const bool is_taken = are_several_nodes({found.addresses.begin(), found.addresses.end()})
+                              ? std::ranges::all_of(found.addresses, has_member)
+                              : std::ranges::any_of(found.addresses, has_member);
+    if (!is_taken) names.push_back(name);
+  }
+  return names;
 }
 
 std::size_t FoundPeers::remove_twins(std::set<Address>& reached) const {
@@ -173,6 +226,9 @@ std::vector<FoundMember> FoundPeers::members() const {
   std::vector<FoundMember> members;
   for (const auto& [address, place] : places_) {
     if (place.peer && place.peer->map) members.emplace_back(address, &*place.peer);
+  }
+  for (const auto& [address, caller] : callers_) {
+    if (caller.peer) members.emplace_back(address, &*caller.peer);
   }
   return members;
 }

@@ -8,6 +8,9 @@
 // A node may listen on IPv4 only, although its name has IPv6 addresses, too. So if a name has addresses of both kinds,
 // only one kind is counted: the one at which more nodes answer.
 //
+// A *caller* is a member of another cluster that has the same list, and has greeted this node. It counts as found, so
+// that a node whose list names only itself still finds its cluster. It never counts for a quorum.
+//
 // Pure. Thread rule: one strand.
 #pragma once
 
@@ -62,6 +65,7 @@ class FoundPeers {
   FoundPeers(const NodeRecord& self, const std::vector<NamedAddress>& list, std::uint32_t expected);
 
   std::vector<Address> names() const;
+  /// Includes those of the callers.
   std::set<Address> addresses() const;
   std::size_t address_count() const noexcept { return places_.size(); }
 
@@ -72,6 +76,17 @@ class FoundPeers {
   void on_answer(const Address& address, FoundPeer peer);
   void on_silence(const Address& address, std::string fault);
   void forget_answers();
+  /// Returns false if the node is known already, or if there are enough callers. A silent caller is forgotten.
+  bool add_caller(const NodeRecord& caller, Instant now);
+  /// Forgets the callers in the cluster `own`, and those that have stopped calling.
+  void forget_old_callers(ClusterId own, Instant now);
+  bool is_seed(const Address& address) const { return places_.contains(address); }
+  /// Never zero. Equal for lists with the same names.
+  std::uint64_t digest() const;
+  /// True if the last answer at `address` was from a node that `map` lists, and not as down.
+  bool has_member_at(const Address& address, const ClusterMap& map) const;
+  /// The names that do not resolve, or have an address without a member.
+  std::vector<Address> names_without_member(const ClusterMap& map) const;
   /// Notes a seeker that answers at the address that it advertises, although this node has not found it yet.
   void meet(const NodeRecord& seeker) { met_[seeker.id] = seeker; }
 
@@ -114,10 +129,16 @@ class FoundPeers {
     std::string fault{"not asked yet"};
   };
 
+  struct Caller {
+    Instant called_at{};
+    std::optional<FoundPeer> peer{};
+  };
+
   const NodeId self_;
   const std::uint32_t expected_;
   std::map<Address, Name> names_;
   std::map<Address, AddressResult> places_;
+  std::map<Address, Caller> callers_;
   std::map<NodeId, NodeRecord> met_;  ///< this node, and every seeker that has ever answered
 };
 

@@ -53,6 +53,7 @@ Heartbeats::~Heartbeats() = default;
 void Heartbeats::start() {
   is_running_ = true;
   leader_since_ = member_.scheduler().now();  // the leader does not know this process yet
+  if (member_.has_past()) symptoms_.check_links_first();
   beat();
 }
 
@@ -196,7 +197,7 @@ void Heartbeats::send_own() {
   call.conditions_version = conditions_.version();
   has_own_entries_ = call.report.statistics.entries > 0;
   leader_id_ = map->leader;
-  if (has_given_lease_back_) return send_call(map, std::move(call), 0);
+  if (has_given_lease_back_ || !symptoms_.may_ask_for_lease()) return send_call(map, std::move(call), 0);
   // Make the request now: the lease counts from this moment, not from the moment when the claim is on disk.
   call.lease_ask = ask_with(lease_);
   call.lease_ask->holds_lease = holds_lease();

@@ -42,7 +42,7 @@ Task<Status> LeaderDriver::hand_over() {
     // Lead for a moment first, to learn which other members are leaving. Otherwise each leaving leader
     // would hand the leadership to another leaving member.
     const bool can_wait = !leader_->is_excluded();
-    leader_->expect_departure();
+    leader_->expect_departure(now);
     if (can_wait && now - leads_since_ < std::min(member_.lease(), kLongestWaitForLeaves)) {
       co_await member_.sleep(kHandOverRetry);
       continue;

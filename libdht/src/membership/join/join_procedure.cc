@@ -168,9 +168,15 @@ Task<std::optional<JoinProcedure::Outcome>> JoinProcedure::check_members(const C
           fmt::format("{} and this node both advertise {}. {} Start each node with its own --advertise HOST:PORT",
                       node.name, to_string(node.address), kept())};
     }
-    survey_.check_address(node, member_.options().step_timeout / 4, [&obstacle](std::optional<wire::Answer> refused) {
+    const auto note = [&obstacle](std::optional<wire::Answer> refused) {
       if (refused) obstacle = TryLater{*std::move(refused)};
-    });
+    };
+    // The leader checks this node's address when it admits the node, and its refusal may be final.
+    if (node.id != target.leader && target.nodes.size() <= kSmallCluster) {
+      survey_.check_both_addresses(node, member_.options().step_timeout / 4, note);
+    } else {
+      survey_.check_address(node, member_.options().step_timeout / 4, note);
+    }
   }
   co_await survey_.done();
   co_return obstacle;

@@ -32,7 +32,7 @@ void LinkProbes::on_tick(Duration elapsed, const std::vector<NodeId>& unresponsi
   bool has_broken_link = false;  // perhaps only to a peer that has crashed
   for (const auto& [peer, link] : links_) {
     has_broken_link = has_broken_link || link.is_broken;
-    is_accused = is_accused || (link.is_broken && link.small_answers == kSmallAnswersForMtu);
+    is_accused = is_accused || (link.is_broken && (link.has_small_answer || link.small_answers != 0));
   }
   for (auto& [peer, link] : links_) {
     const bool has_work = is_unresponsive(peer);
@@ -42,10 +42,7 @@ void LinkProbes::on_tick(Duration elapsed, const std::vector<NodeId>& unresponsi
     // false report can only decide which end is excluded, and a late one excludes the wrong end.
     const bool is_urgent = has_work || is_accused || (has_broken_link && !link.has_small_answer);
     const Duration patience = member_.lease() / 2 + (is_urgent ? Duration{0} : member_.lease());
-    if (link.silence >= patience && !std::exchange(link.is_broken, true)) {
-      if (link.has_small_answer) link.small_answers = kSmallAnswersForMtu;
-      on_change_();
-    }
+    if (link.silence >= patience && !std::exchange(link.is_broken, true)) on_change_();
     if (is_suspect && !link.is_in_flight && now >= link.next_probe_at) probe(peer, link);
   }
 }
@@ -81,6 +78,19 @@ void LinkProbes::survey(NodeId peer) {
   }
 }
 
+void LinkProbes::survey_both_ways() {
+  survey();
+  for (auto& [peer, link] : links_) {
+    link.wants_call_back = true;
+    probe(peer, link);
+  }
+}
+
+bool LinkProbes::is_surveying_both_ways() const {
+  return std::ranges::any_of(links_,
+                             [](const auto& item) { return item.second.wants_call_back && !item.second.is_broken; });
+}
+
 LinkProbes::Link* LinkProbes::watch(NodeId peer) {
   // More links add little: a member with so many broken ones is the culprit anyway.
   const bool has_room = links_.size() < kSmallCluster || links_.contains(peer);
@@ -94,9 +104,10 @@ void LinkProbes::probe(NodeId peer, Link& link) {
   const Peer as_member = member_.addresses().peer_of(*member_.map(), peer);
   wire::Call hello = member_.make_call(wire::CallKind::hello);
   hello.wants_no_map = true;
+  hello.wants_call_back = link.wants_call_back;
   member_.calls().call(as_member, hello, member_.lease(),
                        [this, peer, number = link.probe](std::error_code error, const wire::Answer& answer) {
-                         if (Link* still = find(peer, number)) still->has_small_answer = !error;
+                         if (Link* still = find(peer, number)) still->has_small_answer = !error && !answer.error;
                          if (!error && !answer.error && answer.try_later) on_probed(peer, number, true);
                        });
   hello.is_padded = true;
@@ -107,7 +118,9 @@ void LinkProbes::probe(NodeId peer, Link& link) {
                        [this, peer, as_guest, number = link.probe](std::error_code error, const wire::Answer& answer) {
                          if (error == Errc::stopped) return;
                          // TCP retransmits ever more rarely, so only a new connection sees a repair soon.
-                         if (error == Errc::outcome_unknown) member_.transport().disconnect(as_guest);
+                         // And only a new one resolves an outdated name again.
+                         if (error == Errc::outcome_unknown || (answer.who && answer.who != peer))
+                           member_.transport().disconnect(as_guest);
                          on_probed(peer, number, !error && answer.who == peer);
                        });
 }
@@ -118,9 +131,8 @@ void LinkProbes::on_probed(NodeId peer, std::uint64_t probe, bool is_answered) {
   link->is_in_flight = false;
   link->small_answers = link->has_small_answer ? std::min(link->small_answers + 1, kSmallAnswersForMtu) : 0;
   if (!is_answered) return;
-  const bool was_broken = link->is_broken;
-  *link = {.next_probe_at = member_.scheduler().now() + member_.lease() / 4};
-  if (was_broken) on_change_();
+  const Link before = std::exchange(*link, {.next_probe_at = member_.scheduler().now() + member_.lease() / 4});
+  if (before.is_broken || (before.wants_call_back && !is_surveying_both_ways())) on_change_();
 }
 
 LinkProbes::Link* LinkProbes::find(NodeId peer, std::uint64_t probe) {
@@ -132,8 +144,9 @@ void LinkProbes::add_symptoms(std::vector<Symptom>& symptoms) const {
   for (const auto& [peer, link] : links_) {
     if (!link.is_broken) continue;
     const auto silence_ms = static_cast<std::uint64_t>(link.silence / std::chrono::milliseconds(1));
-    const auto kind =
-        link.small_answers == kSmallAnswersForMtu ? Symptom::Kind::small_frames_only : Symptom::Kind::broken_link;
+    // A node that lacks CPU time answers a small frame on an open connection sooner than it accepts a new one.
+    const bool is_mtu = link.small_answers == kSmallAnswersForMtu && link.silence >= member_.lease() * 3 / 2;
+    const auto kind = is_mtu ? Symptom::Kind::small_frames_only : Symptom::Kind::broken_link;
     symptoms.push_back({kind, member_.id(), peer, silence_ms});
   }
 }

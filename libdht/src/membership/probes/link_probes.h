@@ -2,13 +2,16 @@
 //
 // A probe is a `hello` that is padded in both directions. So one probe detects a cut, loss in one direction, and a
 // path that drops large packets. It needs no disk, and uses a guest connection, so it waits behind no data. A small
-// `hello` on another connection tells the third case from the first two.
+// `hello` on another connection tells the third case from the first two, once two probes have timed out.
 //
 // A link is broken if both the work and the probe stay unanswered for half a lease. Two connections rarely stall
 // together by chance, so packet loss does not break a link. A broken link is probed until a probe succeeds.
 //
 // A peer whose event loops are behind accepts the guest connection late. It says so in its answer to the small `hello`,
 // and the probe then counts as a success.
+//
+// A restarted node probes its links before it asks for a lease, and each peer then also connects back to the node. So a
+// name that still leads to a former address shows as a broken link before any client depends on it.
 //
 // Thread rule: the membership's strand.
 #pragma once
@@ -31,7 +34,7 @@ namespace dht::cluster {
 
 class LinkProbes {
  public:
-  /// `on_change` is called when a link breaks or is repaired.
+  /// `on_change` is called when a link breaks or is repaired, and when `survey_both_ways` is done.
   LinkProbes(LocalMember& member, Function<void()> on_change) : member_(member), on_change_(std::move(on_change)) {}
 
   /// Call this several times in each lease. `elapsed` is the time for which the process has run since the last call.
@@ -42,6 +45,10 @@ class LinkProbes {
   /// Probes the links to `peer` and to a sample of the other members, even without work for them. If one link of this
   /// node is broken, the other links tell the leader which end is at fault.
   void survey(NodeId peer = {});
+  /// Like `survey`, but a probe succeeds only if the peer can connect to this node, too.
+  void survey_both_ways();
+  /// True until each link of `survey_both_ways` has succeeded or is broken.
+  bool is_surveying_both_ways() const;
   /// Forgets all links, closes their connections, and ignores the probes in flight.
   void clear();
 
@@ -54,6 +61,7 @@ class LinkProbes {
     bool is_unanswered = false;  ///< no probe has succeeded since one was sent
     Duration silence{0};
     bool is_surveyed = false;  ///< probed even without unanswered work
+    bool wants_call_back = false;
     bool is_broken = false;
     bool has_small_answer = false;  ///< to the last probe
     /// Counts the probes in a row of which only the small part was answered. One is no proof: after a cut, the two

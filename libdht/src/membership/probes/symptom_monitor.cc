@@ -5,6 +5,8 @@
 #include <cstdint>
 #include <utility>
 
+#include "map/node_roles.h"
+
 namespace dht::cluster {
 
 namespace {
@@ -45,6 +47,7 @@ void SymptomMonitor::on_tick() {
   } else {
     probes_.clear();
     unresponsive_.clear();
+    if (return_check_ == ReturnCheck::probes) return_check_ = ReturnCheck::awaits_leader;
   }
   publish();
 }
@@ -64,6 +67,11 @@ void SymptomMonitor::ask_for_unresponsive_peers() {
 
 void SymptomMonitor::on_answer(const wire::Answer& answer) {
   answered_at_ = member_.scheduler().now();
+  if (return_check_ == ReturnCheck::awaits_leader) {
+    return_check_ = ReturnCheck::probes;
+    probes_.survey_both_ways();
+    if (!probes_.is_surveying_both_ways()) report_soon_();
+  }
   const auto names_own_link = [this](const Symptom& symptom) {
     return symptom.peer && (symptom.node == member_.id() || symptom.peer == member_.id());
   };
@@ -81,6 +89,13 @@ void SymptomMonitor::on_answer(const wire::Answer& answer) {
     allowance_ = allowance;
   }
   publish();
+}
+
+bool SymptomMonitor::may_ask_for_lease() {
+  const ClusterMapPtr map = member_.map();
+  const bool has_probed = return_check_ == ReturnCheck::probes && !probes_.is_surveying_both_ways();
+  if (has_probed || !is_down(*map, member_.id()) || map->leader == member_.id()) return_check_ = ReturnCheck::done;
+  return return_check_ == ReturnCheck::done;
 }
 
 void SymptomMonitor::add_disk_symptom(std::vector<Symptom>& symptoms) const {

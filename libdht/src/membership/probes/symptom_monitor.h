@@ -4,6 +4,7 @@
 // Thread rule: the membership's strand; `add_to(MembershipView&)` from any thread.
 #pragma once
 
+#include <cstdint>
 #include <mutex>
 #include <set>
 #include <vector>
@@ -30,11 +31,17 @@ class SymptomMonitor {
   /// Takes the leader's answer to a heartbeat.
   void on_answer(const wire::Answer& answer);
 
+  /// For a restarted node that is marked down. It checks its links as soon as a leader answers, and must not ask for a
+  /// lease before. If a link is broken, the leader then keeps this node out, and no member that serves.
+  void check_links_first() noexcept { return_check_ = ReturnCheck::awaits_leader; }
+  bool may_ask_for_lease();
+
   void add_to(NodeReport& report) const;
   void add_to(MembershipView& view) const;
 
   /// True if the leader's last answer has named this node as excluded.
-  bool is_excluded() const { return excluded_.contains(member_.id()); }
+  bool is_excluded() const { return is_excluded(member_.id()); }
+  bool is_excluded(NodeId node) const { return excluded_.contains(node); }
   /// How much later than healthy voters this node stands for election. A leader at one end of a broken link cannot use
   /// the other end, even for a last copy. The excluded end goes last, because the healthy end has partitions.
   Duration election_delay() const {
@@ -47,6 +54,8 @@ class SymptomMonitor {
   Duration allowance() const { return has_heard_leader_within(member_.lease()) ? allowance_ : own_allowance(); }
 
  private:
+  enum class ReturnCheck : std::uint8_t { done, awaits_leader, probes };
+
   bool has_heard_leader_within(Duration time) const { return member_.scheduler().now() - answered_at_ < time; }
   void add_disk_symptom(std::vector<Symptom>& symptoms) const;
   void ask_for_unresponsive_peers();
@@ -63,6 +72,7 @@ class SymptomMonitor {
   bool is_accused_ = false;           ///< `told_` names a link of this node
   std::vector<NodeId> unresponsive_;  ///< the node's last answer
   bool is_asking_ = false;
+  ReturnCheck return_check_ = ReturnCheck::done;
 
   mutable std::mutex mutex_;  ///< the strand writes the next two fields under it
   std::vector<Symptom> shown_;
