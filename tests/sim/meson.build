@@ -16,6 +16,7 @@ foreach seed : is_sanitized ? [] : ['665171713528', '665171704366', '75066210659
 endforeach
 if not is_sanitized
   test('sim_failovers', sim, args: ['--kind', 'failovers', '--runs', '200'], suite: 'sim', timeout: 300)
+  test('sim_rollouts', sim, args: ['--kind', 'rollouts', '--runs', '60'], suite: 'sim', timeout: 300)
   # This found a copy to a full disk that was repeated for ever.
   test('sim_seed_room', sim, args: ['--kind', 'room', '--first', '1363178113640', '--runs', '1'], suite: 'sim')
   # These found an election that passed over the only voter with the chosen map.
@@ -33,7 +34,7 @@ endif
 test('sim_large', sim, args: ['--nodes', '24', '--runs', is_sanitized ? '1' : '10'], suite: 'sim', timeout: 300)
 # A mix has too few runs of the rare kinds, so each kind has a campaign. `sim_program` checks that none is missing.
 campaign_runs = {'chaos': '14000', 'liveness': '4000', 'room': '20000', 'damage': '4000', 'twins': '4000',
-                 'leavers': '4000', 'requests': '4000', 'disks': '4000', 'failovers': '4000'}
+                 'leavers': '4000', 'requests': '4000', 'disks': '4000', 'failovers': '4000', 'rollouts': '4000'}
 if get_option('all_checks')
   test('outcome_model', python, args: ['-B', files('model/outcomes.py')], suite: 'campaign', timeout: 300)
   test('eligible_copies_model', python, args: ['-B', files('model/eligible_copies.py')], suite: 'campaign', timeout: 300)

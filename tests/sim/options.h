@@ -16,7 +16,7 @@
 namespace sim {
 
 /// The values of `--kind`, in alphabetical order.
-inline constexpr std::array<std::pair<std::string_view, dht::testing::RunKind>, 9> kKinds{{
+inline constexpr std::array<std::pair<std::string_view, dht::testing::RunKind>, 10> kKinds{{
     {"chaos", dht::testing::RunKind::chaos},
     {"damage", dht::testing::RunKind::damage},
     {"disks", dht::testing::RunKind::disks},
@@ -24,6 +24,7 @@ inline constexpr std::array<std::pair<std::string_view, dht::testing::RunKind>, 
     {"leavers", dht::testing::RunKind::leavers},
     {"liveness", dht::testing::RunKind::liveness},
     {"requests", dht::testing::RunKind::requests},
+    {"rollouts", dht::testing::RunKind::rollouts},
     {"room", dht::testing::RunKind::room},
     {"twins", dht::testing::RunKind::twins},
 }};

@@ -20,9 +20,12 @@ void answer_look_up(Transport::ResolveHandler& handler, std::vector<Address> add
 
 }  // namespace
 
-std::vector<Address> MemorySwitch::resolve(const Address& name) const {
+std::vector<Address> MemorySwitch::resolve(const Address& machine, const Address& name) {
   const auto found = names_.find(name);
-  return found == names_.end() ? std::vector<Address>{name} : found->second;
+  if (found == names_.end()) return {name};
+  CachedName& cached = cached_names_[{machine, name}];
+  if (scheduler_.now() >= cached.until) cached = {found->second, scheduler_.now() + name_cache_time_};
+  return cached.addresses;
 }
 
 Duration MemorySwitch::look_up_time(const Address& name) const {
@@ -32,7 +35,7 @@ Duration MemorySwitch::look_up_time(const Address& name) const {
 
 void MemorySwitch::look_up(MemoryTransport& from, const Address& name, Transport::ResolveHandler handler) {
   const Duration time = look_up_time(name);
-  if (time == Duration::zero()) return answer_look_up(handler, resolve(name));
+  if (time == Duration::zero()) return answer_look_up(handler, resolve(from.address(), name));
   const std::uint64_t id = ++last_look_up_;
   LookUp& pending = look_ups_[id];
   pending = {.transport = &from, .name = name, .handler = std::move(handler), .hangs = time == kForever};
@@ -44,7 +47,8 @@ void MemorySwitch::finish_look_up(std::uint64_t id) {
   pending.timer.reset();
   if (pending.transport->is_paused()) return;
   const auto finished = look_ups_.extract(id);
-  answer_look_up(finished.mapped().handler, resolve(finished.mapped().name));
+  LookUp& done = finished.mapped();
+  answer_look_up(done.handler, resolve(done.transport->address(), done.name));
 }
 
 void MemorySwitch::retry_look_ups() {

@@ -19,6 +19,8 @@ std::unique_ptr<Transport> MemoryNetwork::make_transport(Address address) {
 void MemoryNetwork::set_name(const Address& name, std::vector<Address> addresses) {
   switch_->set_name(name, std::move(addresses));
 }
+void MemoryNetwork::cache_names(Duration time) { switch_->cache_names(time); }
+
 void MemoryNetwork::crash(const Address& address, Crash kind) { switch_->crash(address, kind); }
 
 void MemoryNetwork::pause(const Address& address) { switch_->pause(address); }

@@ -81,7 +81,7 @@ Connection& MemorySwitch::open(MemoryTransport& from, const Peer& peer, Lane lan
   connection.info = {.link = id, .node = {}, .cluster = peer.cluster, .lane = lane};
   connection.at(Side::opener).address = from.address();
   connection.at(Side::opener).transport = &from;
-  const std::vector<Address> resolved = resolve(peer.address);
+  const std::vector<Address> resolved = resolve(from.address(), peer.address);
   connection.at(Side::acceptor).address = resolved.empty() ? peer.address : resolved.front();
   opened_.emplace(OpenedKey{&from, peer, lane}, id);
   // Wait until an older connection has delivered its last packets: a new one would supersede it, unless it is a

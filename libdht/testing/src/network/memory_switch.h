@@ -45,6 +45,7 @@ class MemorySwitch {
   using FrameFilter = MemoryNetwork::FrameFilter;
 
   void set_name(const Address& name, std::vector<Address> addresses) { names_[name] = std::move(addresses); }
+  void cache_names(Duration time) { name_cache_time_ = time; }
   void crash(const Address& address, MemoryNetwork::Crash kind);
   void pause(const Address& address);
   void resume(const Address& address);
@@ -70,9 +71,14 @@ class MemorySwitch {
     std::unique_ptr<Scheduler::Timer> timer{};  ///< null while the look-up hangs, or waits for the end of a pause
   };
 
+  struct CachedName {
+    std::vector<Address> addresses{};
+    Instant until{Duration::min()};
+  };
+
   // Names.
   /// The addresses behind the name; empty if it does not resolve.
-  std::vector<Address> resolve(const Address& name) const;
+  std::vector<Address> resolve(const Address& machine, const Address& name);
   Duration look_up_time(const Address& name) const;
   void finish_look_up(std::uint64_t id);
   /// Soon finishes the look-ups that neither hang nor have a timer.
@@ -143,6 +149,8 @@ class MemorySwitch {
   LinkId last_id_ = 0;
   std::map<Address, MemoryTransport*> listeners_;
   std::map<Address, std::vector<Address>> names_;
+  std::map<std::pair<Address, Address>, CachedName> cached_names_;  ///< by machine and name
+  Duration name_cache_time_{0};
   std::map<LinkId, Connection> connections_;
   // Two indexes of `connections_`, by the addresses of their ends.
   std::map<Address, std::set<LinkId>> by_opener_;

@@ -19,6 +19,7 @@
 #include "mixed_versions.h"
 #include "observer.h"
 #include "request_run.h"
+#include "rollout_run.h"
 #include "room/room_run.h"
 #include "tcp_backoff.h"
 #include "twins/twin_run.h"
@@ -37,6 +38,7 @@ constexpr unsigned kLeaversPercent = 5;
 constexpr unsigned kRequestsPercent = 3;
 constexpr unsigned kDisksPercent = 6;
 constexpr unsigned kFailoversPercent = 5;
+constexpr unsigned kRolloutsPercent = 4;
 constexpr unsigned kDefaultSizesPercent = 1;
 /// Of the runs with disks. In the others each partition loses its changes by itself, as dht/storage.h allows.
 constexpr unsigned kGroupCommitPercent = 50;
@@ -164,6 +166,7 @@ SimulationReport simulate_any_kind(const SimulationOptions& options) {
   if (is_of(RunKind::requests, kRequestsPercent)) return simulate_requests(options);
   if (is_of(RunKind::disks, kDisksPercent)) return simulate_disks(options);
   if (is_of(RunKind::failovers, kFailoversPercent)) return simulate_failovers(options);
+  if (is_of(RunKind::rollouts, kRolloutsPercent)) return simulate_rollouts(options);
   return simulate_chaos(options, has_default_sizes);
 }
 

@@ -59,6 +59,8 @@ class MemoryNetwork {
   /// From now on `name` stands for these addresses, or does not resolve if there are none. Other names stand for
   /// themselves.
   void set_name(const Address& name, std::vector<Address> addresses);
+  /// From now on each machine remembers the result of a look-up for `time`, also that a name does not resolve.
+  void cache_names(Duration time);
 
   // Faults. The addresses need not have a running transport.
 

@@ -126,6 +126,14 @@
 //   no late write        a write that is absent after a takeover stays absent when the paused primary continues
 //   cheap questions      no write in doubt makes a primary read all its records, or a client look at all its requests
 //
+// In a *rollout run* each process gets a new address, and each machine caches names for up to 30 s. Durable members are
+// restarted in turn, each as soon as the previous one is ready, and sometimes beside a dead member. Or workers in
+// memory, all with the same options, scale between one and five. Beside `linearizable` and `progress`:
+//
+//   unnoticed rollout    no request through a ready node fails, or waits for more than two leases
+//   one cluster          no process bootstraps a second cluster, so no partition has two owners
+//   whole stop           if all members stop together, none waits for another one
+//
 // In three runs of ten each node has two event loops, as in dhtd: one for its membership and one for its data. They
 // fall behind independently. A member whose data loop stands still is failed over within four leases, or five if it
 // leads.
@@ -161,6 +169,7 @@ enum class RunKind : std::uint8_t {
   requests,   ///< joins, leaves and step-asides reach nodes in every state, and fail; always of small sizes
   disks,      ///< one disk does anything, beside power cuts and late boots; always of small sizes
   failovers,  ///< primaries fail under writes, whose senders must learn the outcomes; always of small sizes
+  rollouts,   ///< nodes restart at new addresses behind cached names, and workers scale; always of small sizes
 };
 
 enum class RunSizes : std::uint8_t {
