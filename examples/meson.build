@@ -18,6 +18,8 @@ coroutine_service_exe = executable('example_coroutine_service', 'patterns/corout
                                    dependencies: dht_client_dep, override_options: 'optimization=0')
 client_example_exe = executable('example_client', 'basics/client.cc', dependencies: dht_client_dep,
                                 override_options: 'optimization=0')
+scaling_worker_exe = executable('example_scaling_worker', 'embedding/scaling_worker.cc', dependencies: dht_dep,
+                                override_options: 'optimization=0')
 
 if dht_server_dep.found()
   test('small_server', executable('example_small_server', 'embedding/small_server.cc', dependencies: dht_server_dep,

@@ -40,4 +40,6 @@ if builds_examples
   test('tool_embedded', python, args: ['-B', files('embedded_test.py')],
        env: tool_env + {'EMBEDDED_SERVER': embedded_server_exe.full_path()}, depends: [dht_exe, embedded_server_exe],
        suite: 'tool', timeout: 300)
+  test('tool_scaling', python, args: ['-B', files('scaling_test.py')], depends: scaling_worker_exe,
+       env: tool_env + {'SCALING_WORKER': scaling_worker_exe.full_path()}, suite: 'tool', timeout: 300)
 endif
