@@ -75,6 +75,16 @@ provide_peers() {
     valkey-server=9.1 kvrocks=2.14 </dev/null
 }
 
+# For tests/kubernetes. Debian 12 has no control plane.
+provide_kubernetes() {
+  [ ! -x "$root/build/kubernetes/bin/kube-apiserver" ] || return 0
+  command -v micromamba >/dev/null || return 0  # the test then looks in the PATH
+  echo "Installing with micromamba into $root/build/kubernetes: kubernetes-server kubernetes-client etcd"
+  rm -rf "$root/build/kubernetes"
+  micromamba create --quiet --yes --prefix "$root/build/kubernetes" --override-channels --channel conda-forge \
+    kubernetes-server=1.34 kubernetes-client=1.34 etcd </dev/null
+}
+
 [ "$(id -u)" -eq 0 ] || packages_to_boot='' packages_to_bootstrap=''
 # The release build uses g++, whatever CXX says (tests/gcc.ini).
 (export CXX=g++ && install_for_build $packages_to_test) || exit 1
@@ -88,6 +98,7 @@ for step in "$@"; do
     compare) more=$packages_to_compare ;;
     debian13) more=$packages_to_bootstrap ;;
     deploy | deploy_long) more=$packages_to_deploy ;;
+    kubernetes) more='iproute2 openssl' ;;
     lint) more=$packages_to_lint ;;
     manual) more=$packages_for_docs ;;
     package | pgo | first_year | subproject)
@@ -111,6 +122,7 @@ for step in "$@"; do
   case $step in
     compare) provide_peers ;;
     deploy | deploy_long) unpack_packages "$root/build/unpacked" $packages_to_monitor ;;
+    kubernetes) provide_kubernetes ;;
     lint) provide_fast_clang_tidy && install_npm_packages tests/lint build/lint && provide_ruff ;;
     newest) provide_newest_packages ;;
     package) provide_newest_libraries ;;

@@ -1,4 +1,4 @@
-# A daily backup of the cluster of kubernetes.yaml. CI cannot run it, because it has no Kubernetes.
+# A daily backup of the cluster of kubernetes.yaml.
 #
 # Add a token where you have made the cluster's credentials. The file "tokens" there replaces the nodes' file, so
 # check that grep lists all your other clients:

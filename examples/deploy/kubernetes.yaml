@@ -1,4 +1,4 @@
-# Three nodes on Kubernetes. CI cannot start them, because it has no Kubernetes.
+# Three nodes on Kubernetes. install.md says how this file is tested.
 #
 # The nodes have the safe settings of "dhtd make-cluster", which is the recipe for plain machines (see production.md).
 #
@@ -20,6 +20,11 @@
 #   kubectl create secret generic dhtd --from-file=$CREDENTIALS --dry-run=client -o yaml | kubectl apply -f -
 #   kubectl apply -f examples/deploy/kubernetes.yaml
 #   kubectl rollout status statefulset/dhtd
+#
+# If no pod has started, for example because of a wrong image, the controller replaces only one of them after the next
+# "apply", and that one waits for the others. So correct this file, apply it, and delete all pods:
+#
+#   kubectl delete pod -l app=dhtd
 #
 # After a change of the files repeat "create secret". The pods get the files in about a minute, without a restart.
 # Keep the authority's key, and never put it into the Secret. To renew the certificate without a change at the clients,
@@ -85,7 +90,8 @@ spec:
       # Variables that describe services, such as DHTD_PORT, have the names of dhtd's options.
       enableServiceLinks: false
       # After SIGTERM a node hands its data over. In a rolling update it also waits until the previous pod has caught
-      # up, and a kill would stop the service. The node gives up by itself when there is no progress.
+      # up, and a kill would stop the service. The node gives up by itself when there is no progress. But beside a dead
+      # pod it waits until this time is over, so repair or replace that pod within the hour.
       terminationGracePeriodSeconds: 3600
       # Each pod needs a machine of its own, because two voters on one machine would fail together.
       affinity:
@@ -127,6 +133,8 @@ spec:
             - --min-copies=2
             - --refuse-after-leave
             - --replace-damaged
+            # A rolling update ignores the disruption budget, and would take the majority away beside a dead pod.
+            - --stop-waits-for-members
             # phpredis would otherwise hide the error of a full hash, set or sorted set from its caller.
             - --full-collection-error=oom
             # Most HTTP libraries send a blank in a query as +.

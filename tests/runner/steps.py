@@ -74,6 +74,7 @@ BEFORE_A_RELEASE = (
     Step("chaos", "broken links, disks and processes in real clusters"),
     Step("disks", "each fault in each file of a data directory, in real clusters under a checked load"),
     Step("deploy_long", "the recipes for containers and backups, zones, and restarts behind HAProxy"),
+    Step("kubernetes", "as root, the recipe for Kubernetes under its real controllers; needs micromamba"),
     Step("redis_long", "more random commands, real Redis clients, Sentinel, and the copy from Redis"),
     Step("security_long", "overload, and the rotation of credentials"),
     Step("ui_long", "the cluster, its activity and watches on the page at /ui/"),
@@ -108,7 +109,8 @@ GROUPS = {"all": EACH_CHANGE, "prerelease": BEFORE_A_RELEASE}
 # No test of these steps reads a *.md file, so they stay passed when only the manual changes.
 WITHOUT_THE_MANUAL = frozenset({"campaign", "long", "chaos", "redis_long", "security_long", "planted", "fuzz",
                                 "fuzz_long", "files", "debian13", "macos", "arm64", "rocksdb", "newest",
-                                "upgrade_older", "asan_long", "asan_gcc", "tsan_long", "headers", "bench", "disks"})
+                                "upgrade_older", "asan_long", "asan_gcc", "tsan_long", "headers", "bench", "disks",
+                                "kubernetes"})
 # These steps need their packages already for their build.
 BUILT_WITH_PACKAGES = frozenset({"upgrade", "upgrade_older"})
 
