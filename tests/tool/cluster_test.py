@@ -1,6 +1,7 @@
 """dht status, where, plan, join, leave, forget and stop-next."""
 import json
 import os
+import re
 import signal
 import time
 import unittest
@@ -34,8 +35,8 @@ class Cluster(ToolTest):
         self.fill(a, 1200, value_bytes=1000)
         self.assertRegex(self.on_terminal(b, "join", address(a)), r"Joining .* partitions, \S+ KiB/s, \d+ s left")
         leave = self.begin(b, "leave")
-        self.servers.wait_for("there is an estimate", lambda: "remaining_seconds" in a.status().get("move", {}))
-        self.assertRegex(self.dht(a, "status").decode(), r"\nCopying: about \S+ KiB to go, \S+ KiB/s, \d+ s left\.\n")
+        estimate = re.compile(r"\nCopying: about \S+ KiB to go, \S+ KiB/s, \d+ s left\.\n")
+        self.servers.wait_for("the status has an estimate", lambda: estimate.search(self.dht(a, "status").decode()))
         self.end(leave, says=" s left")
         self.assertNotIn("move", self.healthy(a))
 
