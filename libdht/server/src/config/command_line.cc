@@ -194,8 +194,8 @@ void CommandLineParser::add_cluster() {
       "(default: 1, or the setting of the joined cluster)")
       ->check(check_replicas);
   app_.add_flag("--refuse-after-leave", options_.refuse_after_leave,
-                "After this node has left its cluster, refuse clients until it joins again. An orderly leave then "
-                "keeps no entries");
+                "After this node has left its cluster, refuse clients until it joins again.\n"
+                "An orderly leave then keeps no entries");
   add("--lease", lease_ms_, "MS",
       "Milliseconds without contact until a member refuses requests and is\n"
       "marked down: 10 to 60000, fixed at bootstrap\n"
@@ -211,8 +211,8 @@ void CommandLineParser::add_cluster() {
               "progress, and 60 s without progress)")
       ->check(check_seconds);
   app_.add_flag("--stop-waits-for-members", options_.stop_waits_for_members,
-                "With --data-dir: after SIGTERM keep serving while the cluster needs this node because other members "
-                "are down, unless all others stop, too");
+                "With --data-dir: after SIGTERM, keep serving while the cluster needs this\n"
+                "node because other members are down, unless all others stop, too");
   add("--move-rate", options_.move_bytes_per_s, "BYTES",
       "Fixed rate for rebalancing and repair, in bytes that this node sends per\n"
       "second: 16K or more (default: 0, full speed under light load, and\n"
