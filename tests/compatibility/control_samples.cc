@@ -244,7 +244,9 @@ Call sample_call_with_eligible_copies() {
           .eligible_copies = {{4, 5, 6, {kB, kC}}}};
 }
 
-Call sample_call_to_seed() { return {.node = {.id = kA}, .wants_call_back = true, .seeds_digest = 1}; }
+Call sample_call_to_seed() {
+  return {.node = {.id = kA}, .wants_call_back = true, .seeds_digest = 1, .is_returning = true};
+}
 
 Answer sample_answer_with_known_map() { return {.knows_map = true}; }
 

@@ -134,6 +134,9 @@ TEST_CASE("a link that drops large frames is named as such") {
   for (int i = 0; i < SickCluster::kKeyCount; ++i)
     sick.cluster.table(0).put("large" + std::to_string(i), std::string(4000, 'x'), [](std::error_code, WriteResult) {});
   CHECK(sick.time_to_put_all(0) < 3s);
+  CHECK(sick.shows(0, "cannot reach"));
+  CHECK_FALSE(sick.shows(0, "only small frames pass"));  // so far a lack of CPU time would look the same
+  sick.cluster.run_for(2s);
   CHECK(sick.shows(0, "only small frames pass"));
 }
 

@@ -169,8 +169,10 @@ TEST_CASE("two members with damage in different partitions lose nothing") {
   CHECK(value_of(cluster, 0, hidden) == "right");
   REQUIRE_FALSE(cluster.join_and_wait(cluster.add_node(), 0));
   cluster.run_for(10s);
-  CHECK(fault_of(cluster, 0).stage == replaceable);
-  CHECK(fault_of(cluster, 1).stage == replaceable);
+  // The second damage may be found after both have become voters. They must then be replaced in turn.
+  const bool are_both_voters = cluster.node(2).map()->voters.size() == 3;
+  const std::multiset stages{fault_of(cluster, 0).stage, fault_of(cluster, 1).stage};
+  CHECK(stages == std::multiset{replaceable, are_both_voters ? needs_voters : replaceable});
   CHECK(cluster.node(2).status().serving.size() == 32);
   CHECK(value_of(cluster, 2, hidden) == "right");
   CHECK(value_of(cluster, 2, met) == "right");

@@ -63,6 +63,7 @@ void Leader::take_report(const wire::Call& call, TrackedMember& member, Instant 
   member.protocol = call.protocol;
   member.keeps_protocol = call.keeps_protocol;
   member.skips_syncs = call.skips_syncs;
+  if (call.lease_ask) member.is_returning = call.is_returning;
   // Ignore a joining node's report: it is about the node's own cluster.
   if (is_member(&listed)) {
     if (member.acknowledge(call.revision)) note_news();

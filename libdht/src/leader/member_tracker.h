@@ -49,6 +49,7 @@ struct TrackedMember {
   std::uint16_t protocol = 0;             ///< the newest version that the node speaks; zero before its first heartbeat
   bool keeps_protocol = false;
   bool skips_syncs = false;
+  bool is_returning = false;  ///< see `wire::Call::is_returning`
   std::vector<wire::EligibleCopies> eligible_copies{};
   RoomDoubt room_doubt{};
   Instant reported_time{Duration::min()};      ///< when the last report came

@@ -62,6 +62,7 @@ void Survey::check(const NodeRecord& node, const Address& found_at, bool wants_c
     // Disconnect after a refusal, so that the next check resolves the name again: the name may lead to the right node
     // later. Otherwise stay connected, because a call on a closing connection would fail.
     if (refused) member_.transport().disconnect({.address = node.address});
+    if (refused && wants_call_back) refused->try_later = true;
     handler(std::move(refused));
   };
   send(node.address, found_at, std::move(hello), timeout, std::move(judge));

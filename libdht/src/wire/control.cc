@@ -113,6 +113,7 @@ static void visit_fields(FieldVisitor visit, Call& call) {
       {35, call.eligible_copies},
       {36, call.wants_call_back},
       {37, call.seeds_digest},
+      {38, call.is_returning},
   });
 }
 

@@ -120,6 +120,7 @@ struct Call {
   bool wants_call_back = false;
   /// For `hello`: the caller has a cluster, and the called address is among its seeds. Identifies the list of seeds.
   std::uint64_t seeds_digest = 0;
+  bool is_returning = false;  ///< for `heartbeat`: the caller was restarted, and has been marked down ever since
 };
 
 struct Answer {

@@ -19,10 +19,19 @@ constexpr unsigned kMostRelapses = 5;
 constexpr int kHangingLeases = 4;
 constexpr std::size_t kMostSymptoms = 16;
 
+/// True for a restarted member that has not served yet. To keep it out costs nothing that its stop has not cost.
+bool is_returning(NodeId node, const LeaderContext& at) {
+  return at.members.of(node).is_returning && is_down(*at.map, node);
+}
+
+bool counts_for_limit(NodeId node, const LeaderContext& at) {
+  return at.is_in_contact(node) && !is_returning(node, at);
+}
+
 /// Fewer than half of the members in contact.
 std::size_t most_excluded(const LeaderContext& at) {
   const auto members =
-      std::ranges::count_if(at.map->nodes, [&at](const NodeRecord& node) { return at.is_in_contact(node.id); });
+      std::ranges::count_if(at.map->nodes, [&at](const NodeRecord& node) { return counts_for_limit(node.id, at); });
   return static_cast<std::size_t>(std::max<std::ptrdiff_t>(members - 1, 0) / 2);
 }
 
@@ -71,9 +80,21 @@ Exclusions::Culprits Exclusions::find_culprits(const SlowDisks& disks, const Lea
     if (is_down(*at.map, node) || disks.is_sick(wait_ms)) culprits[node] = {.is_confirmed = true};
   }
   if (culprits.empty() && links_.links().empty()) return culprits;
-  const std::size_t most = most_excluded(at);
+  const auto keep_out_returning = [&](bool is_peer_down) {
+    for (const auto& [symptom, is_confirmed] : links_.links()) {
+      if (!is_returning(symptom.node, at) || is_down(*at.map, symptom.peer) != is_peer_down) continue;
+      if (!is_peer_down || !culprits.contains(symptom.peer))
+        culprits[symptom.node] = down_anyway[symptom.node] = {symptom.peer, is_confirmed};
+    }
+  };
+  keep_out_returning(false);
+  const auto returning =
+      std::ranges::count_if(culprits, [&](const auto& item) { return is_returning(item.first, at); });
+  const std::size_t most = most_excluded(at) + static_cast<std::size_t>(returning);
   cover_links(at, most, culprits);
-  return culprits.size() <= most ? culprits : down_anyway;
+  if (culprits.size() > most) culprits = down_anyway;
+  keep_out_returning(true);
+  return culprits;
 }
 
 void Exclusions::cover_links(const LeaderContext& at, std::size_t most, Culprits& culprits) const {
@@ -86,7 +107,8 @@ void Exclusions::cover_links(const LeaderContext& at, std::size_t most, Culprits
   while (culprits.size() <= most) {
     std::map<NodeId, Suspect> suspects;
     for (const auto& [symptom, is_confirmed] : links_.links()) {
-      if (culprits.contains(symptom.node) || culprits.contains(symptom.peer)) continue;
+      if (culprits.contains(symptom.node) || culprits.contains(symptom.peer) || is_returning(symptom.node, at))
+        continue;
       // A report that may still be withdrawn must not shift the blame from an excluded member.
       if (!is_confirmed && !excluded_.empty()) continue;
       // The report about a member that is down for another reason is outdated: the member may have been restarted.
@@ -118,7 +140,7 @@ void Exclusions::cover_links(const LeaderContext& at, std::size_t most, Culprits
 
 void Exclusions::exclude(const Culprits& culprits, const LeaderContext& at) {
   if (culprits.empty()) return;
-  const auto is_there = [&at](const auto& item) { return at.is_in_contact(item.first); };
+  const auto is_there = [&at](const auto& item) { return counts_for_limit(item.first, at); };
   const auto most = static_cast<std::ptrdiff_t>(most_excluded(at));
   // The first report of a member with several broken links may have put the blame on the wrong end.
   std::erase_if(excluded_, [&culprits](const auto& item) {

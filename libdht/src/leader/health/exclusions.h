@@ -6,7 +6,8 @@
 // has a copy; if its disk is sick, its other partitions fail over first. An excluded leader keeps its lease, too, and
 // hands the leadership over.
 //
-// If half of the members or more would have to go, the fault is general, and nobody is excluded.
+// If half of the members or more would have to go, the fault is general, and nobody is excluded. A restarted member
+// that finds a broken link before it serves does not count: it simply stays out.
 //
 // An exclusion ends two leases after its last cause. Each relapse within ten minutes doubles this time, because each
 // return may cost another failover. A new leader needs little history, because the members repeat their reports.

@@ -200,6 +200,7 @@ void Heartbeats::send_own() {
   if (has_given_lease_back_ || !symptoms_.may_ask_for_lease()) return send_call(map, std::move(call), 0);
   // Make the request now: the lease counts from this moment, not from the moment when the claim is on disk.
   call.lease_ask = ask_with(lease_);
+  call.is_returning = symptoms_.is_returning();
   call.lease_ask->holds_lease = holds_lease();
   // Make no more claims while the disk hangs. Otherwise this process could outbid one that has replaced it.
   if (rollbacks_.claims() - rollbacks_.stored_claims() < kMostClaimsInFlight) rollbacks_.claim();

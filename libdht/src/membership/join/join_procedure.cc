@@ -171,9 +171,13 @@ Task<std::optional<JoinProcedure::Outcome>> JoinProcedure::check_members(const C
     const auto note = [&obstacle](std::optional<wire::Answer> refused) {
       if (refused) obstacle = TryLater{*std::move(refused)};
     };
-    // The leader checks this node's address when it admits the node, and its refusal may be final.
+    const auto note_either = [this, &obstacle, note](std::optional<wire::Answer> refused) {
+      if (!refused || refused->try_later) return note(std::move(refused));
+      obstacle = Status{Errc::conflict, fmt::format("{}. {}", refused->message, kept())};
+    };
+    // The leader checks this node's address when it admits the node.
     if (node.id != target.leader && target.nodes.size() <= kSmallCluster) {
-      survey_.check_both_addresses(node, member_.options().step_timeout / 4, note);
+      survey_.check_both_addresses(node, member_.options().step_timeout / 4, note_either);
     } else {
       survey_.check_address(node, member_.options().step_timeout / 4, note);
     }

@@ -17,9 +17,10 @@ void LinkProbes::on_tick(Duration elapsed, const std::vector<NodeId>& unresponsi
   const ClusterMapPtr map = member_.map();
   const Instant now = member_.scheduler().now();
   const auto is_unresponsive = [&](NodeId peer) { return std::ranges::find(unresponsive, peer) != unresponsive.end(); };
+  if (is_returning_) survey();
   std::erase_if(links_, [&](const auto& item) {
     const auto& [peer, link] = item;
-    const bool is_gone = !has_joined(*map, peer) || (is_down(*map, peer) && !excluded.contains(peer));
+    const bool is_gone = !has_joined(*map, peer) || (is_down(*map, peer) && !excluded.contains(peer) && !is_returning_);
     return is_gone || (!link.is_broken && !link.is_surveyed && !link.is_in_flight && !is_unresponsive(peer));
   });
   close_stale_connections(*map);
@@ -41,7 +42,9 @@ void LinkProbes::on_tick(Duration elapsed, const std::vector<NodeId>& unresponsi
     // Without work, the second silent connection is that of the next probe. But if a link to a living peer is broken, a
     // false report can only decide which end is excluded, and a late one excludes the wrong end.
     const bool is_urgent = has_work || is_accused || (has_broken_link && !link.has_small_answer);
-    const Duration patience = member_.lease() / 2 + (is_urgent ? Duration{0} : member_.lease());
+    Duration patience = member_.lease() / 2 + (is_urgent ? Duration{0} : member_.lease());
+    // Nobody waits for this link, so its report must be there when the peer returns.
+    if (is_returning_ && is_down(*map, peer)) patience = member_.lease() / 4;
     if (link.silence >= patience && !std::exchange(link.is_broken, true)) on_change_();
     if (is_suspect && !link.is_in_flight && now >= link.next_probe_at) probe(peer, link);
   }
@@ -78,23 +81,19 @@ void LinkProbes::survey(NodeId peer) {
   }
 }
 
-void LinkProbes::survey_both_ways() {
-  survey();
-  for (auto& [peer, link] : links_) {
-    link.wants_call_back = true;
-    probe(peer, link);
-  }
-}
-
-bool LinkProbes::is_surveying_both_ways() const {
-  return std::ranges::any_of(links_,
-                             [](const auto& item) { return item.second.wants_call_back && !item.second.is_broken; });
+bool LinkProbes::has_link_in_doubt() const {
+  return std::ranges::any_of(links_, [map = member_.map()](const auto& item) {
+    const auto& [peer, link] = item;
+    return !link.is_broken && (!link.has_succeeded || link.silence > Duration{0}) && !is_down(*map, peer);
+  });
 }
 
 LinkProbes::Link* LinkProbes::watch(NodeId peer) {
   // More links add little: a member with so many broken ones is the culprit anyway.
   const bool has_room = links_.size() < kSmallCluster || links_.contains(peer);
-  return has_room && peer != member_.id() && is_member(member_.map()->find(peer)) ? &links_[peer] : nullptr;
+  const ClusterMapPtr map = member_.map();
+  const bool may_run = is_returning_ ? has_joined(*map, peer) : is_member(map->find(peer));
+  return has_room && peer != member_.id() && may_run ? &links_[peer] : nullptr;
 }
 
 void LinkProbes::probe(NodeId peer, Link& link) {
@@ -104,7 +103,7 @@ void LinkProbes::probe(NodeId peer, Link& link) {
   const Peer as_member = member_.addresses().peer_of(*member_.map(), peer);
   wire::Call hello = member_.make_call(wire::CallKind::hello);
   hello.wants_no_map = true;
-  hello.wants_call_back = link.wants_call_back;
+  hello.wants_call_back = is_returning_;
   member_.calls().call(as_member, hello, member_.lease(),
                        [this, peer, number = link.probe](std::error_code error, const wire::Answer& answer) {
                          if (Link* still = find(peer, number)) still->has_small_answer = !error && !answer.error;
@@ -131,8 +130,10 @@ void LinkProbes::on_probed(NodeId peer, std::uint64_t probe, bool is_answered) {
   link->is_in_flight = false;
   link->small_answers = link->has_small_answer ? std::min(link->small_answers + 1, kSmallAnswersForMtu) : 0;
   if (!is_answered) return;
-  const Link before = std::exchange(*link, {.next_probe_at = member_.scheduler().now() + member_.lease() / 4});
-  if (before.is_broken || (before.wants_call_back && !is_surveying_both_ways())) on_change_();
+  const bool was_broken = link->is_broken;
+  const bool was_in_doubt = is_returning_ && has_link_in_doubt();
+  *link = {.has_succeeded = true, .next_probe_at = member_.scheduler().now() + member_.lease() / 4};
+  if (was_broken || (was_in_doubt && !has_link_in_doubt())) on_change_();
 }
 
 LinkProbes::Link* LinkProbes::find(NodeId peer, std::uint64_t probe) {

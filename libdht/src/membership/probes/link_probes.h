@@ -10,8 +10,8 @@
 // A peer whose event loops are behind accepts the guest connection late. It says so in its answer to the small `hello`,
 // and the probe then counts as a success.
 //
-// A restarted node probes its links before it asks for a lease, and each peer then also connects back to the node. So a
-// name that still leads to a former address shows as a broken link before any client depends on it.
+// A restarted node keeps probing its links until it has a lease, and each peer then also connects back to the node. So
+// a name that still leads to a former address shows as a broken link before any client depends on it.
 //
 // Thread rule: the membership's strand.
 #pragma once
@@ -34,7 +34,7 @@ namespace dht::cluster {
 
 class LinkProbes {
  public:
-  /// `on_change` is called when a link breaks or is repaired, and when `survey_both_ways` is done.
+  /// `on_change` is called when a link breaks or is repaired, and when a returning node's doubt ends.
   LinkProbes(LocalMember& member, Function<void()> on_change) : member_(member), on_change_(std::move(on_change)) {}
 
   /// Call this several times in each lease. `elapsed` is the time for which the process has run since the last call.
@@ -45,10 +45,11 @@ class LinkProbes {
   /// Probes the links to `peer` and to a sample of the other members, even without work for them. If one link of this
   /// node is broken, the other links tell the leader which end is at fault.
   void survey(NodeId peer = {});
-  /// Like `survey`, but a probe succeeds only if the peer can connect to this node, too.
-  void survey_both_ways();
-  /// True until each link of `survey_both_ways` has succeeded or is broken.
-  bool is_surveying_both_ways() const;
+  /// While true, each tick surveys the members, also those that are down and may return at the same time. A probe then
+  /// succeeds only if the peer can connect to this node, too.
+  void set_returning(bool is_returning) noexcept { is_returning_ = is_returning; }
+  /// True if a link to a member that is not down has neither succeeded lately nor is broken.
+  bool has_link_in_doubt() const;
   /// Forgets all links, closes their connections, and ignores the probes in flight.
   void clear();
 
@@ -61,7 +62,7 @@ class LinkProbes {
     bool is_unanswered = false;  ///< no probe has succeeded since one was sent
     Duration silence{0};
     bool is_surveyed = false;  ///< probed even without unanswered work
-    bool wants_call_back = false;
+    bool has_succeeded = false;
     bool is_broken = false;
     bool has_small_answer = false;  ///< to the last probe
     /// Counts the probes in a row of which only the small part was answered. One is no proof: after a cut, the two
@@ -82,6 +83,7 @@ class LinkProbes {
   std::map<NodeId, Link> links_;
   std::map<NodeId, Address> connections_;  ///< the guest connections that probes have left open
   std::uint64_t last_probe_ = 0;
+  bool is_returning_ = false;
 };
 
 }  // namespace dht::cluster

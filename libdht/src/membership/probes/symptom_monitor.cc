@@ -47,7 +47,7 @@ void SymptomMonitor::on_tick() {
   } else {
     probes_.clear();
     unresponsive_.clear();
-    if (return_check_ == ReturnCheck::probes) return_check_ = ReturnCheck::awaits_leader;
+    has_begun_check_ = false;
   }
   publish();
 }
@@ -67,10 +67,10 @@ void SymptomMonitor::ask_for_unresponsive_peers() {
 
 void SymptomMonitor::on_answer(const wire::Answer& answer) {
   answered_at_ = member_.scheduler().now();
-  if (return_check_ == ReturnCheck::awaits_leader) {
-    return_check_ = ReturnCheck::probes;
-    probes_.survey_both_ways();
-    if (!probes_.is_surveying_both_ways()) report_soon_();
+  if (!may_ask_for_lease() && !std::exchange(has_begun_check_, true)) {
+    probes_.set_returning(true);
+    probes_.on_tick(Duration{0}, {}, excluded_, false);
+    if (may_ask_for_lease()) report_soon_();
   }
   const auto names_own_link = [this](const Symptom& symptom) {
     return symptom.peer && (symptom.node == member_.id() || symptom.peer == member_.id());
@@ -93,9 +93,11 @@ void SymptomMonitor::on_answer(const wire::Answer& answer) {
 
 bool SymptomMonitor::may_ask_for_lease() {
   const ClusterMapPtr map = member_.map();
-  const bool has_probed = return_check_ == ReturnCheck::probes && !probes_.is_surveying_both_ways();
-  if (has_probed || !is_down(*map, member_.id()) || map->leader == member_.id()) return_check_ = ReturnCheck::done;
-  return return_check_ == ReturnCheck::done;
+  if (is_returning_ && (!is_down(*map, member_.id()) || map->leader == member_.id())) {
+    is_returning_ = false;
+    probes_.set_returning(false);
+  }
+  return !is_returning_ || (has_begun_check_ && !probes_.has_link_in_doubt());
 }
 
 void SymptomMonitor::add_disk_symptom(std::vector<Symptom>& symptoms) const {

@@ -4,7 +4,6 @@
 // Thread rule: the membership's strand; `add_to(MembershipView&)` from any thread.
 #pragma once
 
-#include <cstdint>
 #include <mutex>
 #include <set>
 #include <vector>
@@ -31,9 +30,11 @@ class SymptomMonitor {
   /// Takes the leader's answer to a heartbeat.
   void on_answer(const wire::Answer& answer);
 
-  /// For a restarted node that is marked down. It checks its links as soon as a leader answers, and must not ask for a
-  /// lease before. If a link is broken, the leader then keeps this node out, and no member that serves.
-  void check_links_first() noexcept { return_check_ = ReturnCheck::awaits_leader; }
+  /// For a restarted node. While it is marked down, it checks its links as soon as a leader answers. If a link is
+  /// broken, the leader then keeps this node out, and no member that serves.
+  void check_links_first() noexcept { is_returning_ = true; }
+  bool is_returning() const noexcept { return is_returning_; }
+  /// False while a returning node does not know the state of its links.
   bool may_ask_for_lease();
 
   void add_to(NodeReport& report) const;
@@ -54,8 +55,6 @@ class SymptomMonitor {
   Duration allowance() const { return has_heard_leader_within(member_.lease()) ? allowance_ : own_allowance(); }
 
  private:
-  enum class ReturnCheck : std::uint8_t { done, awaits_leader, probes };
-
   bool has_heard_leader_within(Duration time) const { return member_.scheduler().now() - answered_at_ < time; }
   void add_disk_symptom(std::vector<Symptom>& symptoms) const;
   void ask_for_unresponsive_peers();
@@ -72,7 +71,8 @@ class SymptomMonitor {
   bool is_accused_ = false;           ///< `told_` names a link of this node
   std::vector<NodeId> unresponsive_;  ///< the node's last answer
   bool is_asking_ = false;
-  ReturnCheck return_check_ = ReturnCheck::done;
+  bool is_returning_ = false;
+  bool has_begun_check_ = false;  ///< `probes_` has the links of a returning node
 
   mutable std::mutex mutex_;  ///< the strand writes the next two fields under it
   std::vector<Symptom> shown_;
