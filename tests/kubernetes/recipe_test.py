@@ -91,7 +91,7 @@ class Site:
             key, began = next(self._numbers), time.monotonic()
             answer = self.request("PUT", f"/kv/{key}", "value")
             waits_s.append(time.monotonic() - began)
-            require(answer.status == 200, f"a write gets {answer}")
+            require(answer.status == 201, f"a write gets {answer}")
             self.acknowledged.append(key)
 
         workers = Workers()
