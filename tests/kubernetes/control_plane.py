@@ -27,7 +27,8 @@ class ControlPlane:
         self._start_api_server(servers.directory)
         shared = [f"--kubeconfig={os.environ['KUBECONFIG']}", "--leader-elect=false", "--secure-port=0"]
         servers.launch("controllers", ["kube-controller-manager", *shared, f"--controllers={CONTROLLERS}"])
-        servers.launch("scheduler", ["kube-scheduler", *shared])
+        # The scheduler may miss that a pod's claim was bound, and would look again only after five minutes.
+        servers.launch("scheduler", ["kube-scheduler", *shared, "--pod-max-in-unschedulable-pods-duration=2s"])
         room = {"cpu": "4", "memory": "8Gi", "pods": "110"}
         for name in MACHINES:
             self._create("nodes", {"name": name, "labels": {"kubernetes.io/hostname": name}}, status={

@@ -17,6 +17,8 @@ endforeach
 if not is_sanitized
   test('sim_failovers', sim, args: ['--kind', 'failovers', '--runs', '200'], suite: 'sim', timeout: 300)
   test('sim_rollouts', sim, args: ['--kind', 'rollouts', '--runs', '60'], suite: 'sim', timeout: 300)
+  # This found a restarted member whose probes were too impatient for a slow network.
+  test('sim_seed_return', sim, args: ['--first', '109003396', '--runs', '1'], suite: 'sim')
   # This found a copy to a full disk that was repeated for ever.
   test('sim_seed_room', sim, args: ['--kind', 'room', '--first', '1363178113640', '--runs', '1'], suite: 'sim')
   # These found an election that passed over the only voter with the chosen map.

@@ -116,7 +116,7 @@ void ClusterMembership::call_back(const LinkInfo& from, wire::Call hello, Leader
   const NodeRecord caller = hello.node;
   hello.wants_call_back = false;
   newcomers_.check_address(
-      caller, member_.lease(),
+      caller, kLeasesForCallBack * member_.lease(),
       [this, from, hello = std::move(hello), answer = std::move(answer)](std::optional<wire::Answer> refused) mutable {
         refused ? answer(*std::move(refused)) : answer_call(from, std::move(hello), std::move(answer));
       });

@@ -42,9 +42,10 @@ void LinkProbes::on_tick(Duration elapsed, const std::vector<NodeId>& unresponsi
     // Without work, the second silent connection is that of the next probe. But if a link to a living peer is broken, a
     // false report can only decide which end is excluded, and a late one excludes the wrong end.
     const bool is_urgent = has_work || is_accused || (has_broken_link && !link.has_small_answer);
-    Duration patience = member_.lease() / 2 + (is_urgent ? Duration{0} : member_.lease());
+    Duration patience = member_.lease() / 2 + (is_urgent && !is_returning_ ? Duration{0} : member_.lease());
     // Nobody waits for this link, so its report must be there when the peer returns.
     if (is_returning_ && is_down(*map, peer)) patience = member_.lease() / 4;
+    if (link.silence >= member_.lease()) link.has_succeeded = false;
     if (link.silence >= patience && !std::exchange(link.is_broken, true)) on_change_();
     if (is_suspect && !link.is_in_flight && now >= link.next_probe_at) probe(peer, link);
   }
@@ -84,7 +85,7 @@ void LinkProbes::survey(NodeId peer) {
 bool LinkProbes::has_link_in_doubt() const {
   return std::ranges::any_of(links_, [map = member_.map()](const auto& item) {
     const auto& [peer, link] = item;
-    return !link.is_broken && (!link.has_succeeded || link.silence > Duration{0}) && !is_down(*map, peer);
+    return !link.is_broken && !link.has_succeeded && !is_down(*map, peer);
   });
 }
 
@@ -103,8 +104,9 @@ void LinkProbes::probe(NodeId peer, Link& link) {
   const Peer as_member = member_.addresses().peer_of(*member_.map(), peer);
   wire::Call hello = member_.make_call(wire::CallKind::hello);
   hello.wants_no_map = true;
-  hello.wants_call_back = is_returning_;
-  member_.calls().call(as_member, hello, member_.lease(),
+  hello.wants_call_back = is_returning_ && !link.has_succeeded;
+  const Duration timeout = member_.lease() * (hello.wants_call_back ? kLeasesForCallBack + 1 : 1);
+  member_.calls().call(as_member, hello, timeout,
                        [this, peer, number = link.probe](std::error_code error, const wire::Answer& answer) {
                          if (Link* still = find(peer, number)) still->has_small_answer = !error && !answer.error;
                          if (!error && !answer.error && answer.try_later) on_probed(peer, number, true);
@@ -113,7 +115,7 @@ void LinkProbes::probe(NodeId peer, Link& link) {
   const Peer as_guest{.address = as_member.address};
   // A guest connection that no probe has opened may be from an outage, which has ended it without notice.
   if (connections_.insert_or_assign(peer, as_guest.address).second) member_.transport().disconnect(as_guest);
-  member_.calls().call(as_guest, std::move(hello), member_.lease(),
+  member_.calls().call(as_guest, std::move(hello), timeout,
                        [this, peer, as_guest, number = link.probe](std::error_code error, const wire::Answer& answer) {
                          if (error == Errc::stopped) return;
                          // TCP retransmits ever more rarely, so only a new connection sees a repair soon.
@@ -129,6 +131,7 @@ void LinkProbes::on_probed(NodeId peer, std::uint64_t probe, bool is_answered) {
   if (link == nullptr) return;
   link->is_in_flight = false;
   link->small_answers = link->has_small_answer ? std::min(link->small_answers + 1, kSmallAnswersForMtu) : 0;
+  link->has_succeeded = link->has_succeeded && is_answered;
   if (!is_answered) return;
   const bool was_broken = link->is_broken;
   const bool was_in_doubt = is_returning_ && has_link_in_doubt();

@@ -32,6 +32,9 @@
 
 namespace dht::cluster {
 
+/// The time for a call back. It opens a connection, which takes several round trips.
+inline constexpr int kLeasesForCallBack = 2;
+
 class LinkProbes {
  public:
   /// `on_change` is called when a link breaks or is repaired, and when a returning node's doubt ends.
@@ -61,8 +64,8 @@ class LinkProbes {
     bool is_in_flight = false;
     bool is_unanswered = false;  ///< no probe has succeeded since one was sent
     Duration silence{0};
-    bool is_surveyed = false;  ///< probed even without unanswered work
-    bool has_succeeded = false;
+    bool is_surveyed = false;    ///< probed even without unanswered work
+    bool has_succeeded = false;  ///< the last probe that has ended, and the next one is not overdue
     bool is_broken = false;
     bool has_small_answer = false;  ///< to the last probe
     /// Counts the probes in a row of which only the small part was answered. One is no proof: after a cut, the two
