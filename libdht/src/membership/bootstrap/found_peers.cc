@@ -98,10 +98,10 @@ bool FoundPeers::add_caller(const NodeRecord& caller, Instant now) {
 
 void FoundPeers::forget_old_callers(ClusterId own, Instant now) {
   // A cached name may lead a stranger here for a while.
-  constexpr Duration kLongestSilence = std::chrono::seconds(25);
+  constexpr Duration kLongestPauseOfCaller = std::chrono::seconds(25);
   std::erase_if(callers_, [&](const auto& item) {
     const auto& [called_at, peer] = item.second;
-    return (peer && peer->map->cluster == own) || now - called_at > kLongestSilence;
+    return (peer && peer->map->cluster == own) || now - called_at > kLongestPauseOfCaller;
   });
 }
 
