@@ -1,4 +1,5 @@
 dht_plan_sources = files(
+  'exchanges.cc',
   'layout.cc',
   'missing_room.cc',
   'plan.cc',

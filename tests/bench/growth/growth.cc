@@ -56,16 +56,17 @@ void check_join(std::uint64_t changes, std::uint64_t copies, std::uint64_t share
 }
 
 void measure(const Size& size, const Plans& plans) {
-  say(fmt::format("{:>6} {:>10} {:>9} {:>9.0f} {:>9.0f} {:>10.0f} {:>10.0f} {:>11} {:>11} {:>7}", size.nodes,
+  say(fmt::format("{:>6} {:>10} {:>9} {:>9.0f} {:>9.0f} {:>10.0f} {:>10.0f} {:>12.0f} {:>11} {:>11} {:>7}", size.nodes,
                   size.partitions, plans.map_bytes, plans.encode, plans.decode, plans.join, plans.leave,
-                  plans.copies_for_join, plans.copies_for_leave, plans.share));
+                  plans.exchanges, plans.copies_for_join, plans.copies_for_leave, plans.share));
   require(plans.copies_for_join <= plans.share + plans.share / 4 + 8, "a join copies about one node's share");
 }
 
 void print_plans(const Sizes& sizes) {
   say("Maps and plans (us of the processor; copies to be made, and one node's share)");
-  say(fmt::format("{:>6} {:>10} {:>9} {:>9} {:>9} {:>10} {:>10} {:>11} {:>11} {:>7}", "nodes", "partitions",
-                  "map bytes", "encode us", "decode us", "join us", "leave us", "join copies", "leave cop.", "share"));
+  say(fmt::format("{:>6} {:>10} {:>9} {:>9} {:>9} {:>10} {:>10} {:>12} {:>11} {:>11} {:>7}", "nodes", "partitions",
+                  "map bytes", "encode us", "decode us", "join us", "leave us", "exchanges us", "join copies",
+                  "leave cop.", "share"));
   for (const Size& size : sizes)
     measure(size, measure_plans(size.nodes, size.partitions));
 }

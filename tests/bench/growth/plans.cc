@@ -1,12 +1,14 @@
 #include "plans.h"
 
 #include <algorithm>
+#include <functional>
 #include <stdexcept>
 #include <vector>
 
 #include <dht/cluster_map.h>
 
 #include "figures.h"
+#include "plan/exchanges.h"
 #include "plan/layout.h"
 
 namespace dht::growth {
@@ -45,6 +47,33 @@ std::uint64_t new_holders(const Layout& before, const Layout& after) {
   return count;
 }
 
+double measure_exchanges(const ClusterMap& map) {
+  constexpr std::size_t kLargestListed = 32;
+  const Layout layout = holdings(map);
+  std::vector<cluster::WeighedPartition> partitions(layout.size());
+  for (std::size_t rank = 1; rank <= 10 * map.nodes.size(); ++rank)
+    partitions[rank * 7919 % partitions.size()].bytes += (std::uint64_t{1} << 40U) / rank;
+  std::vector<cluster::LoadedMember> loads;
+  double all_bytes = 0;
+  for (const ZonedMember& member : members(map)) {
+    cluster::LoadedMember& load = loads.emplace_back(cluster::LoadedMember{.id = member.id, .zone = member.zone});
+    for (PartitionId p = 0; p < layout.size(); ++p) {
+      if (!holds(layout[p], member.id)) continue;
+      load.heavy.push_back(p);
+      load.share_bytes += static_cast<double>(partitions[p].bytes);
+    }
+    all_bytes += load.share_bytes;
+    std::ranges::sort(load.heavy, std::greater(), [&](PartitionId p) { return partitions[p].bytes; });
+    load.heavy.resize(std::min(load.heavy.size(), kLargestListed));
+  }
+  for (cluster::LoadedMember& load : loads) {
+    const double share_bytes = all_bytes / static_cast<double>(loads.size());
+    load.least_fill = load.most_fill = load.share_bytes / share_bytes;
+    load.share_bytes = share_bytes;
+  }
+  return median_us([&] { cluster::choose_exchanges(layout, partitions, loads, cluster::ExchangeGoal::begin); });
+}
+
 }  // namespace
 
 Plans measure_plans(std::size_t nodes, std::uint32_t partitions) {
@@ -69,6 +98,7 @@ Plans measure_plans(std::size_t nodes, std::uint32_t partitions) {
   plans.copies_for_join = new_holders(now, planned);
   plans.leave = median_us([&] { planned = cluster::plan_layout(now, without_one, {}, copies); });
   plans.copies_for_leave = new_holders(now, planned);
+  plans.exchanges = measure_exchanges(map);
   plans.share = partitions * copies / (nodes + 1);
   return plans;
 }

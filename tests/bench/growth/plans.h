@@ -14,6 +14,7 @@ struct Plans {
   double decode = 0;  ///< includes the check that the map is valid
   double join = 0;    ///< planning the join of one node to a cluster with evenly spread partitions
   double leave = 0;
+  double exchanges = 0;                ///< choosing them, for ten tags on each node with sizes by Zipf's law
   std::uint64_t copies_for_join = 0;   ///< copies that the plan makes
   std::uint64_t copies_for_leave = 0;  ///< the same
   std::uint64_t share = 0;             ///< copies per node after the join, rounded down

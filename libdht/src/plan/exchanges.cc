@@ -1,0 +1,171 @@
+#include "plan/exchanges.h"
+
+#include <algorithm>
+#include <cstddef>
+#include <optional>
+#include <queue>
+#include <set>
+#include <utility>
+
+namespace dht::cluster {
+namespace {
+
+constexpr double kBeginFill = 1.15;
+constexpr double kBeginExcessBytes = 4 << 20;
+constexpr double kFinishFill = 1.05;
+/// A smaller step is not worth a copy, and may be an error of the estimates.
+constexpr double kLeastGain = 0.005;
+/// The gain, in bytes of the giver, must be this part of the bytes that move.
+constexpr double kLeastYield = 1.0 / 3;
+/// The emptiest members are the best takers. The limit bounds the work for a giver that finds none.
+constexpr std::size_t kMostTakers = 32;
+/// Unless the giver refuses puts, the taker keeps this part of its bytes as room to grow.
+constexpr double kRoomToGrow = 0.125;
+
+class ExchangeChooser {
+ public:
+  ExchangeChooser(std::span<const PartitionHolders> layout, std::span<const WeighedPartition> partitions,
+                  std::vector<LoadedMember> members)
+      : layout_(layout),
+        partitions_(partitions),
+        members_(std::move(members)),
+        lightest_first_(members_.size()),
+        is_free_(layout.size()) {
+    std::vector<PartitionId> order;
+    for (PartitionId p = 0; p < layout.size(); ++p) {
+      is_free_[p] = partitions[p].may_move;
+      if (is_free_[p]) order.push_back(p);
+    }
+    std::ranges::stable_sort(order, {},
+                             [&](PartitionId p) { return std::pair(partitions[p].was_large, partitions[p].bytes); });
+    for (const PartitionId p : order) {
+      lightest_first_[index_of(layout[p].primary)].push_back(p);
+      for (const NodeId backup : layout[p].backups)
+        lightest_first_[index_of(backup)].push_back(p);
+    }
+  }
+
+  std::vector<Exchange> run(ExchangeGoal goal) {
+    std::priority_queue<std::pair<double, std::size_t>> givers;
+    for (std::size_t i = 0; i < members_.size(); ++i) {
+      givers.emplace(members_[i].least_fill, i);
+      takers_.emplace(members_[i].most_fill, i);
+    }
+    std::vector<Exchange> exchanges;
+    while (!givers.empty()) {
+      const auto [fill, giver] = givers.top();
+      givers.pop();
+      const bool is_outdated = fill != members_[giver].least_fill;
+      const auto exchange = !is_outdated && gives(members_[giver], goal) ? best_of(members_[giver]) : std::nullopt;
+      if (!exchange) continue;
+      if (goal == ExchangeGoal::begin) goal = ExchangeGoal::finish;
+      exchanges.push_back(*exchange);
+      apply(*exchange);
+      for (const std::size_t changed : {giver, index_of(exchange->taker)})
+        givers.emplace(members_[changed].least_fill, changed);
+    }
+    return exchanges;
+  }
+
+ private:
+  static bool gives(const LoadedMember& member, ExchangeGoal goal) {
+    if (goal == ExchangeGoal::relieve) return member.refuses_puts && member.least_fill > 1;
+    if (goal == ExchangeGoal::finish) return member.least_fill > kFinishFill;
+    return member.least_fill > kBeginFill && (member.least_fill - 1) * member.share_bytes >= kBeginExcessBytes;
+  }
+
+  std::size_t index_of(NodeId node) const {
+    return static_cast<std::size_t>(std::ranges::lower_bound(members_, node, {}, &LoadedMember::id) - members_.begin());
+  }
+  double size_of(PartitionId p) const { return static_cast<double>(partitions_[p].bytes); }
+
+  /// By how much the higher fill of the two falls.
+  static double gain_of(const LoadedMember& giver, const LoadedMember& taker, double bytes) {
+    return std::min(bytes / giver.share_bytes, giver.least_fill - taker.most_fill - (bytes / taker.share_bytes));
+  }
+
+  std::optional<Exchange> best_of(const LoadedMember& giver) const {
+    std::optional<Exchange> best;
+    double best_gain = kLeastGain;
+    std::size_t tried = 0;
+    for (const auto& [fill, index] : takers_) {
+      const LoadedMember& taker = members_[index];
+      if (giver.least_fill - fill <= best_gain || tried == kMostTakers) break;
+      if (taker.is_durable != giver.is_durable || taker.room_bytes == 0) continue;
+      ++tried;
+      for (const PartitionId heavy : giver.heavy) {
+        if (gain_of(giver, taker, size_of(heavy)) <= best_gain || !fits(heavy, giver, taker) ||
+            !may_pass(heavy, giver, taker, giver.refuses_puts))
+          continue;
+        const std::optional<PartitionId> light = light_for(heavy, giver, index);
+        if (!light) continue;
+        const double gain = gain_of(giver, taker, size_of(heavy) - size_of(*light));
+        if (gain <= best_gain || gain * giver.share_bytes < kLeastYield * (size_of(heavy) + size_of(*light))) continue;
+        best = {.giver = giver.id, .taker = taker.id, .heavy = heavy, .light = *light};
+        best_gain = gain;
+      }
+    }
+    return best;
+  }
+
+  bool fits(PartitionId p, const LoadedMember& giver, const LoadedMember& taker) const {
+    const double spare = giver.refuses_puts ? 0 : kRoomToGrow * ((taker.most_fill * taker.share_bytes) + size_of(p));
+    return size_of(p) + spare <= static_cast<double>(taker.room_bytes);
+  }
+
+  std::optional<PartitionId> light_for(PartitionId heavy, const LoadedMember& giver, std::size_t taker_index) const {
+    const LoadedMember& taker = members_[taker_index];
+    for (const PartitionId p : lightest_first_[taker_index]) {
+      const bool has_same_role = (layout_[p].primary == taker.id) == (layout_[heavy].primary == giver.id);
+      if (has_same_role && may_pass(p, taker, giver, giver.refuses_puts)) return p;
+    }
+    return std::nullopt;
+  }
+
+  bool may_pass(PartitionId p, const LoadedMember& from, const LoadedMember& to, bool is_urgent) const {
+    const PartitionHolders& holders = layout_[p];
+    const auto count = [&](const auto& is_counted) {
+      return std::ranges::count_if(holders.backups, is_counted) + (is_counted(holders.primary) ? 1 : 0);
+    };
+    const auto copies_on = [&](NodeId member) { return count([member](NodeId node) { return node == member; }); };
+    const auto copies_in = [&](std::string_view zone) {
+      return count([&](NodeId node) { return members_[index_of(node)].zone == zone; });
+    };
+    if (!is_free_[p] || copies_on(from.id) == 0 || copies_on(to.id) != 0) return false;
+    if (!is_urgent && std::ranges::count(partitions_[p].former_holders, to.id) != 0) return false;
+    return from.zone == to.zone || copies_in(to.zone) < copies_in(from.zone);
+  }
+
+  void apply(const Exchange& exchange) {
+    is_free_[exchange.heavy] = is_free_[exchange.light] = false;
+    const double bytes = size_of(exchange.heavy) - size_of(exchange.light);
+    add_bytes(index_of(exchange.giver), -bytes);
+    add_bytes(index_of(exchange.taker), bytes);
+    members_[index_of(exchange.taker)].room_bytes -= partitions_[exchange.heavy].bytes;
+  }
+
+  void add_bytes(std::size_t index, double bytes) {
+    LoadedMember& member = members_[index];
+    takers_.erase({member.most_fill, index});
+    member.least_fill += bytes / member.share_bytes;
+    member.most_fill += bytes / member.share_bytes;
+    takers_.emplace(member.most_fill, index);
+  }
+
+  std::span<const PartitionHolders> layout_;
+  std::span<const WeighedPartition> partitions_;
+  std::vector<LoadedMember> members_;
+  std::vector<std::vector<PartitionId>> lightest_first_;  ///< by member
+  std::vector<bool> is_free_;                             ///< by partition: it may still be part of an exchange
+  std::set<std::pair<double, std::size_t>> takers_;       ///< the emptiest first
+};
+
+}  // namespace
+
+std::vector<Exchange> choose_exchanges(std::span<const PartitionHolders> layout,
+                                       std::span<const WeighedPartition> partitions, std::vector<LoadedMember> members,
+                                       ExchangeGoal goal) {
+  return ExchangeChooser(layout, partitions, std::move(members)).run(goal);
+}
+
+}  // namespace dht::cluster
