@@ -254,6 +254,11 @@ Answer sample_answer_with_move() {
   return {.statistics = std::make_shared<ClusterStatistics>(ClusterStatistics{.move = MoveProgress{1, 0, 2}})};
 }
 
+Answer sample_answer_with_sizes() {
+  return {.statistics = std::make_shared<ClusterStatistics>(ClusterStatistics{.largest = {{1, 2}}}),
+          .warnings = {{.node = kA, .largest = {{3, 4}}, .outlook = Warning::Outlook::too_large}}};
+}
+
 Answer sample_answer_with_bad_disk() {
   return {.warnings = {{Warning::Kind::slow_disk, kA, 1, 2, 3, kB, 4, 5, Warning::Relief::copies},
                        {Warning::Kind::copies_differ, kA},

@@ -243,6 +243,7 @@ void add_messages(WireSamples& all, MessageType type) {
       add("answer.bad_disk", sample_of(decode_answer, sample_answer_with_bad_disk()), Lane::control);
       add("answer.known_map", sample_of(decode_answer, sample_answer_with_known_map()), Lane::control);
       add("answer.move", sample_of(decode_answer, sample_answer_with_move()), Lane::control);
+      add("answer.sizes", sample_of(decode_answer, sample_answer_with_sizes()), Lane::control);
       add("answer.static", sample_of(decode_answer, {.static_list = StaticList{1, true}}), Lane::control);
       add("answer.defaults", sample_of(decode_answer, {}), Lane::control);
       break;

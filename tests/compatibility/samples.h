@@ -46,6 +46,7 @@ Answer sample_answer_with_bad_disk();
 Call sample_call_to_seed();
 Answer sample_answer_with_known_map();
 Answer sample_answer_with_move();
+Answer sample_answer_with_sizes();
 ClusterMap sample_map_with_copies();
 
 /// The queries that servers send each other, and their edits of sorted sets.

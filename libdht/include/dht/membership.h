@@ -104,13 +104,6 @@ struct NodeUsage {
   bool operator==(const NodeUsage&) const = default;
 };
 
-struct PartitionSize {
-  PartitionId partition = 0;
-  std::uint64_t bytes = 0;
-
-  bool operator==(const PartitionSize&) const = default;
-};
-
 /// The sizes of a node's copies (see `footprint_bytes`), from which the leader estimates what fits where.
 struct CopyReport {
   std::uint32_t held = 0;  ///< the number of copies as primary or backup
@@ -275,6 +268,8 @@ struct ClusterStatistics {
   std::vector<MemberStatistics> members{};      ///< in ascending order of id
   std::vector<JoinLeaveProgress> operations{};  ///< the joins and leaves under way
   std::optional<MoveProgress> move{};           ///< empty if no entries move, or the leader runs 0.6.0 or older
+  /// Up to 64 partitions that are clearly larger than the others, the largest first. A leader of 0.6.0 lists none.
+  std::vector<PartitionSize> largest{};
 
   bool operator==(const ClusterStatistics&) const = default;
 };

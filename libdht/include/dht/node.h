@@ -173,6 +173,9 @@ struct NodeOptions {
   /// True: `step_aside` waits without a limit for members that are down, if the others would lack a majority or the
   /// minimum of copies without this node. It does not wait if all others step aside, too.
   bool stop_waits_for_members = false;
+  /// True: as the leader, this node lets members exchange copies until they are even by bytes, too. A cluster that
+  /// evicts never does that. Give all nodes the same value.
+  bool balance_bytes = true;
 };
 
 /// The storage that a program passes to a node. A smart pointer makes the node the owner. With a plain pointer the

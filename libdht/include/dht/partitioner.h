@@ -35,6 +35,9 @@ std::uint32_t hash_slot(std::string_view key) noexcept;
 /// True if the text contains a {tag} that is not empty. All keys that begin with this text are then in one hash slot.
 bool has_hash_tag(std::string_view text) noexcept;
 
+/// Returns that tag without its braces, or an empty text if there is none.
+std::string_view hash_tag(std::string_view key) noexcept;
+
 /// True for a power of two from 1 to 16384.
 bool is_valid_partition_count(std::uint32_t partitions) noexcept;
 

@@ -3,9 +3,11 @@
 // Thread rule: plain values and pure functions.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include <dht/cluster_map.h>
 #include <dht/types.h>
@@ -30,10 +32,17 @@ struct Space {
   bool operator==(const Space&) const = default;
 };
 
+struct PartitionSize {
+  PartitionId partition = 0;
+  std::uint64_t bytes = 0;  ///< of one copy; see `footprint_bytes`
+
+  bool operator==(const PartitionSize&) const = default;
+};
+
 /// Unlike a Symptom, a warning excludes no member, and does not make the cluster unhealthy.
 struct Warning {
   enum class Kind : std::uint8_t {
-    puts_refused,  ///< `node` is full, so puts to its partitions are refused
+    puts_refused,  ///< `node` is full, so puts to its partitions are refused; see `largest` and `outlook`
     /// `count` partitions wait for a copy, because the members lack `missing_bytes` of room.
     no_room_for_copies,
     /// The others lack `missing_bytes` of room for the copies of `node`. It is the worst of `count` such members.
@@ -54,6 +63,13 @@ struct Warning {
   static constexpr Kind kLastKind = Kind::forked_member;
   /// What the leader moves away from a member with a slow disk.
   enum class Relief : std::uint8_t { none, primaries, copies };
+  /// What would make room on a full member.
+  enum class Outlook : std::uint8_t {
+    new_member,
+    exchanging,  ///< the leader tries to give its large copies to emptier members
+    too_large,   ///< most of its bytes are in large partitions that a new member would not take
+  };
+  static constexpr std::size_t kMostLargest = 3;
 
   Kind kind = Kind::puts_refused;
   NodeId node{};
@@ -64,6 +80,8 @@ struct Warning {
   std::uint64_t duration_ms = 0;
   std::uint64_t others_ms = 0;
   Relief relief = Relief::none;
+  std::vector<PartitionSize> largest{};  ///< the copies of `node` that are clearly larger than its others
+  Outlook outlook = Outlook::new_member;
 
   bool operator==(const Warning&) const = default;
 };

@@ -45,7 +45,8 @@ Leader::Leader(NodeId self, ClusterMapPtr map, const LeaderOptions& options, Ins
       exclusions_(options.lease),
       relief_(options.warnings, now),
       joins_(options.max_clock_skew_ms),
-      moves_(move_limits(options, map_->settings), options.return_patience, options.lease),
+      moves_(move_limits(options, map_->settings), options.return_patience, options.lease,
+             options.balances_bytes && map_->settings.when_full != WhenFull::evict),
       cluster_time_zero_(now - options.cluster_time) {
   DHT_ASSERT(map_->leader == self && !violation(*map_));
   DHT_ASSERT(options.lease > Duration{0} && options.max_moves_per_node != 0U);
@@ -197,6 +198,11 @@ void Leader::on_tick(Instant now, LeaderActions& effects) {
   const auto is_overdue_voter = [&](NodeId voter) { return is_overdue(voter, *map_, members_, now, return_patience_); };
   if (std::ranges::any_of(map_->voters, is_overdue_voter) && count_members(*map_) >= kFewestSafeVoters) note_news();
   must_check_orders_ = true;
+  advance(now, effects);
+  if (has_news_ || resigned_ || !may_propose(now)) return;
+  const std::set<NodeId> unfit = ineligible(now);
+  if (!moves_.even_out(*map_, {grants_, members_, exclusions_, unfit, suspects_.partitions(), now})) return;
+  note_news();
   advance(now, effects);
 }
 

@@ -28,6 +28,7 @@ struct LeaderOptions {
   std::vector<Symptom> symptoms{};  ///< the last list that this node has got from a former leader
   Duration cluster_time{0};         ///< when the leader begins
   std::vector<Warning> warnings{};  ///< like `symptoms`
+  bool balances_bytes = true;       ///< see NodeOptions::balance_bytes
 };
 
 struct LeaderActions {

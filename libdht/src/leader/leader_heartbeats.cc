@@ -1,5 +1,6 @@
 // Leader: takes the members' reports, and tells them the state of the cluster.
 #include <algorithm>
+#include <functional>
 #include <utility>
 
 #include "leader/health/wrong_clocks.h"
@@ -99,7 +100,7 @@ void Leader::take_report(const wire::Call& call, TrackedMember& member, Instant 
 
 void Leader::survey_members(const LeaderContext& at) {
   const Instant now = at.now;
-  outlook_.update(at);
+  outlook_.update(at, moves_.exchange_state());
   draining_.clear();
   lacks_reports_ = false;
   std::uint16_t common = UINT16_MAX;
@@ -138,6 +139,11 @@ ClusterStatistics Leader::statistics(Instant now) const {
   if (!moves_.moves_left().empty()) result.move = move_meter_.progress(now);
   for (const auto& [node, member] : members_.all())
     result.members.push_back({node, member.report.statistics, member.report.usage});
+  constexpr std::size_t kMostLargest = 64;
+  for (const auto& [p, bytes] : large_partitions(*map_, members_))
+    result.largest.push_back({p, bytes});
+  std::ranges::stable_sort(result.largest, std::greater(), &PartitionSize::bytes);
+  result.largest.resize(std::min(result.largest.size(), kMostLargest));
   if (!has_limits(*map_, members_)) return result;
   const RoomSurvey survey(*map_, members_);
   for (MemberStatistics& member : result.members) {

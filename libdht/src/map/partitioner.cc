@@ -68,6 +68,8 @@ std::uint32_t hash_slot(std::string_view key) noexcept { return crc16(hashed_par
 
 bool has_hash_tag(std::string_view text) noexcept { return hashed_part(text).size() < text.size(); }
 
+std::string_view hash_tag(std::string_view key) noexcept { return has_hash_tag(key) ? hashed_part(key) : ""; }
+
 bool is_valid_partition_count(std::uint32_t partitions) noexcept {
   return std::has_single_bit(partitions) && partitions <= kHashSlots;
 }

@@ -12,6 +12,8 @@ namespace dht {
 
 namespace {
 
+constexpr std::string_view kUsualCure = "Add a member, give the members more room, or delete entries.";
+
 std::string advice_on_slow_disk(const Warning& warning, const ClusterMap& map) {
   if (warning.relief == Warning::Relief::copies)
     return "Other members take its copies, and give them back when the disk has stayed fast. Check the disk.";
@@ -55,6 +57,27 @@ std::string cure_for_room(const Warning& warning, const ClusterMap& map, std::st
       cure, cluster::name_in(map, warning.peer));
 }
 
+std::string cure_for_full_member(const Warning& warning, const ClusterMap& map) {
+  if (cluster::count_members(map) < map.replicas())
+    return "Give the members more room, or delete entries. A new member would not help, because each holds all data.";
+  if (warning.outlook == Warning::Outlook::too_large) {
+    return "A new member would help little, because a partition cannot be split. Spread the keys over more tags, give "
+           "the members more room, or delete entries.";
+  }
+  if (warning.outlook == Warning::Outlook::exchanging)
+    return "The leader tries to move large partitions to emptier members.";
+  return std::string(kUsualCure);
+}
+
+std::string describe_largest(const std::vector<PartitionSize>& largest) {
+  std::string list;
+  for (const PartitionSize& size : largest)
+    list += fmt::format("{}{} ({})", list.empty() ? "" : ", ", size.partition, format_byte_size(size.bytes));
+  if (list.empty()) return {};
+  return fmt::format("Its largest {} {}; 'dht du --tags' lists the hash tags. ",
+                     largest.size() == 1 ? "partition is" : "partitions are", list);
+}
+
 }  // namespace
 
 std::string_view to_string(Warning::Kind kind) noexcept {
@@ -88,7 +111,7 @@ std::string_view to_string(Warning::Kind kind) noexcept {
 }
 
 std::string describe(const Warning& warning, const ClusterMap& map) {
-  const std::string cure = cure_for_room(warning, map, "Add a member, give the members more room, or delete entries.");
+  const std::string cure = cure_for_room(warning, map, kUsualCure);
   const NodeRecord* const node = map.find(warning.node);
   const std::string name = cluster::name_in(map, warning.node);
   const std::string missing = format_byte_size(warning.missing_bytes);
@@ -103,8 +126,9 @@ std::string describe(const Warning& warning, const ClusterMap& map) {
   switch (warning.kind) {
     case Warning::Kind::puts_refused:
       return fmt::format(
-          "Puts are refused for all keys with a copy on \"{}\", because its {} is full. Reads and deletes go on. {}",
-          name, map.is_durable(warning.node) ? "disk" : "memory", cure);
+          "Puts are refused for all keys with a copy on \"{}\", because its {} is full. Reads and deletes go on. {}{}",
+          name, map.is_durable(warning.node) ? "disk" : "memory", describe_largest(warning.largest),
+          cure_for_room(warning, map, cure_for_full_member(warning, map)));
     case Warning::Kind::no_room_for_copies:
       return fmt::format("No member has room for a copy of {} {}, about {}. {} The copies are then made automatically.",
                          warning.count, warning.count == 1 ? "partition" : "partitions", missing, cure);

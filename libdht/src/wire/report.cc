@@ -156,6 +156,8 @@ void visit_fields(FieldVisitor visit, Warning& warning) {
       {7, warning.duration_ms},
       {8, warning.others_ms},
       {9, warning.relief, OpenEnum{}},
+      {10, warning.largest},
+      {11, warning.outlook, OpenEnum{}},
   });
 }
 
@@ -231,7 +233,7 @@ static void visit_fields(FieldVisitor visit, MoveProgress& move) {
 }
 
 void visit_fields(FieldVisitor visit, ClusterStatistics& statistics) {
-  visit({{1, statistics.members}, {2, statistics.operations}, {3, statistics.move}});
+  visit({{1, statistics.members}, {2, statistics.operations}, {3, statistics.move}, {4, statistics.largest}});
 }
 
 }  // namespace dht::wire

@@ -218,6 +218,9 @@ void CommandLineParser::add_cluster() {
       "second: 16K or more (default: 0, full speed under light load, and\n"
       "throttled under heavy load)")
       ->check(check_move_rate);
+  add_choice("--balance", options_.balance_bytes, "WHAT", {{"bytes", true}, {"partitions", false}},
+             "What the leader keeps even among the members: bytes, or only the numbers\nof partitions. Give all nodes "
+             "the same (default: bytes)");
 }
 
 void CommandLineParser::add_security() {

@@ -284,7 +284,7 @@ bool MoveDriver::have_answered(PartitionId p, const MoveInputs& inputs) const {
     const TrackedMember& member = inputs.members.of(node);
     return member.reported_at && member.acknowledged >= since;
   };
-  return has_answered(holders.primary) && std::ranges::all_of(holders.backups, has_answered);
+  return !plan_.awaits_sizes(p) && has_answered(holders.primary) && std::ranges::all_of(holders.backups, has_answered);
 }
 
 void MoveDriver::order(const ClusterMap& chosen, const ClusterMap* proposal, const MoveInputs& inputs,

@@ -39,8 +39,10 @@
 
 #include "leader/leader_actions.h"
 #include "leader/moves/absence.h"
+#include "leader/moves/byte_balancer.h"
 #include "leader/moves/move_inputs.h"
 #include "leader/moves/target_layout.h"
+#include "leader/room/room_outlook.h"
 #include "map/map_change.h"
 
 namespace dht::cluster {
@@ -53,14 +55,18 @@ struct MoveLimits {
 
 class MoveDriver {
  public:
-  MoveDriver(MoveLimits limits, Duration return_patience, Duration lease)
-      : limits_(limits), lease_(lease), absence_limits_{return_patience, lease} {}
+  MoveDriver(MoveLimits limits, Duration return_patience, Duration lease, bool balances_bytes)
+      : limits_(limits), lease_(lease), absence_limits_{return_patience, lease}, plan_(balances_bytes) {}
 
   /// Finishes the moves that are ready, and cancels the moves that cannot go on. Removes the backups that their
   /// primaries report as lost. `change` must be based on `chosen`.
   void finish(const ClusterMap& chosen, const MoveInputs& inputs, MapChange& change);
   /// Updates the plan to the map in `change`. Begins as many moves as the limits allow.
   void begin(const ClusterMap& chosen, const MoveInputs& inputs, MapChange& change);
+  /// Adds exchanges of copies to the plan, and returns true, if the members are uneven by bytes. Call this at each
+  /// tick, if the last `finish` and `begin` have left `chosen` as it is.
+  bool even_out(const ClusterMap& chosen, const MoveInputs& inputs);
+  ExchangeState exchange_state() const noexcept;
 
   /// Orders primaries to hand over. Repeats an order that has had no result for a while. `proposal` is the proposed
   /// map, or null. A partition that `proposal` changes gets no order.
@@ -120,6 +126,7 @@ class MoveDriver {
   std::map<NodeId, BackOff> back_offs_;           ///< by node: when it may get a copy again after a failure
   std::map<std::pair<PartitionId, NodeId>, Instant> catch_ups_due_;  ///< see `begin_beside_hole`
   TargetLayout plan_;
+  ByteBalancer balancer_;
   std::map<NodeId, std::uint64_t> moves_left_;
   std::vector<std::pair<PartitionId, NodeId>> planned_copies_;
   std::optional<Instant> retry_at_;

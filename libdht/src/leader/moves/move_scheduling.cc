@@ -100,8 +100,21 @@ void MoveDriver::warn_of_room(const ClusterMap& map, const AwaitedMembers& await
   }
   // While copies are missing, no other share would help.
   for (const auto& [node, warning] : plan_.too_small()) {
-    if (plan_.without_room().empty() && warnings_.size() < kMostWarnings) warnings_.push_back(warning);
+    if (plan_.without_room().empty() && !plan_.is_giver(node) && warnings_.size() < kMostWarnings)
+      warnings_.push_back(warning);
   }
+}
+
+bool MoveDriver::even_out(const ClusterMap& chosen, const MoveInputs& inputs) {
+  if (!plan_.balances_bytes()) return false;
+  const std::vector<Exchange> exchanges = balancer_.update(chosen, inputs, plan_);
+  if (!exchanges.empty()) plan_.add(exchanges, chosen);
+  return !exchanges.empty();
+}
+
+ExchangeState MoveDriver::exchange_state() const noexcept {
+  if (!plan_.balances_bytes()) return ExchangeState::off;
+  return balancer_.may_relieve() ? ExchangeState::may_relieve : ExchangeState::exhausted;
 }
 
 void MoveDriver::begin(const ClusterMap& chosen, const MoveInputs& inputs, MapChange& change) {

@@ -46,6 +46,11 @@ bool has_no_more(const std::vector<std::vector<PartitionId>>& now,
   return true;
 }
 
+bool have_reported(const std::vector<ZonedMember>& members, const MemberTracker& tracker) {
+  return std::ranges::all_of(members,
+                             [&](const ZonedMember& one) { return tracker.of(one.id).reported_at.has_value(); });
+}
+
 /// Gives the primaries of the `slow` members to their backups. The present primary comes first, so that a new plan
 /// moves nothing.
 void spare_primaries(const std::vector<NodeId>& slow, const ClusterMap& map, std::vector<PartitionHolders>& plan) {
@@ -97,7 +102,59 @@ bool TargetLayout::update(const ClusterMap& map, const MoveInputs& inputs) {
   note_failures(map);
   const bool is_new = update_ideal(map, inputs);
   if (is_new || inputs.now >= next_fit_) fit(map, inputs);
-  return is_new;
+  std::erase_if(exchanges_, [&](const Exchange& one) {
+    const auto has_moved = [&](PartitionId p) { return is_ideal(p) && !unsettled_.contains(p); };
+    return has_moved(one.heavy) && has_moved(one.light);
+  });
+  if (std::ranges::all_of(exchanges_, [&](const Exchange& one) { return is_ideal(one.heavy); })) return is_new;
+  // A heavy copy does not fit after all. A new plan ends its exchange, and keeps the numbers of copies even.
+  members_.clear();
+  update_ideal(map, inputs);
+  fit(map, inputs);
+  return true;
+}
+
+void TargetLayout::add(const std::vector<Exchange>& exchanges, const ClusterMap& map) {
+  planned_from_.partitions = map.partitions;
+  const auto pass = [&](PartitionId p, NodeId from, NodeId to) {
+    PartitionHolders holders = target_[p];
+    if (holders.primary == from) holders.primary = to;
+    std::ranges::replace(holders.backups, from, to);
+    std::ranges::sort(holders.backups);
+    set_target(p, std::move(holders), map.partitions[p]);
+  };
+  for (const Exchange& exchange : exchanges) {
+    pass(exchange.heavy, exchange.giver, exchange.taker);
+    pass(exchange.light, exchange.taker, exchange.giver);
+    exchanges_.push_back(exchange);
+  }
+  note_room_news();
+}
+
+/// Without this, the planner might drop the new copy of an exchange as well as any other.
+void TargetLayout::drop_fullest_holders(const ClusterMap& map, const MemberTracker& tracker,
+                                        const std::vector<ZonedMember>& members, std::vector<PartitionHolders>& now) {
+  const auto find = [&](NodeId node) { return std::ranges::lower_bound(members, node, {}, &ZonedMember::id); };
+  const auto is_listed = [&](NodeId node) { return find(node) != members.end() && find(node)->id == node; };
+  const bool knows_sizes = have_reported(members, tracker);
+  std::map<NodeId, std::uint64_t> dropped_bytes;
+  for (PartitionId p = 0; p < now.size(); ++p) {
+    if (now[p].backups.size() != map.replicas()) continue;
+    const std::vector<NodeId> holders = everybody(now[p]);
+    if (!std::ranges::all_of(holders, is_listed)) continue;
+    if (!knows_sizes) awaits_sizes_.insert(p);
+    const NodeId fullest = std::ranges::max(holders, {}, [&](NodeId node) {
+      const auto in_zone = std::ranges::count(holders, find(node)->zone, [&](NodeId one) { return find(one)->zone; });
+      const std::uint64_t bytes = saturating_sub(tracker.of(node).report.copies.held_bytes, dropped_bytes[node]);
+      return std::pair(in_zone, bytes / find(node)->weight);
+    });
+    const std::vector<PartitionSize>& largest = tracker.of(fullest).report.copies.largest;
+    const auto large = std::ranges::find(largest, p, &PartitionSize::partition);
+    if (!knows_sizes || large == largest.end()) continue;
+    dropped_bytes[fullest] += large->bytes;
+    if (now[p].primary == fullest) now[p].primary = {};
+    std::erase(now[p].backups, fullest);
+  }
 }
 
 /// A new leader does not know why copies are missing. It assumes a failure if a member is down.
@@ -197,11 +254,15 @@ bool TargetLayout::update_ideal(const ClusterMap& map, const MoveInputs& inputs)
   }
   const bool is_same = map.replicas() == planned_from_.replicas() && members == members_ && silent == silent_ &&
                        slow == slow_ && has_no_more(old_copies, old_copies_);
-  if (is_same && track_changes(map)) return false;
+  const bool has_new_sizes = !awaits_sizes_.empty() && have_reported(members, inputs.members);
+  if (is_same && !has_new_sizes && track_changes(map)) return false;
   std::vector<PartitionHolders> now;
   now.reserve(map.partitions.size());
   for (const PartitionRecord& record : map.partitions)
     now.push_back(holding(record, map.replicas()));
+  exchanges_.clear();
+  awaits_sizes_.clear();
+  if (balances_bytes_) drop_fullest_holders(map, inputs.members, members, now);
   for (std::size_t i = 0; i < members.size(); ++i)
     add_old_copies(members[i].id, old_copies[i], map, now);
   target_ = plan_layout(std::move(now), members, silent, map.replicas());

@@ -4,9 +4,13 @@
 // The planner's *ideal* layout ignores room. The *target* is the part of it that fits (copy_placement.h). Room changes
 // all the time, so the target is renewed in each lease until the ideal is reached.
 //
+// Exchanges (plan/exchanges.h) change a plan that is reached. The map does not record them. So a new plan, also that of
+// a new leader, completes one by a rule: if a large partition has a holder too many, the fullest holder goes.
+//
 // Thread rule: none of its own; use one object from one thread at a time.
 #pragma once
 
+#include <algorithm>
 #include <map>
 #include <optional>
 #include <set>
@@ -15,12 +19,15 @@
 #include "leader/moves/copy_placement.h"
 #include "leader/moves/disks_first.h"
 #include "leader/moves/move_inputs.h"
+#include "plan/exchanges.h"
 #include "plan/layout.h"
 
 namespace dht::cluster {
 
 class TargetLayout {
  public:
+  explicit TargetLayout(bool balances_bytes) noexcept : balances_bytes_(balances_bytes) {}
+
   /// Keeps the plan if possible. Makes a new plan, and returns true, if one of these holds:
   /// - Moves from `map` cannot reach the present plan.
   /// - The set of nodes that can hold partitions, their zones or weights, or the set of silent or slow nodes has
@@ -43,8 +50,23 @@ class TargetLayout {
   const std::map<PartitionId, std::uint64_t>& without_room() const noexcept { return without_room_; }
   const std::map<NodeId, Warning>& too_small() const noexcept { return too_small_; }
 
+  bool balances_bytes() const noexcept { return balances_bytes_; }
+  /// The members that share the partitions, in ascending order of id.
+  const std::vector<ZonedMember>& members() const noexcept { return members_; }
+  /// False if a lack of room keeps the partition from its planned holders.
+  bool is_ideal(PartitionId p) const { return !ideal_.contains(p); }
+  /// No partition of `map` may be unsettled, and the exchanged ones must be ideal.
+  void add(const std::vector<Exchange>& exchanges, const ClusterMap& map);
+  bool is_exchanging() const noexcept { return !exchanges_.empty(); }
+  /// True while an exchange of this member's heavy copy is incomplete. The light copy may have to wait for its room.
+  bool is_giver(NodeId node) const { return std::ranges::count(exchanges_, node, &Exchange::giver) != 0; }
+  /// True if the partition has a holder too many, and the reports that decide which one goes are incomplete.
+  bool awaits_sizes(PartitionId p) const { return awaits_sizes_.contains(p); }
+
  private:
   bool update_ideal(const ClusterMap& map, const MoveInputs& inputs);
+  void drop_fullest_holders(const ClusterMap& map, const MemberTracker& tracker,
+                            const std::vector<ZonedMember>& members, std::vector<PartitionHolders>& now);
   void note_failures(const ClusterMap& map);
   void fit(const ClusterMap& map, const MoveInputs& inputs);
   CopyPlacement placement_of(PartitionId p, const ClusterMap& map, const MoveInputs& inputs,
@@ -54,6 +76,7 @@ class TargetLayout {
   bool leads_to_target(PartitionId p, const PartitionRecord& record) const;
   bool is_settled(PartitionId p, const PartitionRecord& record) const;
 
+  bool balances_bytes_;
   ClusterMap planned_from_;                ///< the map for which the plan was made
   SharedList<PartitionRecord> last_seen_;  ///< the partitions at the last `update`
   std::set<PartitionId> unsettled_;
@@ -67,6 +90,8 @@ class TargetLayout {
   std::map<PartitionId, std::uint64_t> without_room_;
   std::map<NodeId, Warning> too_small_;
   std::set<PartitionId> hit_by_failure_;  ///< these lack a copy that no leave has taken
+  std::vector<Exchange> exchanges_;       ///< the incomplete ones
+  std::set<PartitionId> awaits_sizes_;
   Instant next_fit_{Duration::min()};
 };
 

@@ -53,7 +53,7 @@ std::optional<std::uint64_t> usual_size(const NodeReport& report, std::uint64_t 
   return count == 0 ? std::nullopt : std::optional((bytes + count - 1) / count);
 }
 
-std::vector<std::uint64_t> estimate_sizes(const ClusterMap& map, std::vector<MemberLoad>& loads) {
+std::vector<std::uint64_t> usual_sizes(const ClusterMap& map, std::vector<MemberLoad>& loads) {
   std::uint64_t sum = 0;
   std::uint64_t count = 0;
   for (MemberLoad& load : loads) {
@@ -66,12 +66,6 @@ std::vector<std::uint64_t> estimate_sizes(const ClusterMap& map, std::vector<Mem
   sizes.reserve(map.partitions.size());
   for (const PartitionRecord& record : map.partitions)
     sizes.push_back(loads[map.index_of(record.primary)].usual_bytes.value_or(average));
-  for (std::size_t i = 0; i < loads.size(); ++i) {
-    if (!is_member(&map.nodes[i])) continue;  // its report is outdated
-    for (const PartitionSize& large : loads[i].member->report.copies.largest) {
-      if (large.partition < sizes.size()) sizes[large.partition] = large.bytes;
-    }
-  }
   return sizes;
 }
 
@@ -139,6 +133,22 @@ std::vector<NodeId> staying_members(const ClusterMap& map, const LeaderContext& 
   return nodes;
 }
 
+bool refuses_puts(const NodeReport& report) {
+  const Space space = report.usage.space.value_or(Space{});
+  return report.is_full || (space.rebalance_level_bytes != 0 && space.free_bytes() == 0);
+}
+
+LargePartitions large_partitions(const ClusterMap& map, const MemberTracker& members) {
+  LargePartitions sizes;
+  for (const NodeRecord& node : map.nodes) {
+    if (!is_member(&node)) continue;  // its report is outdated
+    for (const PartitionSize& large : members.of(node.id).report.copies.largest) {
+      if (large.partition < map.partitions.size()) sizes[large.partition] = large.bytes;
+    }
+  }
+  return sizes;
+}
+
 RoomSurvey::RoomSurvey(const ClusterMap& map, const MemberTracker& members) {
   std::vector<MemberLoad> loads;
   for (const NodeRecord& node : map.nodes)
@@ -150,7 +160,9 @@ RoomSurvey::RoomSurvey(const ClusterMap& map, const MemberTracker& members) {
     for (const NodeId backup : record.backups)
       ++load_of(backup).held;
   }
-  sizes_ = estimate_sizes(map, loads);
+  sizes_ = usual_sizes(map, loads);
+  for (const auto& [p, bytes] : large_partitions(map, members))
+    sizes_[p] = bytes;
   for (PartitionId p = 0; p < sizes_.size(); ++p) {
     const PartitionRecord& record = map.partitions[p];
     load_of(record.primary).held_bytes += sizes_[p];

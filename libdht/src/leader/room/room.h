@@ -26,6 +26,13 @@ bool has_limits(const ClusterMap& map, const MemberTracker& members);
 std::vector<NodeId> answering_members(const ClusterMap& map, const LeaderContext& context);
 /// The active members that answer, and are not draining.
 std::vector<NodeId> staying_members(const ClusterMap& map, const LeaderContext& context);
+/// For a cluster that does not evict.
+bool refuses_puts(const NodeReport& report);
+
+/// The bytes of one copy, by partition.
+using LargePartitions = std::map<PartitionId, std::uint64_t>;
+/// The partitions that members report as clearly larger than their others.
+LargePartitions large_partitions(const ClusterMap& map, const MemberTracker& members);
 
 class RoomSurvey {
  public:

@@ -73,9 +73,25 @@ std::vector<Warning> warn_of_losses(const ClusterMap& map, const std::vector<Nod
   return warnings;
 }
 
+Warning warn_of_refusals(NodeId node, const CopyReport& copies, ExchangeState exchanges) {
+  Warning warning{.kind = Warning::Kind::puts_refused, .node = node, .largest = copies.largest};
+  // A new member takes a part of the usual copies. Exchanges can bring it all large ones but the last.
+  std::uint64_t staying_bytes = 0;
+  for (const PartitionSize& large : copies.largest)
+    staying_bytes =
+        exchanges == ExchangeState::off ? staying_bytes + large.bytes : std::max(staying_bytes, large.bytes);
+  if (staying_bytes > copies.held_bytes / 3 * 2) {
+    warning.outlook = Warning::Outlook::too_large;
+  } else if (exchanges == ExchangeState::may_relieve && !copies.largest.empty()) {
+    warning.outlook = Warning::Outlook::exchanging;
+  }
+  warning.largest.resize(std::min(warning.largest.size(), Warning::kMostLargest));
+  return warning;
+}
+
 }  // namespace
 
-void RoomOutlook::update(const LeaderContext& context) {
+void RoomOutlook::update(const LeaderContext& context, ExchangeState exchanges) {
   const ClusterMap& map = *context.map;
   const std::vector<NodeId> staying = staying_members(map, context);
   least_room_bytes_.reset();
@@ -86,13 +102,13 @@ void RoomOutlook::update(const LeaderContext& context) {
   warnings_.clear();
   if (staying.size() > 1 && has_limits(map, context.members))
     warnings_ = warn_of_losses(map, staying, RoomSurvey(map, context.members));
-  // The members learn sooner of those that are above their level (condition_list.h).
+  // The members learn sooner of those that are full (condition_list.h), but not of their large partitions.
   for (const NodeId node : staying) {
     const NodeReport& report = context.members.of(node).report;
-    const Space space = report.usage.space.value_or(Space{});
-    if (space.rebalance_level_bytes != 0 && space.free_bytes() == 0 && !report.is_full &&
-        warnings_.size() < kMostListedWarnings)
-      warnings_.push_back({Warning::Kind::puts_refused, node});
+    const bool is_news =
+        !report.is_full || (!report.copies.largest.empty() && map.settings.when_full != WhenFull::evict);
+    if (refuses_puts(report) && is_news && warnings_.size() < kMostListedWarnings)
+      warnings_.push_back(warn_of_refusals(node, report.copies, exchanges));
   }
 }
 

@@ -14,10 +14,13 @@
 
 namespace dht::cluster {
 
+/// What exchanges of copies (plan/exchanges.h) can do for a member that refuses puts.
+enum class ExchangeState : std::uint8_t { off, exhausted, may_relieve };
+
 class RoomOutlook {
  public:
   /// Call this at each tick. The warnings need a pass over all partitions, so they are renewed less often.
-  void update(const LeaderContext& context);
+  void update(const LeaderContext& context, ExchangeState exchanges);
   /// Takes a lower figure at once.
   void note_report(const NodeReport& report);
 

@@ -323,6 +323,8 @@ void Heartbeats::update_view(const wire::Answer& answer) {
       view.warnings.push_back({Warning::Kind::puts_refused, member.node});
   }
   for (const Warning& warning : answer.warnings) {
+    const auto known = std::ranges::find(view.warnings, Warning{warning.kind, warning.node});
+    if (known != view.warnings.end()) *known = warning;
     if (std::ranges::count(view.warnings, warning) == 0) view.warnings.push_back(warning);
   }
   member_.identity().filter.add_warnings(view.warnings);  // a leader of release 0.6.0 does not pass them on

@@ -43,7 +43,8 @@ void LeaderDriver::begin_leading(ClusterMapPtr map, Duration wait, bool is_elect
                               .seed = member_.scheduler().random(),
                               .symptoms = member_.view().symptoms,
                               .cluster_time = member_.clock().at(now),
-                              .warnings = member_.view().warnings};
+                              .warnings = member_.view().warnings,
+                              .balances_bytes = member_.options().balances_bytes};
   leads_since_ = now;
   is_looking_ = false;
   claimants_.clear();

@@ -185,6 +185,7 @@ cluster::MemberOptions member_options(const NodeOptions& options, NodeId id, con
           .refuses_after_leave = options.refuse_after_leave,
           .forwards_after_last_leave = options.forward_after_last_leave,
           .stop_waits_for_members = options.stop_waits_for_members,
+          .balances_bytes = options.balance_bytes,
           .discovers_seeds = static_cast<bool>(options.discover_seeds)};
 }
 

@@ -1,0 +1,131 @@
+#include "leader/moves/byte_balancer.h"
+
+#include <algorithm>
+#include <chrono>
+#include <tuple>
+
+namespace dht::cluster {
+namespace {
+
+constexpr Duration kUsualWindow = std::chrono::minutes(1);
+constexpr int kUrgentWindowLeases = 3;
+constexpr Duration kSizeMemory = std::chrono::hours(24);
+
+/// True if nothing more important than an exchange goes on, and all reports are about the present map.
+bool is_at_rest(const ClusterMap& map, const MoveInputs& inputs, const TargetLayout& plan) {
+  const auto is_steady = [&](const NodeRecord& node) {
+    const TrackedMember& member = inputs.members.of(node.id);
+    // A member with old copies would keep the copy that it gives, and the next plan might return to it.
+    return is_target(map, node.id, inputs) && member.has_reported_since(map.revision) && member.report.usage.space &&
+           member.relief == Warning::Relief::none && member.report.old_copies.empty();
+  };
+  return plan.unsettled().empty() && plan.without_room().empty() && inputs.suspect.empty() &&
+         std::ranges::all_of(map.nodes, is_steady);
+}
+
+/// Shares follow the weights. But unequal zones can force other numbers of copies, which no exchange changes.
+std::vector<LoadedMember> weigh_members(const ClusterMap& map, const MemberTracker& tracker, const TargetLayout& plan) {
+  double weights = 0;
+  double copies = 0;
+  double bytes = 0;
+  for (const ZonedMember& member : plan.members()) {
+    weights += member.weight;
+    copies += tracker.of(member.id).report.copies.held;
+    bytes += static_cast<double>(tracker.of(member.id).report.copies.held_bytes);
+  }
+  std::vector<LoadedMember> members;
+  for (const ZonedMember& member : plan.members()) {
+    const NodeReport& report = tracker.of(member.id).report;
+    const double held = report.copies.held;
+    const double share_copies = std::clamp(copies * member.weight / weights, held - 1, held + 1);
+    const double share_bytes = std::max(bytes * share_copies / std::max(copies, 1.0), 1.0);
+    const double fill = static_cast<double>(report.copies.held_bytes) / share_bytes;
+    members.push_back({.id = member.id,
+                       .zone = member.zone,
+                       .is_durable = map.is_durable(member.id),
+                       .share_bytes = share_bytes,
+                       .least_fill = fill,
+                       .most_fill = fill,
+                       .refuses_puts = refuses_puts(report)});
+  }
+  return members;
+}
+
+}  // namespace
+
+void ByteBalancer::Window::add(const std::vector<LoadedMember>& members, const LargePartitions& large, Instant now) {
+  if (!since) least_bytes = large;
+  since = since.value_or(now);
+  std::erase_if(least_bytes, [&](const auto& item) { return !large.contains(item.first); });
+  for (auto& [p, bytes] : least_bytes)
+    bytes = std::min(bytes, large.at(p));
+  for (const LoadedMember& member : members) {
+    auto& [least, most] = fills.try_emplace(member.id, member.least_fill, member.most_fill).first->second;
+    least = std::min(least, member.least_fill);
+    most = std::max(most, member.most_fill);
+  }
+}
+
+std::vector<Exchange> ByteBalancer::update(const ClusterMap& map, const MoveInputs& inputs, const TargetLayout& plan) {
+  const Instant now = inputs.now;
+  if (now < next_sample_) return {};
+  const Duration lease = std::chrono::milliseconds(map.settings.lease_ms);
+  next_sample_ = now + lease;
+  const bool rests = is_at_rest(map, inputs, plan);
+  const LargePartitions large = rests ? large_partitions(map, inputs.members) : LargePartitions{};
+  if (std::exchange(revision_, map.revision) != map.revision || large.empty()) usual_ = urgent_ = {};
+  if (large.empty()) {
+    may_relieve_ = rests || plan.is_exchanging();
+    return {};
+  }
+  for (const auto& [p, bytes] : large)
+    large_at_[p] = now;
+  std::vector<LoadedMember> members = weigh_members(map, inputs.members, plan);
+  usual_.add(members, large, now);
+  urgent_.add(members, large, now);
+  if (std::ranges::none_of(members, &LoadedMember::refuses_puts)) {
+    urgent_ = {};
+    may_relieve_ = true;
+  }
+  if (urgent_.has_lasted(kUrgentWindowLeases * lease, now)) {
+    auto exchanges = choose(std::exchange(urgent_, {}), ExchangeGoal::relieve, members, map, inputs, plan);
+    may_relieve_ = !exchanges.empty();
+    if (may_relieve_) return exchanges;
+  }
+  if (!usual_.has_lasted(std::max(kUsualWindow, kUrgentWindowLeases * lease), now)) return {};
+  const ExchangeGoal goal = is_under_way_ ? ExchangeGoal::finish : ExchangeGoal::begin;
+  auto exchanges = choose(std::exchange(usual_, {}), goal, std::move(members), map, inputs, plan);
+  is_under_way_ = !exchanges.empty();
+  return exchanges;
+}
+
+std::vector<Exchange> ByteBalancer::choose(const Window& window, ExchangeGoal goal, std::vector<LoadedMember> members,
+                                           const ClusterMap& map, const MoveInputs& inputs, const TargetLayout& plan) {
+  const auto is_forgotten = [&](const auto& item) { return inputs.now - item.second > kSizeMemory; };
+  std::erase_if(large_at_, is_forgotten);
+  std::erase_if(given_at_, is_forgotten);
+  const RoomSurvey survey(map, inputs.members);
+  std::vector<WeighedPartition> partitions;
+  partitions.reserve(map.partitions.size());
+  for (PartitionId p = 0; p < map.partitions.size(); ++p)
+    partitions.push_back({.bytes = survey.size(p), .may_move = plan.is_ideal(p), .was_large = large_at_.contains(p)});
+  for (const auto& [copy, time] : given_at_)
+    partitions[copy.first].former_holders.push_back(copy.second);
+  for (LoadedMember& member : members) {
+    std::tie(member.least_fill, member.most_fill) = window.fills.at(member.id);
+    member.room_bytes = survey.room(member.id, CopyPurpose::rebalance);
+    for (const PartitionSize& size : inputs.members.of(member.id).report.copies.largest) {
+      const auto least = window.least_bytes.find(size.partition);
+      if (least != window.least_bytes.end() && least->second >= size.bytes - (size.bytes / 4))
+        member.heavy.push_back(size.partition);
+    }
+  }
+  std::vector<Exchange> exchanges = choose_exchanges(plan.target(), partitions, std::move(members), goal);
+  for (const Exchange& exchange : exchanges) {
+    given_at_[{exchange.heavy, exchange.giver}] = inputs.now;
+    given_at_[{exchange.light, exchange.taker}] = inputs.now;
+  }
+  return exchanges;
+}
+
+}  // namespace dht::cluster

@@ -1,0 +1,53 @@
+// ByteBalancer: decides when members exchange copies (plan/exchanges.h). It watches the reported sizes while the
+// cluster is at rest, and acts only on sizes that have lasted for a whole window. A new leader begins with an empty
+// window.
+//
+// Thread rule: that of the Leader.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <utility>
+#include <vector>
+
+#include "leader/moves/target_layout.h"
+#include "leader/room/room.h"
+#include "plan/exchanges.h"
+
+namespace dht::cluster {
+
+class ByteBalancer {
+ public:
+  /// Returns the exchanges that should begin now. Call this at least once in a lease while no map is proposed. `plan`
+  /// must be up to date with `map`.
+  std::vector<Exchange> update(const ClusterMap& map, const MoveInputs& inputs, const TargetLayout& plan);
+  /// True if a member that refuses puts may still get rid of a heavy copy.
+  bool may_relieve() const noexcept { return may_relieve_; }
+
+ private:
+  /// The extremes of the samples since some time.
+  struct Window {
+    std::optional<Instant> since{};
+    std::map<NodeId, std::pair<double, double>> fills{};
+    LargePartitions least_bytes{};  ///< only the partitions that were large in every sample
+
+    void add(const std::vector<LoadedMember>& members, const LargePartitions& large, Instant now);
+    bool has_lasted(Duration length, Instant now) const { return since && now - *since >= length; }
+  };
+
+  std::vector<Exchange> choose(const Window& window, ExchangeGoal goal, std::vector<LoadedMember> members,
+                               const ClusterMap& map, const MoveInputs& inputs, const TargetLayout& plan);
+
+  Revision revision_ = 0;  ///< of the map in all samples
+  Instant next_sample_{Duration::min()};
+  Window usual_;
+  Window urgent_;  ///< a short one, while a member refuses puts
+  bool is_under_way_ = false;
+  bool may_relieve_ = false;
+  // Sizes come in waves, so these are remembered for a day.
+  std::map<PartitionId, Instant> large_at_;
+  std::map<std::pair<PartitionId, NodeId>, Instant> given_at_;
+};
+
+}  // namespace dht::cluster
