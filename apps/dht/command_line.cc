@@ -269,14 +269,15 @@ void ToolParser::add_lookup_commands() {
   option("--limit", call_.limit, "N", "Stop after N entries");
   json("Print a line of JSON for each entry");
 
-  command("du", run_du, "Show the entries and bytes of each prefix, the largest first",
+  command("du", run_du, "Show the entries and bytes of each prefix or hash tag, the largest first",
           "A prefix ends at the first separator after PREFIX. The bytes are those of keys and values, in one copy. The "
           "command reads all these entries, as an export does.");
   option("PREFIX", call_.prefix, "", "Only keys that begin with this text");
   database("Only this database (default: all; 0 with PREFIX, or if the token has a prefix)");
   option("--separators", call_.separators, "TEXT", "Each of these characters ends a prefix (default: /:)")
       ->check(check_ascii);
-  option("--limit", call_.count, "N", "Show the N largest prefixes (default: 20)")->check(up_to(1'000'000));
+  flag("--tags", call_.by_tags, "Add up by {tag} instead, and show the partition of each")->excludes("--separators");
+  option("--limit", call_.count, "N", "Show the N largest prefixes or tags (default: 20)")->check(up_to(1'000'000));
   json("Print the figures as JSON");
 
   command("watch", run_watch, "Print an entry, or the entries with a prefix, and then each change",

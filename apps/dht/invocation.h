@@ -53,6 +53,7 @@ struct Invocation {
   std::optional<std::string> value;
   std::string prefix;
   std::string separators = "/:";
+  bool by_tags = false;
   bool as_table = false;
   bool with_values = false;
   bool sorts = false;

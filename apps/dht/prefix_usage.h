@@ -25,10 +25,12 @@ class PrefixUsage {
     unsigned database = 0;
     std::string_view prefix;
     Sum sum;
+    std::string_view example;
   };
 
-  /// If a new prefix does not fit, its entries count only for the total. So each row is exact.
-  void add(unsigned database, std::string_view prefix, std::uint64_t bytes) {
+  /// If a new prefix does not fit, its entries count only for the total. So each row is exact. A row keeps the
+  /// `example` of its first entry.
+  void add(unsigned database, std::string_view prefix, std::uint64_t bytes, std::string_view example = {}) {
     ++total_.entries;
     total_.bytes += bytes;
     std::pair name(database, std::string(prefix));
@@ -36,8 +38,8 @@ class PrefixUsage {
       has_dropped_prefixes_ = true;
       return;
     }
-    Sum& sum = sums_[std::move(name)];
-    if (sum.entries++ == 0) used_bytes_ += kBytesPerRow + prefix.size();
+    Sum& sum = sums_.try_emplace(std::move(name), Sum{}, example).first->second.first;
+    if (sum.entries++ == 0) used_bytes_ += kBytesPerRow + prefix.size() + example.size();
     sum.bytes += bytes;
   }
 
@@ -45,8 +47,8 @@ class PrefixUsage {
   std::vector<Row> largest(std::size_t count) const {
     std::vector<Row> rows;
     rows.reserve(sums_.size());
-    for (const auto& [name, sum] : sums_)
-      rows.push_back({name.first, name.second, sum});
+    for (const auto& [name, row] : sums_)
+      rows.push_back({name.first, name.second, row.first, row.second});
     std::ranges::stable_sort(rows, std::greater<>(), [](const Row& row) { return row.sum.bytes; });
     rows.resize(std::min(count, rows.size()));
     return rows;
@@ -56,9 +58,9 @@ class PrefixUsage {
 
  private:
   static constexpr std::size_t kMostBytes = std::size_t{64} << 20U;
-  static constexpr std::size_t kBytesPerRow = 160;
+  static constexpr std::size_t kBytesPerRow = 192;
 
-  std::map<std::pair<unsigned, std::string>, Sum> sums_;
+  std::map<std::pair<unsigned, std::string>, std::pair<Sum, std::string>> sums_;
   Sum total_;
   std::size_t used_bytes_ = 0;
   bool has_dropped_prefixes_ = false;

@@ -33,6 +33,24 @@ class RoomTest(ToolTest):
         self.assertRegex(self.dht(node, "status", "--wait", "healthy").decode(), r" 7\.\d MiB +0 B +-\n")
         self.assertIn(b"\ndhtd_space_free_bytes 0\n", node.get("/metrics"))
 
+    def test_a_heavy_tag_is_named_by_its_partition_in_the_warning_and_in_du(self):
+        node = self.node(*SMALL, "--replicas=1")
+        with resp.Connection(node.redis_port) as redis:
+            redis.call("SET", "a{light}", "12")
+            redis.call("SET", "untagged{}", "1")
+            self.assertTrue(any(isinstance(redis.call("SET", f"{i}{{heavy}}", "v" * 8000), resp.Error)
+                                for i in range(2000)))
+        partition = self.json(node, "where", "{heavy}")["partition"]
+        self.wait_for_report(node, f"Its largest partition is {partition} (")
+        self.assertIn("cannot be split", node.status()["warnings"][0]["message"])
+        self.assertEqual(node.status()["partition_sizes"]["largest"][0]["partition"], partition)
+        self.assertRegex(self.dht(node, "du", "--tags").decode(),
+                         rf"PARTITION +TAG\n.* MiB +0 +{partition} +\{{heavy}}\n +1 +11 B +0 +\(no tag\)\n")
+        self.assertEqual(self.json(node, "du", "--tags", "a")["tags"],
+                         [{"db": 0, "tag": "light", "partition": self.json(node, "where", "{light}")["partition"],
+                           "entries": 1, "bytes": 10}])
+        self.dht(node, "du", "--tags", "--separators=/", code=BAD_USAGE)
+
     def test_a_plan_and_a_join_follow_the_weights(self):
         a = self.node("--replicas=1", "--weight=150")
         self.servers.wait_for("the weight is reported", lambda: a.status()["members"][0]["weight"])

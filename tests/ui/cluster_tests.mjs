@@ -158,6 +158,22 @@ export function clusterTests() {
     });
   });
 
+  it('shows large partitions by size on request', async (test) => {
+    const node = await startNode(test);
+    await visit(node, async (page) => {
+      await shows(page, '#health', 'Healthy');
+      assert.equal(await page.getByLabel('all copies by size').isVisible(), false);
+      const sizes = { largest: [{ partition: 7, bytes: 3 << 20 }, { partition: 2, bytes: 1 << 20 }], usual_bytes: 0 };
+      const status = { ...(await node.get('/dht/status')), partition_sizes: sizes };
+      await page.route('**/dht/status', (route) => route.fulfill({ json: status }));
+      await page.getByLabel('all copies by size').check();
+      await page.getByTitle(/^Partition 7: 3/).waitFor();
+      const [first, second] = (await styles(page, '.segment.large', 'width')).map(parseFloat);
+      assert.equal(Math.round(first / second), 3);
+      await checkFitsScreen(page);
+    });
+  });
+
   it('names warnings, symptoms, an exclusion and an outage, and shows a possible loss as a notice', async (test) => {
     const node = await startNode(test);
     await visit(node, async (page) => {

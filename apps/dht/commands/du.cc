@@ -1,4 +1,4 @@
-// dht du: entries and bytes by prefix. The tool adds up a listing, so a node keeps no state for it.
+// dht du: entries and bytes by prefix or by hash tag. The tool adds up a listing, so a node keeps no state for it.
 #include <string>
 #include <string_view>
 #include <utility>
@@ -7,6 +7,7 @@
 #include <fmt/format.h>
 
 #include <dht/export_format.h>
+#include <dht/partitioner.h>
 #include <dht/redis_database.h>
 #include <dht/units.h>
 
@@ -35,9 +36,10 @@ PrefixUsage measure_usage(const Invocation& call) {
       if (!database.has_prefix() || !call.prefix.empty()) return;
       key.remove_prefix(database.prefix_bytes());
     }
+    const std::size_t bytes = key.size() + (entry.value ? entry.value->size() : 0);
+    if (call.by_tags) return usage.add(database.number(), dht::hash_tag(key), bytes, key);
     const std::size_t separator = key.find_first_of(call.separators, call.prefix.size());
-    usage.add(database.number(), key.substr(0, separator == key.npos ? call.prefix.size() : separator + 1),
-              key.size() + (entry.value ? entry.value->size() : 0));
+    usage.add(database.number(), key.substr(0, separator == key.npos ? call.prefix.size() : separator + 1), bytes);
   };
   ProgressBar progress("Counting", "entries", call.quiet);
   HttpClient client(call.server);
@@ -45,32 +47,51 @@ PrefixUsage measure_usage(const Invocation& call) {
   return usage;
 }
 
-void print_usage_as_json(const PrefixUsage& usage, const std::vector<PrefixUsage::Row>& rows) {
-  std::string json = fmt::format(R"({{"entries":{},"bytes":{},"too_many_prefixes":{},"prefixes":[)",
-                                 usage.total().entries, usage.total().bytes, usage.has_dropped_prefixes());
+/// Empty for the entries without a tag.
+std::string partition_of_tag(HttpClient& client, const PrefixUsage::Row& row) {
+  if (row.prefix.empty()) return {};
+  std::string target = "/dht/where";
+  add_parameter(target, "key", std::string(row.example));
+  if (row.database != 0) add_parameter(target, "db", std::to_string(row.database));
+  return client.get_json(std::move(target)).at("partition").dump();
+}
+
+void print_usage_as_json(const PrefixUsage& usage, const std::vector<PrefixUsage::Row>& rows, const Invocation& call) {
+  const std::string_view list = call.by_tags ? "tags" : "prefixes";
+  std::string json = fmt::format(R"({{"entries":{},"bytes":{},"too_many_{}":{},"{}":[)", usage.total().entries,
+                                 usage.total().bytes, list, usage.has_dropped_prefixes(), list);
+  HttpClient client(call.server);
   for (const PrefixUsage::Row& row : rows) {
     json += fmt::format(R"({}{{"db":{},)", json.ends_with('[') ? "" : ",", row.database);
-    dht::append_bytes_field(json, "prefix", row.prefix);
+    dht::append_bytes_field(json, call.by_tags ? "tag" : "prefix", row.prefix);
+    if (call.by_tags && !row.prefix.empty()) json += R"(,"partition":)" + partition_of_tag(client, row);
     json += fmt::format(R"(,"entries":{},"bytes":{}}})", row.sum.entries, row.sum.bytes);
   }
   print_line(json + "]}");
 }
 
-void print_usage_as_table(const PrefixUsage& usage, const std::vector<PrefixUsage::Row>& rows,
-                          std::string_view parent) {
-  TableRows table{{"ENTRIES", "BYTES", "DB", "PREFIX"}};
-  const auto add_row = [&table](PrefixUsage::Sum sum, const std::string& database, const std::string& name) {
-    table.push_back({std::to_string(sum.entries), dht::format_byte_size(sum.bytes), database, name});
+void print_usage_as_table(const PrefixUsage& usage, const std::vector<PrefixUsage::Row>& rows, const Invocation& call) {
+  TableRows table;
+  const auto add_row = [&](std::vector<std::string> cells, const std::string& partition) {
+    if (call.by_tags) cells.insert(cells.end() - 1, partition);
+    table.push_back(std::move(cells));
   };
+  const auto cells_of = [](PrefixUsage::Sum sum, const std::string& database, const std::string& name) {
+    return std::vector{std::to_string(sum.entries), dht::format_byte_size(sum.bytes), database, name};
+  };
+  add_row({"ENTRIES", "BYTES", "DB", call.by_tags ? "TAG" : "PREFIX"}, "PARTITION");
+  HttpClient client(call.server);
   PrefixUsage::Sum rest = usage.total();
   for (const PrefixUsage::Row& row : rows) {
-    add_row(row.sum, std::to_string(row.database), row.prefix == parent ? "(no separator)" : printable(row.prefix));
+    std::string name = row.prefix == call.prefix ? "(no separator)" : printable(row.prefix);
+    if (call.by_tags) name = row.prefix.empty() ? "(no tag)" : "{" + printable(row.prefix) + "}";
+    add_row(cells_of(row.sum, std::to_string(row.database), name), call.by_tags ? partition_of_tag(client, row) : "");
     rest.entries -= row.sum.entries;
     rest.bytes -= row.sum.bytes;
   }
-  if (rest.entries != 0) add_row(rest, "", "(others)");
-  add_row(usage.total(), "", "(total)");
-  print_table(">>><", std::move(table));
+  if (rest.entries != 0) add_row(cells_of(rest, "", "(others)"), "");
+  add_row(cells_of(usage.total(), "", "(total)"), "");
+  print_table(call.by_tags ? ">>>><" : ">>><", std::move(table));
 }
 
 }  // namespace
@@ -78,13 +99,14 @@ void print_usage_as_table(const PrefixUsage& usage, const std::vector<PrefixUsag
 void run_du(const Invocation& call) {
   const PrefixUsage usage = measure_usage(call);
   const std::vector<PrefixUsage::Row> rows = usage.largest(call.count.value_or(kDefaultUsageRows));
-  call.json ? print_usage_as_json(usage, rows) : print_usage_as_table(usage, rows, call.prefix);
+  call.json ? print_usage_as_json(usage, rows, call) : print_usage_as_table(usage, rows, call);
   if (!call.prefix.empty() && !call.database && !call.quiet && !call.json)
     print_notice("Only database 0 was counted. Choose another with --db.");
   if (usage.has_dropped_prefixes()) {
     print_notice(
-        "Warning: there are too many prefixes, so a large one may be missing. The printed figures are exact. Give a "
-        "longer PREFIX or other --separators.");
+        fmt::format("Warning: there are too many {}, so a large one may be missing. The printed figures are exact. "
+                    "Give a longer PREFIX{}.",
+                    call.by_tags ? "tags" : "prefixes", call.by_tags ? "" : " or other --separators"));
   }
 }
 

@@ -17,7 +17,7 @@ import { showTraffic } from './traffic.js';
 const polling = new AbortController();
 const panels = byId('panels');
 let lastAnswer = null;
-let shownMap = null;
+const shown = {};
 let entryView = null;
 
 const keyList = new KeyList((db, key) => {
@@ -46,19 +46,21 @@ function showHealth({ tone, text, alert = '' }) {
 }
 
 /** The list of partitions is long, so it is fetched only if the status shows a change. */
-async function updatePartitionBar({ cluster, revision, partitions }) {
-  const map = JSON.stringify([cluster, revision, partitions]);
-  if (map === shownMap) return;
-  showPartitionBar(partitions.total > 0 ? (await getPartitions()).partitions : []);
-  shownMap = map;
+async function updatePartitions(status) {
+  const map = JSON.stringify([status.cluster, status.revision, status.partitions]);
+  const sizes = byId('by-size').checked ? status.partition_sizes : undefined;
+  byId('size-choice').hidden = !status.partition_sizes;
+  showPartitionCounts(status, sizes !== undefined);
+  if (map !== shown.map) shown.partitions = status.partitions.total > 0 ? (await getPartitions()).partitions : [];
+  if (map !== shown.map || JSON.stringify(sizes) !== shown.sizes) showPartitionBar(shown.partitions, sizes);
+  Object.assign(shown, { map, sizes: JSON.stringify(sizes), status });
 }
 
 async function update() {
   const status = await getStatus();
   showTraffic(status, await getMetrics());
   showMembers(status);
-  showPartitionCounts(status);
-  await updatePartitionBar(status);
+  await updatePartitions(status);
   showHealth(healthOf(status));
   fill(byId('notice'), noticeOf(status));
   fill(byId('node'), 'This node: ', memberLabel(status.name));
@@ -98,4 +100,5 @@ function showFailure(error) {
 
 offerSignOut();
 addEventListener('hashchange', followLink);
+byId('by-size').addEventListener('change', () => updatePartitions(shown.status).catch(showFailure));
 repeat(polling.signal, () => update().catch(showFailure));

@@ -12,23 +12,44 @@ const CONDITIONS = Object.entries({
 
 const conditionOf = ({ state, moving }) => (moving && state !== 'unserved' ? 'moving' : state);
 
-function share(name, partitions) {
-  const groups = Map.groupBy(partitions, conditionOf);
-  const parts = CONDITIONS.filter(([condition]) => groups.has(condition))
-    .map(([condition, words]) => ({ condition, words, count: groups.get(condition).length }));
-  const title = `${name}: ${parts.map(({ count, words }) => `${count} ${words}`).join(', ')}`;
-  const segment = ({ condition, count }) => element('div', { class: `segment ${condition}`, '--count': count });
+/** `parts` have a `count`, which is their width. */
+function share(name, title, parts) {
+  const segment = ({ condition, count, ...more }) =>
+    element('div', { class: `segment ${condition}`, '--count': count, ...more });
   return element(
     'div',
-    { role: 'img', title, '--count': partitions.length, '--colour': colourOf(name) },
+    { role: 'img', title, '--count': parts.reduce((sum, { count }) => sum + count, 0), '--colour': colourOf(name) },
     element('div', { class: 'segments' }, ...parts.map(segment)),
     element('div', { class: 'note' }, element('bdi', {}, name)),
   );
 }
 
-export function showPartitionBar(partitions) {
-  const groups = [...Map.groupBy(partitions, ({ primary }) => primary)].sort(([a], [b]) => compareNames(a, b));
-  fill(byId('partition-bar'), ...groups.map(([primary, group]) => share(primary, group)));
+function shareByCount([name, partitions]) {
+  const groups = Map.groupBy(partitions, conditionOf);
+  const present = CONDITIONS.filter(([condition]) => groups.has(condition));
+  const title = `${name}: ${present.map(([condition, words]) => `${groups.get(condition).length} ${words}`).join(', ')}`;
+  return share(name, title, present.map(([condition]) => ({ condition, count: groups.get(condition).length })));
+}
+
+function shareBySize([name, copies], { largest, usual_bytes: usual }) {
+  const held = new Map(copies.map(copy => [copy.partition, copy]));
+  const large = largest.filter(({ partition }) => held.has(partition)).map(({ partition, bytes }) => ({
+    condition: `${conditionOf(held.get(partition))} large`,
+    count: bytes,
+    title: `Partition ${partition}: ${formatBytes(bytes)}`,
+  }));
+  const rest = (held.size - large.length) * usual;
+  const total = large.reduce((sum, { count }) => sum + count, rest);
+  const others = { condition: 'healthy', count: rest, title: `${held.size - large.length} others: ${formatBytes(rest)}` };
+  return share(name, `${name}: about ${formatBytes(total)}`, [...large, others]);
+}
+
+/** With `sizes`, which is the status's `partition_sizes`, the bar has all copies, and their widths are their bytes. */
+export function showPartitionBar(partitions, sizes) {
+  const holders = one => (sizes ? [one.primary, ...one.backups] : [one.primary]).map(holder => ({ ...one, holder }));
+  const groups = [...Map.groupBy(partitions.flatMap(holders), ({ holder }) => holder)];
+  groups.sort(([a], [b]) => compareNames(a, b));
+  fill(byId('partition-bar'), ...groups.map(group => (sizes ? shareBySize(group, sizes) : shareByCount(group))));
 }
 
 function progress({ kind, node, done, total }) {
@@ -44,7 +65,7 @@ function moveItem({ remaining_bytes: bytes, bytes_per_s: rate, remaining_seconds
   return element('li', { id: 'move' }, `Copying: ${parts.join(', ')}`);
 }
 
-export function showPartitionCounts(status) {
+export function showPartitionCounts(status, isBySize) {
   const { partitions, operations, move, replicas, min_copies: minimum, fault_tolerance: left } = status;
   const legendItem = ([condition, words]) => {
     const count = element('b', {}, formatCount(partitions[condition]));
@@ -54,7 +75,8 @@ export function showPartitionCounts(status) {
   const share = running < replicas ? `${running} of ${replicas}` : replicas;
   const copies = replicas ? `; copies: ${share}, at least ${minimum}` : '';
   const below = partitions.below_minimum > 0 ? `; ${formatCount(partitions.below_minimum)} below the minimum` : '';
-  fill(byId('partition-total'), `${formatCount(partitions.total)}, grouped by primary${copies}${below}`);
+  const grouping = isBySize ? 'holder' : 'primary';
+  fill(byId('partition-total'), `${formatCount(partitions.total)}, grouped by ${grouping}${copies}${below}`);
   fill(byId('partition-counts'), ...CONDITIONS.map(legendItem));
   fill(byId('operations'), ...(move ? [moveItem(move)] : []), ...operations.map(progress));
 }

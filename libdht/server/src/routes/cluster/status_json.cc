@@ -221,6 +221,19 @@ Json to_json(const dht::MoveProgress& move) {
   return json;
 }
 
+Json partition_sizes_to_json(const dht::ClusterStatistics& statistics, std::size_t partitions) {
+  std::uint64_t rest_bytes = 0;
+  for (const dht::MemberStatistics& member : statistics.members)
+    rest_bytes += footprint_bytes(member.statistics);
+  Json largest = Json::array();
+  for (const dht::PartitionSize& size : statistics.largest) {
+    largest.push_back({{"partition", size.partition}, {"bytes", size.bytes}});
+    rest_bytes -= std::min(rest_bytes, size.bytes);
+  }
+  const std::size_t others = partitions > largest.size() ? partitions - largest.size() : 1;
+  return {{"largest", largest}, {"usual_bytes", rest_bytes / others}};
+}
+
 Json to_json(const dht::SearchView& search) {
   Json addresses = Json::array();
   for (const dht::SearchedAddress& searched : search.addresses)
@@ -294,6 +307,8 @@ std::string to_json(const dht::NodeStatus& status, const dht::ClusterStatistics&
   for (const auto& operation : statistics.operations)
     json["operations"].push_back(to_json(operation));
   if (statistics.move) json["move"] = to_json(*statistics.move);
+  if (!statistics.largest.empty() && status.map != nullptr)
+    json["partition_sizes"] = partition_sizes_to_json(statistics, status.map->partitions.size());
   return json.dump(-1, ' ', false, Json::error_handler_t::replace) + "\n";
 }
 
