@@ -16,7 +16,7 @@
 namespace sim {
 
 /// The values of `--kind`, in alphabetical order.
-inline constexpr std::array<std::pair<std::string_view, dht::testing::RunKind>, 10> kKinds{{
+inline constexpr std::array<std::pair<std::string_view, dht::testing::RunKind>, 11> kKinds{{
     {"chaos", dht::testing::RunKind::chaos},
     {"damage", dht::testing::RunKind::damage},
     {"disks", dht::testing::RunKind::disks},
@@ -26,6 +26,7 @@ inline constexpr std::array<std::pair<std::string_view, dht::testing::RunKind>, 
     {"requests", dht::testing::RunKind::requests},
     {"rollouts", dht::testing::RunKind::rollouts},
     {"room", dht::testing::RunKind::room},
+    {"skews", dht::testing::RunKind::skews},
     {"twins", dht::testing::RunKind::twins},
 }};
 

@@ -63,6 +63,9 @@ Observer::Observer(World& world, const StorageWatch& storage_watch, const Settin
       checks_grace_(setting.storage_delay_max == Duration{0} && !is_costly_to_observe(setting)),
       is_large_(setting.is_large()),
       looks_rarely_(is_costly_to_observe(setting)),
+      interval_(looks_rarely_
+                    ? std::max(kIntervalIfLarge, Duration(setting.node.lease.value_or(std::chrono::seconds(1))) / 10)
+                    : kInterval),
       findings_(findings),
       trace_(trace),
       dice_(seed),
@@ -87,8 +90,7 @@ void Observer::start() {
 
 void Observer::look_again() {
   look();
-  planned_.after(dice_.between(Duration{1}, (looks_rarely_ ? kIntervalIfLarge : kInterval) * 2),
-                 [this] { look_again(); });
+  planned_.after(dice_.between(Duration{1}, interval_ * 2), [this] { look_again(); });
 }
 
 void Observer::look_soon() {

@@ -60,6 +60,7 @@ class Observer {
   /// `look` is slow with many nodes or partitions, and a liveness run is long. Then `look` runs rarely, and after a
   /// message the observer checks only maps.
   const bool looks_rarely_;
+  const Duration interval_;  ///< between two looks, on average
   Findings& findings_;
   const Trace& trace_;
   Dice dice_;

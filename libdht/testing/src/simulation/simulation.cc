@@ -39,6 +39,7 @@ constexpr unsigned kRequestsPercent = 3;
 constexpr unsigned kDisksPercent = 6;
 constexpr unsigned kFailoversPercent = 5;
 constexpr unsigned kRolloutsPercent = 4;
+constexpr unsigned kSkewsPercent = 3;
 constexpr unsigned kDefaultSizesPercent = 1;
 /// Of the runs with disks. In the others each partition loses its changes by itself, as dht/storage.h allows.
 constexpr unsigned kGroupCommitPercent = 50;
@@ -167,6 +168,7 @@ SimulationReport simulate_any_kind(const SimulationOptions& options) {
   if (is_of(RunKind::disks, kDisksPercent)) return simulate_disks(options);
   if (is_of(RunKind::failovers, kFailoversPercent)) return simulate_failovers(options);
   if (is_of(RunKind::rollouts, kRolloutsPercent)) return simulate_rollouts(options);
+  if (is_of(RunKind::skews, kSkewsPercent)) return simulate_skews(options);
   return simulate_chaos(options, has_default_sizes);
 }
 

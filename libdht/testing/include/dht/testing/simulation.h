@@ -71,6 +71,14 @@
 //   old copies stay      a learner that ends its catch-up keeps its old copy while the partition lacks a copy
 //   whole copies         no map counts on a partial copy, neither as a holder's nor as an old copy
 //
+// A *skew run* is a room run with several heavy tags, which grow, shrink and vanish. Faults also hit the exchanges that
+// even out the bytes. In the end the table stops changing, and these properties hold, too:
+//
+//   exchanges end        the map comes to rest, no copy returns to a member that has given it, and at most half of all
+//                        bytes move
+//   zones stay           no partition ends in fewer zones
+//   no needless move     nothing moves for a short wave of entries, or while all members are near their shares
+//
 // In a *damage run* bits flip on one or two disks, and an operator does what the status says. The properties of maps,
 // answers and histories hold, and these:
 //
@@ -170,6 +178,7 @@ enum class RunKind : std::uint8_t {
   disks,      ///< one disk does anything, beside power cuts and late boots; always of small sizes
   failovers,  ///< primaries fail under writes, whose senders must learn the outcomes; always of small sizes
   rollouts,   ///< nodes restart at new addresses behind cached names, and workers scale; always of small sizes
+  skews,      ///< room runs with heavy tags that grow, shrink and vanish
 };
 
 enum class RunSizes : std::uint8_t {

@@ -25,12 +25,21 @@ void RoomClients::use_small_key() {
   planned_.after(dice_.between(Duration{1}, plan_.lease() / 2), [this] { use_small_key(); });
 }
 
-void RoomClients::add_ballast(std::size_t count) {
+std::string RoomClients::draw_tag() {
+  if (plan_.tags == 0) return "{large}";
+  while (true) {
+    const std::size_t rank = dice_.between(1, plan_.tags);
+    if (dice_.below(rank) == 0) return fmt::format("{{tag{}}}", rank);
+  }
+}
+
+void RoomClients::add_ballast(std::size_t count, std::string_view tag) {
   for (std::size_t i = 0; i < count; ++i) {
-    const bool is_large = dice_.below(plan_.spread_entries + plan_.large_entries) < plan_.large_entries;
-    Question put =
-        question(Operation::Kind::put, fmt::format("{}ballast{}", is_large ? "{large}" : "", recorder_.asked()));
-    if (is_large) put.key = world_.partitions().key_beside("{large}", put.key);
+    std::string chosen(tag);
+    if (tag.empty() && dice_.below(plan_.spread_entries + plan_.large_entries) < plan_.large_entries)
+      chosen = draw_tag();
+    Question put = question(Operation::Kind::put, fmt::format("{}ballast{}", chosen, recorder_.asked()));
+    if (!chosen.empty()) put.key = world_.partitions().key_beside(chosen, put.key);
     put.padding = plan_.value_bytes;
     const Instant begin = world_.timeline().now();
     if (succeeds(put)) {
@@ -38,6 +47,14 @@ void RoomClients::add_ballast(std::size_t count) {
     } else if (world_.timeline().now() - begin > plan_.lease()) {
       return;
     }
+  }
+}
+
+void RoomClients::erase_tag(std::string_view tag, unsigned percent) {
+  for (const auto& [key, entry] : Ballast(ballast_)) {
+    if (!key.starts_with(tag) || !dice_.percent(percent)) continue;
+    ballast_.erase(key);
+    if (!succeeds(question(Operation::Kind::erase, key))) return;
   }
 }
 

@@ -8,6 +8,7 @@
 #include <functional>
 #include <map>
 #include <string>
+#include <string_view>
 
 #include "../operation_recorder.h"
 #include "../planned_tasks.h"
@@ -30,11 +31,15 @@ class RoomClients {
   void stop() { planned_.clear(); }
   /// The acknowledged entries that no client has tried to erase.
   const Ballast& ballast() const noexcept { return ballast_; }
+  /// A tag with its braces. Heavy ones are likelier.
+  std::string draw_tag();
 
   // These methods run virtual time.
 
-  /// Tries `count` puts. Ends early at a partition that is not served.
-  void add_ballast(std::size_t count);
+  /// Tries `count` puts, by default with the tags of the plan. Ends early at a partition that is not served.
+  void add_ballast(std::size_t count, std::string_view tag = {});
+  /// Erases about `percent` of the acknowledged entries with the tag. Ends early if an erase fails.
+  void erase_tag(std::string_view tag, unsigned percent);
   /// Returns false if an erase fails.
   bool erase_ballast();
   /// Adds a finding if a get fails.

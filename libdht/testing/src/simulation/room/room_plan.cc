@@ -38,7 +38,7 @@ void draw_stores(RoomPlan& plan, Dice& dice) {
     if (!has_exact_costs) store.cost_percent = dice.between(store.is_disk() ? 60 : 100, 130);
     const std::size_t quarters = has_unequal_sizes ? dice.between(1, 8) : 4;
     plan.weights.push_back(has_weights ? static_cast<std::uint32_t>(quarters) : kDefaultWeight);
-    if (place < setting.places && (!store.is_disk() || place >= setting.first_members))
+    if (plan.has_limits && place < setting.places && (!store.is_disk() || place >= setting.first_members))
       store.limit_bytes = std::max(usual_bytes * quarters / 4, plan.least_limit_bytes());
   }
 }
@@ -75,13 +75,35 @@ RoomPlan draw_room_plan(Dice& dice, std::size_t nodes) {
   return plan;
 }
 
+RoomPlan draw_skew_plan(Dice& dice, std::size_t nodes) {
+  RoomPlan plan = draw_room_plan(dice, nodes != 0 ? nodes : dice.between(4, 7));
+  plan.tags = dice.between(8, 30);
+  plan.spread_entries = dice.between(20, 60);
+  plan.large_entries = dice.between(100, 200);
+  plan.has_limits = dice.percent(60);
+  NodeOptions& node = plan.setting.node;
+  node.partitions = dice.percent(70) ? 32 : 64;
+  // The run lasts for many minutes, and most of its work are heartbeats.
+  *node.lease *= 4;
+  node.return_patience *= 4;
+  // Only a full member gives copies away for less than 4 MiB.
+  if (!plan.has_limits) plan.value_bytes = dice.between(100'000, 200'000);
+  node.max_value_bytes = plan.value_bytes + 100;
+  if (node.move_bytes_per_s != 0) node.move_bytes_per_s = plan.value_bytes * dice.between(40, 200);
+  plan.stores.clear();
+  plan.weights.clear();
+  draw_stores(plan, dice);
+  return plan;
+}
+
 std::string describe(const RoomPlan& plan) {
   const Setting& setting = plan.setting;
   std::string text = fmt::format(
-      "room run: {} members, {} partitions, {} copies, at least {}; {} entries of {} bytes, and {} in one partition; "
+      "room run: {} members, {} partitions, {} copies, at least {}; {} entries of {} bytes, and {} with {}; "
       "lease {} ms, return patience {} ms; {} % of the chunks break their connection{}{}",
       setting.first_members, *setting.node.partitions, *setting.node.replicas, setting.first_minimum,
-      plan.spread_entries, plan.value_bytes, plan.large_entries, setting.node.lease->count(),
+      plan.spread_entries, plan.value_bytes, plan.large_entries,
+      plan.tags == 0 ? "one tag" : fmt::format("{} tags", plan.tags), setting.node.lease->count(),
       setting.node.return_patience.count(), plan.break_percent,
       setting.storage_delay_max > Duration{0} ? "; slow storage" : "",
       setting.node.move_bytes_per_s != 0 ? "; slow copies" : "");

@@ -24,6 +24,9 @@ struct RoomPlan {
   std::size_t large_entries = 0;   ///< in the large partition
   std::size_t fill_percent = 0;    ///< of a usual member, before the faults
   unsigned break_percent = 0;      ///< how often a chunk of a copy breaks its connection
+  /// In a skew run the large entries have this many tags, with sizes by Zipf's law. Zero in a room run.
+  std::size_t tags = 0;
+  bool has_limits = true;  ///< false: all stores have ample room
 
   Duration lease() const { return *setting.node.lease; }
   /// No store is smaller, so each can hold all partitions after the large entries are erased.
@@ -32,6 +35,7 @@ struct RoomPlan {
 
 /// `nodes` is as in SimulationOptions.
 RoomPlan draw_room_plan(Dice& dice, std::size_t nodes);
+RoomPlan draw_skew_plan(Dice& dice, std::size_t nodes);
 std::string describe(const RoomPlan& plan);
 
 }  // namespace dht::testing::simulation

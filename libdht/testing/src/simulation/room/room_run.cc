@@ -1,6 +1,7 @@
 #include "room_run.h"
 
 #include <algorithm>
+#include <chrono>
 #include <optional>
 #include <string>
 #include <utility>
@@ -11,6 +12,7 @@
 #include "../properties/copies.h"
 #include "../properties/rest.h"
 #include "../verdict.h"
+#include "exchange_watch.h"
 #include "room_members.h"
 #include "room_watch.h"
 
@@ -36,6 +38,7 @@ class RoomRun {
     observer_.on_new_map([this](const ClusterMapPtr& map) {
       last_map_at_ = now();
       watch_.on_new_map(map);
+      if (exchange_watch_) exchange_watch_->on_new_map(map);
     });
     observer_.set_filter([this](const Address&, const Address& to, Lane lane, Frame frame) {
       return lane != Lane::replication || frame.size() < 2 * plan_.value_bytes || passes_chunk(to);
@@ -44,7 +47,7 @@ class RoomRun {
     fill();
     for (std::size_t faults = dice_.between(1, 4); faults > 0 && findings_.empty(); --faults)
       inject_fault();
-    if (await_rest() && await_copies()) check_data();
+    if (await_rest() && await_copies() && (plan_.tags == 0 || check_exchanges())) check_data();
     trace_stores();
     is_watching_ = false;
     clients_.stop();
@@ -62,6 +65,8 @@ class RoomRun {
   static constexpr int kRestLeases = 10;
   /// The leader tries a member that has ended a copy again after 30, 60, ... leases (leader/room_doubt.h).
   static constexpr int kPatienceLeases = 250;
+  /// The leader judges the sizes of each whole minute, so it acts on a change within two.
+  static constexpr Duration kBeyondWindow = std::chrono::seconds(150);
 
   ProcessHook hook(const SimulationOptions& options) {
     return [this, of_user = options.on_new_process](const NewProcess& process) {
@@ -130,6 +135,8 @@ class RoomRun {
   // Faults
 
   void inject_fault() {
+    if (plan_.tags != 0) change_tag();
+    if (plan_.tags != 0 && dice_.percent(30)) await_copy();
     const std::size_t place = dice_.pick(world_.all(Standing::member));
     const std::size_t drawn = dice_.below(100);
     if (drawn < 25) {
@@ -147,10 +154,28 @@ class RoomRun {
     run_for(dice_.any_scale(plan_.lease() / 4, plan_.lease() * 8));
   }
 
+  void change_tag() {
+    const std::string tag = clients_.draw_tag();
+    const std::size_t drawn = dice_.below(100);
+    trace_.line("{} {}", tag, drawn < 60 ? "grows" : drawn < 80 ? "shrinks" : "vanishes");
+    drawn < 60 ? clients_.add_ballast(dice_.between(10, 50), tag) : clients_.erase_tag(tag, drawn < 80 ? 50 : 100);
+  }
+
+  /// Runs until a copy has begun, or the leader sees no need for one.
+  void await_copy() {
+    run_for(kBeyondWindow, [this] { return last_map_at_ == now() && has_learners(); });
+  }
+
+  bool has_learners() {
+    const auto is_moving = [](const PartitionRecord& record) { return !record.learners.empty(); };
+    const ClusterMapPtr map = world_.newest_map();
+    return std::ranges::any_of(map->partitions, is_moving);
+  }
+
   /// Another program takes space, so that the disk is at `percent` of its limit. It never takes the reserve.
   void shrink_disk(std::size_t place, std::size_t percent) {
     FiniteStore& store = plan_.stores[place];
-    if (!store.is_disk()) return;
+    if (!store.is_disk() || !plan_.has_limits) return;
     store.limit_bytes = std::clamp(store.used_bytes() * 100 / percent, plan_.least_limit_bytes(), store.limit_bytes);
     trace_.line("fault: the disk of {} is full at {} bytes", world_.name(place), store.limit_bytes);
   }
@@ -198,9 +223,7 @@ class RoomRun {
       const ClusterMapPtr map = world_.newest_map();
       if (now() - last_map_at_ < plan_.lease() * kRestLeases)
         return fmt::format("the map keeps changing, and has reached revision {}", map->revision);
-      const auto is_moving = [](const PartitionRecord& record) { return !record.learners.empty(); };
-      return std::ranges::any_of(map->partitions, is_moving) ? "a copy does not end"
-                                                             : members_.unfinished(Standing::joining);
+      return has_learners() ? "a copy does not end" : members_.unfinished(Standing::joining);
     });
   }
 
@@ -214,13 +237,60 @@ class RoomRun {
   }
 
   void make_room() {
-    if (dice_.percent(30) && clients_.erase_ballast()) return trace_.line("the entries are erased");
+    if (plan_.tags == 0 && dice_.percent(30) && clients_.erase_ballast()) return trace_.line("the entries are erased");
     const bool grows_disks = std::ranges::all_of(plan_.stores, &FiniteStore::is_disk) && dice_.percent(70);
     trace_.line("{}", grows_disks ? "the disks grow" : "large nodes start");
     for (std::size_t place = grows_disks ? 0 : world_.size(); place < plan_.stores.size(); ++place)
       plan_.stores[place].limit_bytes = FiniteStore::kAmpleBytes;
     for (std::uint32_t added = 0; !grows_disks && added < *plan_.setting.node.replicas; ++added)
       world_.add();
+  }
+
+  /// Runs until the map has not changed for longer than the leader's window.
+  bool await_exchanges() {
+    constexpr int kMostWindows = 12;
+    const Instant begin = now();
+    for (last_map_at_ = begin; findings_.empty() && now() - last_map_at_ < kBeyondWindow;) {
+      if (now() - begin > kMostWindows * kBeyondWindow)
+        findings_.add({Ending::stall, "exchanges end", "the map keeps changing", {}});
+      run_for(last_map_at_ + kBeyondWindow - now());
+    }
+    return findings_.empty();
+  }
+
+  bool check_exchanges() {
+    plan_.break_percent = 0;  // an exclusion would move copies, too
+    clients_.stop();
+    if (!await_rest() || !await("progress", [this] { return lack_of_health(); })) return false;
+    for (std::size_t changes = dice_.between(1, 3); changes > 0; --changes)
+      change_tag();
+    trace_.line("the table stops changing");
+    exchange_watch_.emplace(world_.newest_map(), plan_, clients_.ballast(), findings_);
+    if (await_exchanges()) exchange_watch_->judge();
+    exchange_watch_.reset();
+    trace_stores();
+    if (findings_.empty() && !plan_.has_limits) check_patience();
+    return findings_.empty();
+  }
+
+  void check_patience() {
+    const Revision revision = world_.newest_map()->revision;
+    const bool is_wave = dice_.percent(40);
+    const std::string tag = is_wave ? "{wave}" : clients_.draw_tag();
+    trace_.line("{} grows{}", tag, is_wave ? " for a short time" : "");
+    clients_.add_ballast(is_wave ? dice_.between(30, 60) : dice_.between(3, 20), tag);
+    if (is_wave) {
+      run_for(dice_.between(Duration{0}, kBeyondWindow / 4));
+      clients_.erase_tag(tag, 100);
+    }
+    std::vector<std::pair<NodeId, std::uint32_t>> weights;
+    for (const std::size_t place : world_.running())
+      weights.emplace_back(world_.id(place), plan_.weights[place]);
+    const ExchangeWatch sizes(world_.newest_map(), plan_, clients_.ballast(), findings_);
+    if (!is_wave && !sizes.are_near_shares(weights)) return;
+    run_for(kBeyondWindow, [&] { return last_map_at_ == now(); });
+    if (world_.newest_map()->revision != revision)
+      findings_.add("no needless move", is_wave ? "copies move for a wave" : "copies move between even members");
   }
 
   Obstacle lack_of_health() {
@@ -255,18 +325,22 @@ class RoomRun {
   RoomClients clients_;
   RoomMembers members_;
   RoomWatch watch_;
+  std::optional<ExchangeWatch> exchange_watch_;
   Instant last_map_at_{};
   std::size_t chunks_ = 0;
   Address last_receiver_{};
 };
 
-}  // namespace
-
-SimulationReport simulate_room(const SimulationOptions& options) {
+SimulationReport run_plan(const SimulationOptions& options, RoomPlan (*draw)(Dice&, std::size_t)) {
   Dice dice(options.seed);
-  RoomPlan plan = draw_room_plan(dice, options.nodes);
+  RoomPlan plan = draw(dice, options.nodes);
   if (options.trace) options.trace(describe(plan));
   return RoomRun(options, dice, std::move(plan)).run();
 }
+
+}  // namespace
+
+SimulationReport simulate_room(const SimulationOptions& options) { return run_plan(options, draw_room_plan); }
+SimulationReport simulate_skews(const SimulationOptions& options) { return run_plan(options, draw_skew_plan); }
 
 }  // namespace dht::testing::simulation

@@ -8,5 +8,6 @@
 namespace dht::testing::simulation {
 
 SimulationReport simulate_room(const SimulationOptions& options);
+SimulationReport simulate_skews(const SimulationOptions& options);
 
 }  // namespace dht::testing::simulation
