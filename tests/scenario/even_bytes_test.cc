@@ -167,6 +167,21 @@ TEST_CASE("after a join and after a leave the members are even by bytes") {
   CHECK(skewed.most_tags() == 3);
 }
 
+TEST_CASE("exchanges in flight yield to a failure") {
+  ClusterOptions options{.durable = true};
+  options.node.move_bytes_per_s = 100'000;
+  options.node.return_patience = 1h;
+  SkewedCluster skewed(std::move(options));
+  skewed.add_tags(5, 8);
+  REQUIRE_FALSE(skewed.rests_for(130s));
+  skewed.cluster.crash(4);
+  skewed.cluster.run_for(3s);
+  CHECK(skewed.count_heavy_copies(130s) == 0);
+  skewed.cluster.restart(4);
+  skewed.cluster.run_for(600s);
+  CHECK(skewed.most_tags() <= 3);
+}
+
 TEST_CASE("a leader that takes over in the middle of exchanges undoes no copy that has moved") {
   for (std::uint64_t seed = 1; seed <= 8; ++seed) {
     CAPTURE(seed);
@@ -206,6 +221,10 @@ TEST_CASE("a full member is relieved within seconds, or its warning says why not
     skewed.table().put(key, std::string(kEntryBytes, 'v'), WriteOptions{}, [](std::error_code, const WriteResult&) {});
     skewed.cluster.run_for(10ms);
   });
+  for (int i = 0; i < 20; ++i) {
+    const std::string key = skewed.tags.begin()->second + "small" + std::to_string(i);
+    skewed.table().put(key, std::string(20'000, 'v'), WriteOptions{}, [](std::error_code, const WriteResult&) {});
+  }
   REQUIRE(skewed.cluster.run_until([&] { return !skewed.refusal().largest.empty(); }, 2s));
   const std::string text = describe(skewed.refusal(), *skewed.map());
   CHECK(skewed.tags.contains(skewed.refusal().largest[0].partition));

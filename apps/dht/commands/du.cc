@@ -47,13 +47,15 @@ PrefixUsage measure_usage(const Invocation& call) {
   return usage;
 }
 
-/// Empty for the entries without a tag.
-std::string partition_of_tag(HttpClient& client, const PrefixUsage::Row& row) {
+/// Empty for the entries without a tag, and after an error, which is not worth the loss of the listing.
+std::string partition_of_tag(HttpClient& client, const PrefixUsage::Row& row) try {
   if (row.prefix.empty()) return {};
   std::string target = "/dht/where";
   add_parameter(target, "key", std::string(row.example));
   if (row.database != 0) add_parameter(target, "db", std::to_string(row.database));
   return client.get_json(std::move(target)).at("partition").dump();
+} catch (const CommandError&) {
+  return {};
 }
 
 void print_usage_as_json(const PrefixUsage& usage, const std::vector<PrefixUsage::Row>& rows, const Invocation& call) {
@@ -64,7 +66,8 @@ void print_usage_as_json(const PrefixUsage& usage, const std::vector<PrefixUsage
   for (const PrefixUsage::Row& row : rows) {
     json += fmt::format(R"({}{{"db":{},)", json.ends_with('[') ? "" : ",", row.database);
     dht::append_bytes_field(json, call.by_tags ? "tag" : "prefix", row.prefix);
-    if (call.by_tags && !row.prefix.empty()) json += R"(,"partition":)" + partition_of_tag(client, row);
+    const std::string partition = call.by_tags ? partition_of_tag(client, row) : "";
+    if (!partition.empty()) json += R"(,"partition":)" + partition;
     json += fmt::format(R"(,"entries":{},"bytes":{}}})", row.sum.entries, row.sum.bytes);
   }
   print_line(json + "]}");

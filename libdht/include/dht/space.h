@@ -67,7 +67,8 @@ struct Warning {
   enum class Outlook : std::uint8_t {
     new_member,
     exchanging,  ///< the leader tries to give its large copies to emptier members
-    too_large,   ///< most of its bytes are in large partitions that a new member would not take
+    too_large,   ///< most of its bytes are in one partition
+    turned_off,  ///< it has large copies, but the leader exchanges none; see `NodeOptions::balance_bytes`
   };
   static constexpr std::size_t kMostLargest = 3;
 

@@ -65,7 +65,10 @@ std::string cure_for_full_member(const Warning& warning, const ClusterMap& map) 
            "the members more room, or delete entries.";
   }
   if (warning.outlook == Warning::Outlook::exchanging)
-    return "The leader tries to move large partitions to emptier members.";
+    return "The leader tries to move large partitions to emptier members, if all members are healthy and all copies "
+           "exist.";
+  if (warning.outlook == Warning::Outlook::turned_off)
+    return fmt::format("With --balance bytes the leader would move them to emptier members. {}", kUsualCure);
   return std::string(kUsualCure);
 }
 

@@ -17,7 +17,8 @@ constexpr double kFinishFill = 1.05;
 constexpr double kLeastGain = 0.005;
 /// The gain, in bytes of the giver, must be this part of the bytes that move.
 constexpr double kLeastYield = 1.0 / 3;
-/// The emptiest members are the best takers. The limit bounds the work for a giver that finds none.
+/// The emptiest members are the best takers. The second limit bounds the work for a giver that finds none.
+constexpr std::size_t kComparedTakers = 3;
 constexpr std::size_t kMostTakers = 32;
 /// Unless the giver refuses puts, the taker keeps this part of its bytes as room to grow.
 constexpr double kRoomToGrow = 0.125;
@@ -79,30 +80,42 @@ class ExchangeChooser {
   }
   double size_of(PartitionId p) const { return static_cast<double>(partitions_[p].bytes); }
 
-  /// By how much the higher fill of the two falls.
-  static double gain_of(const LoadedMember& giver, const LoadedMember& taker, double bytes) {
-    return std::min(bytes / giver.share_bytes, giver.least_fill - taker.most_fill - (bytes / taker.share_bytes));
+  static bool is_worthwhile(const LoadedMember& giver, const LoadedMember& taker, double heavy, double light) {
+    const double bytes = heavy - light;
+    // By how much the higher fill of the two falls.
+    const double gain =
+        std::min(bytes / giver.share_bytes, giver.least_fill - taker.most_fill - (bytes / taker.share_bytes));
+    return gain > kLeastGain && gain * giver.share_bytes >= kLeastYield * (heavy + light);
+  }
+
+  /// Prefers an exchange that takes neither member past its share, because such bytes may have to move again.
+  static double merit_of(const LoadedMember& giver, const LoadedMember& taker, double heavy, double light) {
+    const double excess = (giver.least_fill - 1) * giver.share_bytes;
+    const double lack = (1 - taker.most_fill) * taker.share_bytes;
+    const double useful = std::min(heavy - light, excess) - std::max(heavy - light - lack, 0.0);
+    return useful - ((heavy + light - useful) / 2);
   }
 
   std::optional<Exchange> best_of(const LoadedMember& giver) const {
     std::optional<Exchange> best;
-    double best_gain = kLeastGain;
+    double best_merit = 0;
     std::size_t tried = 0;
     for (const auto& [fill, index] : takers_) {
       const LoadedMember& taker = members_[index];
-      if (giver.least_fill - fill <= best_gain || tried == kMostTakers) break;
+      if (fill >= giver.least_fill || tried >= (best ? kComparedTakers : kMostTakers)) break;
       if (taker.is_durable != giver.is_durable || taker.room_bytes == 0) continue;
       ++tried;
       for (const PartitionId heavy : giver.heavy) {
-        if (gain_of(giver, taker, size_of(heavy)) <= best_gain || !fits(heavy, giver, taker) ||
-            !may_pass(heavy, giver, taker, giver.refuses_puts))
+        const double bytes = size_of(heavy);
+        if (!is_worthwhile(giver, taker, bytes, 0) || (best && merit_of(giver, taker, bytes, 0) <= best_merit))
           continue;
+        if (!fits(heavy, giver, taker) || !may_pass(heavy, giver, taker)) continue;
         const std::optional<PartitionId> light = light_for(heavy, giver, index);
-        if (!light) continue;
-        const double gain = gain_of(giver, taker, size_of(heavy) - size_of(*light));
-        if (gain <= best_gain || gain * giver.share_bytes < kLeastYield * (size_of(heavy) + size_of(*light))) continue;
+        if (!light || !is_worthwhile(giver, taker, bytes, size_of(*light))) continue;
+        const double merit = merit_of(giver, taker, bytes, size_of(*light));
+        if (best && merit <= best_merit) continue;
         best = {.giver = giver.id, .taker = taker.id, .heavy = heavy, .light = *light};
-        best_gain = gain;
+        best_merit = merit;
       }
     }
     return best;
@@ -117,12 +130,12 @@ class ExchangeChooser {
     const LoadedMember& taker = members_[taker_index];
     for (const PartitionId p : lightest_first_[taker_index]) {
       const bool has_same_role = (layout_[p].primary == taker.id) == (layout_[heavy].primary == giver.id);
-      if (has_same_role && may_pass(p, taker, giver, giver.refuses_puts)) return p;
+      if (has_same_role && may_pass(p, taker, giver)) return p;
     }
     return std::nullopt;
   }
 
-  bool may_pass(PartitionId p, const LoadedMember& from, const LoadedMember& to, bool is_urgent) const {
+  bool may_pass(PartitionId p, const LoadedMember& from, const LoadedMember& to) const {
     const PartitionHolders& holders = layout_[p];
     const auto count = [&](const auto& is_counted) {
       return std::ranges::count_if(holders.backups, is_counted) + (is_counted(holders.primary) ? 1 : 0);
@@ -132,7 +145,7 @@ class ExchangeChooser {
       return count([&](NodeId node) { return members_[index_of(node)].zone == zone; });
     };
     if (!is_free_[p] || copies_on(from.id) == 0 || copies_on(to.id) != 0) return false;
-    if (!is_urgent && std::ranges::count(partitions_[p].former_holders, to.id) != 0) return false;
+    if (std::ranges::count(partitions_[p].barred, to.id) != 0) return false;
     return from.zone == to.zone || copies_in(to.zone) < copies_in(from.zone);
   }
 

@@ -18,10 +18,10 @@
 namespace dht::cluster {
 
 struct WeighedPartition {
-  std::uint64_t bytes = 0;               ///< of one copy
-  bool may_move = true;                  ///< if true, all holders are members
-  bool was_large = false;                ///< it may grow again, so it is the last choice for a light copy
-  std::vector<NodeId> former_holders{};  ///< these take it back only from a member that refuses puts
+  std::uint64_t bytes = 0;       ///< of one copy
+  bool may_move = true;          ///< if true, all holders are members
+  bool was_large = false;        ///< it may grow again, so it is the last choice for a light copy
+  std::vector<NodeId> barred{};  ///< these must not take it
 };
 
 struct LoadedMember {

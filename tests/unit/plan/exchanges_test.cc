@@ -166,8 +166,7 @@ TEST_CASE("an exchange needs a taker that can keep the copy") {
   SUBCASE("it was full a moment ago") { loads[1].most_fill = 1; }
   SUBCASE("it has given the copy away") {
     for (WeighedPartition& partition : cluster.partitions)
-      partition.former_holders = {loads[1].id};
-    helps_full_member = true;
+      partition.barred = {loads[1].id};
   }
   CHECK(cluster.choose(ExchangeGoal::begin, loads).empty());
   loads[0].refuses_puts = true;

@@ -49,11 +49,12 @@ function showHealth({ tone, text, alert = '' }) {
 async function updatePartitions(status) {
   const map = JSON.stringify([status.cluster, status.revision, status.partitions]);
   const sizes = byId('by-size').checked ? status.partition_sizes : undefined;
+  shown.status = status;
   byId('size-choice').hidden = !status.partition_sizes;
   showPartitionCounts(status, sizes !== undefined);
   if (map !== shown.map) shown.partitions = status.partitions.total > 0 ? (await getPartitions()).partitions : [];
   if (map !== shown.map || JSON.stringify(sizes) !== shown.sizes) showPartitionBar(shown.partitions, sizes);
-  Object.assign(shown, { map, sizes: JSON.stringify(sizes), status });
+  Object.assign(shown, { map, sizes: JSON.stringify(sizes) });
 }
 
 async function update() {

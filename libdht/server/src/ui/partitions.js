@@ -32,16 +32,16 @@ function shareByCount([name, partitions]) {
 }
 
 function shareBySize([name, copies], { largest, usual_bytes: usual }) {
-  const held = new Map(copies.map(copy => [copy.partition, copy]));
-  const large = largest.filter(({ partition }) => held.has(partition)).map(({ partition, bytes }) => ({
-    condition: `${conditionOf(held.get(partition))} large`,
-    count: bytes,
-    title: `Partition ${partition}: ${formatBytes(bytes)}`,
-  }));
-  const rest = (held.size - large.length) * usual;
-  const total = large.reduce((sum, { count }) => sum + count, rest);
-  const others = { condition: 'healthy', count: rest, title: `${held.size - large.length} others: ${formatBytes(rest)}` };
-  return share(name, `${name}: about ${formatBytes(total)}`, [...large, others]);
+  const sizes = new Map(largest.map(({ partition, bytes }) => [partition, bytes]));
+  const groups = Map.groupBy(copies, copy => (sizes.has(copy.partition) ? copy.partition : conditionOf(copy)));
+  const parts = [...groups].map(([key, group]) => {
+    const count = sizes.get(key) ?? group.length * usual;
+    const what = sizes.has(key) ? `Partition ${key}` : `${group.length} smaller partitions`;
+    const condition = `${conditionOf(group[0])}${sizes.has(key) ? ' large' : ''}`;
+    return { condition, count, title: `${what}: ${formatBytes(count)}` };
+  });
+  const total = parts.reduce((sum, { count }) => sum + count, 0);
+  return share(name, `${name}: about ${formatBytes(total)}`, parts.sort((a, b) => b.count - a.count));
 }
 
 /** With `sizes`, which is the status's `partition_sizes`, the bar has all copies, and their widths are their bytes. */

@@ -8,8 +8,11 @@ namespace dht::cluster {
 namespace {
 
 constexpr Duration kUsualWindow = std::chrono::minutes(1);
-constexpr int kUrgentWindowLeases = 3;
-constexpr Duration kSizeMemory = std::chrono::hours(24);
+constexpr Duration kUrgentWindow = std::chrono::seconds(2);
+constexpr Duration kSampleInterval = std::chrono::seconds(1);
+constexpr Duration kSizeMemory = std::chrono::hours(8 * 24);
+constexpr Duration kFirstUrgentPause = std::chrono::minutes(1);
+constexpr int kPauseGrowth = 8;
 
 /// True if nothing more important than an exchange goes on, and all reports are about the present map.
 bool is_at_rest(const ClusterMap& map, const MoveInputs& inputs, const TargetLayout& plan) {
@@ -69,13 +72,12 @@ void ByteBalancer::Window::add(const std::vector<LoadedMember>& members, const L
 std::vector<Exchange> ByteBalancer::update(const ClusterMap& map, const MoveInputs& inputs, const TargetLayout& plan) {
   const Instant now = inputs.now;
   if (now < next_sample_) return {};
-  const Duration lease = std::chrono::milliseconds(map.settings.lease_ms);
-  next_sample_ = now + lease;
+  next_sample_ = now + kSampleInterval;
   const bool rests = is_at_rest(map, inputs, plan);
   const LargePartitions large = rests ? large_partitions(map, inputs.members) : LargePartitions{};
   if (std::exchange(revision_, map.revision) != map.revision || large.empty()) usual_ = urgent_ = {};
   if (large.empty()) {
-    may_relieve_ = rests || plan.is_exchanging();
+    may_relieve_ = true;
     return {};
   }
   for (const auto& [p, bytes] : large)
@@ -87,12 +89,12 @@ std::vector<Exchange> ByteBalancer::update(const ClusterMap& map, const MoveInpu
     urgent_ = {};
     may_relieve_ = true;
   }
-  if (urgent_.has_lasted(kUrgentWindowLeases * lease, now)) {
+  if (urgent_.has_lasted(kUrgentWindow, now)) {
     auto exchanges = choose(std::exchange(urgent_, {}), ExchangeGoal::relieve, members, map, inputs, plan);
     may_relieve_ = !exchanges.empty();
     if (may_relieve_) return exchanges;
   }
-  if (!usual_.has_lasted(std::max(kUsualWindow, kUrgentWindowLeases * lease), now)) return {};
+  if (!usual_.has_lasted(kUsualWindow, now)) return {};
   const ExchangeGoal goal = is_under_way_ ? ExchangeGoal::finish : ExchangeGoal::begin;
   auto exchanges = choose(std::exchange(usual_, {}), goal, std::move(members), map, inputs, plan);
   is_under_way_ = !exchanges.empty();
@@ -101,16 +103,17 @@ std::vector<Exchange> ByteBalancer::update(const ClusterMap& map, const MoveInpu
 
 std::vector<Exchange> ByteBalancer::choose(const Window& window, ExchangeGoal goal, std::vector<LoadedMember> members,
                                            const ClusterMap& map, const MoveInputs& inputs, const TargetLayout& plan) {
-  const auto is_forgotten = [&](const auto& item) { return inputs.now - item.second > kSizeMemory; };
-  std::erase_if(large_at_, is_forgotten);
-  std::erase_if(given_at_, is_forgotten);
+  std::erase_if(large_at_, [&](const auto& item) { return inputs.now - item.second > kSizeMemory; });
+  std::erase_if(involved_, [&](const auto& item) { return inputs.now - item.second.last > kSizeMemory; });
   const RoomSurvey survey(map, inputs.members);
   std::vector<WeighedPartition> partitions;
   partitions.reserve(map.partitions.size());
   for (PartitionId p = 0; p < map.partitions.size(); ++p)
     partitions.push_back({.bytes = survey.size(p), .may_move = plan.is_ideal(p), .was_large = large_at_.contains(p)});
-  for (const auto& [copy, time] : given_at_)
-    partitions[copy.first].former_holders.push_back(copy.second);
+  for (const auto& [copy, past] : involved_) {
+    if (goal != ExchangeGoal::relieve || inputs.now - past.last < past.urgent_pause)
+      partitions[copy.first].barred.push_back(copy.second);
+  }
   for (LoadedMember& member : members) {
     std::tie(member.least_fill, member.most_fill) = window.fills.at(member.id);
     member.room_bytes = survey.room(member.id, CopyPurpose::rebalance);
@@ -121,9 +124,14 @@ std::vector<Exchange> ByteBalancer::choose(const Window& window, ExchangeGoal go
     }
   }
   std::vector<Exchange> exchanges = choose_exchanges(plan.target(), partitions, std::move(members), goal);
+  const auto note = [&](PartitionId p, NodeId member) {
+    Involvement& past = involved_[{p, member}];
+    past = {inputs.now, std::clamp(past.urgent_pause * kPauseGrowth, kFirstUrgentPause, kSizeMemory)};
+  };
   for (const Exchange& exchange : exchanges) {
-    given_at_[{exchange.heavy, exchange.giver}] = inputs.now;
-    given_at_[{exchange.light, exchange.taker}] = inputs.now;
+    note(exchange.heavy, exchange.giver);
+    note(exchange.heavy, exchange.taker);
+    note(exchange.light, exchange.taker);
   }
   return exchanges;
 }

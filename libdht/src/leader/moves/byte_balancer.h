@@ -19,10 +19,10 @@ namespace dht::cluster {
 
 class ByteBalancer {
  public:
-  /// Returns the exchanges that should begin now. Call this at least once in a lease while no map is proposed. `plan`
+  /// Returns the exchanges that should begin now. Call this at each tick while no map is proposed. `plan`
   /// must be up to date with `map`.
   std::vector<Exchange> update(const ClusterMap& map, const MoveInputs& inputs, const TargetLayout& plan);
-  /// True if a member that refuses puts may still get rid of a heavy copy.
+  /// False if the last search for an exchange that relieves a full member has found none.
   bool may_relieve() const noexcept { return may_relieve_; }
 
  private:
@@ -36,6 +36,12 @@ class ByteBalancer {
     bool has_lasted(Duration length, Instant now) const { return since && now - *since >= length; }
   };
 
+  /// A member has given a copy away, or was to take it, which may have failed.
+  struct Involvement {
+    Instant last{};
+    Duration urgent_pause{};  ///< until it may take the copy from a member that refuses puts; grows each time
+  };
+
   std::vector<Exchange> choose(const Window& window, ExchangeGoal goal, std::vector<LoadedMember> members,
                                const ClusterMap& map, const MoveInputs& inputs, const TargetLayout& plan);
 
@@ -44,10 +50,10 @@ class ByteBalancer {
   Window usual_;
   Window urgent_;  ///< a short one, while a member refuses puts
   bool is_under_way_ = false;
-  bool may_relieve_ = false;
-  // Sizes come in waves, so these are remembered for a day.
+  bool may_relieve_ = true;
+  // Sizes come in waves, so these are remembered for over a week.
   std::map<PartitionId, Instant> large_at_;
-  std::map<std::pair<PartitionId, NodeId>, Instant> given_at_;
+  std::map<std::pair<PartitionId, NodeId>, Involvement> involved_;
 };
 
 }  // namespace dht::cluster

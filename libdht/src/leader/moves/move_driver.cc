@@ -86,6 +86,7 @@ MoveDriver::PartitionStatus MoveDriver::look_at(PartitionId p, const PartitionRe
     const bool is_cut_off = !is_level && inputs.exclusions.is_drained(at.record.primary) &&
                             inputs.exclusions.links().is_broken(at.record.primary, learner.node);
     if (is_lost || is_cut_off || !can_go_on || !is_target(map, learner.node, inputs)) continue;
+    if (!is_level && plan_.is_cancelled(p, learner)) continue;
     at.staying.push_back(learner);
     if (is_level) at.level.push_back(learner);
   }

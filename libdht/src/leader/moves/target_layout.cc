@@ -46,6 +46,21 @@ bool has_no_more(const std::vector<std::vector<PartitionId>>& now,
   return true;
 }
 
+/// Gives the role of `from`, if it has one, to `to`.
+PartitionHolders passed(PartitionHolders holders, NodeId from, NodeId to) {
+  if (!contains(everybody(holders), from)) return holders;
+  std::erase(holders.backups, to);
+  if (holders.primary == to) std::erase(holders.backups, from);
+  if (holders.primary == from) holders.primary = to;
+  std::ranges::replace(holders.backups, from, to);
+  std::ranges::sort(holders.backups);
+  return holders;
+}
+
+bool is_listed(NodeId node, const std::vector<ZonedMember>& members) {
+  return std::ranges::binary_search(members, node, {}, &ZonedMember::id);
+}
+
 bool have_reported(const std::vector<ZonedMember>& members, const MemberTracker& tracker) {
   return std::ranges::all_of(members,
                              [&](const ZonedMember& one) { return tracker.of(one.id).reported_at.has_value(); });
@@ -106,22 +121,25 @@ bool TargetLayout::update(const ClusterMap& map, const MoveInputs& inputs) {
     const auto has_moved = [&](PartitionId p) { return is_ideal(p) && !unsettled_.contains(p); };
     return has_moved(one.heavy) && has_moved(one.light);
   });
-  if (std::ranges::all_of(exchanges_, [&](const Exchange& one) { return is_ideal(one.heavy); })) return is_new;
-  // A heavy copy does not fit after all. A new plan ends its exchange, and keeps the numbers of copies even.
-  members_.clear();
-  update_ideal(map, inputs);
-  fit(map, inputs);
-  return true;
+  std::erase_if(cancelled_,
+                [&](const auto& item) { return !contains(map.partitions[item.first].learners, item.second); });
+  const bool must_cancel = std::ranges::any_of(exchanges_, [&](const Exchange& one) { return lacks_room(one, map); });
+  return (must_cancel && update(map, inputs)) || is_new;
+}
+
+bool TargetLayout::lacks_room(const Exchange& exchange, const ClusterMap& map) const {
+  return !is_ideal(exchange.heavy) && !map.partitions[exchange.heavy].is_held_by(exchange.taker);
+}
+
+bool TargetLayout::is_cancelled(PartitionId p, const LearnerRecord& learner) const {
+  const auto found = cancelled_.find(p);
+  return found != cancelled_.end() && found->second == learner && !contains(everybody(target_[p]), learner.node);
 }
 
 void TargetLayout::add(const std::vector<Exchange>& exchanges, const ClusterMap& map) {
   planned_from_.partitions = map.partitions;
   const auto pass = [&](PartitionId p, NodeId from, NodeId to) {
-    PartitionHolders holders = target_[p];
-    if (holders.primary == from) holders.primary = to;
-    std::ranges::replace(holders.backups, from, to);
-    std::ranges::sort(holders.backups);
-    set_target(p, std::move(holders), map.partitions[p]);
+    set_target(p, passed(target_[p], from, to), map.partitions[p]);
   };
   for (const Exchange& exchange : exchanges) {
     pass(exchange.heavy, exchange.giver, exchange.taker);
@@ -131,17 +149,42 @@ void TargetLayout::add(const std::vector<Exchange>& exchanges, const ClusterMap&
   note_room_news();
 }
 
+/// An exchange whose heavy copy has not moved ends if that does not fit, or if the members have changed. The planner
+/// takes the others for complete.
+void TargetLayout::carry_over_exchanges(const ClusterMap& map, const std::vector<ZonedMember>& members,
+                                        std::vector<PartitionHolders>& now) {
+  const auto stays = [&](NodeId node) { return is_listed(node, members); };
+  std::erase_if(exchanges_, [&](const Exchange& one) {
+    const bool must_yield = members != members_ && !map.partitions[one.heavy].is_held_by(one.taker);
+    if (!must_yield && !lacks_room(one, map) && stays(one.giver) && stays(one.taker)) {
+      now[one.heavy] = passed(now[one.heavy], one.giver, one.taker);
+      now[one.light] = passed(now[one.light], one.taker, one.giver);
+      return false;
+    }
+    for (const PartitionId p : {one.heavy, one.light}) {
+      const PartitionRecord& record = map.partitions[p];
+      // If a holder has gone, the learner replaces it.
+      if (record.learners.size() == 1 && count_holders(record, stays) >= map.replicas())
+        cancelled_[p] = record.learners[0];
+    }
+    return true;
+  });
+  for (const auto& [p, learner] : cancelled_) {
+    const PartitionRecord& record = map.partitions[p];
+    if (contains(record.learners, learner)) now[p] = {record.primary, record.backups};
+  }
+}
+
 /// Without this, the planner might drop the new copy of an exchange as well as any other.
 void TargetLayout::drop_fullest_holders(const ClusterMap& map, const MemberTracker& tracker,
                                         const std::vector<ZonedMember>& members, std::vector<PartitionHolders>& now) {
   const auto find = [&](NodeId node) { return std::ranges::lower_bound(members, node, {}, &ZonedMember::id); };
-  const auto is_listed = [&](NodeId node) { return find(node) != members.end() && find(node)->id == node; };
   const bool knows_sizes = have_reported(members, tracker);
   std::map<NodeId, std::uint64_t> dropped_bytes;
   for (PartitionId p = 0; p < now.size(); ++p) {
     if (now[p].backups.size() != map.replicas()) continue;
     const std::vector<NodeId> holders = everybody(now[p]);
-    if (!std::ranges::all_of(holders, is_listed)) continue;
+    if (!std::ranges::all_of(holders, [&](NodeId node) { return is_listed(node, members); })) continue;
     if (!knows_sizes) awaits_sizes_.insert(p);
     const NodeId fullest = std::ranges::max(holders, {}, [&](NodeId node) {
       const auto in_zone = std::ranges::count(holders, find(node)->zone, [&](NodeId one) { return find(one)->zone; });
@@ -209,8 +252,7 @@ CopyPlacement TargetLayout::placement_of(PartitionId p, const ClusterMap& map, c
   const PartitionRecord& record = map.partitions[p];
   CopyPlacement at{.partition = p, .planned = everybody(target_[p])};
   const auto add = [&](NodeId node) {
-    if (std::ranges::binary_search(members_, node, {}, &ZonedMember::id) && !contains(at.present, node))
-      at.present.push_back(node);
+    if (is_listed(node, members_) && !contains(at.present, node)) at.present.push_back(node);
   };
   add(record.primary);
   std::ranges::for_each(record.backups, add);
@@ -255,14 +297,15 @@ bool TargetLayout::update_ideal(const ClusterMap& map, const MoveInputs& inputs)
   const bool is_same = map.replicas() == planned_from_.replicas() && members == members_ && silent == silent_ &&
                        slow == slow_ && has_no_more(old_copies, old_copies_);
   const bool has_new_sizes = !awaits_sizes_.empty() && have_reported(members, inputs.members);
-  if (is_same && !has_new_sizes && track_changes(map)) return false;
+  const bool must_cancel = std::ranges::any_of(exchanges_, [&](const Exchange& one) { return lacks_room(one, map); });
+  if (is_same && !has_new_sizes && !must_cancel && track_changes(map)) return false;
   std::vector<PartitionHolders> now;
   now.reserve(map.partitions.size());
   for (const PartitionRecord& record : map.partitions)
     now.push_back(holding(record, map.replicas()));
-  exchanges_.clear();
-  awaits_sizes_.clear();
-  if (balances_bytes_) drop_fullest_holders(map, inputs.members, members, now);
+  carry_over_exchanges(map, members, now);
+  const bool is_new_leader = target_.empty() || !std::exchange(awaits_sizes_, {}).empty();
+  if (balances_bytes_ && is_new_leader) drop_fullest_holders(map, inputs.members, members, now);
   for (std::size_t i = 0; i < members.size(); ++i)
     add_old_copies(members[i].id, old_copies[i], map, now);
   target_ = plan_layout(std::move(now), members, silent, map.replicas());
@@ -290,7 +333,7 @@ bool TargetLayout::track_changes(const ClusterMap& map) {
     if (!leads_to_target(p, map.partitions[p])) return false;
     // A node that is leaving or draining is in the target only to keep its copy. It must not get a new one.
     const auto is_outdated = [&](NodeId node) {
-      return !std::ranges::binary_search(members_, node, {}, &ZonedMember::id) && !map.partitions[p].is_held_by(node);
+      return !is_listed(node, members_) && !map.partitions[p].is_held_by(node);
     };
     if (std::ranges::any_of(everybody(target_[p]), is_outdated)) note_room_news();
     unsettled_.erase(p);

@@ -4,8 +4,8 @@
 // The planner's *ideal* layout ignores room. The *target* is the part of it that fits (copy_placement.h). Room changes
 // all the time, so the target is renewed in each lease until the ideal is reached.
 //
-// Exchanges (plan/exchanges.h) change a plan that is reached. The map does not record them. So a new plan, also that of
-// a new leader, completes one by a rule: if a large partition has a holder too many, the fullest holder goes.
+// Exchanges (plan/exchanges.h) change a plan that is reached. The map does not record them. So a new leader
+// must guess: if a large partition has a holder too many, the fullest holder goes.
 //
 // Thread rule: none of its own; use one object from one thread at a time.
 #pragma once
@@ -57,7 +57,8 @@ class TargetLayout {
   bool is_ideal(PartitionId p) const { return !ideal_.contains(p); }
   /// No partition of `map` may be unsettled, and the exchanged ones must be ideal.
   void add(const std::vector<Exchange>& exchanges, const ClusterMap& map);
-  bool is_exchanging() const noexcept { return !exchanges_.empty(); }
+  /// True for the learner of an exchange that has yielded to a repair, join or leave.
+  bool is_cancelled(PartitionId p, const LearnerRecord& learner) const;
   /// True while an exchange of this member's heavy copy is incomplete. The light copy may have to wait for its room.
   bool is_giver(NodeId node) const { return std::ranges::count(exchanges_, node, &Exchange::giver) != 0; }
   /// True if the partition has a holder too many, and the reports that decide which one goes are incomplete.
@@ -65,6 +66,9 @@ class TargetLayout {
 
  private:
   bool update_ideal(const ClusterMap& map, const MoveInputs& inputs);
+  bool lacks_room(const Exchange& exchange, const ClusterMap& map) const;
+  void carry_over_exchanges(const ClusterMap& map, const std::vector<ZonedMember>& members,
+                            std::vector<PartitionHolders>& now);
   void drop_fullest_holders(const ClusterMap& map, const MemberTracker& tracker,
                             const std::vector<ZonedMember>& members, std::vector<PartitionHolders>& now);
   void note_failures(const ClusterMap& map);
@@ -91,6 +95,7 @@ class TargetLayout {
   std::map<NodeId, Warning> too_small_;
   std::set<PartitionId> hit_by_failure_;  ///< these lack a copy that no leave has taken
   std::vector<Exchange> exchanges_;       ///< the incomplete ones
+  std::map<PartitionId, LearnerRecord> cancelled_;
   std::set<PartitionId> awaits_sizes_;
   Instant next_fit_{Duration::min()};
 };

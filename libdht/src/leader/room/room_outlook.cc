@@ -75,15 +75,11 @@ std::vector<Warning> warn_of_losses(const ClusterMap& map, const std::vector<Nod
 
 Warning warn_of_refusals(NodeId node, const CopyReport& copies, ExchangeState exchanges) {
   Warning warning{.kind = Warning::Kind::puts_refused, .node = node, .largest = copies.largest};
-  // A new member takes a part of the usual copies. Exchanges can bring it all large ones but the last.
-  std::uint64_t staying_bytes = 0;
-  for (const PartitionSize& large : copies.largest)
-    staying_bytes =
-        exchanges == ExchangeState::off ? staying_bytes + large.bytes : std::max(staying_bytes, large.bytes);
-  if (staying_bytes > copies.held_bytes / 3 * 2) {
+  if (copies.largest.empty()) return warning;
+  if (copies.largest.front().bytes > copies.held_bytes / 3 * 2) {
     warning.outlook = Warning::Outlook::too_large;
-  } else if (exchanges == ExchangeState::may_relieve && !copies.largest.empty()) {
-    warning.outlook = Warning::Outlook::exchanging;
+  } else if (exchanges != ExchangeState::exhausted) {
+    warning.outlook = exchanges == ExchangeState::off ? Warning::Outlook::turned_off : Warning::Outlook::exchanging;
   }
   warning.largest.resize(std::min(warning.largest.size(), Warning::kMostLargest));
   return warning;
