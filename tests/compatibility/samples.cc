@@ -18,6 +18,7 @@
 #include "wire/client.h"
 #include "wire/fragment.h"
 #include "wire/query.h"
+#include "wire/read_grant.h"
 #include "wire/reply_cost.h"
 #include "wire/stream.h"
 #include "wire/watch.h"
@@ -299,6 +300,13 @@ void add_messages(WireSamples& all, MessageType type) {
           sample_of(pubsub::decode_census_reply,
                     {71, pubsub::CensusReplyFrame::Status::complete, {72, 73}, {{"a", 74}}}),
           Lane::replication);
+      break;
+    case MessageType::grant_ask:
+    case MessageType::grant:
+    case MessageType::grant_recall:
+    case MessageType::grant_return:
+      add("grant_message." + std::to_string(static_cast<int>(type)),
+          sample_of(decode_grant_message, {71, 7200, {{kStream, 73}, {}}}), Lane::replication);
       break;
     case MessageType::query:
     case MessageType::query_reply:

@@ -23,6 +23,7 @@
 #include "wire/handshake.h"
 #include "wire/journal.h"
 #include "wire/query.h"
+#include "wire/read_grant.h"
 #include "wire/stream.h"
 #include "wire/watch.h"
 
@@ -127,6 +128,7 @@ void fuzz_kinds(request::KindList<Kinds...> /*list*/, std::string_view bytes) {
 void fuzz_data(std::string_view bytes) {
   require_stable(decode_stream_piece, bytes);
   require_stable(decode_stream_ack, bytes);
+  require_stable(decode_grant_message, bytes);
 }
 
 /// Each kind of request is fuzzed as soon as it is in one of the lists. Most inputs would fail in the header, so they

@@ -56,7 +56,7 @@ ALLOWED = {
     "request": {"base", "model", "contracts", "wire"},
     "net": {"base", "contracts", "codec", "wire", "asio"},
     "node": {"base", "model", "table", "contracts", "map", "wire", "membership", "replica", "storage", "pubsub",
-             "request", "net", "asio", "facade"},
+             "request", "net", "lease", "asio", "facade"},
     "client": {"base", "model", "table", "contracts", "wire", "pubsub", "request", "net", "asio"},
     "client_server": {"contracts", "wire", "pubsub", "request"},
     "coordination": {"base", "table", "contracts", "net"},
@@ -110,7 +110,8 @@ SUBFOLDERS = {
     "node": {
         "session/table": {"join"},
         "session/operations": {"session/table"},
-        "session/routing": {"", "runtime", "session/table", "session/operations"},
+        "session/routing": {"", "runtime", "session/table", "session/operations", "session/reads"},
+        "session/reads": {"session/table"},
         "session/replication": {"join", "runtime", "session/table"},
         "session/sweeps": {"runtime", "session/table"},
     },

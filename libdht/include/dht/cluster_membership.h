@@ -43,6 +43,7 @@ class MembershipDecorator : public Membership {
   MembershipOrigin origin() const override { return inner_->origin(); }
   bool may_serve(Instant now) const override { return inner_->may_serve(now); }
   Instant lease_until(Instant now) const override { return inner_->lease_until(now); }
+  Instant reserve_lease(Instant now, Instant until) override { return inner_->reserve_lease(now, until); }
   ClusterTime cluster_time(Instant now) const override { return inner_->cluster_time(now); }
   void report_within(Duration time) override { inner_->report_within(time); }
   void heard_of(ClusterId cluster, Revision revision) override { inner_->heard_of(cluster, revision); }

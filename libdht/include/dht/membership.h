@@ -387,6 +387,10 @@ class Membership {
   virtual bool may_serve(Instant now) const = 0;
   /// Called after `may_serve(now)`, under the same rules: the end of that lease. The default means "not known".
   virtual Instant lease_until(Instant now) const { return now; }
+  /// For reads at backups, under the same rules. Returns a time up to `until` before which the lease neither ends nor
+  /// is given back, so that no other node takes this node's place. Nor may a restarted process report before then. The
+  /// default allows no such reads.
+  virtual Instant reserve_lease(Instant now, Instant /*until*/) { return now; }
   /// Returns the time of the node's cluster at the moment `now`. The default is for clusters whose partitions never
   /// move: each node then has a time of its own.
   virtual ClusterTime cluster_time(Instant now) const {

@@ -42,6 +42,17 @@ class DurationHistogram {
   std::atomic<std::uint64_t> sum_us_ = 0;
 };
 
+/// Why a node has sent a plain `get` to the primary, and has not answered it from a backup copy.
+enum class ForwardCause : std::uint8_t {
+  no_copy,          ///< the node is no backup of the partition
+  no_grant,         ///< the primary has not allowed such reads, or they are turned off
+  write_in_flight,  ///< a change of the key may be uncommitted, or this node awaits a write to the partition
+  not_in_memory,    ///< see `PartitionStorage::get_from_memory`
+  expired,          ///< only the primary ends an entry
+};
+inline constexpr std::array<const char*, 5> kForwardCauseNames{"no_copy", "no_grant", "write_in_flight",
+                                                               "not_in_memory", "expired"};
+
 struct NodeMetrics {
   std::atomic<std::uint64_t> forwarded = 0;       ///< requests that this node has sent to a primary
   std::atomic<std::uint64_t> expired = 0;         ///< entries that have expired while this node was their primary
@@ -66,6 +77,8 @@ struct NodeMetrics {
   } writes_in_doubt{};
   /// How many write records this node has read to tell senders the outcomes of their writes.
   std::atomic<std::uint64_t> searched_write_records = 0;
+  std::atomic<std::uint64_t> backup_reads = 0;  ///< gets that this node has answered from a backup copy
+  std::array<std::atomic<std::uint64_t>, kForwardCauseNames.size()> forwarded_reads{};  ///< by ForwardCause
 };
 
 }  // namespace dht

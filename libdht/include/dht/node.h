@@ -176,6 +176,9 @@ struct NodeOptions {
   /// True: as the leader, this node lets members exchange copies until they are even by bytes, too. A cluster that
   /// evicts never does that. Give all nodes the same value.
   bool balance_bytes = true;
+  /// True: this node may answer a `get` from its backup copy, which is still linearizable. False: it neither does that,
+  /// nor lets the backups of its own partitions do it.
+  bool read_at_backups = true;
 };
 
 /// The storage that a program passes to a node. A smart pointer makes the node the owner. With a plain pointer the

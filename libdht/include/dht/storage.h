@@ -242,6 +242,13 @@ class PartitionStorage {
   /// close in that time may keep any part of the later changes, with the earlier state. The caller then drops the
   /// partition. So no staged change may become durable before the calls that preceded the hint.
   virtual bool expect_chunk() noexcept { return false; }
+
+  /// Like `get`, for a read at a backup copy. Returns nullopt, and starts no call, if the answer would have to wait.
+  /// The read then goes to the primary, so the storage may load the entry in the background. No `apply` is in flight.
+  /// After the default's error, the node asks no more for this partition.
+  virtual std::optional<StorageReadResult> get_from_memory(std::string_view /*key*/) {
+    return StorageReadResult{std::make_error_code(std::errc::operation_not_supported)};
+  }
 };
 
 struct StoredPartitionId {

@@ -12,7 +12,8 @@
 namespace dht {
 
 /// A decorator that changes keys or values must override each function that carries them: `get`, `get_version`,
-/// `apply` and the three scans. The hints `expect` and `expect_chunk` may stay as they are.
+/// `apply` and the three scans. The hints `expect` and `expect_chunk` may stay as they are. Only
+/// `get_from_memory` is not forwarded, because it would bypass your `get`: override it to allow reads at backups.
 class PartitionStorageDecorator : public PartitionStorage {
  public:
   explicit PartitionStorageDecorator(std::unique_ptr<PartitionStorage> partition) noexcept

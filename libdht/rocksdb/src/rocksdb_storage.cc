@@ -32,6 +32,7 @@ class RocksdbStorage::Partition final : public PartitionStorage {
   std::optional<StorageReadResult> get_version(std::string_view key, StorageReadHandler later) override {
     return core_->read(key, false, std::move(later));
   }
+  std::optional<StorageReadResult> get_from_memory(std::string_view key) override { return core_->peek(key); }
   std::optional<StorageWriteResult> apply(std::span<const StorageChange> changes, std::string_view state,
                                           StorageWriteHandler later) override {
     return core_->apply(changes, state, std::move(later));

@@ -66,6 +66,7 @@ class ClusterMembership final : public Membership {
     return heartbeats_.may_serve(now) && !search_.cluster_watch().refuses_requests();
   }
   Instant lease_until(Instant) const override { return heartbeats_.lease_until(); }
+  Instant reserve_lease(Instant now, Instant until) override { return heartbeats_.reserve_lease(now, until); }
   ClusterTime cluster_time(Instant now) const override {
     return member_.clock().cluster_time(now, std::max(heartbeats_.lease_since(), search_.cluster_watch().resumed_at()));
   }

@@ -34,6 +34,7 @@ dht_node_sources = files(
   'session/replication/copy_gate.cc',
   'session/replication/copy_queue.cc',
   'session/replication/copy_sender.cc',
+  'session/reads/read_grants.cc',
   'session/replication/replication_streams.cc',
   'session/replication/retained_copies.cc',
   'session/replication/slot_reporter.cc',

@@ -190,7 +190,8 @@ Node::Impl::SessionPtr Node::Impl::make_session(ClusterMapPtr map) {
                          options_.max_value_bytes,
                          &inspection_.large_values,
                          base::write_record_budget(options_.write_record_bytes, options_.max_memory_bytes),
-                         inspection_.missed_time.get()},
+                         inspection_.missed_time.get(),
+                         options_.read_at_backups},
       std::move(map));
 }
 

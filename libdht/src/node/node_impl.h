@@ -146,6 +146,7 @@ class Node::Impl final : public detail::OutcomeFinder,
   void wake_housekeeping() override;
   void wake_eviction() override;
   void wake_copies() override { copies_.wake(); }
+  void wake_grants() override;
   void wake_placement() override { placement_.wake(); }
   bool limits_copies(Instant now) const override { return copies_.is_at_rate_limit(now); }
   void hold(ClusterId cluster, request::Hold request, node::PartitionHold::Handler handler) override;
@@ -176,6 +177,7 @@ class Node::Impl final : public detail::OutcomeFinder,
   void run_housekeeping();
   /// Evicts entries, and schedules its next run until no member must evict. On the strand.
   void evict();
+  void run_grants();
   void found_kept(StatusHandler done);
   /// Called when the storage has failed. Stops serving, as after a crash. Reports `sentence`, which names the cause.
   void on_storage_failed(const std::string& sentence);
@@ -238,6 +240,7 @@ class Node::Impl final : public detail::OutcomeFinder,
   std::unique_ptr<node::FoundingCopy> founding_copy_;
   std::unique_ptr<Scheduler::Timer> house_timer_;
   std::unique_ptr<Scheduler::Timer> eviction_timer_;
+  std::unique_ptr<Scheduler::Timer> grants_timer_;
   node::Standing standing_{membership_->origin(), options_.refuse_after_leave};
   std::atomic<bool> is_excluded_ = false;
   std::atomic<bool> housekeeping_sleeps_ = false;  ///< `run_housekeeping` runs after 1 s, or earlier if it is woken

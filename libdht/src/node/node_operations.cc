@@ -204,6 +204,16 @@ void Node::Impl::on_view(const MembershipView& view) {
   if (!memory_.parts_of_members().empty()) wake_eviction();
 }
 
+void Node::Impl::wake_grants() {
+  strand_.post([this] { run_grants(); });
+}
+
+void Node::Impl::run_grants() {
+  const std::optional<Instant> next = current()->grants().run(strand_.now());
+  const auto wait = [&] { return std::max(*next - strand_.now(), Duration{0}); };
+  grants_timer_ = next ? strand_.call_later(wait(), [this] { run_grants(); }) : nullptr;
+}
+
 void Node::Impl::wake_eviction() {
   if (is_evicting_ || is_evicting_.exchange(true)) return;
   strand_.post([this] { evict(); });

@@ -2,6 +2,7 @@ dht_replica_sources = files(
   'change_index.cc',
   'collection_cache.cc',
   'copies.cc',
+  'follower/backup_reader.cc',
   'follower/follower_role.cc',
   'follower/stream_receiver.cc',
   'feed_table.cc',

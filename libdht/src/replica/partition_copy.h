@@ -20,6 +20,7 @@
 #include "base/accounting/large_values.h"
 #include "model/hybrid_clock.h"
 #include "replica/collection_cache.h"
+#include "replica/given_grants.h"
 #include "replica/journal.h"
 #include "replica/replication_log.h"
 #include "replica/scan_meter.h"
@@ -128,7 +129,8 @@ struct PartitionCopy {
   Journal journal{options.journal_budget, options.scan_seed};
   WriteRecords records{options.record_budget};
   CollectionCache collections{options.collection_budget};  ///< valid only in the term in which it was filled
-  Seq committed = 0;
+  Seq committed = 0;  ///< of the present term, because an accepted loss can bring an older history
+  GivenGrants grants;
   ScanCursor next_to_evict = 0;
   /// A primary notes the key of each change that it numbers, whatever its cause, in `ReplicaActions::written_keys`. A
   /// joining node must copy these keys again.

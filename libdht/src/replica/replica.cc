@@ -42,7 +42,7 @@ void Replica::serve(const PartitionRecord& record, ReplicaActions& effects, cons
     copy_.records.clear();
   }
   copy_.records.renew();
-  become_primary(record, effects).take_over(record);
+  become_primary(record, effects).take_over(record, effects);
   if (copy_.is_suspect || copy_.pending_check == PendingCheck::restored) primary_->stop_alone(effects);
   if (follower_) follower_->leave_stream();
   settle(effects);

@@ -3,7 +3,7 @@
 //
 // Roles:
 //   learner   receives a copy from the primary. It answers no client.
-//   backup    has every acknowledged change and can take the primary's place.
+//   backup    has every acknowledged change and can take the primary's place. Under a grant it answers reads.
 //   primary   orders writes, answers reads and writes, and sends the changes to the backups and learners. `serve()`
 //             begins the takeover. The primary serves once every backup has every change, until `stop()`.
 //
@@ -34,6 +34,9 @@ class Replica final : public CopyOwner {
   /// Null unless the role is `primary`.
   PrimaryRole* primary() noexcept { return copy_.role == Role::primary ? &*primary_ : nullptr; }
   bool is_serving() const noexcept { return primary_ && primary_->is_serving(); }
+  /// May be null unless the role is `backup`.
+  BackupReader* reader() noexcept { return follower_ ? &follower_->reader() : nullptr; }
+  GivenGrants& grants() noexcept { return copy_.grants; }
 
   bool takes_joins() const noexcept { return primary_ && primary_->takes_joins(); }
   PartitionId partition() const noexcept { return copy_.partition; }

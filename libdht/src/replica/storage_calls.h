@@ -55,6 +55,14 @@ class StorageCalls {
     if (result) note_error(result->error);
     return result;
   }
+  std::optional<StorageReadResult> get_from_memory(std::string_view key) {
+    auto result = storage_->get_from_memory(key);
+    if (!result || !result->error) return result;
+    note_error(result->error);
+    may_get_from_memory_ = result->error != std::errc::operation_not_supported;
+    return std::nullopt;
+  }
+  bool may_get_from_memory() const noexcept { return may_get_from_memory_; }
   std::optional<StorageWriteResult> apply(std::span<const StorageChange> changes, std::string_view state) {
     auto result = storage_->apply(changes, state, later<StorageWriteResult>());
     // After an error that comes later, the whole storage has failed.
@@ -171,6 +179,7 @@ class StorageCalls {
   std::unique_ptr<PrefixIndex> index_;  ///< null if no prefix is indexed
   bool is_filling_index_ = false;
   bool has_hole_ = false;
+  bool may_get_from_memory_ = true;
   std::tuple<Awaited<StorageReadResult>, Awaited<StorageWriteResult>, Awaited<StorageScanResult>> awaited_;
   std::unique_ptr<PartitionStorage> storage_;  // last member: destroyed first, with the handlers that it still has
 };

@@ -70,6 +70,10 @@ std::optional<StorageReadResult> MemoryPartition::read(const Record* record) noe
   return read(find(key));
 }
 
+[[gnu::flatten]] std::optional<StorageReadResult> MemoryPartition::get_from_memory(std::string_view key) {
+  return read(find(key));
+}
+
 std::optional<StorageReadResult> MemoryPartition::get_version(std::string_view key, StorageReadHandler) {
   const Record* record = find(key);
   if (record == nullptr) return StorageReadResult{};

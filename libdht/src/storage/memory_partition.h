@@ -32,6 +32,7 @@ class MemoryPartition : public PartitionStorage {
 
   std::optional<StorageReadResult> get(std::string_view key, StorageReadHandler later) override;
   std::optional<StorageReadResult> get_version(std::string_view key, StorageReadHandler later) override;
+  std::optional<StorageReadResult> get_from_memory(std::string_view key) override;
   /// Fails with Errc::too_large if a key or value is too long for a record, and with Errc::invalid_argument for a put
   /// of version zero. A single put reuses the old record's block if the size fits.
   std::optional<StorageWriteResult> apply(std::span<const StorageChange> changes, std::string_view,

@@ -4,6 +4,7 @@ dht_wire_sources = files(
   'fragment.cc',
   'handshake.cc',
   'map_update.cc',
+  'read_grant.cc',
   'report.cc',
   'requested_settings.cc',
   'scrub_record.cc',

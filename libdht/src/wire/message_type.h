@@ -40,6 +40,10 @@ enum class MessageType : std::uint16_t {
   // the same, in any version; older releases drop them
   query = 22,
   query_reply = 23,
+  grant_ask = 26,
+  grant = 27,
+  grant_recall = 28,
+  grant_return = 29,
   // control lane
   call = 32,
   answer = 33,

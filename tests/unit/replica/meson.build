@@ -3,6 +3,7 @@ unit_replica = executable('unit_replica',
   files(
     '../storage/allocation_watch.cc',
     'activation_test.cc',
+    'backup_reads_test.cc',
     'change_index_test.cc',
     'copies_test.cc',
     'durability_test.cc',

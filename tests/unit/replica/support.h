@@ -84,6 +84,7 @@ class SlowStorage final : public PartitionStorage {
     return complete<StorageReadResult>([this, key = std::string(key)] { return *inner_->get(key, nullptr); },
                                        std::move(later));
   }
+  std::optional<StorageReadResult> get_from_memory(std::string_view key) override { return inner_->get(key, nullptr); }
   std::optional<StorageWriteResult> apply(std::span<const StorageChange> changes, std::string_view state,
                                           StorageWriteHandler later) override {
     if (disk_.error) return failure<StorageWriteResult>(disk_.error);

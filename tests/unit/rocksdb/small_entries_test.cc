@@ -87,6 +87,27 @@ TEST_CASE("a read of a small entry takes a few blocks with any cache, also from 
   check_cost_of_reads(trial);
 }
 
+TEST_CASE("keys that a backup misses again and again are loaded in the background") {
+  Trial trial;
+  trial.options.cache_bytes = 64 << 20;
+  trial.open();
+  fill_with_small_entries(trial);
+  trial.close();
+  trial.open();
+  const auto partition = trial.partition();
+  const auto count_misses = [&] {
+    std::uint64_t misses = 0;
+    for (std::uint64_t i = 0; i < 200; ++i) {
+      const auto read = partition->get_from_memory(std::to_string(i * (kSmallEntries / 200)));
+      REQUIRE((!read || read->entry));
+      misses += read ? 0 : 1;
+    }
+    return misses;
+  };
+  CHECK(count_misses() == 200);
+  require_eventually([&] { return count_misses() == 0; });
+}
+
 TEST_CASE("the files of release 0.4.0 take bounded memory, and a warning names the cache that they need") {
   Trial trial;
   trial.tuning.table_file_bytes = 16 << 10;

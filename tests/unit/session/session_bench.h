@@ -1,6 +1,7 @@
 // SessionBench: one ClusterSession without a node. The test plays its membership, its network and its housekeeping.
 #pragma once
 
+#include <algorithm>
 #include <functional>
 #include <memory>
 #include <optional>
@@ -60,6 +61,7 @@ struct LeaseSwitch final : Membership {
     if (on_check) on_check();
     return holds_lease;
   }
+  Instant reserve_lease(Instant /*now*/, Instant until) override { return std::min(until, lease_end); }
   void start(MembershipCallbacks&) override {}
   void fall_silent() override {}
   void stop() override {}
@@ -78,6 +80,7 @@ struct LeaseSwitch final : Membership {
   void on_broken(const Peer&, ConnectionId, std::error_code) override {}
 
   bool holds_lease = true;
+  Instant lease_end{Duration::max()};
   std::function<void()> on_check;
 };
 
@@ -112,6 +115,7 @@ struct SessionBench final : node::SessionHost {
   void wake_eviction() override {}
   void wake_placement() override {}
   void wake_copies() override {}
+  void wake_grants() override {}
   bool limits_copies(Instant /*now*/) const override { return false; }
   void hold(ClusterId /*cluster*/, request::Hold /*hold*/, node::PartitionHold::Handler /*handler*/) override {}
 
@@ -159,7 +163,7 @@ struct SessionBench final : node::SessionHost {
         other.session.on_request({static_cast<LinkId>(frame.lane), self, session.cluster(), frame.lane},
                                  {frame.type, frame.payload});
       for (const SentFrame& frame : std::exchange(other.transport.replies, {}))
-        session.on_reply({.node = other.self}, frame.lane, {frame.type, frame.payload});
+        session.on_reply({.cluster = session.cluster(), .node = other.self}, frame.lane, {frame.type, frame.payload});
     }
   }
 

@@ -12,12 +12,14 @@
 // Thread rule: the owner makes one call at a time. The storage's threads call `work` and complete calls.
 #pragma once
 
+#include <array>
 #include <atomic>
 #include <cstdint>
 #include <deque>
 #include <memory>
 #include <mutex>
 #include <optional>
+#include <random>
 #include <span>
 #include <string>
 #include <string_view>
@@ -70,6 +72,8 @@ class DurablePartition : public std::enable_shared_from_this<DurablePartition> {
         last_write_{.batch = last_batch} {}
 
   std::optional<StorageReadResult> read(std::string_view key, bool with_value, StorageReadHandler later);
+  /// Returns nullopt if the entry is not in memory. It then loads an entry that was missed before, in the background.
+  std::optional<StorageReadResult> peek(std::string_view key);
   std::optional<StorageWriteResult> apply(std::span<const StorageChange> changes, std::string_view state,
                                           StorageWriteHandler later);
   std::optional<StorageWriteResult> drop(StorageWriteHandler later);
@@ -111,6 +115,7 @@ class DurablePartition : public std::enable_shared_from_this<DurablePartition> {
   std::error_code failure() const noexcept { return engine_.database.failure().code(); }
   std::error_code read_failure() const noexcept { return failed() ? failure() : make_error_code(Errc::stopped); }
 
+  std::optional<StorageReadResult> read_in_memory(ScanCursor position, std::string_view key, bool with_value);
   std::optional<StorageReadResult> read_from(ScanCursor position, std::string_view key, bool with_value,
                                              ReadScope reach);
   rocksdb::Status read_entry(ScanCursor position, std::string_view key, ReadScope reach, rocksdb::PinnableSlice& bytes,
@@ -179,6 +184,10 @@ class DurablePartition : public std::enable_shared_from_this<DurablePartition> {
   const StoredPartitionId name_;
   const base::ScanOrder order_;
   EntryCache cache_;
+  /// Some bits of the positions that `peek` has missed. A key that is read only once is not worth a second disk read.
+  std::array<std::uint16_t, 64> missed_{};
+  std::minstd_rand chance_;
+  std::atomic<bool> is_loading_ = false;
   PendingHandlers calls_;
   std::mutex writing_mutex_;  ///< held by the writer's thread while it writes; taken before `mutex_`
   mutable std::mutex mutex_;

@@ -19,15 +19,46 @@ StoredEntry stored_entry(const EntryValueView& entry, bool with_value) {
 
 }  // namespace
 
-std::optional<StorageReadResult> DurablePartition::read(std::string_view key, bool with_value,
-                                                        StorageReadHandler later) try {
+std::optional<StorageReadResult> DurablePartition::read_in_memory(ScanCursor position, std::string_view key,
+                                                                  bool with_value) {
   if (failed()) return StorageReadResult{failure(), std::nullopt};
-  const ScanCursor position = order_(key);
   if (const storage::Record* cached = cache_.find(position, key)) {
     return StorageReadResult{
         {}, stored_entry({cached->value(), cached->version(), cached->copy_of(), cached->expires_at_ms()}, with_value)};
   }
-  if (std::optional<StorageReadResult> read = read_from(position, key, with_value, ReadScope::memory)) return read;
+  return read_from(position, key, with_value, ReadScope::memory);
+}
+
+std::optional<StorageReadResult> DurablePartition::peek(std::string_view key) try {
+  const ScanCursor position = order_(key);
+  if (std::optional<StorageReadResult> read = read_in_memory(position, key, true)) return read;
+  const auto mark = static_cast<std::uint16_t>((position >> 40U) | 1U);
+  std::uint16_t& missed = missed_.at(position >> 58U);
+  if (missed != mark || is_loading_.exchange(true)) {
+    // Most misses leave the mark, because keys that are read in turn would otherwise displace each other for ever.
+    if (missed == 0 || chance_() % 8 == 0) missed = mark;
+    return std::nullopt;
+  }
+  missed = 0;
+  // The read fills RocksDB's block cache, where the next `peek` finds the entry.
+  engine_.counter.submit([core = shared_from_this(), stored_key = entry_key(name_, position, key)] {
+    core->is_loading_ = false;
+    try {
+      rocksdb::PinnableSlice bytes;
+      core->engine_.database.read(stored_key, ReadScope::disk, bytes).PermitUncheckedError();
+    } catch (const std::bad_alloc&) {
+      return;  // the primary goes on answering
+    }
+  });
+  return std::nullopt;
+} catch (const std::bad_alloc&) {
+  return std::nullopt;
+}
+
+std::optional<StorageReadResult> DurablePartition::read(std::string_view key, bool with_value,
+                                                        StorageReadHandler later) try {
+  const ScanCursor position = order_(key);
+  if (std::optional<StorageReadResult> read = read_in_memory(position, key, with_value)) return read;
   const PendingHandlers::Number call = calls_.add(std::move(later));
   submit_after_writes(engine_.readers, position,
                       [core = shared_from_this(), position, key = std::string(key), with_value, call] {

@@ -107,7 +107,8 @@ struct ServerOptions {
   std::uint64_t write_buffer_bytes = 0;  ///< zero: 32 MiB
   std::string member_file{};             ///< empty: a node with an empty directory may always bootstrap
   bool stop_waits_for_members = false;
-  bool balance_bytes = true;  ///< false: --balance partitions
+  bool balance_bytes = true;    ///< false: --balance partitions
+  bool read_at_backups = true;  ///< false: --read-at primary
 };
 
 /// Each audit line in `ServerOptions::log` begins with this text. dhtd writes these lines at any --log-level.

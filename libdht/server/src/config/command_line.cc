@@ -221,6 +221,9 @@ void CommandLineParser::add_cluster() {
   add_choice("--balance", options_.balance_bytes, "WHAT", {{"bytes", true}, {"partitions", false}},
              "What the leader keeps even among the members: bytes, or only the numbers\nof partitions. Give all nodes "
              "the same (default: bytes)");
+  add_choice(
+      "--read-at", options_.read_at_backups, "COPY", {{"any", true}, {"primary", false}},
+      "Which copy may answer a read: any, or only the primary. Reads are\nlinearizable with both (default: any)");
 }
 
 void CommandLineParser::add_security() {

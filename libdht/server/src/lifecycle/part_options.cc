@@ -48,6 +48,7 @@ dht::NodeOptions to_node_options(const dht::ServerOptions& options) {
   node.forward_after_last_leave = true;
   node.stop_waits_for_members = options.stop_waits_for_members;
   node.balance_bytes = options.balance_bytes;
+  node.read_at_backups = options.read_at_backups;
   node.when_full = options.when_full;
   node.lease = options.lease;
   node.adopts_cluster_lease = options.adopts_cluster_lease;

@@ -175,6 +175,11 @@ void write_clients(PageWriter& page, const MetricsSources& sources) {
                label("reason", access::kRefusalReasonNames[i]));
   page.counter("dhtd_forwarded_total", "Requests that this node has sent to a primary.")
       .value(sources.node.forwarded.load());
+  page.counter("dhtd_backup_reads_total", "Reads that this node has answered from a backup copy.")
+      .value(sources.node.backup_reads.load());
+  page.counter("dhtd_forwarded_reads_total", "Reads that this node could not answer from a backup copy, by cause.");
+  for (std::size_t i = 0; i < dht::kForwardCauseNames.size(); ++i)
+    page.value(sources.node.forwarded_reads.at(i).load(), label("cause", dht::kForwardCauseNames.at(i)));
   page.counter("dhtd_writes_in_doubt_total", "Forwarded writes without a result, by what this node then found out.");
   page.value(sources.node.writes_in_doubt.applied.load(), label("outcome", "applied"));
   page.value(sources.node.writes_in_doubt.not_applied.load(), label("outcome", "not_applied"));

@@ -87,6 +87,20 @@ void Heartbeats::give_lease_back() {
   drop_lease();
 }
 
+Instant Heartbeats::reserve_lease(Instant now, Instant until) {
+  const base::Lock lock(reservation_mutex_);
+  until = std::min(until, lease_until());
+  if (is_departing_ || until <= now) return now;
+  reserved_until_ = std::max(reserved_until_, until);
+  return until;
+}
+
+Instant Heartbeats::set_departing(bool is_departing) {
+  const base::Lock lock(reservation_mutex_);
+  is_departing_ = is_departing;
+  return reserved_until_;
+}
+
 void Heartbeats::keep_pace() {
   // A leader may also ask halfway between two heartbeats. Each heartbeat costs a sync, so that question causes none.
   if (is_running_ && member_.scheduler().now() - last_beat_ >= lease::ask_interval(member_.lease()) * 3 / 4) beat();

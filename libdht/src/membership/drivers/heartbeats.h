@@ -16,6 +16,7 @@
 #include <memory>
 #include <optional>
 
+#include "base/mutex.h"
 #include "leader/health/condition_list.h"
 #include "lease/node_lease.h"
 #include "membership/drivers/leader_driver.h"
@@ -51,6 +52,10 @@ class Heartbeats {
   void give_up();
   /// Drops the lease and requests no new one. The heartbeats continue, because their answers bring newer maps.
   void give_lease_back();
+  /// See `Membership::reserve_lease`. May be called from any thread.
+  Instant reserve_lease(Instant now, Instant until);
+  /// While this is set, the lease is not reserved any further. Returns the end of the last reservation.
+  Instant set_departing(bool is_departing);
   bool has_given_lease_back() const noexcept { return has_given_lease_back_; }
 
   SymptomMonitor& symptoms() noexcept { return symptoms_; }
@@ -134,6 +139,9 @@ class Heartbeats {
   std::unique_ptr<Scheduler::Timer> report_timer_;  ///< set while a heartbeat waits for a report
   std::atomic<std::int64_t> lease_until_ns_;
   std::atomic<std::int64_t> lease_since_ns_;  ///< written before `lease_until_ns_`
+  base::Mutex reservation_mutex_;
+  Instant reserved_until_ DHT_GUARDED_BY(reservation_mutex_){Duration::min()};
+  bool is_departing_ DHT_GUARDED_BY(reservation_mutex_) = false;
 };
 
 }  // namespace dht::cluster

@@ -39,6 +39,11 @@ class CheckedStorage::Partition final : public PartitionStorageDecorator {
     return run("PartitionStorage::get_version or get", later,
                [&](auto then) { return inner().get_version(key, std::move(then)); });
   }
+  std::optional<StorageReadResult> get_from_memory(std::string_view key) override {
+    if (storage_.is_broken_) return std::nullopt;
+    return storage_.guarded("PartitionStorage::get_from_memory", std::optional<StorageReadResult>(),
+                            [&] { return inner().get_from_memory(key); });
+  }
   std::optional<StorageWriteResult> apply(std::span<const StorageChange> changes, std::string_view new_state,
                                           StorageWriteHandler later) override {
     const auto result = run("PartitionStorage::apply", later,

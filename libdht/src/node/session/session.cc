@@ -35,7 +35,10 @@ void ClusterSession::on_request(const LinkInfo& from, Frame frame) {
     if (!peers_.on_request(from, frame)) close_malformed(from, "request");
     return;
   }
-  if (!has_type(frame, wire::MessageType::stream_piece)) return;
+  if (!has_type(frame, wire::MessageType::stream_piece)) {
+    if (!is_of_former_cluster && !grants_.on_request(from, frame)) close_malformed(from, "grant");
+    return;
+  }
   evictor_.note_copy(frame.payload.size());
   if (is_of_former_cluster) return streams_.refuse_piece(from, frame.payload);
   if (!streams_.on_piece(from, frame.payload)) return close_malformed(from, "stream");
@@ -59,6 +62,8 @@ void ClusterSession::on_reply(const Peer& peer, Lane lane, Frame frame) {
       requests_.route(again);
   } else if (has_type(frame, wire::MessageType::stream_ack)) {
     streams_.on_ack(peer, frame.payload);
+  } else if (peer.cluster == table_.cluster()) {
+    grants_.on_reply(peer, frame);
   }
 }
 
@@ -68,6 +73,7 @@ void ClusterSession::on_broken(const Peer& peer, Lane lane, ConnectionId connect
 }
 
 void ClusterSession::before_unlock(PartitionSlot& slot, ReplicaActions& effects) {
+  if (effects.recalls) grants_.recall(slot, effects);
   if (effects.ack) streams_.send_ack(slot.stream_link, *std::exchange(effects.ack, std::nullopt));
   if (effects.opened) slot.as_primary()->expiry().begin_grace(parts_.scheduler.now());
   if (effects.opened || effects.is_due_earlier) {

@@ -13,6 +13,7 @@
 #include "node/session/map_follower.h"
 #include "node/session/operations/woken_reads.h"
 #include "node/session/partition_hold.h"
+#include "node/session/reads/read_grants.h"
 #include "node/session/replication/copy_gate.h"
 #include "node/session/replication/copy_sender.h"
 #include "node/session/replication/slot_reporter.h"
@@ -58,6 +59,7 @@ struct SessionParts {
   base::LargeValues* large_values = nullptr;
   std::uint64_t max_record_bytes = kDefaultWriteRecordBytes;
   std::atomic<Duration>* missed_time = nullptr;  ///< see Inspection
+  bool reads_at_backups = true;
 };
 
 class ClusterSession final : private EffectRunner {
@@ -79,6 +81,7 @@ class ClusterSession final : private EffectRunner {
   RequestRouter& requests() noexcept { return requests_; }
   Forwarder& forwarder() noexcept { return forwarder_; }
   CopySender& copies() noexcept { return copies_; }
+  ReadGrants& grants() noexcept { return grants_; }
   PartitionHold& hold() noexcept { return hold_; }
   Evictor& evictor() noexcept { return evictor_; }
   RetainedCopies& retained() noexcept { return retained_; }
@@ -142,7 +145,10 @@ class ClusterSession final : private EffectRunner {
       table_,
       retries_,
       {parts_.operations, parts_.transport, parts_.membership, parts_.host, parts_.metrics, log_, parts_.scheduler}};
-  RequestRouter requests_{primaries_, forwarder_, retries_, parts_.operations, parts_.request_memory, parts_.admission};
+  ReadGrants grants_{table_,
+                     {parts_.transport, parts_.membership, parts_.host, parts_.metrics, parts_.reads_at_backups}};
+  RequestRouter requests_{primaries_,      forwarder_, grants_, retries_, parts_.operations, parts_.request_memory,
+                          parts_.admission};
   PeerServer peers_{primaries_, parts_.transport, parts_.membership, parts_.request_memory};
   CopyGate gate_{table_, parts_.memory, parts_.membership};
   ReplicationStreams streams_{table_, origins_, parts_.transport, parts_.host};

@@ -70,6 +70,7 @@ bool FollowerRole::may_begin(const wire::StreamPiece& piece) const noexcept {
 
 void FollowerRole::follow_copy(const wire::StreamId& stream) {
   followed_.begin(stream);
+  reader_.set_differs(false);
   copy_.role = Role::learner;
   copy_.stream = stream;
   copy_.epoch = stream.term;
@@ -259,6 +260,7 @@ void FollowerRole::note_applied(wire::StreamPiece&& piece) {
     copy_.history.keep({piece.seq, std::move(piece.merges), std::move(piece.changes), piece.mark});
   }
   copy_.history.forget(piece.committed);
+  reader_.note_committed(piece.committed);
   if (copy_.pending_check == PendingCheck::none || !copy_.is_complete || copy_.history.starts().empty()) return;
   // The primary itself checks that a backup still has what it has acknowledged in this term.
   const wire::TermHistoryEntry& start = copy_.history.starts().back();
@@ -342,6 +344,7 @@ std::optional<StorageWriteResult> FollowerRole::finish_ranges(RangeJob& job) {
     job.close_up_to(job.end());
     if (job.ranges.front().range.from == 0) differing_digest_ = 0;
     if (copy_.is_complete) differing_digest_ += job.differing_digest;
+    if (differing_digest_ != 0 || job.end() == kScanEnd) reader_.set_differs(differing_digest_ != 0);
     differing_.insert(differing_.end(), job.differing.begin(), job.differing.end());
     return StorageWriteResult{};
   }

@@ -11,6 +11,7 @@
 #include <optional>
 #include <vector>
 
+#include "replica/follower/backup_reader.h"
 #include "replica/follower/stream_receiver.h"
 #include "replica/partition_copy.h"
 
@@ -39,6 +40,7 @@ class FollowerRole {
   Epoch caught_up_in() const noexcept { return caught_up_in_; }
   /// See PartitionReport.
   std::uint64_t differing_digest() const noexcept { return differing_digest_; }
+  BackupReader& reader() noexcept { return reader_; }
 
  private:
   /// The task of reading this copy's entries in the ranges of a piece.
@@ -72,6 +74,7 @@ class FollowerRole {
 
   PartitionCopy& copy_;
   StreamReceiver followed_;
+  BackupReader reader_{copy_, followed_};
   std::vector<wire::ScanRange> differing_;  ///< differing ranges that the next acknowledgement reports
   std::optional<wire::StreamId> resuming_;  ///< the stream that begins when all received pieces are applied
   /// For a partly updated old copy: the primary term whose entries it has got; zero if it has those of several terms.

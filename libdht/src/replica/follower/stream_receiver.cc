@@ -29,7 +29,7 @@ void StreamReceiver::stop_taking() {
 }
 
 bool StreamReceiver::note_durable(const wire::StreamId& stream, std::uint64_t index) noexcept {
-  if (id_ != stream || failed_) return false;
+  if (!follows(stream)) return false;
   durable_ = std::max(durable_, index);
   return true;
 }

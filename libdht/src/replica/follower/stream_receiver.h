@@ -42,6 +42,8 @@ class StreamReceiver {
 
   bool is_idle() const noexcept { return !applying_ && waiting_.empty(); }
   bool is_following() const noexcept { return id_.has_value(); }
+  /// False also if a piece has failed.
+  bool follows(const wire::StreamId& stream) const noexcept { return id_ == stream && !failed_; }
   /// Notes that the pieces of `stream` up to `index` are durable. Returns false if the stream has failed or is not
   /// followed.
   bool note_durable(const wire::StreamId& stream, std::uint64_t index) noexcept;

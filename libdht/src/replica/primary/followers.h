@@ -32,7 +32,7 @@ class Followers {
   void fetch_ahead(unsigned step) const noexcept;
 
   bool empty() const noexcept { return streams_.empty(); }
-  /// True if writes wait for a follower.
+  /// True if writes wait for a follower, or for the grant of a former one.
   bool is_counting() const noexcept;
   /// The number up to which all counted followers have the changes, but at most `stored`.
   Seq confirmed_up_to(Seq stored) const noexcept;

@@ -7,7 +7,7 @@
 namespace dht::replica {
 
 void PrimaryRole::add_to(PartitionReport& report) const {
-  report.stopped = status_.is_drained;
+  report.stopped = status_.is_drained && !copy_.grants.is_recalling();
   followers_.add_to(report);
 }
 
@@ -16,7 +16,8 @@ void PrimaryRole::fetch_ahead(unsigned step) const noexcept {
   followers_.fetch_ahead(step);
 }
 
-void PrimaryRole::take_over(const PartitionRecord& record) {
+void PrimaryRole::take_over(const PartitionRecord& record, ReplicaActions& effects) {
+  copy_.grants.recall_all(effects);
   status_ = {.is_deposed = status_.is_deposed, .is_short = status_.is_short};
   followers_.clear();  // acknowledgements of an earlier term do not count, even if this node was primary
   to_activate_ = record;
@@ -26,6 +27,7 @@ void PrimaryRole::activate(ReplicaActions& effects) {
   const PartitionRecord record = *std::exchange(to_activate_, std::nullopt);
   status_.is_deposed = false;
   copy_.history.begin_term(record.primary_term);
+  copy_.committed = 0;
   copy_.journal.begin_term(record.floor);
   sequencer_.begin_term();
   copy_.collections.clear();
@@ -47,7 +49,7 @@ void PrimaryRole::activate(ReplicaActions& effects) {
 
 void PrimaryRole::open_when_level(ReplicaActions& effects) {
   if (status_.is_open || to_activate_ || !status_.is_begun || !followers_.are_backups_level()) return;
-  if (copy_.pending_check != PendingCheck::none) return;
+  if (copy_.pending_check != PendingCheck::none || copy_.grants.is_recalling()) return;
   status_.is_open = true;
   effects.opened = true;
 }
@@ -76,6 +78,7 @@ void PrimaryRole::configure(const PartitionRecord& record, ReplicaActions& effec
   if (std::exchange(copy_.epoch, record.epoch) != record.epoch) effects.report_changed = true;
   // Before the streams go: otherwise the removal of the last backup would commit all pending writes.
   set_short(record.holders() < copy_.min_copies, effects);
+  copy_.grants.recall_if([&](NodeId backup) { return status_.is_short || !record.has_backup(backup); }, effects);
   followers_.configure(record, effects);
   sequencer_.commit_what_is_acknowledged(effects);
   open_when_level(effects);
@@ -97,9 +100,27 @@ void PrimaryRole::on_ack(NodeId follower, const wire::StreamAck& ack, ReplicaAct
   check_drained(effects);
 }
 
+std::optional<Seq> PrimaryRole::grant(NodeId backup, const wire::StreamId& id, std::uint64_t ask_number,
+                                      Instant until) {
+  const StreamSender* const stream = followers_.find_stream(backup, id);
+  if (!is_serving() || copy_.grants.is_recalling() || stream == nullptr || !stream->is_backup()) return std::nullopt;
+  if (!stream->is_flowing() || stream->confirmed() < copy_.committed) return std::nullopt;
+  copy_.grants.give(backup, ask_number, until);
+  return copy_.committed;
+}
+
+void PrimaryRole::after_recall(ReplicaActions& effects) {
+  effects.report_changed |= status_.is_drained;
+  if (status_.is_deposed) return;
+  sequencer_.commit_what_is_acknowledged(effects);
+  open_when_level(effects);
+  check_drained(effects);
+}
+
 void PrimaryRole::stop(Epoch epoch, ReplicaActions& effects) {
   if (epoch != copy_.epoch) return;
   status_.is_stopping = true;
+  copy_.grants.recall_all(effects);
   send_readers_back(effects);
   check_drained(effects);
 }
@@ -107,6 +128,7 @@ void PrimaryRole::stop(Epoch epoch, ReplicaActions& effects) {
 void PrimaryRole::stop_alone(ReplicaActions& effects) {
   status_.is_deposed = status_.is_stopping = true;
   to_activate_.reset();
+  copy_.grants.recall_all(effects);
   followers_.clear();
   sequencer_.fail_pending(effects);
   send_readers_back(effects);

@@ -57,7 +57,7 @@ class PrimaryRole {
   }
 
   /// Enters the term of `record`. Call `activate` when the copy has applied all pieces of its former primary.
-  void take_over(const PartitionRecord& record);
+  void take_over(const PartitionRecord& record, ReplicaActions& effects);
   /// Operations from before a deposition must fail first: what they have read may be outdated.
   bool awaits_activation() const noexcept { return to_activate_ && !(status_.is_deposed && waits_for_storage()); }
   void activate(ReplicaActions& effects);
@@ -67,6 +67,10 @@ class PrimaryRole {
   /// stays a backup until the next change. Otherwise this replica asks the leader to remove the backup.
   void on_backup_down(NodeId backup, bool may_return, ReplicaActions& effects);
   void on_ack(NodeId follower, const wire::StreamAck& ack, ReplicaActions& effects);
+  /// Lets the backup of stream `id` answer reads, if no change can commit without it. Returns the committed position.
+  std::optional<Seq> grant(NodeId backup, const wire::StreamId& id, std::uint64_t ask_number, Instant until);
+  /// Call it when the last recall of the copy's `GivenGrants` has ended.
+  void after_recall(ReplicaActions& effects);
 
   /// Stops serving if `epoch` is the present epoch. `report().stopped` becomes true when all operations have ended, and
   /// all backups and counted learners have acknowledged every change.

@@ -30,6 +30,14 @@ inline constexpr std::chrono::milliseconds kWaitMargin{250};
 class Primary;
 class RetryList;
 
+/// Counts a write while it exists.
+struct EndWrite {
+  void operator()(std::atomic<std::uint32_t>* writes) const noexcept {
+    writes->fetch_sub(1, std::memory_order_relaxed);
+  }
+};
+using WriteMark = std::unique_ptr<std::atomic<std::uint32_t>, EndWrite>;
+
 struct Operation : DeadlineWheel::Link {
   /// A parked write was certainly not carried out. In the other states, a write may have been carried out.
   enum class State { parked, in_replica, sent };
@@ -108,6 +116,7 @@ struct Operation : DeadlineWheel::Link {
 
   RequestMemory::Reservation memory{};  ///< may be empty if this node's replica took the request
   Admission::Ticket ticket{};           ///< empty if the operation belongs to no base::Flow, or waits
+  WriteMark write_mark{};               ///< see `OperationTable::mark_write`
 };
 
 using OperationPtr = std::unique_ptr<Operation>;

@@ -92,6 +92,15 @@ class OperationTable {
   bool has(const Filter& is_wanted) const;
   /// In ascending order.
   std::vector<OperationId> ids_of(const Filter& is_wanted) const;
+  /// A read at a backup must not overtake the writes that this node has sent before it. Partitions may share a count.
+  WriteMark mark_write(PartitionId partition) noexcept {
+    std::atomic<std::uint32_t>& writes = writes_[partition % writes_.size()];
+    writes.fetch_add(1, std::memory_order_relaxed);
+    return WriteMark(&writes);
+  }
+  bool may_await_write(PartitionId partition) const noexcept {
+    return writes_[partition % writes_.size()].load(std::memory_order_relaxed) != 0;
+  }
   /// Does not count operations for which `is_background` is true.
   std::size_t size() const noexcept;
   /// `size() >= limit`, but far from the limit it reads nothing that each operation writes.
@@ -121,6 +130,7 @@ class OperationTable {
   OperationPtr remove(Stripe& stripe, Operation& operation);
   static std::vector<Operation*> find_all(const Stripe& stripe, const Filter& is_wanted);
 
+  std::array<std::atomic<std::uint32_t>, 1024> writes_{};
   std::array<Stripe, kTableStripes> stripes_;
   std::array<IdSource, base::kStripes> ids_;
   std::atomic<OperationId> next_block_ = 0;

@@ -44,6 +44,7 @@ class RequestOperation final : public Operation {
   const Kind& request() const noexcept { return request_; }
   void fail(std::error_code error) override {
     note_delays(std::nullopt);
+    write_mark.reset();
     handler(error, {});
   }
   bool complete(std::string_view bytes) override {
@@ -82,6 +83,7 @@ class RequestOperation final : public Operation {
  private:
   void answer(std::error_code error, typename Kind::Result&& result, const std::optional<wire::ReplyCost>& reply) {
     note_delays(reply);
+    write_mark.reset();
     if constexpr (requires { Kind::touched_bytes(result); }) {
       // A failure tells no cost, or too low a one.
       if (!error) ticket.settle(static_cast<std::int64_t>(std::min(Kind::touched_bytes(result), kMaxFramePayload)));

@@ -1,6 +1,6 @@
 // RequestRouter: takes the operations of this node's clients. It runs each one on this node, forwards it to its
-// primary, or parks it. An operation that is answered inside the call allocates nothing. The operations of a
-// base::Flow pass the Admission first.
+// primary, or parks it. A backup on this node may answer a plain read. An operation that is answered inside the call
+// allocates nothing. The operations of a base::Flow pass the Admission first.
 //
 // Thread rule: all methods may be called from any thread.
 #pragma once
@@ -10,6 +10,7 @@
 #include <system_error>
 
 #include "base/handler_scope.h"
+#include "node/session/reads/read_grants.h"
 #include "node/session/routing/forwarder.h"
 #include "node/session/routing/request_operation.h"
 
@@ -17,10 +18,11 @@ namespace dht::node {
 
 class RequestRouter {
  public:
-  RequestRouter(const Primary::Parts& primaries, Forwarder& forwarder, RetryList& retries, OperationTable& operations,
-                RequestMemory& request_memory, Admission& admission)
+  RequestRouter(const Primary::Parts& primaries, Forwarder& forwarder, ReadGrants& grants, RetryList& retries,
+                OperationTable& operations, RequestMemory& request_memory, Admission& admission)
       : parts_(primaries),
         forwarder_(forwarder),
+        grants_(grants),
         retries_(retries),
         operations_(operations),
         request_memory_(request_memory),
@@ -94,6 +96,7 @@ class RequestRouter {
     operation->deadline = now + call.until_deadline - stall_of(call, now);
     operation->in_cluster = table_.cluster();
     operation->partition = call.partition;
+    if (call.writes) operation->write_mark = operations_.mark_write(call.partition);
     return operation;
   }
 
@@ -135,6 +138,7 @@ class RequestRouter {
   const Primary::Parts& parts_;
   PartitionTable& table_ = parts_.table;
   Forwarder& forwarder_;
+  ReadGrants& grants_;
   RetryList& retries_;
   OperationTable& operations_;
   RequestMemory& request_memory_;
@@ -184,9 +188,16 @@ OperationId RequestRouter::run_or_dispatch(const Call<Kind>& call, std::chrono::
   };
   NodeId remote;
   MemberMask followers = 0;
-  const auto find_holders = [&](const PartitionSlot& slot) {
+  const auto find_holders = [&](PartitionSlot& slot) {
     remote = remote_primary(slot);
     followers = slot.followers;
+    if constexpr (std::is_same_v<Kind, request::Get>) {
+      if (!remote || call.request.changed_from) return;
+      std::optional<Entry>& entry = outcome.emplace().entry;
+      has_run =
+          grants_.read(call.partition, slot, call.request.key, operations_.may_await_write(call.partition), entry);
+      if (has_run && call.flow != nullptr) note_cost(call, static_cast<std::int64_t>(Kind::touched_bytes(entry)), true);
+    }
   };
   const bool is_open = call.flow == nullptr || admission_.is_open_here(*call.flow, call.writes);
   if (is_open) with_primary(parts_, call.partition, serve, find_holders);

@@ -273,9 +273,13 @@ void PartitionTable::fetch_ahead(std::span<Subject> subjects) noexcept {
       if (!locked.mutex.try_lock()) continue;
       may_be_held[partition % may_be_held.size()] = subject.has_locked = true;
     }
-    // A backup forwards requests, and reads nothing for them.
-    if (locked.slot.replica && subject.is_for_primary == (locked.slot.primary == self()))
+    if (!locked.slot.replica) continue;
+    if (subject.is_for_primary == (locked.slot.primary == self())) {
       batch.push_back({locked.slot.replica.get(), subject.is_for_primary, subject.may_write, {subject.target.key}});
+    } else if (subject.is_for_primary && locked.slot.rounds_to_ask != 0) {
+      // A backup forwards all requests but reads.
+      batch.push_back({locked.slot.replica.get(), false, false, {subject.target.key}});
+    }
   }
   Replica::expect(batch);
   for (const Subject& subject : subjects) {

@@ -53,10 +53,11 @@ struct Parked {
 /// Keep this order: the lock and the fields that each operation and each new map use are together.
 struct PartitionSlot {
   std::unique_ptr<Replica> replica{};
-  NodeId primary{};              ///< the primary in the map of `revision`; none if it is down
-  MemberMask followers = 0;      ///< its backups and learners
-  Revision revision = 0;         ///< revision of the map that this slot has adopted
-  std::uint64_t operations = 0;  ///< counts the clients' operations that replicas in this slot have taken
+  NodeId primary{};                ///< the primary in the map of `revision`; none if it is down
+  MemberMask followers = 0;        ///< its backups and learners
+  Revision revision = 0;           ///< revision of the map that this slot has adopted
+  std::uint64_t operations = 0;    ///< counts the clients' operations that replicas in this slot have taken
+  std::uint8_t rounds_to_ask = 0;  ///< for how long a backup still asks for grants; see ReadGrants
   Parked parked{};
   /// On a leaving node: the entries of which it was primary, unchanged since the hand-over.
   std::unique_ptr<PartitionStorage> kept{};

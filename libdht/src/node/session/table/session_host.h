@@ -23,6 +23,8 @@ class SessionHost {
   virtual void wake_eviction() = 0;
   /// Makes the node call `CopySender::give_chunk` soon.
   virtual void wake_copies() = 0;
+  /// Makes the node call `ReadGrants::run` soon, and again when that asks for it.
+  virtual void wake_grants() = 0;
   /// Tells the node that it may have gained or lost a partition.
   virtual void wake_placement() = 0;
   /// True if a fixed rate holds the copies back.
