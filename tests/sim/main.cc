@@ -11,6 +11,16 @@
 #include "options.h"
 #include "replay.h"
 
+namespace {
+
+sim::Report simulate_and_count(const dht::testing::SimulationOptions& options) {
+  sim::Report report = dht::testing::simulate(options);
+  report.coverage["backup_reads"] = report.backup_reads;
+  return report;
+}
+
+}  // namespace
+
 int main(int argc, char** argv) {
   const sim::Parsed parsed = sim::parse(std::vector<std::string_view>(argv + 1, argv + argc));
   if (!parsed.complaint.empty()) {
@@ -32,7 +42,7 @@ int main(int argc, char** argv) {
       case sim::Options::Task::replay:
         return sim::replay(parsed.options, dht::testing::simulate);
       case sim::Options::Task::campaign:
-        return sim::run_campaign(parsed.options, dht::testing::simulate);
+        return sim::run_campaign(parsed.options, simulate_and_count);
     }
   } catch (const std::exception& error) {
     fmt::print(stderr, "sim: {}\n", error.what());

@@ -16,13 +16,14 @@
 namespace sim {
 
 /// The values of `--kind`, in alphabetical order.
-inline constexpr std::array<std::pair<std::string_view, dht::testing::RunKind>, 11> kKinds{{
+inline constexpr std::array<std::pair<std::string_view, dht::testing::RunKind>, 12> kKinds{{
     {"chaos", dht::testing::RunKind::chaos},
     {"damage", dht::testing::RunKind::damage},
     {"disks", dht::testing::RunKind::disks},
     {"failovers", dht::testing::RunKind::failovers},
     {"leavers", dht::testing::RunKind::leavers},
     {"liveness", dht::testing::RunKind::liveness},
+    {"reads", dht::testing::RunKind::reads},
     {"requests", dht::testing::RunKind::requests},
     {"rollouts", dht::testing::RunKind::rollouts},
     {"room", dht::testing::RunKind::room},

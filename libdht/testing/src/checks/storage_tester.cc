@@ -80,6 +80,8 @@ void StorageTester::erase(PartitionStorage& partition, std::string_view key) {
 std::optional<StoredEntry> StorageTester::get(PartitionStorage& partition, std::string_view key) {
   StorageReadResult read = wait(start_get(partition, key));
   require(!read.error, "a get has failed");
+  if (const auto peeked = partition.get_from_memory(key); peeked && peeked->error != std::errc::operation_not_supported)
+    require(!peeked->error && peeked->entry == read.entry, "get_from_memory differs from get");
   return std::move(read.entry);
 }
 

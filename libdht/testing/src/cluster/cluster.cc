@@ -240,10 +240,21 @@ void Cluster::resume(std::size_t i) {
   network_.resume(address(i));
 }
 
-void Cluster::stop(std::size_t i) { member(i).take_process(); }
+std::uint64_t Cluster::backup_reads() {
+  std::uint64_t reads = former_backup_reads_;
+  for (std::size_t i = 0; i < size(); ++i)
+    reads += is_running(i) ? node(i).metrics().backup_reads.load() : 0;
+  return reads;
+}
+
+void Cluster::stop(std::size_t i) {
+  if (is_running(i)) former_backup_reads_ += node(i).metrics().backup_reads;
+  member(i).take_process();
+}
 
 void Cluster::crash(std::size_t i, MemoryNetwork::Crash kind) {
   Member& crashing = member(i);
+  former_backup_reads_ += node(i).metrics().backup_reads;
   crashing.process().scheduler().crash();
   network_.crash(crashing.address(), kind);
   if (crashing.disk() != nullptr) crashing.disk()->crash();

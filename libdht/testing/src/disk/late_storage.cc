@@ -25,6 +25,9 @@ class LateStorage::Partition final : public PartitionStorage {
   std::optional<StorageReadResult> get_version(std::string_view key, StorageReadHandler later) override {
     return answer_later(*entries_->get_version(key, nullptr), std::move(later));
   }
+  std::optional<StorageReadResult> get_from_memory(std::string_view key) override {
+    return entries_->get_from_memory(key);
+  }
   std::optional<StorageWriteResult> apply(std::span<const StorageChange> changes, std::string_view state,
                                           StorageWriteHandler later) override {
     return answer_later(*entries_->apply(changes, state, nullptr), std::move(later));

@@ -249,6 +249,12 @@ class SimulatedDisk::OpenedPartition final : public PartitionStorage {
     if (is_checked()) checked().get(name_, key);
     return answer<StorageReadResult>({.entry = content().get(key)}, std::move(later));
   }
+  std::optional<StorageReadResult> get_from_memory(std::string_view key) override {
+    if (!owner_.is_in_use() || owner_.failure()) return std::nullopt;
+    if (meets_damage(key)) return StorageReadResult{.error = Errc::corrupt};
+    if (is_checked()) checked().get(name_, key);
+    return StorageReadResult{.entry = content().get(key)};
+  }
   std::optional<StorageWriteResult> apply(std::span<const StorageChange> changes, std::string_view state,
                                           StorageWriteHandler later) override {
     if (!owner_.is_in_use()) return std::nullopt;

@@ -53,6 +53,7 @@ class FailoverRun {
     }
     SimulationReport report = findings_.report();
     report.virtual_time = cluster_.timeline().now().since_start;
+    report.backup_reads = cluster_.backup_reads();
     report.operations = writes_.size();
     report.fingerprint = fingerprint_;
     return report;
@@ -303,6 +304,7 @@ SimulationReport simulate_failovers(const SimulationOptions& options) {
   SimulationReport busy = simulate_busy_key(options);
   busy.virtual_time += report.virtual_time;
   busy.operations += report.operations;
+  busy.backup_reads += report.backup_reads;
   busy.fingerprint = report.fingerprint ^ static_cast<std::uint64_t>(busy.virtual_time.count());
   return busy;
 }

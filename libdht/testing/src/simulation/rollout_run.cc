@@ -62,6 +62,7 @@ class RolloutRun {
     }
     SimulationReport report = findings_.report();
     report.virtual_time = cluster_.timeline().now().since_start;
+    report.backup_reads = cluster_.backup_reads();
     report.operations = operations_;
     report.fingerprint = home_.value ^ static_cast<std::uint64_t>(report.virtual_time.count()) ^ operations_;
     for (const std::size_t pod : running())
@@ -277,19 +278,25 @@ class RolloutRun {
     const std::size_t pod = dice_.pick(pods);
     counters_[key].pod_in_use = pod;
     ++operations_;
-    const auto judge = [this, key, pod, sent = cluster_.timeline().now()](std::error_code error, std::int64_t sum) {
+    const bool writes = dice_.percent(60);
+    const auto judge = [this, key, pod, writes, sent = cluster_.timeline().now()](std::error_code error,
+                                                                                  std::int64_t sum) {
       Counter& counter = counters_[key];
       counter.pod_in_use.reset();
       const Duration wait = cluster_.timeline().now() - sent;
       if (error || wait > 2 * kLease) {
         findings_.add("unnoticed rollout",
                       fmt::format("node{} answers key{} after {} ms with: {}", pod, key, wait / 1ms, error.message()));
-      } else if (sum != ++counter.value) {
+      } else if (sum != (counter.value += writes ? 1 : 0)) {
         findings_.add("linearizable",
                       fmt::format("node{} counts key{} to {}, not to {}", pod, key, sum, counter.value));
       }
     };
-    cluster_.table(pod).increment(fmt::format("key{}", key), 1, {}, judge);
+    const auto judge_read = [judge](std::error_code error, const std::optional<Entry>& entry) {
+      judge(error, entry ? std::stoll(std::string(entry->value.view())) : 0);
+    };
+    const std::string name = fmt::format("key{}", key);
+    writes ? cluster_.table(pod).increment(name, 1, {}, judge) : cluster_.table(pod).get(name, {}, judge_read);
   }
 
   // Time.

@@ -18,6 +18,7 @@
 #include "long_outage.h"
 #include "mixed_versions.h"
 #include "observer.h"
+#include "read_run.h"
 #include "request_run.h"
 #include "rollout_run.h"
 #include "room/room_run.h"
@@ -40,6 +41,7 @@ constexpr unsigned kDisksPercent = 6;
 constexpr unsigned kFailoversPercent = 5;
 constexpr unsigned kRolloutsPercent = 4;
 constexpr unsigned kSkewsPercent = 3;
+constexpr unsigned kReadsPercent = 5;
 constexpr unsigned kDefaultSizesPercent = 1;
 /// Of the runs with disks. In the others each partition loses its changes by itself, as dht/storage.h allows.
 constexpr unsigned kGroupCommitPercent = 50;
@@ -169,6 +171,7 @@ SimulationReport simulate_any_kind(const SimulationOptions& options) {
   if (is_of(RunKind::failovers, kFailoversPercent)) return simulate_failovers(options);
   if (is_of(RunKind::rollouts, kRolloutsPercent)) return simulate_rollouts(options);
   if (is_of(RunKind::skews, kSkewsPercent)) return simulate_skews(options);
+  if (is_of(RunKind::reads, kReadsPercent)) return simulate_reads(options);
   return simulate_chaos(options, has_default_sizes);
 }
 

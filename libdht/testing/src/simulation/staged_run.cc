@@ -19,6 +19,7 @@ StagedRun::StagedRun(const SimulationOptions& options, std::size_t least_nodes)
 SimulationReport StagedRun::report() {
   SimulationReport report = findings_.report();
   report.virtual_time = cluster_.timeline().now().since_start;
+  report.backup_reads = cluster_.backup_reads();
   report.operations = operations_;
   report.fingerprint = home_.value ^ static_cast<std::uint64_t>(report.virtual_time.count());
   return report;

@@ -14,6 +14,9 @@ class StorageWatch::WatchedPartition final : public PartitionStorageDecorator {
   WatchedPartition(std::unique_ptr<PartitionStorage> inner, PartitionEntries& shelf)
       : PartitionStorageDecorator(std::move(inner)), shelf_(shelf) {}
 
+  std::optional<StorageReadResult> get_from_memory(std::string_view key) override {
+    return inner().get_from_memory(key);
+  }
   std::optional<StorageWriteResult> apply(std::span<const StorageChange> changes, std::string_view state,
                                           StorageWriteHandler later) override {
     for (const StorageChange& change : changes)

@@ -54,6 +54,7 @@ SimulationReport report_of(OperationRecorder& recorder, std::size_t undecided, c
   report.operations = recorder.asked();
   report.undecided = undecided;
   report.faults = faults;
+  report.backup_reads = recorder.world().cluster().backup_reads();
   report.fingerprint = recorder.ledger().fingerprint();
   return report;
 }

@@ -155,6 +155,9 @@ class Cluster {
   /// The disk of node `i`, which outlives the node's processes. Only with `ClusterOptions::durable`.
   SimulatedDisk& disk(std::size_t i);
 
+  /// The sum of `NodeMetrics::backup_reads` over all processes, also those that have ended.
+  std::uint64_t backup_reads();
+
   // See Timeline.
 
   void run_for(Duration duration) { timeline_.run_for(duration); }
@@ -184,6 +187,7 @@ class Cluster {
   std::deque<std::unique_ptr<Process>> crashed_;
   ManualScheduler undertaker_;
   std::vector<std::unique_ptr<Table>> clients_;
+  std::uint64_t former_backup_reads_ = 0;
 };
 
 }  // namespace dht::testing

@@ -142,6 +142,9 @@
 //   one cluster          no process bootstraps a second cluster, so no partition has two owners
 //   whole stop           if all members stop together, none waits for another one
 //
+// In a *read run* every member reads a few busy keys all the time. Copies move and change in number, while members get
+// their messages late, pause and restart. The properties of maps, answers and histories hold.
+//
 // In three runs of ten each node has two event loops, as in dhtd: one for its membership and one for its data. They
 // fall behind independently. A member whose data loop stands still is failed over within four leases, or five if it
 // leads.
@@ -179,6 +182,7 @@ enum class RunKind : std::uint8_t {
   failovers,  ///< primaries fail under writes, whose senders must learn the outcomes; always of small sizes
   rollouts,   ///< nodes restart at new addresses behind cached names, and workers scale; always of small sizes
   skews,      ///< room runs with heavy tags that grow, shrink and vanish
+  reads,      ///< backups answer reads of busy keys while they lose their roles, and hear of it late
 };
 
 enum class RunSizes : std::uint8_t {
@@ -226,7 +230,8 @@ struct SimulationReport {
   std::size_t operations = 0;  ///< of clients
   std::size_t undecided = 0;   ///< keys whose history could not be judged within the limits of the search
   FaultCounts faults{};
-  std::uint64_t fingerprint = 0;  ///< a hash of all histories; the same for equal runs
+  std::uint64_t fingerprint = 0;   ///< a hash of all histories; the same for equal runs
+  std::uint64_t backup_reads = 0;  ///< the gets among `operations` that a backup has answered
 };
 
 SimulationReport simulate(const SimulationOptions& options);

@@ -23,6 +23,9 @@ class FinitePartition final : public PartitionStorageDecorator {
     if (!store_.is_disk()) store_.footprint -= footprint();
   }
 
+  std::optional<StorageReadResult> get_from_memory(std::string_view key) override {
+    return inner().get_from_memory(key);
+  }
   std::optional<StorageWriteResult> apply(std::span<const StorageChange> changes, std::string_view state,
                                           StorageWriteHandler later) override {
     if (store_.is_overfilled()) return StorageWriteResult{std::make_error_code(std::errc::no_space_on_device)};

@@ -30,6 +30,7 @@ class TwinRun {
     const std::size_t undecided = judge_histories(ledger_, findings_);
     SimulationReport report = findings_.report();
     report.virtual_time = cluster_.timeline().now().since_start;
+    report.backup_reads = cluster_.backup_reads();
     report.operations = operations_;
     report.undecided = undecided;
     report.fingerprint = ledger_.fingerprint();
