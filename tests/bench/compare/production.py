@@ -104,7 +104,8 @@ class Load:
         return (self.server.settled_cpu_seconds() - before) * 1e6 / requests, requests / elapsed, p99_ms
 
 
-def measure(bench: Any, value_bytes: int) -> Iterator[tuple[int, dict[str, list[tuple[float, float, float]]]]]:
+def measure(bench: Any, value_bytes: int, keys: int,
+            read_percents: tuple[int, ...]) -> Iterator[tuple[int, dict[str, list[tuple[float, float, float]]]]]:
     """Yields the percentage of reads, and each side's turns."""
     starts: dict[str, Callable[[Contender], None]] = {
         "cached": Contender.run_dhtd, "etcd": Contender.run_etcd, bench.programs.redis_name: Contender.run_valkey}
@@ -115,9 +116,8 @@ def measure(bench: Any, value_bytes: int) -> Iterator[tuple[int, dict[str, list[
         loads = {}
         for name, start in starts.items():
             start(server := stack.enter_context(Contender(bench.programs)))
-            loads[name] = Load(stack, server, name == "uncached", f"keys={bench.zipf_keys}",
-                               f"value_bytes={value_bytes}")
-        for reads in (50, 95):
+            loads[name] = Load(stack, server, name == "uncached", f"keys={keys}", f"value_bytes={value_bytes}")
+        for reads in read_percents:
             seconds = bench.zipf_seconds * (8 if is_large and reads == 50 else 1)
             sides = {name: partial(load.turn, seconds, reads / 100) for name, load in loads.items()}
             yield reads, turns.alternate(sides, bench.pairs)
@@ -126,12 +126,13 @@ def measure(bench: Any, value_bytes: int) -> Iterator[tuple[int, dict[str, list[
 def tables_production(bench: Any) -> Iterator[Table]:
     """The cluster of make-cluster with zipfian keys, beside etcd over gRPC and Valkey with synced replicas."""
     tables = Table("production"), Table("production-rates", "requests per second"), Table("production-p99", "p99 in ms")
-    for value_bytes in (100, 4000):
-        for reads, results in measure(bench, value_bytes):
+    for value_bytes, keys, read_percents in ((100, bench.zipf_keys, (50, 95, 100)), (100, 1, (100,)),
+                                             (4000, bench.zipf_keys, (50, 95))):
+        for reads, results in measure(bench, value_bytes, keys, read_percents):
             theirs = {name: results.pop(name) for name in ("etcd", bench.programs.redis_name)}
             for figure, table in enumerate(tables):
                 for state, our_turns in results.items():
                     for name, their_turns in theirs.items():
-                        table.add(f"{value_bytes:,} B, {reads} % reads, {state}", name,
+                        table.add(f"{value_bytes:,} B, {reads} % reads, {'one hot key' if keys == 1 else state}", name,
                                   [turn[figure] for turn in our_turns], [turn[figure] for turn in their_turns])
     yield from tables
