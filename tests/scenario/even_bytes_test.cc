@@ -59,12 +59,13 @@ class SkewedCluster {
     const Revision revision = map()->revision;
     return !cluster.run_until([&] { return map()->revision != revision; }, time);
   }
-  /// Counts the copies of heavy tags that begin within `time`.
-  std::size_t count_heavy_copies(Duration time) {
+  /// Counts the copies of heavy tags that run within `time`, except those that replace one of `dead`.
+  std::size_t count_heavy_copies(Duration time, NodeId dead = {}) {
     std::set<std::pair<PartitionId, Revision>> copies;
     const auto note = [&] {
       const ClusterMapPtr now = map();
       for (const auto& [p, tag] : tags) {
+        if (now->partitions[p].is_held_by(dead)) continue;
         for (const LearnerRecord& learner : now->partitions[p].learners)
           copies.emplace(p, learner.since);
       }
@@ -73,9 +74,9 @@ class SkewedCluster {
     cluster.run_until(note, time);
     return copies.size();
   }
-  Warning refusal() {
+  Warning refusal(NodeId member) {
     const std::vector<Warning> warnings = cluster.node(2).status().warnings;
-    const auto found = std::ranges::find(warnings, id(1), [](const Warning& one) {
+    const auto found = std::ranges::find(warnings, member, [](const Warning& one) {
       return one.kind == Warning::Kind::puts_refused ? one.node : NodeId{};
     });
     return found != warnings.end() ? *found : Warning{};
@@ -174,9 +175,10 @@ TEST_CASE("exchanges in flight yield to a failure") {
   SkewedCluster skewed(std::move(options));
   skewed.add_tags(5, 8);
   REQUIRE_FALSE(skewed.rests_for(130s));
+  const NodeId dead = skewed.id(4);
   skewed.cluster.crash(4);
   skewed.cluster.run_for(3s);
-  CHECK(skewed.count_heavy_copies(130s) == 0);
+  CHECK(skewed.count_heavy_copies(130s, dead) == 0);
   skewed.cluster.restart(4);
   skewed.cluster.run_for(600s);
   CHECK(skewed.most_tags() <= 3);
@@ -225,14 +227,15 @@ TEST_CASE("a full member is relieved within seconds, or its warning says why not
     const std::string key = skewed.tags.begin()->second + "small" + std::to_string(i);
     skewed.table().put(key, std::string(20'000, 'v'), WriteOptions{}, [](std::error_code, const WriteResult&) {});
   }
-  REQUIRE(skewed.cluster.run_until([&] { return !skewed.refusal().largest.empty(); }, 2s));
-  const std::string text = describe(skewed.refusal(), *skewed.map());
-  CHECK(skewed.tags.contains(skewed.refusal().largest[0].partition));
+  const NodeId full = tags == 1 ? skewed.map()->partitions[skewed.tags.begin()->first].primary : skewed.id(1);
+  REQUIRE(skewed.cluster.run_until([&] { return !skewed.refusal(full).largest.empty(); }, 2s));
+  const std::string text = describe(skewed.refusal(full), *skewed.map());
+  CHECK(skewed.tags.contains(skewed.refusal(full).largest[0].partition));
   CHECK(text.find("'dht du --tags'") != std::string::npos);
   CHECK(text.find("Add a member") == std::string::npos);
   CHECK(text.find(tags == 1 ? "cannot be split" : "tries to move") != std::string::npos);
   skewed.cluster.run_for(6s);
-  CHECK(static_cast<bool>(skewed.refusal().node) == (tags == 1));
+  CHECK(static_cast<bool>(skewed.refusal(full).node) == (tags == 1));
   if (tags > 1) CHECK_NOTHROW(scenario::fill(skewed.cluster, 2, "other", 200));
 }
 

@@ -92,7 +92,7 @@ TEST_CASE("PrimaryRole: it serves when its backup is level, and drains when the 
         primary.on_ack(kBackup, ack, bench.effects);
     }
   };
-  primary.take_over(record);
+  primary.take_over(record, bench.effects);
   primary.activate(bench.effects);
   CHECK_FALSE(primary.is_serving());
   deliver();
