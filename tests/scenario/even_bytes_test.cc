@@ -168,6 +168,20 @@ TEST_CASE("after a join and after a leave the members are even by bytes") {
   CHECK(skewed.most_tags() == 3);
 }
 
+TEST_CASE("a giver frees its copies at once, also if it has restarted long before") {
+  ClusterOptions options{.durable = true};
+  options.node.lease = 4s;
+  SkewedCluster skewed(std::move(options));
+  skewed.cluster.crash(1);
+  skewed.cluster.restart(1);
+  skewed.cluster.run_for(30s);
+  skewed.add_tags(5, 8);
+  REQUIRE(skewed.cluster.run_until([&] { return skewed.tags_on(skewed.id(1)) == 2; }, 130s));
+  skewed.cluster.run_for(2s);
+  const auto has_entries = [](const auto& partition) { return !partition.second.empty(); };
+  CHECK(std::ranges::count_if(skewed.cluster.disk(1).entries(), has_entries) == 2);
+}
+
 TEST_CASE("exchanges in flight yield to a failure") {
   ClusterOptions options{.durable = true};
   options.node.move_bytes_per_s = 100'000;

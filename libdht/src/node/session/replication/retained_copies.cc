@@ -80,7 +80,7 @@ void RetainedCopies::drop_old_copies(Instant now) {
   const auto is_quiet = [](const PartitionRecord& record) { return record.learners.empty(); };
   const bool are_all_useless = has_lasted(is_settled, settled_since_, kUntilUseless);
   if (!are_all_useless && !has_lasted(is_quiet, quiet_since_, kUntilInTheWay)) return;
-  may_have_old_copies_ = !are_all_useless;
+  may_have_old_copies_ = !are_all_useless || keeps_what_it_loses_;
   settled_since_ = quiet_since_ = std::nullopt;
   for (PartitionId partition = 0; partition < table_.size(); ++partition) {
     if (!is_settled(map->partitions[partition])) continue;
