@@ -26,12 +26,13 @@ constexpr double kRoomToGrow = 0.125;
 class ExchangeChooser {
  public:
   ExchangeChooser(std::span<const PartitionHolders> layout, std::span<const WeighedPartition> partitions,
-                  std::vector<LoadedMember> members)
+                  std::vector<LoadedMember> members, std::uint64_t budget_bytes)
       : layout_(layout),
         partitions_(partitions),
         members_(std::move(members)),
         lightest_first_(members_.size()),
-        is_free_(layout.size()) {
+        is_free_(layout.size()),
+        budget_bytes_(static_cast<double>(budget_bytes)) {
     std::vector<PartitionId> order;
     for (PartitionId p = 0; p < layout.size(); ++p) {
       is_free_[p] = partitions[p].may_move;
@@ -80,7 +81,8 @@ class ExchangeChooser {
   }
   double size_of(PartitionId p) const { return static_cast<double>(partitions_[p].bytes); }
 
-  static bool is_worthwhile(const LoadedMember& giver, const LoadedMember& taker, double heavy, double light) {
+  bool is_worthwhile(const LoadedMember& giver, const LoadedMember& taker, double heavy, double light) const {
+    if (heavy + light > budget_bytes_) return false;
     const double bytes = heavy - light;
     // By how much the higher fill of the two falls.
     const double gain =
@@ -151,6 +153,7 @@ class ExchangeChooser {
 
   void apply(const Exchange& exchange) {
     is_free_[exchange.heavy] = is_free_[exchange.light] = false;
+    budget_bytes_ -= size_of(exchange.heavy) + size_of(exchange.light);
     const double bytes = size_of(exchange.heavy) - size_of(exchange.light);
     add_bytes(index_of(exchange.giver), -bytes);
     add_bytes(index_of(exchange.taker), bytes);
@@ -171,14 +174,15 @@ class ExchangeChooser {
   std::vector<std::vector<PartitionId>> lightest_first_;  ///< by member
   std::vector<bool> is_free_;                             ///< by partition: it may still be part of an exchange
   std::set<std::pair<double, std::size_t>> takers_;       ///< the emptiest first
+  double budget_bytes_;
 };
 
 }  // namespace
 
 std::vector<Exchange> choose_exchanges(std::span<const PartitionHolders> layout,
                                        std::span<const WeighedPartition> partitions, std::vector<LoadedMember> members,
-                                       ExchangeGoal goal) {
-  return ExchangeChooser(layout, partitions, std::move(members)).run(goal);
+                                       ExchangeGoal goal, std::uint64_t budget_bytes) {
+  return ExchangeChooser(layout, partitions, std::move(members), budget_bytes).run(goal);
 }
 
 }  // namespace dht::cluster

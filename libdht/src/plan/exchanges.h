@@ -53,9 +53,9 @@ enum class ExchangeGoal : std::uint8_t {
 };
 
 /// `layout` and `partitions` are by partition, and `members` in ascending order of id. The result has no partition
-/// twice, and keeps each partition's spread over the zones.
+/// twice, keeps each partition's spread over the zones, and moves at most `budget_bytes`.
 std::vector<Exchange> choose_exchanges(std::span<const PartitionHolders> layout,
                                        std::span<const WeighedPartition> partitions, std::vector<LoadedMember> members,
-                                       ExchangeGoal goal);
+                                       ExchangeGoal goal, std::uint64_t budget_bytes = kUnlimitedRoom);
 
 }  // namespace dht::cluster

@@ -113,6 +113,14 @@ TEST_CASE("exchanges end, never raise the highest fill, and leave nothing to do 
   }
 }
 
+TEST_CASE("exchanges stay within their budget") {
+  SizedCluster cluster(5, 1, 1);
+  cluster.load_first(10, 10 * kMebibyte);
+  CHECK(cluster.choose(ExchangeGoal::begin).size() == 8);
+  CHECK(choose_exchanges(cluster.layout, cluster.partitions, cluster.loads(), ExchangeGoal::begin, 35 * kMebibyte)
+            .size() == 3);
+}
+
 TEST_CASE("ten members with a thousand tags end near their shares") {
   for (std::uint64_t seed = 1; seed <= 10; ++seed) {
     CAPTURE(seed);

@@ -2,7 +2,8 @@
 
 #include <algorithm>
 #include <chrono>
-#include <tuple>
+
+#include "base/saturating.h"
 
 namespace dht::cluster {
 namespace {
@@ -13,6 +14,8 @@ constexpr Duration kSampleInterval = std::chrono::seconds(1);
 constexpr Duration kSizeMemory = std::chrono::hours(8 * 24);
 constexpr Duration kFirstUrgentPause = std::chrono::minutes(1);
 constexpr int kPauseGrowth = 8;
+/// However the sizes are distributed or misjudged, exchanges move only this part of all bytes in a day.
+constexpr std::uint64_t kDailyPercent = 40;
 
 /// True if nothing more important than an exchange goes on, and all reports are about the present map.
 bool is_at_rest(const ClusterMap& map, const MoveInputs& inputs, const TargetLayout& plan) {
@@ -63,9 +66,10 @@ void ByteBalancer::Window::add(const std::vector<LoadedMember>& members, const L
   for (auto& [p, bytes] : least_bytes)
     bytes = std::min(bytes, large.at(p));
   for (const LoadedMember& member : members) {
-    auto& [least, most] = fills.try_emplace(member.id, member.least_fill, member.most_fill).first->second;
-    least = std::min(least, member.least_fill);
-    most = std::max(most, member.most_fill);
+    const Load sample{member.least_fill, member.most_fill, member.share_bytes};
+    Load& load = loads.try_emplace(member.id, sample).first->second;
+    load = {std::min(load.least_fill, sample.least_fill), std::max(load.most_fill, sample.most_fill),
+            std::min(load.least_share_bytes, sample.least_share_bytes)};
   }
 }
 
@@ -114,8 +118,13 @@ std::vector<Exchange> ByteBalancer::choose(const Window& window, ExchangeGoal go
     if (goal != ExchangeGoal::relieve || inputs.now - past.last < past.urgent_pause)
       partitions[copy.first].barred.push_back(copy.second);
   }
+  std::uint64_t all_bytes = 0;
   for (LoadedMember& member : members) {
-    std::tie(member.least_fill, member.most_fill) = window.fills.at(member.id);
+    const Window::Load& load = window.loads.at(member.id);
+    member.least_fill = load.least_fill;
+    member.most_fill = load.most_fill;
+    member.share_bytes = load.least_share_bytes;
+    all_bytes += inputs.members.of(member.id).report.copies.held_bytes;
     member.room_bytes = survey.room(member.id, CopyPurpose::rebalance);
     for (const PartitionSize& size : inputs.members.of(member.id).report.copies.largest) {
       const auto least = window.least_bytes.find(size.partition);
@@ -123,7 +132,11 @@ std::vector<Exchange> ByteBalancer::choose(const Window& window, ExchangeGoal go
         member.heavy.push_back(size.partition);
     }
   }
-  std::vector<Exchange> exchanges = choose_exchanges(plan.target(), partitions, std::move(members), goal);
+  if (inputs.now >= spent_.until || members.size() != spent_.members)
+    spent_ = {.until = inputs.now + std::chrono::hours(24), .members = members.size()};
+  const std::uint64_t budget_bytes =
+      goal == ExchangeGoal::relieve ? kUnlimitedRoom : saturating_sub(all_bytes / 100 * kDailyPercent, spent_.bytes);
+  std::vector<Exchange> exchanges = choose_exchanges(plan.target(), partitions, std::move(members), goal, budget_bytes);
   const auto note = [&](PartitionId p, NodeId member) {
     Involvement& past = involved_[{p, member}];
     past = {inputs.now, std::clamp(past.urgent_pause * kPauseGrowth, kFirstUrgentPause, kSizeMemory)};
@@ -132,6 +145,7 @@ std::vector<Exchange> ByteBalancer::choose(const Window& window, ExchangeGoal go
     note(exchange.heavy, exchange.giver);
     note(exchange.heavy, exchange.taker);
     note(exchange.light, exchange.taker);
+    spent_.bytes += survey.size(exchange.heavy) + survey.size(exchange.light);
   }
   return exchanges;
 }

@@ -28,8 +28,13 @@ class ByteBalancer {
  private:
   /// The extremes of the samples since some time.
   struct Window {
+    struct Load {
+      double least_fill;
+      double most_fill;
+      double least_share_bytes;
+    };
     std::optional<Instant> since{};
-    std::map<NodeId, std::pair<double, double>> fills{};
+    std::map<NodeId, Load> loads{};
     LargePartitions least_bytes{};  ///< only the partitions that were large in every sample
 
     void add(const std::vector<LoadedMember>& members, const LargePartitions& large, Instant now);
@@ -42,6 +47,13 @@ class ByteBalancer {
     Duration urgent_pause{};  ///< until it may take the copy from a member that refuses puts; grows each time
   };
 
+  /// What the exchanges have moved in one day, among the same number of members.
+  struct Spending {
+    Instant until{};
+    std::size_t members = 0;
+    std::uint64_t bytes = 0;
+  };
+
   std::vector<Exchange> choose(const Window& window, ExchangeGoal goal, std::vector<LoadedMember> members,
                                const ClusterMap& map, const MoveInputs& inputs, const TargetLayout& plan);
 
@@ -51,6 +63,7 @@ class ByteBalancer {
   Window urgent_;  ///< a short one, while a member refuses puts
   bool is_under_way_ = false;
   bool may_relieve_ = true;
+  Spending spent_;
   // Sizes come in waves, so these are remembered for over a week.
   std::map<PartitionId, Instant> large_at_;
   std::map<std::pair<PartitionId, NodeId>, Involvement> involved_;
