@@ -124,7 +124,7 @@ std::vector<Exchange> ByteBalancer::choose(const Window& window, ExchangeGoal go
     member.least_fill = load.least_fill;
     member.most_fill = load.most_fill;
     member.share_bytes = load.least_share_bytes;
-    all_bytes += inputs.members.of(member.id).report.copies.held_bytes;
+    all_bytes += static_cast<std::uint64_t>(load.least_share_bytes);
     member.room_bytes = survey.room(member.id, CopyPurpose::rebalance);
     for (const PartitionSize& size : inputs.members.of(member.id).report.copies.largest) {
       const auto least = window.least_bytes.find(size.partition);
