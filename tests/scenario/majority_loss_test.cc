@@ -182,9 +182,13 @@ TEST_CASE("two clusters of one origin both refuse requests until one of them is 
 }
 
 TEST_CASE("a restarted majority that reaches a survivor bootstraps no second cluster") {
+  const std::string all = "node0:9876,node1:9876,node2:9876,node3:9876,node4:9876";
+  std::string of_survivor = all;
+  SUBCASE("the survivor greets them as its seeds") {}
+  SUBCASE("the survivor has other seeds") { of_survivor = "node3:9876,node4:9876"; }
   dht::testing::Cluster cluster{{.nodes = 0}};
   for (int i = 0; i < 5; ++i)
-    cluster.add_node({.join = "node0:9876,node1:9876,node2:9876,node3:9876,node4:9876", .partitions = 8});
+    cluster.add_node({.join = i == 3 ? of_survivor : all, .partitions = 8});
   cluster.run_for(20s);
   REQUIRE(cluster.node(3).map()->voters.size() == 5);
   cluster.crash(4);  // the survivor waits for this address, and so does not recover
