@@ -80,6 +80,7 @@ PROGRAMS = [
     Program("ioredis", "use_ioredis.js", (Values, Batches, Counters)),
     Program("ioredis-cluster", "use_ioredis.js cluster", (Values, Batches, Counters), "cluster_port",
             repeats_writes=True),
+    Program("valkey-glide", "use_valkey_glide.js", (Values, Batches, Counters)),
     Program("connect-redis", "use_connect_redis.js", (Values,)),
     Program("rate-limit-redis", "use_rate_limit_redis.js", (Counters,)),
     Program("redlock-4", "use_redlock.js 4", (Locks,)),
