@@ -24,7 +24,8 @@ QUERIES = {("get", "/dht/where"): "?key=k", ("head", "/dht/where"): "?key=k", ("
            ("post", "/dht/clients"): "?close=a/999999", ("delete", "/kv"): "?prefix=k",
            ("patch", "/kv/{key}"): "?ttl=1h"}
 SERVER_TIMEOUT_S = 10
-NGINX = """daemon off; master_process off; pid nginx.pid; error_log stderr; events {{}}
+NGINX_FAIL_TIMEOUT_S = 10
+NGINX = """daemon off; {processes}; pid nginx-{port}.pid; error_log stderr; events {{}}
 http {{
   access_log off; client_body_temp_path nginx-body; proxy_temp_path nginx-proxy;
   fastcgi_temp_path nginx-other; uwsgi_temp_path nginx-other; scgi_temp_path nginx-other;
@@ -37,11 +38,30 @@ CARELESS_LOCATIONS = """location /table/ { proxy_pass https://dhtd/; proxy_set_h
 FRAGILE_KEYS = ("/app/a", "app//a", "./app/a", "x/../app/a", "..", "app%2Fa", "a+b /?#&=")
 
 
-def nginx_recipe(port, nodes):
+def start_nginx(servers, credentials, node_ports, processes="master_process off"):
+    port = free_port()
     recipe = (RECIPES / "nginx.conf").read_text(encoding="utf-8").replace("/etc/nginx/dhtd/", "")
-    for name, node in zip("abc", nodes, strict=True):
-        recipe = recipe.replace(f"{name}:9876", f"127.0.0.1:{node.port}")
-    return recipe.replace("443", f"127.0.0.1:{port}").replace("location /", CARELESS_LOCATIONS + "location /")
+    # reuseport spreads the connections over the workers, as a load would.
+    recipe = recipe.replace("443 ssl", f"127.0.0.1:{port} ssl reuseport")
+    for name, node_port in zip("abc", node_ports, strict=True):
+        recipe = recipe.replace(f"{name}:9876", f"127.0.0.1:{node_port}")
+    recipe = recipe.replace("location /", CARELESS_LOCATIONS + "location /")
+    config = credentials.directory / f"nginx-{port}.conf"
+    config.write_text(NGINX.format(processes=processes, port=port, recipe=recipe), encoding="utf-8")
+    return servers.launch(f"nginx-{port}", ["nginx", "-e", "stderr", "-p", credentials.directory, "-c", config], port)
+
+
+def check_nginx_with_dead_node(servers, nodes, credentials):
+    """All workers avoid a node after one of them has failed to reach it."""
+    nginx = start_nginx(servers, credentials, (nodes[0].port, nodes[1].port, free_port()), "worker_processes 4")
+    try:
+        servers.wait_until_listening(nginx)
+        begin = time.monotonic()
+        statuses = [get("localhost", nginx.port, "/healthz", login=credentials.login("ADMIN"))[0] for _ in range(40)]
+        most = 1 + (time.monotonic() - begin) // NGINX_FAIL_TIMEOUT_S
+        require(1 <= len(statuses) - statuses.count(200) <= most, f"with a dead node, nginx answers {statuses}")
+    finally:
+        nginx.stop()  # SIGKILL would leave the workers running
 
 
 def check_careless_proxy(dht, port, credentials):
@@ -144,9 +164,7 @@ def run(servers, credentials):
     hasty_port = free_port()
     start_haproxy(servers, "haproxy-hasty",
                   recipe.replace(timeout, "timeout server 1500ms").replace(f":{port} ", f":{hasty_port} "))
-    nginx_port, nginx_config = free_port(), credentials.directory / "nginx.conf"
-    nginx_config.write_text(NGINX.format(recipe=nginx_recipe(nginx_port, nodes)), encoding="utf-8")
-    servers.launch("nginx", ["nginx", "-e", "stderr", "-p", credentials.directory, "-c", nginx_config])
+    nginx_port = start_nginx(servers, credentials, [node.port for node in nodes]).port
     login = credentials.login("ADMIN")
     wait_for("the proxies answer", lambda: all(get("localhost", each, "/readyz", login=login)[0] == 200
                                                for each in (port, hasty_port, nginx_port)))
@@ -158,6 +176,7 @@ def run(servers, credentials):
         for each in (port, nginx_port):
             check_tool(dht, each, credentials)
         check_careless_proxy(dht, nginx_port, credentials)
+        check_nginx_with_dead_node(servers, nodes, credentials)
         check_redis_balancer(servers, nodes, credentials)
         for watch in long_watches:
             watch.result()
