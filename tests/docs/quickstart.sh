@@ -33,7 +33,8 @@ expect_three() {
 DHT_QUICKSTART_BUILD=$checkout/build/new sh "$root/apps/quickstart.sh" setup
 quickstart first.log
 for page in libdht/doc/guide/curl.md libdht/doc/guide/redis_clients.md README.md; do
-  python3 -B "$root/tests/docs/check_commands.py" "$root/$page" "$build" first.log
+  # Only the system's Python has the system's packages, such as requests.
+  PATH=/usr/bin:$PATH python3 -B "$root/tests/docs/check_commands.py" "$root/$page" "$build" first.log
 done
 quickstart second.log
 expect_three 'is already running' second.log
