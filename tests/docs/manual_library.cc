@@ -284,6 +284,13 @@ void ask_placement(dht::Node& node) {
   check(placement.primary_of("tenant:7").value_or(dht::NodeRecord{}).id == node.id(), "a lone node has every key");
 }
 
+/// Only compiled, because it needs a running cluster. `use_a_cluster` runs the same calls.
+[[maybe_unused]] void use_the_quickstart() {
+  dht::Client client{{.servers = "localhost:9876"}};  // from <dht/client.h>
+  client.put("key", "value");
+  std::cout << client.get("key")->value << '\n';
+}
+
 void use_a_cluster() {
   dht::Server server{{.port = 0}};
   server.start();
