@@ -89,7 +89,7 @@ TEST_CASE("a malformed line has an answer that says what is wrong, and the other
              "'ttl' must be a number of seconds above 0, and at most 100 years."},
         Case{"{\"op\":\"add\",\"key\":\"k\",\"add\":1.5}", "'add' must be an integer of 64 bits."},
         Case{"{\"op\":\"put\",\"key\":\"k\",\"value\":\"v\",\"if_version\":3}",
-             "'if_version' must be a version in quotes"},
+             "'if_version' must be a string of only digits"},
         Case{"{\"op\":\"put\",\"key\":\"k\",\"value\":\"v\",\"tll\":3}", "'tll' is no field of a batch."},
         Case{"{\"op\":\"get\",\"key\":\"k\"}{\"op\":\"get\",\"key\":\"k\"}", "--data-binary @FILE keeps them"}}) {
     ServerDouble server;

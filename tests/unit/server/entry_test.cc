@@ -157,6 +157,11 @@ TEST_CASE("each wrong parameter of an entry is refused with a sentence about it"
   check_refused(http_request("GET /kv/k?wait=3601"), "up to 3600");
 }
 
+TEST_CASE("a switch takes True and False, as Python writes them") {
+  check_refused(http_request("PUT /kv/k?ttl=1&keep-ttl=True", "v"), "exclude each other");
+  CHECK(status_of(ServerDouble().exchange(http_request("PUT /kv/k?ttl=1&keep-ttl=False", "v"))) == "201");
+}
+
 TEST_CASE("/kv refuses parameters that it does not know, and /db ignores them") {
   check_refused(http_request("PUT /kv/k?tll=5", "v"), "'tll', and takes only: ttl, keep-ttl");
   check_refused(http_request("PUT /kv/k?add=5", "v"), "'add', and takes only: ttl, keep-ttl");

@@ -8,6 +8,7 @@
 #include "base/assert.h"
 #include "base/integer_text.h"
 #include "http/target.h"
+#include "http/text.h"
 #include "routes/seconds.h"
 
 namespace dhtd {
@@ -44,8 +45,8 @@ std::optional<std::string> ParameterReader::text(std::string_view name) {
 
 bool ParameterReader::flag(std::string_view name) {
   const auto value = text(name);
-  if (!value || *value == "false") return false;
-  if (!value->empty() && *value != "true") {
+  if (!value || http::equal_ignoring_case(*value, "false")) return false;
+  if (!value->empty() && !http::equal_ignoring_case(*value, "true")) {
     refuse(
         fmt::format("'{}' is a switch. Write '{}' without a value, and not '{}={}'.", name, name, name, shown(*value)));
   }

@@ -55,6 +55,10 @@ const char* const kRaised =
     "The cluster uses protocol version 3 or later: it has watches and consistent exports, and no member can go back to "
     "release 0.2.0.";
 
+bool has_force(const http::Request& request) {
+  return http::equal_ignoring_case(http::query_value(request.query, "force").value_or(""), "true");
+}
+
 http::HttpFailure describe_forget_error(const dht::Status& status) {
   if (status.code == dht::Errc::invalid_argument) return {404, "no_such_member", status.message};
   return describe_cluster_error(status);
@@ -167,15 +171,14 @@ void ClusterHandler::leave(const http::Request& request, Responder responder) {
     send_failure(responder, describe_cluster_error(status));
   };
   // For compatibility, this route ignores unknown and malformed parameters.
-  if (http::query_value(request.query, "force") == "true")
-    return admin_.leave(audited("leave (forced)", request, std::move(answer)));
+  if (has_force(request)) return admin_.leave(audited("leave (forced)", request, std::move(answer)));
   admin_.leave_if_it_fits(audited("leave", request, std::move(answer)));
 }
 
 void ClusterHandler::forget(const http::Request& request, Responder responder) {
   const auto name = http::query_value(request.query, "name");
   if (!name || name->empty()) return responder.fail({400, "bad_request", kForgetUsage});
-  const bool is_forced = http::query_value(request.query, "force") == "true";
+  const bool is_forced = has_force(request);
   dht::StatusHandler answer = audited(
       fmt::format("forget \"{}\"{}", name->substr(0, dht::kMaxNameBytes), is_forced ? " (forced)" : ""), request,
       answer_with(std::move(responder), fmt::format("Removed \"{}\": ", *name), describe_forget_error));
@@ -183,7 +186,7 @@ void ClusterHandler::forget(const http::Request& request, Responder responder) {
 }
 
 void ClusterHandler::recover(const http::Request& request, Responder responder) {
-  if (http::query_value(request.query, "force") != "true") return responder.fail({400, "bad_request", kRecoverUsage});
+  if (!has_force(request)) return responder.fail({400, "bad_request", kRecoverUsage});
   const bool founds = admin_.status().search.has_value();
   admin_.recover(
       audited("recover", request,

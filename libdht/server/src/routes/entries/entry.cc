@@ -26,7 +26,7 @@ constexpr std::string_view kStrictPrefix = "/kv/";
 constexpr std::chrono::milliseconds kLongestWait = std::chrono::hours(1);
 constexpr std::chrono::milliseconds kTtlReadDeadline{500};
 constexpr const char* kMalformedCondition =
-    "If-Match and If-None-Match take * without quotes, or entity tags in quotes, as an ETag field gave them.";
+    "If-Match and If-None-Match take * without quotes, or a version in quotes, as in If-Match: \"123\".";
 
 struct EntryParameters {
   dht::Ttl ttl{};

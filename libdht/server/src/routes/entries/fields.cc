@@ -9,6 +9,7 @@
 #include <dht/export_format.h>
 
 #include "http/target.h"
+#include "http/text.h"
 #include "model/collection.h"
 #include "routes/entries/etag.h"
 #include "routes/parameter_reader.h"
@@ -97,8 +98,8 @@ void send_edited(const dht::StepResult& edited, http::Method method, bool is_sum
 bool asks_for_elements(std::string_view query) noexcept {
   while (!query.empty()) {
     const auto [name, value] = http::take_query_item(query);
-    if (name == "field" || name == "member" || ((name == "fields" || name == "members") && value != "false"))
-      return true;
+    if (name == "field" || name == "member") return true;
+    if ((name == "fields" || name == "members") && !http::equal_ignoring_case(value, "false")) return true;
   }
   return false;
 }
