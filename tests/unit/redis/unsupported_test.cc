@@ -17,8 +17,9 @@ struct Noted {
   UnsupportedLog log{[this](dht::LogLevel, std::string_view line) { lines.emplace_back(line); }};
 };
 
-TEST_CASE_FIXTURE(Noted, "each unknown command and script is logged once") {
-  for (const char* name : {"LPUSH", "lpush", "JSON.SET"})
+TEST_CASE_FIXTURE(Noted,
+                  "each unknown command and script is logged once, except a probe that libraries expect to fail") {
+  for (const char* name : {"LPUSH", "lpush", "JSON.SET", "CLIENT|MAINT_NOTIFICATIONS"})
     log.note_command(name);
   log.note_script("abc");
   log.note_script("abc");

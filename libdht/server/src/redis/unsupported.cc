@@ -79,8 +79,10 @@ std::string unknown_script_command_text(std::string_view command) {
 }
 
 void UnsupportedLog::note_command(std::string_view name) {
-  ++commands_;
   const std::string lower = to_lower(excerpt_of(name));
+  // Libraries try this on each connection, and need nothing but the refusal.
+  if (lower == "client|maint_notifications") return;
+  ++commands_;
   const std::string advice = advice_without(name);
   log_once(advice.empty() ? logged_others_ : logged_commands_,
            looks_like_name(lower) ? "the unknown command '" + lower + "'" : "an unreadable command",
