@@ -41,11 +41,11 @@ min-copies = 2
 # A node that was removed from the cluster would otherwise accept writes that the cluster never gets.
 refuse-after-leave = true
 
-# A node with a damaged file gets new copies from the others by itself. Release 0.5.0 does not know this option.
+# A node with a damaged file gets new copies from the others by itself.
 replace-damaged = true
 
 # A member writes this file, which must not be on the data disk. Hosts that boot without their data disks then wait,
-# and do not bootstrap an empty cluster. Release 0.5.0 does not know this option.
+# and do not bootstrap an empty cluster.
 member-file = ./member
 
 # Read + in the query of a URL as a blank, because requests, fetch and curl send a blank that way.
