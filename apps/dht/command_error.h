@@ -1,4 +1,5 @@
-// CommandError: ends a command with a sentence for people and an exit code for scripts.
+// CommandError: ends a command with a sentence for people and an exit code for scripts. An empty sentence is not
+// printed.
 //
 // Thread rule: a plain value.
 #pragma once
@@ -20,6 +21,9 @@ enum class ExitCode {
   bad_file = 6,
   backup_shrank = 7,    ///< the backup is made, but is so much smaller that no old one was deleted
   backup_degraded = 8,  ///< the backup is made, but members are missing, so no old one was deleted
+  // `dht lock` also passes on the exit code of its command, so these two are numbers that few programs use.
+  lock_is_taken = 75,
+  lock_is_lost = 76,
 };
 
 /// What an HTTP answer says beyond its status.

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstdlib>
+#include <span>
 #include <sstream>
 #include <string>
 #include <type_traits>
@@ -39,7 +40,7 @@ constexpr const char* kDescription =
     "  dht backup /var/backups/dht --keep 7\n";
 
 constexpr const char* kFooter =
-    "'dht COMMAND --help' lists the options of a command. Write -- before a key or value that begins with -.\n"
+    "'dht help COMMAND' lists the options of a command. Write -- before a key or value that begins with -.\n"
     "A number of seconds may have a unit: 500ms, 90s, 1h30m.\n"
     "\n"
     "Exit codes:\n"
@@ -53,7 +54,9 @@ constexpr const char* kFooter =
     "  6  a file is damaged, or cannot be read or written\n"
     "  7  the backup is made, but has less than half the entries of\n"
     "     an older one, so nothing was deleted\n"
-    "  8  the backup is made with --allow-fewer, and nothing was deleted";
+    "  8  the backup is made with --allow-fewer, and nothing was deleted\n"
+    "  75 lock: another holder has the lock, so the command was not started\n"
+    "  76 lock: the lock was lost, so the command was ended";
 
 std::string check_not_empty(const std::string& text) { return text.empty() ? "it must not be empty" : ""; }
 
@@ -104,6 +107,7 @@ class ToolParser {
  private:
   void add_common_options();
   void add_entry_commands();
+  void add_lock_command();
   void add_lookup_commands();
   void add_health_commands();
   void add_cluster_commands();
@@ -179,6 +183,7 @@ ToolParser::ToolParser(Invocation& call) : call_(call) {
   add_common_options();
   heading_ = "Use entries";
   add_entry_commands();
+  add_lock_command();
   add_lookup_commands();
   heading_ = "Inspect the cluster";
   add_health_commands();
@@ -188,6 +193,9 @@ ToolParser::ToolParser(Invocation& call) : call_(call) {
   add_cluster_commands();
   heading_ = "Back up and import";
   add_file_commands();
+  heading_ = "Get help";
+  command("help", nullptr, "Print the help of a command");
+  option("COMMAND", call_.names, "", "The command, such as put or plan join (default: list the commands)");
 }
 
 void ToolParser::add_common_options() {
@@ -210,10 +218,10 @@ void ToolParser::add_common_options() {
   option("--token-file", server.token_file, "FILE", "Read the token from this file (default: the token in $DHT_TOKEN)");
   option("--tls-authority", server.tls_authority_file, "FILE",
          "Use TLS, and trust the CA in this PEM file\n(default: $DHT_TLS_AUTHORITY, or the system's trust store)");
-  option(
-      "--timeout", server.timeout_s, "SECONDS",
-      "How long to wait for an answer (default: 30), and for the cluster\nin --wait, stop-next, verify, join, leave, "
-      "forget and del --prefix (default: no limit)")
+  option("--timeout", server.timeout_s, "SECONDS",
+         "How long to wait for an answer (default: 30), and for the cluster\nin --wait, lock, stop-next, verify, join, "
+         "leave, "
+         "forget and del --prefix (default: no limit)")
       ->check(check_seconds);
   flag("-q,--quiet", call_.quiet, "Show no progress and no summary");
 }
@@ -257,6 +265,24 @@ void ToolParser::add_entry_commands() {
   key();
   option("AMOUNT", call_.amount, "", "An integer, which may be negative (default: 1)");
   option("--ttl", call_.ttl, "SECONDS", "A new counter expires after this time (default: never)");
+}
+
+void ToolParser::add_lock_command() {
+  command(
+      "lock", run_lock, "Run a command while holding a lock",
+      "dht waits for the lock, renews it while the command runs, and exits with the command's exit code. The command "
+      "gets the fencing token in $DHT_FENCING_TOKEN. If the lock cannot be renewed, dht ends the command's process "
+      "group before the lock expires, and exits with 76. If another holder still has the lock after --timeout, dht "
+      "exits with 75. This does not wait at all:\n"
+      "  dht lock --timeout 0 lock:report -- make-report --daily");
+  key();
+  // `parse` takes the words after -- away, so CLI11 sees only a command without it.
+  option("COMMAND", call_.locked_command, "", "The program and its arguments, after --")->check([](const std::string&) {
+    return "write -- before it";
+  });
+  option("--ttl", call_.lock_ttl_s, "SECONDS", "How long the lock outlives a holder that has crashed (default: 15)")
+      ->check(check_seconds)
+      ->check(CLI::Range(1.0, 86'400.0).description(""));
 }
 
 void ToolParser::add_lookup_commands() {
@@ -326,10 +352,13 @@ void ToolParser::add_cluster_commands() {
   option("PEER", call_.peer, "", "HOST:PORT of any member of the cluster")->required()->check(check_address);
   flag("--force", call_.force, "Also if the node must first leave a cluster with other members");
 
-  command("leave", run_leave, "Let a member hand its data over and leave",
-          "The member's process keeps running, as a cluster of its own: see dhtd's --refuse-after-leave. The leave "
+  command("leave", run_leave, "Let members hand their data over and leave",
+          "Several members leave together, so that none gets the copies of another. A member's process keeps running, "
+          "as a cluster of its own: see dhtd's --refuse-after-leave. The leave "
           "continues if dht is interrupted.");
+  // In a list CLI11 reads [] as no name, which would mean the node at --server.
   option("NAME", call_.name, "", "The member (default: the node at --server)");
+  option("OTHERS", call_.names, "", "The names of further members");
   flag("--force", call_.force, "Also if the other members have no room for all copies");
 
   command("forget", run_forget, "Force-remove members that will never return",
@@ -511,10 +540,23 @@ void ToolParser::finish_server_options() {
 }
 
 CommandFunction ToolParser::parse(int argc, const char* const* argv) {
-  refuse_ambiguous_arguments(app_, {argv + std::min(argc, 1), argv + argc});
+  const std::span<const char* const> arguments(argv + std::min(argc, 1), argv + argc);
+  const std::string name = refuse_ambiguous_arguments(app_, arguments).get_name();
+  std::vector<std::string> words(arguments.begin(), arguments.end());
+  if (name == "help") {
+    words.erase(std::ranges::find(words, name));
+    words.emplace_back("--help");
+  }
+  // CLI11 would change some arguments of the locked command, such as [a,b].
+  if (const auto dashes = std::ranges::find(words, "--"); name == "lock" && dashes != words.end()) {
+    call_.locked_command.assign(dashes + 1, words.end());
+    words.erase(dashes, words.end());
+  }
   try {
-    app_.parse(argc, argv);
+    app_.parse(std::vector(words.rbegin(), words.rend()));
   } catch (const CLI::Success& text) {
+    if (name == "help" && app_.remaining_size(/*recurse=*/true) > 0)
+      throw CommandError(ExitCode::bad_usage, explain_usage_error(app_, text));
     std::ostringstream out;
     app_.exit(text, out);
     write_standard_output(out.str());

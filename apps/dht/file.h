@@ -53,6 +53,7 @@ class ReplacingFile {
   /// Removes the new file unless `commit` has succeeded.
   ~ReplacingFile();
 
+  const std::string& partial_path() const noexcept { return partial_path_; }
   void write(std::string_view bytes) { file_.write(bytes); }
   void let_all_read() {
     if (!partial_path_.empty()) file_.let_all_read();

@@ -162,7 +162,7 @@ CheckedFile check_file(const Invocation& call, File& file, File* copy) {
   return checked;
 }
 
-ImportCounts write_entries(const Invocation& call, File& file, const CheckedFile& checked) {
+ImportCounts write_entries(const Invocation& call, File& file, const CheckedFile& checked, InterruptNotice& notice) {
   HttpClient client(call.server);
   const std::string cluster = fetch_cluster_id(client);
   const bool is_foreign = checked.report.cluster != cluster;
@@ -175,6 +175,7 @@ ImportCounts write_entries(const Invocation& call, File& file, const CheckedFile
         "was behind, export from another node, or use --if always.");
   }
   ProgressBar bar("Importing", "entries", call.quiet || call.is_dry_run);
+  if (!call.is_dry_run) notice.set("Some entries may be written, and they stay. Repeat the command for the rest.");
   ImportPipeline pipeline(call, cluster);
   // A token with a prefix reaches the other databases only by their numbers.
   const bool names_databases =

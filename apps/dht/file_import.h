@@ -11,6 +11,7 @@
 #include "entry_importer.h"
 #include "file.h"
 #include "import/entry_format.h"
+#include "interrupt_notice.h"
 
 namespace dht_tool {
 
@@ -27,7 +28,7 @@ struct CheckedFile {
 
 /// Reads the whole file, and also writes its bytes to `copy` unless this is null.
 CheckedFile check_file(const Invocation& call, File& file, File* copy);
-ImportCounts write_entries(const Invocation& call, File& file, const CheckedFile& checked);
+ImportCounts write_entries(const Invocation& call, File& file, const CheckedFile& checked, InterruptNotice& notice);
 
 void print_counts(const ImportCounts& counts, bool is_dry_run, bool only_if_absent, double seconds);
 void throw_if_refused(const ImportCounts& counts);

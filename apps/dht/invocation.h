@@ -67,6 +67,8 @@ struct Invocation {
   bool if_absent = false;
   std::optional<std::string> if_version;
   std::optional<std::uint32_t> count;
+  double lock_ttl_s = 15;
+  std::vector<std::string> locked_command;
 
   std::string wait;
   std::uint32_t least_members = 1;

@@ -26,7 +26,7 @@ int main(int argc, char** argv) {
   occupy_closed_streams();
   using dht_tool::ExitCode;
   const auto fail = [](ExitCode code, const std::string& sentence) {
-    dht_tool::print_notice("dht: " + sentence);
+    if (!sentence.empty()) dht_tool::print_notice("dht: " + sentence);
     return static_cast<int>(code);
   };
   dht_tool::Invocation call;

@@ -96,7 +96,7 @@ CommandError missing_value(const std::string& option) {
 
 /// CLI11 would take the next argument as the value of --prefix=$UNSET or --prefix $UNSET, even if that is an option.
 /// And --force=$UNSET would turn a check off.
-void refuse_ambiguous_arguments(const CLI::App& program, std::span<const char* const> arguments) {
+const CLI::App& refuse_ambiguous_arguments(const CLI::App& program, std::span<const char* const> arguments) {
   const CLI::App* command = &program;
   std::string awaits_value;
   for (const std::string argument : arguments) {
@@ -108,7 +108,7 @@ void refuse_ambiguous_arguments(const CLI::App& program, std::span<const char* c
     const CLI::Option* const option = find_option(command, argument);
     if (option != nullptr && !awaits_value.empty()) throw missing_value(awaits_value);
     if (!std::exchange(awaits_value, {}).empty()) continue;
-    if (argument == "--") return;
+    if (argument == "--") break;
     if (argument == "--force=" || argument == "--no-checksum=") throw missing_value(argument);
     if (option != nullptr && option->get_expected_max() > 0) {
       if (argument.find('=') == argument.size() - 1) throw missing_value(argument);
@@ -119,6 +119,7 @@ void refuse_ambiguous_arguments(const CLI::App& program, std::span<const char* c
     }
   }
   if (!awaits_value.empty()) throw missing_value(awaits_value);
+  return *command;
 }
 
 std::string explain_usage_error(const CLI::App& program, const CLI::ParseError& error) {

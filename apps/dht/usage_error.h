@@ -10,8 +10,9 @@
 
 namespace dht_tool {
 
-/// Throws CommandError for an argument that `program.parse` would silently misread.
-void refuse_ambiguous_arguments(const CLI::App& program, std::span<const char* const> arguments);
+/// Throws CommandError for an argument that `program.parse` would silently misread. Returns the command that the
+/// arguments name, or `program`.
+const CLI::App& refuse_ambiguous_arguments(const CLI::App& program, std::span<const char* const> arguments);
 
 /// `error` is what `program.parse` has thrown.
 std::string explain_usage_error(const CLI::App& program, const CLI::ParseError& error);

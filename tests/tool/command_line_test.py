@@ -25,7 +25,8 @@ class CommandLine(ToolTest):
                            "plan": "dht plan --help", "join nowhere": "HOST:PORT", "-s a/b status": "HOST:PORT",
                            "import f --if older": "newer", "status --timeout nan": "seconds",
                            "put k ++": "Write --", "put k -hello": "Write --", "del -home": "Write --",
-                           "leave a b": "dht leave --help", "watch k --prefix p": "--prefix",
+                           "lock k": "KEY -- COMMAND", "lock k ls": "write --", "lock k --ttl 0 -- ls": "--ttl",
+                           "help frobnicate": "dht --help", "watch k --prefix p": "--prefix",
                            "watch k --from t": "--prefix", "watch": "--prefix"}.items():
             self.dht(NOWHERE, *line.split(), code=BAD_USAGE, says=says)
 
@@ -37,7 +38,7 @@ class CommandLine(ToolTest):
 
     def test_a_mistyped_command_gets_a_suggestion(self):
         for line, meant in {"stauts": "status", "GET k": "get", "set k v": "put", "-q bakcupp d": "backup",
-                            "exp": "expire' or 'dht export", "plan jion": "plan join"}.items():
+                            "exp": "expire' or 'dht export", "plan jion": "plan join", "help stauts": "status"}.items():
             self.dht(NOWHERE, *line.split(), code=BAD_USAGE, says=f"Did you mean 'dht {meant}'?")
         for line in ("frobnicate", "get k stauts"):
             self.dht(NOWHERE, *line.split(), code=BAD_USAGE, says="is not understood here. See")
@@ -78,6 +79,10 @@ class CommandLine(ToolTest):
                 options = re.findall(r"^  (?:-.,)?(--[a-z-]+)", output_of(program, *command.split(), "--help"), re.MULTILINE)
                 self.assertTrue(options)
                 self.assertEqual([option for option in options if option not in headings], [])
+
+    def test_help_is_also_a_command(self):
+        for command in ([], ["put"], ["lock"], ["plan", "join"]):
+            self.assertEqual(output_of(DHT, "help", *command), output_of(DHT, *command, "--help"))
 
     def test_completion(self):
         self.assertEqual(complete("dht st"), ["status", "stop-next"])

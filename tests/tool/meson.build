@@ -11,7 +11,7 @@ test('tool_incident', python, args: ['-B', files('incident_test.py')],
      timeout: 300)
 foreach name : ['advice', 'backup', 'cluster', 'command_line', 'copies', 'databases', 'doctor', 'entries', 'export',
                 'payment', 'prefixes', 'proxy', 'query', 'restart', 'restore', 'room', 'servers', 'surroundings',
-                'symptoms', 'watch', 'input']
+                'symptoms', 'watch', 'input', 'interrupt', 'leave']
   test('tool_' + name, python, args: ['-B', files(name + '_test.py')], env: tool_env,
        depends: [dht_exe, dhtd_exe], suite: 'tool', timeout: 300)
 endforeach
@@ -33,6 +33,9 @@ if dht_rocksdb_dep.found()
        env: tool_env + {'DHT_FLIPS': '20'}, depends: [dht_exe, dhtd_exe], suite: 'long', timeout: 1800)
 endif
 if builds_examples
+  test('tool_lock', python, args: ['-B', files('lock_test.py')],
+       env: tool_env + {'CLIENT_EXAMPLE': client_example_exe.full_path()},
+       depends: [dht_exe, dhtd_exe, client_example_exe], suite: 'tool', timeout: 300)
   test('tool_client', python, args: ['-B', files('client_test.py')],
        env: tool_env + {'CLIENT_EXAMPLE': client_example_exe.full_path(),
                         'SERVICE_EXAMPLE': coroutine_service_exe.full_path()},

@@ -11,6 +11,7 @@
 #include "backup_directory.h"
 #include "commands/commands.h"
 #include "export_download.h"
+#include "interrupt_notice.h"
 #include "output.h"
 #include "served_cluster.h"
 #include "stopwatch.h"
@@ -182,9 +183,12 @@ std::string rotate(const Invocation& call, BackupDirectory& directory, const New
 
 void run_backup(const Invocation& call) {
   const Stopwatch time;
+  InterruptNotice notice(
+      "The backup is not finished, and no old one was deleted. The next one removes a partial file.");
   BackupDirectory directory(call.file);
   directory.remove_partial_files();  // the new backup may need their room
   const NewBackup backup = make_backup(call, directory);
+  notice.set(fmt::format("The backup {} is made. Old ones may not be deleted yet.", backup.path.string()));
   if (!call.quiet) print_notice(fmt::format("Backed up {} in {:.1f} s.", backup.summary, time.seconds()));
   print_shortcomings(backup);
   std::string shrinkage;

@@ -18,6 +18,9 @@ void run_add(const Invocation& call);
 void run_ls(const Invocation& call);
 void run_watch(const Invocation& call);
 
+// lock.cc
+void run_lock(const Invocation& call);
+
 // du.cc
 void run_du(const Invocation& call);
 

@@ -1,6 +1,4 @@
 // The commands for entries: get, put, del, expire, add, ls and watch.
-#include <algorithm>
-#include <array>
 #include <limits>
 #include <string>
 #include <thread>
@@ -16,8 +14,9 @@
 
 #include "cluster_status.h"
 #include "commands/commands.h"
+#include "entry_request.h"
 #include "file.h"
-#include "http_client.h"
+#include "interrupt_notice.h"
 #include "json_line.h"
 #include "listing.h"
 #include "output.h"
@@ -29,59 +28,6 @@ namespace {
 
 /// Short, because only the end of a wait shows that the node is still there.
 constexpr int kWatchSeconds = 5;
-constexpr std::string_view kEntryPath = "/kv/";
-
-/// True if a proxy that normalizes paths could turn the key into another one.
-bool is_fragile_in_path(const std::string& key) {
-  const auto has = [path = '/' + key + '/'](const char* part) { return path.find(part) != std::string::npos; };
-  return std::ranges::any_of(std::array{"//", "/./", "/../", "\\", ";", "%", "?", "#"}, has);
-}
-
-/// A node has no such route, but a proxy that decodes and normalizes the path makes it /healthz.
-bool keeps_paths(HttpClient& client) try {
-  client.send({.target = "/any%2F%2E%2E%2Fhealthz"});
-  return false;
-} catch (const CommandError& error) {
-  if (error.is_temporary()) throw;
-  return error.lacks_route();
-}
-
-/// `request` has no key yet. Nodes up to release 0.5.0 take it only in the path.
-NodeAnswer send_for_key(HttpClient& client, const std::string& key, NodeRequest request) {
-  if (is_fragile_in_path(key)) {
-    try {
-      NodeRequest in_query = request;
-      add_parameter(in_query.target, "key", key);
-      return client.send(in_query);
-    } catch (const CommandError& error) {
-      if (std::string_view(error.what()) != "The key is empty.") throw;
-    }
-    if (!keeps_paths(client))
-      throw CommandError(ExitCode::refused,
-                         "Nothing was changed: a proxy would alter this key. Upgrade the node, or ask it directly.");
-  }
-  request.target.insert(kEntryPath.size(), percent_encode(key));
-  return client.send(request);
-}
-
-NodeRequest entry_request(const char* method, const Invocation& call) {
-  NodeRequest request{.method = method, .target = std::string(kEntryPath)};
-  add_database(request.target, call);
-  add_parameter(request.target, "ttl", call.ttl);
-  if (call.keep_ttl) add_parameter(request.target, "keep-ttl", "true");
-  if (call.if_version) request.extra_header = fmt::format("If-Match: \"{}\"", *call.if_version);
-  if (call.if_absent || call.if_version == "0") request.extra_header = "If-None-Match: *";
-  return request;
-}
-
-/// Sends a request whose answer must describe an entry. Throws if the answer has no version, unless it is a 304.
-NodeAnswer ask_for_entry(HttpClient& client, const Invocation& call, const NodeRequest& request) {
-  NodeAnswer answer = send_for_key(client, call.key, request);
-  const bool has_version =
-      !answer.version.empty() && answer.version.find_first_not_of("0123456789") == std::string::npos;
-  if (!has_version && answer.status != 304) throw to_command_error(answer.status, "");
-  return answer;
-}
 
 std::string entry_to_json(const std::string& key, const NodeAnswer& answer, bool with_value) {
   std::string json = "{";
@@ -97,14 +43,6 @@ void print_result_of_write(std::string line) try { print_line(std::move(line)); 
                      fmt::format("The entry was changed, so do not repeat the command. {}", error.what()));
 }
 
-/// Like `ask_for_entry`, but an absent entry is not an error.
-NodeAnswer ask_for_entry_or_absence(HttpClient& client, const Invocation& call, const NodeRequest& request) try {
-  return ask_for_entry(client, call, request);
-} catch (const CommandError& error) {
-  if (error.code() != ExitCode::negative_answer) throw;
-  return {.version = "0"};
-}
-
 /// Waits until the entry's version differs from `known`. An absent entry has the version "0". If `known` is empty,
 /// returns the first answer.
 NodeAnswer wait_for_change(HttpClient& client, const Invocation& call, const std::string& cluster,
@@ -113,11 +51,7 @@ NodeAnswer wait_for_change(HttpClient& client, const Invocation& call, const std
   // After a failure the next request does not wait, so that its answer shows that the node is back.
   for (bool has_failed = false;;) {
     NodeRequest request = entry_request("GET", call);
-    if (!known.empty() && !has_failed) {
-      add_parameter(request.target, "wait", std::to_string(kWatchSeconds));
-      request.extra_header = fmt::format("If-None-Match: \"{}\"", known);
-      request.wait_s = kWatchSeconds;
-    }
+    if (!known.empty() && !has_failed) wait_while_version_is(request, known, kWatchSeconds);
     NodeAnswer answer;
     std::string answering_cluster;
     try {
@@ -150,6 +84,8 @@ NodeAnswer wait_for_change(HttpClient& client, const Invocation& call, const std
 }
 
 void delete_prefix(const Invocation& call) try {
+  const InterruptNotice notice(
+      "The deletion stops, and deleted entries stay deleted. Repeat the command for the rest.");
   NodeRequest request{.method = "DELETE", .target = "/kv"};
   add_parameter(request.target, "prefix", call.prefix);
   add_database(request.target, call);

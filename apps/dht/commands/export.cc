@@ -8,6 +8,7 @@
 #include "commands/commands.h"
 #include "export_download.h"
 #include "import/export_checker.h"
+#include "interrupt_notice.h"
 #include "output.h"
 #include "stopwatch.h"
 
@@ -61,6 +62,10 @@ std::string download(const Invocation& call, EntryFile& reader, ReplacingFile& f
 void run_export(const Invocation& call) {
   const Stopwatch time;
   ReplacingFile file(call.file);
+  InterruptNotice notice(
+      file.partial_path().empty()
+          ? "The export is incomplete."
+          : fmt::format("The export is incomplete, and has replaced no file. You can delete {}.", file.partial_path()));
   EntryFile reader("the export from " + call.server.address);
   std::string source;
   try {
@@ -68,6 +73,7 @@ void run_export(const Invocation& call) {
   } catch (const CommandError& error) {
     throw CommandError(error.code(), fmt::format("{} The export has failed, and has replaced no file.", error.what()));
   }
+  notice.set("The export is complete, but may not have replaced the file yet. Repeat the command.");
   file.commit();
   if (!call.quiet)
     print_notice(fmt::format("Exported {} from {} in {:.1f} s.", reader.summary(), source, time.seconds()));

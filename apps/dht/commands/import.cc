@@ -40,11 +40,12 @@ void only_check(const Invocation& call, File& file) {
 
 void run_import(const Invocation& call) {
   const Stopwatch time;
+  InterruptNotice notice("Nothing was imported.");
   File file = File::open(call.file);
   if (call.only_check) return only_check(call, file);
   const std::unique_ptr<File> copy(file.size_if_rewindable() > 0 ? nullptr : new File(File::temporary()));
   const CheckedFile checked = check_file(call, file, copy.get());
-  const ImportCounts counts = write_entries(call, copy ? *copy : file, checked);
+  const ImportCounts counts = write_entries(call, copy ? *copy : file, checked, notice);
   if (!call.quiet)
     print_counts(counts, call.is_dry_run, call.rule == ImportRule::absent || checked.report.lacks_versions,
                  time.seconds());

@@ -4,8 +4,10 @@
 #include <future>
 #include <limits>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
@@ -13,6 +15,7 @@
 #include "cluster_status.h"
 #include "commands/commands.h"
 #include "file.h"
+#include "interrupt_notice.h"
 #include "output.h"
 #include "progress_bar.h"
 #include "stopwatch.h"
@@ -37,13 +40,16 @@ bool leads_only_to(HttpClient& client, const std::string& node_id) {
   return true;
 }
 
-/// Sends a request to `node`, and shows its progress until the node answers. `sender` is the client that has
-/// identified the node: behind a load balancer, a new connection may lead to another node.
-void post_with_progress(HttpClient& sender, const ServerOptions& node, const std::string& target, std::string_view body,
-                        const ShowProgress& show) {
-  const double wait_s = node.timeout_s ? 0 : std::numeric_limits<double>::infinity();
-  auto answer = std::async(std::launch::async,
-                           [&] { sender.send({.method = "POST", .target = target, .body = body, .wait_s = wait_s}); });
+/// `sender` is the client that has identified the node: behind a load balancer, a new connection may lead to another
+/// node.
+std::future<void> post_in_background(HttpClient& sender, const Invocation& call, std::string target,
+                                     std::string_view body = {}) {
+  const double wait_s = call.server.timeout_s ? 0 : std::numeric_limits<double>::infinity();
+  const NodeRequest request{.method = "POST", .target = std::move(target), .body = body, .wait_s = wait_s};
+  return std::async(std::launch::async, [&sender, request] { sender.send(request); });
+}
+
+void await_with_progress(std::future<void> answer, const ServerOptions& node, const ShowProgress& show) {
   HttpClient client(node);
   while (answer.wait_for(kPollInterval) == std::future_status::timeout) {
     try {
@@ -55,10 +61,9 @@ void post_with_progress(HttpClient& sender, const ServerOptions& node, const std
   answer.get();
 }
 
-void join_or_leave(HttpClient& sender, const ServerOptions& node, const std::string& target, std::string_view body,
-                   ProgressBar bar) {
+void await_join_or_leave(std::future<void> answer, const ServerOptions& node, ProgressBar bar) {
   bar.show(0, 0);
-  post_with_progress(sender, node, target, body, [&bar](const ClusterStatus& status) {
+  await_with_progress(std::move(answer), node, [&bar](const ClusterStatus& status) {
     for (const Json& operation : status.json().at("operations")) {
       if (operation.at("node") == status.name())
         bar.show(operation.at("done"), operation.at("total"), status.describe_move());
@@ -114,9 +119,62 @@ void wait_for_copies(Invocation call) {
   });
 }
 
+struct Leaver {
+  MemberRow member;
+  ServerOptions node;
+  HttpClient sender{node};
+  std::future<void> answer{};  ///< its thread uses `sender`
+};
+
+/// Throws unless the member runs, and can be reached.
+Leaver prepare_leave(const Invocation& call, const MemberRow& member) {
+  if (member.state == "down" && member.excluded) {
+    throw CommandError(
+        ExitCode::refused,
+        fmt::format("Nothing was changed: \"{}\" is excluded, and waits for {}. It can leave after its return.",
+                    member.name, member.waits_for));
+  }
+  if (member.state == "down") {
+    throw CommandError(
+        ExitCode::refused,
+        fmt::format("Nothing was changed: \"{0}\" is down. Start it, or remove it with 'dht forget {0}'.",
+                    member.name));
+  }
+  // --server may be a load balancer, so a named member is asked at its own address.
+  Leaver leaver{member, call.name ? call.server.at(member.address) : call.server};
+  // From this machine an address such as localhost:9876 may lead to another node.
+  if (leads_only_to(leaver.sender, member.id)) return leaver;
+  throw CommandError(ExitCode::refused, fmt::format("Nothing was changed: the node at {} is not \"{}\". Run 'dht "
+                                                    "leave' with the member's own address as --server.",
+                                                    leaver.node.address, member.name));
+}
+
+/// Each node checks only its own leave, so some would leave before the last one is refused.
+void require_enough_staying(const ClusterStatus& status, const std::set<std::string>& names) {
+  const auto stays = [&names](const MemberRow& member) {
+    return !names.contains(member.name) && member.state != "down" && member.state != "leaving";
+  };
+  const auto staying = static_cast<std::uint64_t>(std::ranges::count_if(status.members(), stays));
+  if (staying >= status.min_copies()) return;
+  throw CommandError(
+      ExitCode::refused,
+      fmt::format("Nothing was changed: {} would stay, and the data needs at least {}. Name fewer members.",
+                  counted(staying, "running member", "running members"), status.min_copies()));
+}
+
+void await_leave(const Invocation& call, Leaver& leaver, bool is_alone) {
+  await_join_or_leave(std::move(leaver.answer), leaver.node, ProgressBar("Leaving", "partitions", call.quiet));
+  if (call.quiet) return;
+  if (call.force) print_notice("Copies for which no member had room were dropped, if any: see 'dht status'.");
+  print_notice(fmt::format("\"{}\" {}.", leaver.member.name,
+                           is_alone ? "is alone in its cluster already, and keeps the entries that it has"
+                                    : "has handed its data over and left. Its process can be stopped"));
+}
+
 }  // namespace
 
 void run_join(const Invocation& call) {
+  InterruptNotice notice("Nothing was changed.");
   HttpClient client(call.server);
   const ClusterStatus status = ClusterStatus::fetch(client);
   const std::string name = status.name();
@@ -133,8 +191,9 @@ void run_join(const Invocation& call) {
                     "unencrypted. Its option --tls decides, and not the scheme.",
                     name));
   }
-  join_or_leave(client, call.server, target_for_node("/dht/join", status.json().at("id")), call.peer,
-                ProgressBar("Joining", "partitions", call.quiet));
+  notice.set(fmt::format("The join of \"{}\" continues. 'dht status' shows its progress.", name));
+  await_join_or_leave(post_in_background(client, call, target_for_node("/dht/join", status.json().at("id")), call.peer),
+                      call.server, ProgressBar("Joining", "partitions", call.quiet));
   if (call.quiet) return;
   // PEER may be another name of the node.
   const bool is_own_peer = call.peer == call.server.address || ClusterStatus::fetch(client).members().size() == 1;
@@ -145,45 +204,41 @@ void run_join(const Invocation& call) {
 }
 
 void run_leave(const Invocation& call) {
+  InterruptNotice notice("Nothing was changed.");
   HttpClient client(call.server);
   const ClusterStatus status = ClusterStatus::fetch(client);
-  const MemberRow& member = call.name ? status.only_member(*call.name) : status.own_member();
-  if (member.state == "down" && member.excluded) {
-    throw CommandError(
-        ExitCode::refused,
-        fmt::format("Nothing was changed: \"{}\" is excluded, and waits for {}. It can leave after its return.",
-                    member.name, member.waits_for));
+  std::set<std::string> names(call.names.begin(), call.names.end());
+  if (call.name) names.insert(*call.name);
+  std::vector<Leaver> leavers;
+  if (names.empty()) leavers.push_back(prepare_leave(call, status.own_member()));
+  for (const std::string& name : names)
+    leavers.push_back(prepare_leave(call, status.only_member(name)));
+  if (leavers.size() > 1) require_enough_staying(status, names);
+
+  notice.set("The leave continues. Stop no member before 'dht status' shows that it has left.");
+  const char* const target = call.force ? "/dht/leave?force=true" : "/dht/leave";
+  for (Leaver& leaver : leavers)
+    leaver.answer = post_in_background(leaver.sender, call, target_for_node(target, leaver.member.id));
+  std::optional<ExitCode> failure;
+  for (Leaver& leaver : leavers) {
+    try {
+      await_leave(call, leaver, /*is_alone=*/status.members().size() == 1);
+    } catch (const CommandError& error) {
+      if (leavers.size() == 1) throw;
+      print_notice(fmt::format("\"{}\": {}", leaver.member.name, error.what()));
+      if (failure != ExitCode::outcome_unknown) failure = error.code();
+    }
   }
-  if (member.state == "down") {
-    throw CommandError(
-        ExitCode::refused,
-        fmt::format("Nothing was changed: \"{0}\" is down. Start it, or remove it with 'dht forget {0}'.",
-                    member.name));
-  }
-  // --server may be a load balancer, so a named member is asked at its own address.
-  const ServerOptions node = call.name ? call.server.at(member.address) : call.server;
-  // From this machine an address such as localhost:9876 may lead to another node.
-  HttpClient sender(node);
-  if (!leads_only_to(sender, member.id)) {
-    throw CommandError(ExitCode::refused, fmt::format("Nothing was changed: the node at {} is not \"{}\". Run 'dht "
-                                                      "leave' with the member's own address as --server.",
-                                                      node.address, member.name));
-  }
-  join_or_leave(sender, node, target_for_node(call.force ? "/dht/leave?force=true" : "/dht/leave", member.id), {},
-                ProgressBar("Leaving", "partitions", call.quiet));
-  if (call.quiet) return;
-  if (call.force) print_notice("Copies for which no member had room were dropped, if any: see 'dht status'.");
-  print_notice(
-      status.members().size() == 1
-          ? fmt::format("\"{}\" is alone in its cluster already, and keeps the entries that it has.", member.name)
-          : fmt::format("\"{}\" has handed its data over and left. Its process can be stopped.", member.name));
+  if (failure) throw CommandError(*failure, "Not every leave has succeeded. 'dht status' shows the remaining members.");
 }
 
 void run_forget(const Invocation& call) {
   const std::string names = fmt::to_string(fmt::join(call.names, ","));
   const std::string target = "/dht/forget?name=" + percent_encode(names) + (call.force ? "&force=true" : "");
+  InterruptNotice notice("The members may be removed or not: see 'dht status'.");
   // The answer says what is lost, so --quiet does not hide it.
   write_standard_output(HttpClient(call.server).send({.method = "POST", .target = target}).body);
+  notice.set("The members are removed. The cluster continues to restore the copies: see 'dht status'.");
   wait_for_copies(call);
 }
 
@@ -203,10 +258,12 @@ void run_recover(const Invocation& call) {
                                    status.why_not_healthy(), status.name(), effect));
   }
   const std::string target = target_for_node("/dht/recover?force=true", status.json().at("id"));
+  const InterruptNotice notice("The node may have begun the recovery, and then finishes it: see 'dht status'.");
   write_standard_output(printable(status.name()) + ": " + client.send({.method = "POST", .target = target}).body);
 }
 
 void run_raise_protocol(const Invocation& call) {
+  const InterruptNotice notice("The protocol version may be raised or not. Repeat the command.");
   HttpClient client(call.server);
   client.send({.method = "POST", .target = "/dht/raise-protocol"});
   const int version = ClusterStatus::fetch(client).json().at("protocol");
@@ -218,6 +275,7 @@ void run_raise_protocol(const Invocation& call) {
 void run_set_copies(const Invocation& call) {
   if (!call.replicas && !call.min_copies)
     throw CommandError(ExitCode::bad_usage, "Nothing was changed. Give --replicas, --min or both.");
+  InterruptNotice notice("Nothing was changed.");
   HttpClient client(call.server);
   const ClusterStatus before = ClusterStatus::fetch(client);
   if (before.json().contains("replicas") && !before.json().contains("min_copies"))
@@ -235,7 +293,8 @@ void run_set_copies(const Invocation& call) {
     if (!bar) bar.emplace("Copying", "partitions", call.quiet);
     bar->show(std::clamp(count_copies(status), first, wanted) - first, wanted - first, status.describe_move());
   };
-  post_with_progress(client, call.server, target, {}, show);
+  notice.set("The change continues. 'dht status' shows the numbers and the progress.");
+  await_with_progress(post_in_background(client, call, target), call.server, show);
   Invocation without_notices = call;
   without_notices.quiet = true;
   bool has_warned = false;

@@ -119,6 +119,7 @@ Invocation as_import(Invocation call) {
 
 void run_restore(const Invocation& call) {
   const Stopwatch time;
+  InterruptNotice notice("Nothing was restored.");
   const Invocation options = as_import(call);
   File file = File::open(options.file);
   const CheckedFile checked = check_backup(options, file);
@@ -129,7 +130,7 @@ void run_restore(const Invocation& call) {
     print_notice("The backup has only database 0, so no other database is restored.");
   if (call.database && call.prefix.empty() && checked.selected < checked.report.entries)
     print_notice("The other databases of the backup are left out (see --db).");
-  const ImportCounts counts = write_entries(options, file, checked);
+  const ImportCounts counts = write_entries(options, file, checked, notice);
   if (!call.quiet) print_counts(counts, call.is_dry_run, options.rule == ImportRule::absent, time.seconds());
   if (counts.refused != 0 && call.prefix.empty()) {
     print_notice(

@@ -11,6 +11,7 @@
 
 #include "cluster_status.h"
 #include "commands/commands.h"
+#include "interrupt_notice.h"
 #include "output.h"
 #include "progress_bar.h"
 #include "stopwatch.h"
@@ -175,9 +176,11 @@ std::vector<std::string> list_unverified(const ClusterStatus& status, const Veri
 
 void run_verify(const Invocation& call) {
   const Stopwatch time;
+  InterruptNotice notice("Nothing was verified.");
   HttpClient client(call.server);
   const ClusterStatus before = ClusterStatus::fetch(client);
   require_scrub_reports(before);
+  notice.set("The members continue to verify, and 'dht status' shows what they find.");
   Verification verification(client, before);
   const ClusterStatus status = verification.wait(call);
   const std::vector<CopyFaultRow> faults = status.copy_faults();
