@@ -5,6 +5,7 @@ import re
 import shlex
 import subprocess
 import sys
+import textwrap
 from pathlib import Path
 from typing import NamedTuple
 
@@ -40,8 +41,8 @@ def parse_flags(lines: str) -> list[Flag]:
     return flags
 
 
-def help_of(*command: str) -> str:
-    return subprocess.run([*command, "--help"], check=True, stdout=subprocess.PIPE, encoding="utf-8").stdout
+def output_of(*command: str) -> str:
+    return subprocess.run(command, check=True, stdout=subprocess.PIPE, encoding="utf-8").stdout
 
 
 def as_markdown(text: str) -> str:
@@ -68,7 +69,7 @@ def render_groups(help_text: str) -> str:
 
 def render_command(dht: str, *names: str) -> str:
     """Returns the section of a command of dht, and those of its subcommands."""
-    summary, usage, body = re.split(r"(?m)^Usage: \S+(.*)\n", help_of(dht, *names), maxsplit=1)
+    summary, usage, body = re.split(r"(?m)^Usage: \S+(.*)\n", output_of(dht, "help", *names), maxsplit=1)
     rows, subcommands = "", ""
     for heading, lines in LIST.findall(body):
         for item in re.split(r"(?m)^  (?=\S)", lines)[1:]:
@@ -81,8 +82,15 @@ def render_command(dht: str, *names: str) -> str:
     if not names:
         footer = LIST.sub("", body).strip()
         return f"## Options and exit codes\n\n{table}```text\n{footer}\n```\n\n{subcommands.rstrip()}\n"
-    text = as_markdown(f"{summary.strip()}. {LIST.sub('', body)}")
-    return f"## dht {' '.join(names)}\n`dht{usage}`: {text}\n\n{table}{subcommands}"
+    text = render_details(f"{summary.strip()}. {LIST.sub('', body).strip()}")
+    return f"## dht {' '.join(names)}\n`dht{usage}`: {text}{table}{subcommands}"
+
+
+def render_details(text: str) -> str:
+    """Indented lines are a table or a script, so they keep their layout."""
+    parts = re.split(r"(?m)((?:^  .*\n?)+)", text)
+    return "".join(f"```text\n{textwrap.dedent(part).rstrip()}\n```\n\n" if part.startswith("  ")
+                   else f"{as_markdown(part)}\n\n" for part in parts if part)
 
 
 def split_item(item: str) -> tuple[str, str]:
@@ -110,7 +118,7 @@ def main() -> int:
     arguments = parser.parse_args()
     path: Path = arguments.page
 
-    help_text = help_of(arguments.program)
+    help_text = output_of(arguments.program, "--help")
     tables = render_groups(help_text) if help_text.startswith("dhtd:") else render_command(arguments.program)
     present = path.read_text(encoding="utf-8")
     expected = replace_table(present, tables)
