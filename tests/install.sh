@@ -20,7 +20,7 @@ esac
 packages_to_build="g++ meson ninja-build pkg-config libasio-dev libfmt-dev libspdlog-dev $llhttp_package libcli11-dev nlohmann-json3-dev libjemalloc-dev librocksdb-dev libgnutls28-dev libcurl4-gnutls-dev libsimdjson-dev liblua5.1-0-dev"
 packages_to_test='doctest-dev libbenchmark-dev libhiredis-dev libsqlite3-dev bzip2 curl git iproute2 python3 valgrind xz-utils zstd'
 packages_for_clang='clang libclang-rt-dev lld llvm'
-packages_for_docs='curl doxygen python3 redis-tools'
+packages_for_docs='curl doxygen python3 python3-requests redis-tools'
 packages_to_lint='clang-format clang-tidy mypy shellcheck'
 packages_to_load='wrk redis-server redis-tools etcd-server'
 packages_to_deploy='curl docker-compose haproxy iproute2 nginx-light openssl python3-redis python3-yaml redis-tools systemd'

@@ -124,6 +124,7 @@ for step in "$@"; do
     deploy | deploy_long) unpack_packages "$root/build/unpacked" $packages_to_monitor ;;
     kubernetes) provide_kubernetes ;;
     lint) provide_fast_clang_tidy && install_npm_packages tests/lint build/lint && provide_ruff ;;
+    manual) command -v node >/dev/null || install_packages nodejs ;;
     newest) provide_newest_packages ;;
     package) provide_newest_libraries ;;
     redis_long) install_npm_packages tests/redis/clients build/redis ;;
