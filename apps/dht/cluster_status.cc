@@ -164,40 +164,38 @@ std::string ClusterStatus::why_not_healthy(std::size_t least_members) const {
 }
 
 std::string ClusterStatus::why_not_healthy_besides_damage(std::size_t least_members) const {
+  std::string fault = json_.contains("health") ? worst_fault() : worst_fault_of_older_server();
+  const auto needed = static_cast<std::size_t>(std::ranges::count(members_, false, &MemberRow::dispensable));
+  if (fault.empty() && needed < least_members)
+    fault = fmt::format("The cluster has {} of {} members.", needed, least_members);
   const std::string no_room = why_copies_wait();
-  return worst_fault(least_members) + (no_room.empty() ? "" : " " + no_room);
+  return fault + (no_room.empty() ? "" : " " + no_room);
 }
 
-std::string ClusterStatus::worst_fault(std::size_t least_members) const {
-  if (std::string cause = refusal_cause(); !cause.empty()) return cause;
+std::string ClusterStatus::worst_fault() const {
+  for (const Json& fault : json_.at("health").at("faults")) {
+    if (fault.at("kind") != "damaged_file") return fault.at("message");
+  }
+  return {};
+}
+
+/// Must find a fault whenever a newer server does, because a rolling upgrade waits for this.
+std::string ClusterStatus::worst_fault_of_older_server() const {
+  if (json_.contains("refusal_cause")) return json_.at("refusal_cause");
   if (json_.contains("search")) return json_.at("search").at("summary");
   if (!has_majority()) return fmt::format("\"{}\" has no contact with a majority of the voters.", name());
   if (const auto suspect = copy_faults("suspect"); !suspect.empty()) return suspect.front().message;
-  const std::vector<std::string> messages = symptoms();
-  if (const auto count = partitions("unserved")) {
-    const std::uint64_t below = json_.at("partitions").value("below_minimum", std::uint64_t{0});
-    return counted(count, "partition is", "partitions are") + " not served." +
-           (below == 0 ? "" : fmt::format(" Below the minimum of {} copies: {}.", min_copies(), below)) +
-           (messages.empty() ? "" : " " + messages.front() + ".");
+  if (const auto messages = symptoms(); !messages.empty()) return messages.front() + ".";
+  for (const MemberRow& member : members_) {
+    if (!member.dispensable && (member.state != "active" || !member.lease))
+      return fmt::format("\"{}\" is {}.", member.name, member.state == "active" ? "silent" : member.state);
   }
-  if (!messages.empty()) return messages.front() + ".";
-  std::vector<MemberRow> needed = members_;
-  std::erase_if(needed, [](const MemberRow& member) { return member.dispensable; });
-  if (const auto down = std::ranges::count(needed, "down", &MemberRow::state); down > 1)
-    return fmt::format("{} members are down.", down);
-  for (const MemberRow& member : needed) {
-    if (member.state != "active") return fmt::format("\"{}\" is {}.", member.name, member.state);
-    if (!member.lease) return fmt::format("\"{}\" does not answer.", member.name);
-  }
-  if (json_.at("ready") != true) return fmt::format("\"{}\" is not ready.", name());
-  if (const auto count = partitions("under_replicated"))
-    return counted(count, "partition lacks", "partitions lack") + " a copy.";
-  if (partitions("moving") > 0 || !json_.at("operations").empty()) return "Partitions are moving.";
-  if (json_.at("has_statistics") != true) return "The leader does not answer.";
-  if (json_.contains("other_cluster")) return json_.at("other_cluster");
-  if (needed.size() < least_members)
-    return fmt::format("The cluster has {} of {} members.", needed.size(), least_members);
-  return {};
+  if (partitions("unserved") + partitions("under_replicated") + partitions("moving") > 0 ||
+      !json_.at("operations").empty())
+    return "Partitions are moving, or lack a copy.";
+  if (json_.at("ready") != true || json_.at("has_statistics") != true)
+    return fmt::format("\"{}\" is not ready, or the leader does not answer.", name());
+  return json_.value("other_cluster", "");
 }
 
 void print_warnings(const std::vector<std::string>& messages) {

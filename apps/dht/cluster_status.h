@@ -96,8 +96,8 @@ class ClusterStatus {
   bool is_damaged(const std::string& member) const;
   /// The cause and the cure if partitions lack a copy for which no member has room. Otherwise empty.
   std::string why_copies_wait() const;
-  /// Why the node refuses requests, if it knows more than that it has no lease. Otherwise empty.
-  std::string refusal_cause() const { return json_.value("refusal_cause", ""); }
+  /// The server's ranking of what is wrong. An empty object if the server runs release 0.6.0 or an older one.
+  Json health() const { return json_.value("health", Json::object()); }
   /// Returns a sentence, or an empty text if all members with a copy or a vote are active, all copies exist, nothing
   /// moves, and there is no symptom, no suspect copy and no damaged member.
   std::string why_not_healthy(std::size_t least_members = 1) const;
@@ -106,7 +106,8 @@ class ClusterStatus {
  private:
   explicit ClusterStatus(Json json);
   std::vector<std::string> messages_in(const char* list, std::string_view kind = {}) const;
-  std::string worst_fault(std::size_t least_members) const;
+  std::string worst_fault() const;
+  std::string worst_fault_of_older_server() const;
 
   Json json_;
   std::vector<MemberRow> members_;

@@ -196,6 +196,7 @@ server_operations_sources = files(
   'src/config/site/make_commands.cc',
   'src/config/site/service_config.cc',
   'src/doctor/certificate_probes.cc',
+  'src/doctor/cluster_health.cc',
   'src/doctor/doctor.cc',
   'src/doctor/fault_tolerance.cc',
   'src/doctor/member_facts.cc',

@@ -17,7 +17,7 @@ manual=$(dirname "$0")/../../libdht/doc
 at_desk='cd; [ ! -e cluster ] || . cluster/operator/env'
 # desk SCRIPT [PATTERN]: the operator types the script.
 desk() { expect desk "$at_desk; $1" "${2:-}"; }
-soon() { eventually on desk "$at_desk; { $1; } 2>&1 | tee /dev/stderr | grep -q -- '$2'"; }
+soon() { eventually on desk "$at_desk; { $1; } 2>&1 | tee /dev/stderr | tr -s '[:space:]' ' ' | grep -q -- '$2'"; }
 install_on() { for host in "$@"; do desk "sh cluster/$host/install.sh root@$host" "^Installed node $host"; done; }
 healthy() {
   desk "dht status --wait healthy --members $1 --timeout 120"

@@ -25,7 +25,7 @@ class Cluster(ToolTest):
         a = self.node(port=int(NOWHERE.partition(":")[2]))
         self.dht(a, "status", "--wait", "healthy", "--members", "2", "--timeout", "0", code=UNAVAILABLE)
         b = self.node(join=a)
-        self.assertRegex(self.end(waiting).decode(), rf"(?s)^Healthy.*\n{b.name} +{address(b)} +\S+ +active +50.0%")
+        self.assertRegex(self.end(waiting).decode(), rf"(?s)^Healthy.*\n{b.name} +{address(b)} +active +50.0%")
         self.dht(a, "put", "k", "v")
         primary, backup = (a, b) if a.get("/db") else (b, a)
         self.assertRegex(self.dht(a, "where", "k").decode(), rf"primary +{primary.name}.*\nbackup +{backup.name}")
@@ -82,7 +82,7 @@ class Cluster(ToolTest):
         b.kill()
         # The leader can renew its own lease for a moment after the first lapse, so one answer must show both.
         self.servers.wait_for("no majority, and no advice to forget a member", lambda: (
-            b"reaches 2 of these voters: " in (status := self.dht(a, "status")) and b"forget" not in status))
+            "reaches 2 of these voters: " in (status := self.status_text(a)) and "forget" not in status))
 
     def test_stop_next_names_each_member_once(self):
         nodes = self.cluster(3)
@@ -111,7 +111,7 @@ class Cluster(ToolTest):
         self.servers.wait_for("all report their memory", lambda: all(m["memory_bytes"] for m in a.status()["members"]))
         self.dht(a, "forget", c.name, code=REFUSED)
         c.kill()
-        self.servers.wait_for("the status says what to do", lambda: b"a restart, or dht forget" in self.dht(a, "status"))
+        self.servers.wait_for("the status says what to do", lambda: "waits for a restart." in self.status_text(a))
         self.dht(a, "leave", c.name, code=REFUSED, says="is down")
         self.assertIn("Copying", self.on_terminal(a, "forget", c.name))
         self.assertEqual(len(copies_in(a)), 2 * 64)

@@ -20,7 +20,8 @@ class CopiesTest(ToolTest):
 
         self.assertIn(b"up to 3 copies, at least 2", self.dht(a, "set-copies", "--replicas", "3", "--min", "2"))
         self.assertEqual(self.held_copies(a), 3 * 64)
-        self.assertIn(b"up to 3 copies, at least 2", self.dht(a, "status"))
+        self.assertIn("up to 3 copies, at least 2", self.status_text(a))
+        self.assertNotIn("release", self.status_text(a))
         self.assertIn(b"up to 3 copies, at least 2", self.dht(a, "where", "key-1"))
         self.assertIn(b"\ndhtd_min_copies 2\n", a.get("/metrics"))
 
@@ -38,7 +39,7 @@ class CopiesTest(ToolTest):
 
         b.kill()
         self.servers.wait_for("a is not ready", lambda: not a.is_ready())
-        self.assertIn(b"needs 2 running members", self.dht(a, "status"))
+        self.assertIn("needs 2 running members", self.status_text(a))
         self.assertIn(b"below the minimum", self.dht(a, "where", "key"))
         self.assertIn(b"\ndhtd_partitions_below_minimum ", a.get("/metrics"))
         self.dht(a, "set-copies", "--min", "1")

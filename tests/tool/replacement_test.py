@@ -25,7 +25,7 @@ class ReplacementTest(ToolTest):
         self.assertEqual(list(victim.data_directory.glob("set-aside*")), [])
         self.assertEqual(self.entries(victim), entries)
         self.servers.wait_for("the status names the replacement",
-                              lambda: b"replaced its damaged data directory" in self.dht(first, "status"))
+                              lambda: "replaced its damaged data directory" in self.status_text(first))
 
 
 unittest.main()

@@ -10,7 +10,7 @@ SMALL = ("--max-memory=8M", "--max-value-bytes=8K")
 class RoomTest(ToolTest):
 
     def wait_for_report(self, node, text):
-        self.servers.wait_for(f"the status says: {text}", lambda: text in self.dht(node, "status").decode())
+        self.servers.wait_for(f"the status says: {text}", lambda: text in self.status_text(node))
 
     def test_a_leave_that_does_not_fit_is_announced_and_needs_force(self):
         a, _, c = self.cluster(3, *SMALL)
@@ -30,7 +30,7 @@ class RoomTest(ToolTest):
         with resp.Connection(node.redis_port) as redis:
             self.assertTrue(any(isinstance(redis.call("SET", f"k{i}", "v" * 8000), resp.Error) for i in range(2000)))
         self.wait_for_report(node, "Healthy, but puts are refused")
-        self.assertRegex(self.dht(node, "status", "--wait", "healthy").decode(), r" 7\.\d MiB +0 B +-\n")
+        self.assertRegex(self.dht(node, "status", "--wait", "healthy").decode(), r" 7\.\d MiB +0 B\n")
         self.assertIn(b"\ndhtd_space_free_bytes 0\n", node.get("/metrics"))
 
     def test_a_heavy_tag_is_named_by_its_partition_in_the_warning_and_in_du(self):

@@ -18,6 +18,7 @@ class Symptoms(ToolTest):
         self.servers.wait_for("the first report", lambda: node.status()["members"][0]["scrub"])
         self.status = status = self.json(node, "status", "--wait", "healthy")
         self.own = status["members"][0]
+        self.health = status.pop("health")  # Without it, the tool ranks the faults itself, as for release 0.6.0.
 
         self.on_verify = on_verify = []
 
@@ -59,8 +60,27 @@ class Symptoms(ToolTest):
             self.status["symptoms"] = [{"kind": kind, "message": f"b has {kind}"}, {"kind": kind, "message": "c, too"}]
             self.check_not_healthy(f"b has {kind}")
             self.assertIn(f"Symptoms:\n  b has {kind}\n  c, too\n", self.report())
-        self.status["partitions"]["unserved"] = 2
-        self.check_not_healthy("2 partitions are not served. b has excluded.")
+
+    def test_missing_copies_rule_out_healthy(self):
+        for count in ("unserved", "under_replicated", "moving"):
+            self.status["partitions"][count] = 2
+            self.check_not_healthy("Partitions are moving, or lack a copy.")
+            self.status["partitions"][count] = 0
+
+    def test_the_ranking_of_the_server_is_shown(self):
+        self.status["health"] = self.health
+        self.health["risks"] = ["copies differ"]
+        self.assertRegex(self.report(), r"^Healthy, but copies differ\.\n")
+        self.health["faults"] = [{"kind": "new", "message": "It is new.", "runbook": "full.md"}, {"message": "Old."}]
+        self.health["advice"] = ["Start b."]
+        self.check_not_healthy("It is new.")
+        self.assertRegex(self.report(), r"\nStart b\.\n\nRunbook: full\.md\n$")
+
+    def test_long_names_and_messages_fit_80_columns(self):
+        self.own.update(address="dhtd-0.dhtd.default.svc.cluster.local:9876", zone="eu-central-1a", entries=10**9)
+        self.status["possible_loss"] = message = "Later writes may be lost. " * 9
+        self.assertIn(message, self.status_text(self.server))
+        self.assertIn("eu-central-1a active", self.status_text(self.server))
 
     def test_an_outage_rules_out_healthy(self):
         self.status.update(outage="Two clusters serve.", refusal_cause="Two clusters serve.")
@@ -71,7 +91,7 @@ class Symptoms(ToolTest):
         self.status["members"].append(
             {**self.own, "name": "b", "state": "down", "lease": False, "excluded": True, "waits_for": "a faster disk"})
         self.check_not_healthy("b excluded: its disk is slow")
-        self.assertRegex(self.report(), r"\nb .* excluded .* a faster disk\n")
+        self.assertRegex(self.report(), r'(?s)\nb .* excluded .*"b" waits for a faster disk\.\n')
         self.dht(self.server, "leave", "b", code=REFUSED, says="is excluded, and waits for a faster disk")
 
     def test_an_excluded_node_does_not_blame_the_voters(self):
@@ -88,7 +108,7 @@ class Symptoms(ToolTest):
         self.add_fault("suspect")
         self.check_not_healthy("It is suspect.")
         self.add_fault("different")
-        self.assertRegex(self.report(), r"(?s)^Healthy, but copies differ\.\n.*It is different")
+        self.assertRegex(self.report(), r"(?s)^Healthy, but there are warnings\.\n.*It is different")
         self.dht(self.server, "stop-next", says="It is different.")
 
     def test_stop_next_names_the_member_that_the_repair_waits_for(self):

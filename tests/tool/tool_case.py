@@ -56,6 +56,12 @@ class ToolTest(unittest.TestCase):
     def json(self, node, *arguments):
         return json.loads(self.dht(node, *arguments, "--json"))
 
+    def status_text(self, node):
+        """Checks the width of dht status, and returns its words in one line."""
+        text = self.dht(node, "status").decode()
+        self.assertLessEqual(max(map(len, text.splitlines())), 80, text)
+        return " ".join(text.split())
+
     def on_terminal(self, node, *arguments):
         """Returns what dht writes to its standard error if this is a terminal."""
         screen, terminal = pty.openpty()

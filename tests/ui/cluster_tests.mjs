@@ -20,7 +20,7 @@ export function clusterTests() {
     await visit(a, async (page) => {
       await shows(page, '#health', 'Healthy');
       await shows(page, '#member-rows bdi', 'a|b|c');
-      await shows(page, '#member-totals', /^3 active · 1 entry · [1-9]/);
+      await shows(page, '#member-totals', /^3 active · 1 entry · [1-9].* · all data only in memory/);
       await eventually(async () => assert.equal(await partitionsInBar(page, 'healthy'), 64));
       const colours = (selector) => styles(page, selector, 'backgroundColor');
       await eventually(async () => assert.deepEqual(await colours('.segment'), await colours('#members .swatch')));
@@ -65,7 +65,8 @@ export function clusterTests() {
       await shows(page, '#health', 'Healthy');
       await c.kill();
       await shows(page, '#member-rows > :first-child', /^cdown/);
-      await shows(page, '#health', /^2\d partitions unserved$/);
+      await shows(page, '#health', 'Partitions unserved');
+      await shows(page, '#alert', /^2\d partitions are not served\. Start "c", .* Runbook: troubleshooting\.md$/);
       await eventually(async () => {
         assert.equal(await partitionsInBar(page, 'unserved'), (await a.get('/dht/status')).partitions.unserved);
       });
@@ -78,7 +79,11 @@ export function clusterTests() {
     await visit(a, async (page) => {
       await shows(page, '#health', 'Healthy');
       await Promise.all([b.kill(), c.kill()]);
-      await shows(page, '#health', 'No lease');
+      await shows(page, '#health', 'No majority');
+      await shows(page, '#alert', /2 of these voters: a, b, c\. Start the missing voters.* Runbook: recovery\.md$/);
+      await shows(page, '#member-totals', /^1 no-lease · 2 unknown/);
+      await shows(page, '#member-rows .good', '');
+      await screenshot(page, 'no-majority');
     });
   });
 
@@ -103,13 +108,15 @@ export function clusterTests() {
     const first = await startNode(test, { zone: 'east' });
     await startNode(test, { name: 'b', zone: 'west', join: first.address });
     await visit(first, async (page) => {
-      await shows(page, '#health', 'Cannot lose a zone · one failure from an outage');
-      await shows(page, '#alert', /one more zone/);
+      await shows(page, '#health', 'Healthy · 1 warning');
+      await shows(page, '#notice', /one more zone/);
+      await screenshot(page, 'two-zones');
       const third = await startNode(test, { name: 'c', zone: 'north', join: first.address });
       await shows(page, '#health', 'Healthy');
       await shows(page, '#member-rows tr:last-child', / in north/);
       await third.kill();
-      await shows(page, '#alert', /^Zone "north" is down/);
+      await shows(page, '#alert', '"c" is down. Start "c", or check the network. Runbook: recovery.md');
+      assert.doesNotMatch(await page.textContent('body'), /forget/);
       await shows(page, '#notice', /^Degraded since \d.* Not serving: c\.\s+One more failure can stop all requests/);
       await screenshot(page, 'zone-down');
     });
@@ -117,7 +124,7 @@ export function clusterTests() {
 
   it('shows a node that has no cluster yet', async (test) => {
     const seeker = await startNode(test, { join: '127.0.0.1:1,127.0.0.1:2' });
-    await visit(seeker, (page) => shows(page, '#health', 'Looking for a cluster'));
+    await visit(seeker, (page) => shows(page, '#health', 'No cluster'));
   });
 
   it('names the login of a proxy', async (test) => {
@@ -174,48 +181,51 @@ export function clusterTests() {
     });
   });
 
-  it('names warnings, symptoms, an exclusion and an outage, and shows a possible loss as a notice', async (test) => {
+  it('shows the server\'s ranking, and all else as a notice', async (test) => {
     const node = await startNode(test);
     await visit(node, async (page) => {
       await shows(page, '#health', 'Healthy');
       const healthy = await node.get('/dht/status');
-      let changes = { possible_loss: 'Later writes may be lost.', symptoms: undefined, warnings: undefined };
+      let changes = { possible_loss: 'Later writes may be lost.' };
       await page.route('**/dht/status', (route) => route.fulfill({ json: { ...healthy, ...changes } }));
       await shows(page, '#notice', 'Later writes may be lost.');
       await shows(page, '#health', 'Healthy');
       await checkFitsScreen(page);
 
-      changes = { warnings: Array(3).fill({ kind: 'puts_refused', message: 'b is full.' }) };
-      await shows(page, '#health', 'Healthy · puts are refused');
+      const health = (level, faults, risks = []) => ({ level, faults, risks, advice: [] });
+      changes = {
+        health: health('bad', [], ['puts are refused']),
+        warnings: Array(3).fill({ kind: 'puts_refused', message: 'b is full.' }),
+      };
+      await shows(page, '#health.bad', 'Healthy · puts are refused');
       await shows(page, '#notice', 'b is full. The same holds for 2 more members.');
 
-      changes = { copy_faults: [{ kind: 'damaged', message: 'Keep b.' }, { kind: 'different', message: 'Check c.' }] };
+      changes = {
+        health: health('bad', [{ kind: 'damaged_file', message: 'Keep a.', runbook: 'integrity.md' }], ['copies differ']),
+        copy_faults: [{ kind: 'damaged', node: 'a', message: 'Keep a.' }, { kind: 'different', message: 'Check c.' }],
+      };
       await shows(page, '#health', 'Damaged file · copies differ');
-      await shows(page, '#alert', 'Keep b.');
+      await shows(page, '#alert', 'Keep a. Runbook: integrity.md');
       await shows(page, '#notice', 'Check c.');
-
-      changes = { symptoms: Array(7).fill({ kind: 'slow_disk', message: 'b: sync pending for 3.2 s' }) };
-      await shows(page, '#health', 'Slow disk');
-      await shows(page, '#alert', /^(b: sync pending for 3.2 s. ){5}2 more symptoms.$/);
-      await shows(page, '#notice', '');
+      await shows(page, '#member-totals', /^1 damaged/);
+      await screenshot(page, 'damaged');
 
       const [own] = healthy.members;
       const excluded = { ...own, state: 'down', lease: false, excluded: true, waits_for: 'a faster disk' };
       changes = {
-        symptoms: [{ kind: 'excluded', message: 'b excluded: its disk is slow' }],
+        health: health('warning', [{ kind: 'excluded', message: 'b excluded.' }]),
+        symptoms: [{ message: 'b excluded' }, ...Array(7).fill({ message: 'b: sync pending' })],
         members: [own, { ...excluded, name: 'b', id: '2' }],
-        possible_loss: 'Later writes may be lost.',
       };
-      await shows(page, '#health', 'Member excluded');
+      await shows(page, '#health', 'Excluded');
+      await shows(page, '#notice', /^(b: sync pending. ){5}And 2 more.$/);
       await shows(page, '#member-rows > :first-child', /^bexcluded waits for a faster disk/);
       await shows(page, '#member-totals', /^1 excluded · 1 active/);
       await screenshot(page, 'excluded');
 
-      changes = { members: [excluded], refusal_cause: 'a excluded: its disk is slow.' };
-      await shows(page, '#health', 'This node is excluded');
-      changes = { refusal_cause: 'Two clusters serve.' };
-      await shows(page, '#health', 'Requests refused');
-      await shows(page, '#alert', 'Two clusters serve.');
+      changes = { health: undefined, symptoms: undefined, warnings: undefined, ready: false, refusal_cause: 'It has left.' };
+      await shows(page, '#health', 'Not ready');
+      await shows(page, '#alert', /^It has left. This node runs an older release/);
     });
   });
 

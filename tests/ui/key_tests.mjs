@@ -59,7 +59,7 @@ export function keyTests() {
     await node.write(...keys.map((key) => ({ key, value: '' })));
     await visit(node, async (page) => {
       await listPrefix(page, 'a&b+/');
-      await shows(page, '#key-count', /^10\d keys so far/);
+      await shows(page, '#key-count', /^A sample of 10\d keys/);
       await page.getByRole('button', { name: 'More' }).click();
       await shows(page, '#key-count', /^150 keys ·/);
     });

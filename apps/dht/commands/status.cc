@@ -18,6 +18,25 @@
 namespace dht_tool {
 namespace {
 
+constexpr std::size_t kStatusColumns = 80;
+
+/// Breaks the text at blanks. Each line begins with `indent`.
+void print_wrapped(std::string_view text, const std::string& indent = {}) {
+  const std::size_t width = kStatusColumns - indent.size();
+  while (text.size() > width) {
+    const std::size_t blank = text.rfind(' ', std::max(width, text.find(' ')));
+    if (blank == std::string_view::npos) break;
+    print_line(indent + std::string(text.substr(0, blank)));
+    text.remove_prefix(blank + 1);
+  }
+  print_line(indent + std::string(text));
+}
+
+void print_paragraph(const std::string& text) {
+  print_line("");
+  print_wrapped(text);
+}
+
 std::string describe_state(const ClusterStatus& status, const MemberRow& member) {
   if (member.excluded) return "excluded";
   if (!status.has_majority()) return member.name == status.name() ? "no-lease" : "unknown";
@@ -26,18 +45,9 @@ std::string describe_state(const ClusterStatus& status, const MemberRow& member)
 }
 
 std::string first_line(const ClusterStatus& status, const std::string& fault) {
-  const std::size_t full = status.warnings("puts_refused").size();
-  std::vector<std::string> risks;
-  if (!status.warnings("certificate_expired").empty()) {
-    risks.emplace_back("a certificate has expired");
-  } else if (fault.empty() && !status.warnings("certificate_expiring").empty()) {
-    risks.emplace_back("a certificate expires soon");
-  }
-  if (!status.warnings("certificate_refused").empty()) risks.emplace_back("a certificate is refused");
-  if (!status.warnings("forked_member").empty()) risks.emplace_back("a member has another history");
-  if (!status.copy_faults("different").empty()) risks.emplace_back("copies differ");
-  if (!status.warnings("slow_disk").empty()) risks.emplace_back("a disk is slow");
-  if (full != 0) risks.push_back(fmt::format("puts are refused: {} full", counted(full, "member is", "members are")));
+  std::vector<std::string> risks = status.health().value("risks", std::vector<std::string>());
+  if (status.health().empty() && status.warnings().size() + status.copy_faults("different").size() > 0)
+    risks.emplace_back("there are warnings");
   if (risks.empty()) return fault.empty() ? "Healthy." : "Not healthy: " + fault;
   const std::string risk = fmt::format("{}.", fmt::join(risks, ", and "));
   return fault.empty() ? "Healthy, but " + risk : fmt::format("Not healthy, and {} {}", risk, fault);
@@ -45,30 +55,49 @@ std::string first_line(const ClusterStatus& status, const std::string& fault) {
 
 std::string size_cell(const std::optional<std::uint64_t>& bytes) { return bytes ? dht::format_byte_size(*bytes) : "-"; }
 
+/// Omits the least important columns until the table fits.
 void print_members(const ClusterStatus& status) {
   std::uint64_t all_copies = 0;
   for (const MemberRow& member : status.members())
     all_copies += member.primary + member.backup;
-  TableRows rows{
-      {"MEMBER", "ADDRESS", "ZONE", "STATE", "SHARE", "ENTRIES", "MEMORY", "OPS/S", "USED", "FREE", "WAITS FOR"}};
+  std::string alignment = "<<<<>>>>>";
+  TableRows rows{{"MEMBER", "ADDRESS", "ZONE", "STATE", "SHARE", "ENTRIES", "OPS/S", "USED", "FREE"}};
+  bool has_named_zones = false;
   for (const MemberRow& member : status.members()) {
-    const auto if_known = [&](const std::string& figure) {
-      return member.lease && status.json().at("has_statistics") == true ? figure : "-";
+    const auto if_known = [&](std::uint64_t figure) {
+      return member.lease && status.json().at("has_statistics") == true ? std::to_string(figure) : "-";
     };
     const double share = 100.0 * static_cast<double>(member.primary + member.backup) / static_cast<double>(all_copies);
     rows.push_back({member.name, member.address, member.zone, describe_state(status, member),
-                    fmt::format("{:.1f}%", share), if_known(std::to_string(member.entries)),
-                    if_known(dht::format_byte_size(member.memory_bytes)),
-                    if_known(std::to_string(member.operations_per_s)), size_cell(member.used_bytes),
-                    size_cell(member.free_bytes), member.waits_for.empty() ? "-" : member.waits_for});
+                    fmt::format("{:.1f}%", share), if_known(member.entries), if_known(member.operations_per_s),
+                    size_cell(member.used_bytes), size_cell(member.free_bytes)});
+    has_named_zones = has_named_zones || !member.address.starts_with(member.zone + ":");
   }
-  print_table("<<<<>>>>>><", rows);
+  const auto omit = [&](std::string_view title) {
+    const auto column = std::ranges::find(rows.front(), title) - rows.front().begin();
+    alignment.erase(alignment.begin() + column);
+    for (auto& row : rows)
+      row.erase(row.begin() + column);
+  };
+  if (!has_named_zones) omit("ZONE");
+  for (const char* title : {"SHARE", "OPS/S", "ADDRESS"}) {
+    if (format_table(alignment, rows).front().size() > kStatusColumns) omit(title);
+  }
+  print_table(alignment, rows);
 }
 
 void print_section(const char* title, const std::vector<std::string>& messages) {
-  if (!messages.empty()) print_line(fmt::format("\n{}:", title));
+  if (!messages.empty()) print_paragraph(fmt::format("{}:", title));
   for (const std::string& message : messages)
-    print_line("  " + message);
+    print_wrapped(message, "  ");
+}
+
+std::vector<std::string> describe_waits(const ClusterStatus& status) {
+  std::vector<std::string> lines;
+  for (const MemberRow& member : status.members()) {
+    if (!member.waits_for.empty()) lines.push_back(fmt::format("\"{}\" waits for {}.", member.name, member.waits_for));
+  }
+  return lines;
 }
 
 void print_move(const ClusterStatus& status) {
@@ -77,7 +106,7 @@ void print_move(const ClusterStatus& status) {
   if (const std::uint64_t bytes = status.json().at("move").at("remaining_bytes"); bytes != 0)
     parts.push_back(fmt::format("about {} to go", dht::format_byte_size(bytes)));
   if (const std::string speed = status.describe_move(); !speed.empty()) parts.push_back(speed);
-  print_line(fmt::format("\nCopying: {}.", fmt::join(parts, ", ")));
+  print_paragraph(fmt::format("Copying: {}.", fmt::join(parts, ", ")));
 }
 
 /// A loss that does not fit has a warning.
@@ -87,29 +116,21 @@ void print_room_for_loss(const ClusterStatus& status) {
   for (const char* kind : {"puts_refused", "no_room_for_copies", "no_room_for_zone_loss", "no_room_for_share"})
     lacks_room = lacks_room || !status.warnings(kind).empty();
   if (fits.empty() || fits.at("member") != true || lacks_room) return;
-  print_line(fmt::format("\nThere is room for the {} of any one member{}.",
-                         status.json().at("replicas") == 1 ? "leave" : "loss",
-                         fits.at("zone") == true ? " or zone" : ""));
+  print_paragraph(fmt::format("There is room for the {} of any one member{}.",
+                              status.json().at("replicas") == 1 ? "leave" : "loss",
+                              fits.at("zone") == true ? " or zone" : ""));
 }
 
 /// Tells what works in a cluster that is not healthy, and what another failure would cost.
 void print_risks(const ClusterStatus& status) {
   const std::vector<std::string> voters = status.json().at("voters");
-  const std::size_t needed = voters.size() / 2 + 1;
-  if (!status.has_majority()) {
-    if (!status.refusal_cause().empty()) return;  // the first line has named the cause
-    return print_line(
-        fmt::format("\nAll requests are refused until this node reaches {} of these voters: {}. Start the "
-                    "missing ones, or check the network.",
-                    needed, fmt::join(voters, ",")));
-  }
   const auto living = static_cast<std::size_t>(std::ranges::count_if(status.members(), [&](const MemberRow& member) {
     return member.lease && std::ranges::count(voters, member.name) > 0;
   }));
-  print_line(
-      fmt::format("\nPartitions: {} not served, {} under-replicated, {} moving. Voters: {} of {} answer, {} needed.",
-                  status.partitions("unserved"), status.partitions("under_replicated"), status.partitions("moving"),
-                  living, voters.size(), needed));
+  print_paragraph(fmt::format("Partitions: {} not served, {} under-replicated, {} moving.",
+                              status.partitions("unserved"), status.partitions("under_replicated"),
+                              status.partitions("moving")));
+  print_line(fmt::format("Voters: {} of {} answer, {} needed.", living, voters.size(), voters.size() / 2 + 1));
 }
 
 const MemberRow& longest_running(const ClusterStatus& status) {
@@ -180,7 +201,16 @@ void print_copies_in_memory(const ClusterStatus& status) {
       std::any_of(members.begin(), members.end(), [](const Json& member) { return member.value("durable", false); });
   const std::uint64_t count = status.json().at("partitions").value("no_durable_copy", std::uint64_t{0});
   if (has_disks && count > 0)
-    print_line(fmt::format("\n{} no copy on a disk.", counted(count, "partition has", "partitions have")));
+    print_paragraph(fmt::format("{} no copy on a disk.", counted(count, "partition has", "partitions have")));
+}
+
+void print_advice(const ClusterStatus& status) {
+  const Json health = status.health();
+  for (const Json& advice : health.value("advice", Json::array()))
+    print_paragraph(advice.get<std::string>());
+  const Json faults = health.value("faults", Json::array());
+  if (!faults.empty() && faults.front().contains("runbook"))
+    print_paragraph("Runbook: " + faults.front().value("runbook", ""));
 }
 
 }  // namespace
@@ -192,30 +222,29 @@ void run_status(const Invocation& call) {
       call.wait.empty() ? ClusterStatus::fetch(client) : wait_for_status(client, call, obstacle);
   if (call.json) return print_line(status.json().dump());
   const std::string fault = status.why_not_healthy();
-  print_line(first_line(status, fault));
-  if (status.json().contains("possible_loss")) print_line("Notice: " + status.json().value("possible_loss", ""));
-  if (status.members().empty()) return;
-  print_line(fmt::format("{}, leader {}. {} with {}.\n", counted(status.members().size(), "member", "members"),
-                         status.json().at("leader").dump(),
-                         counted(status.partitions("total"), "partition", "partitions"), status.describe_copies()));
+  print_wrapped(first_line(status, fault));
+  if (status.json().contains("possible_loss")) print_wrapped("Notice: " + status.json().value("possible_loss", ""));
+  if (status.members().empty()) return print_advice(status);
+  print_wrapped(fmt::format("{}, leader {}. {} with {}.", counted(status.members().size(), "member", "members"),
+                            status.json().at("leader").dump(),
+                            counted(status.partitions("total"), "partition", "partitions"), status.describe_copies()));
+  print_line("");
   print_members(status);
+  print_section("Waiting", describe_waits(status));
   print_move(status);
   print_section("Faults of copies", status.copy_fault_messages());
   print_section("Symptoms", status.symptoms());
   print_section("Warnings", status.warnings());
   if (status.warnings("no_fault_tolerance").empty() && status.warnings("certificate_refused").empty()) {
     if (status.json().contains("fault_tolerance") && status.members().size() > 1)
-      print_line("\n" + status.json().at("fault_tolerance").value("message", ""));
+      print_paragraph(status.json().at("fault_tolerance").value("message", ""));
     if (fault.empty()) print_room_for_loss(status);
   }
   print_copies_in_memory(status);
   if (const int protocol = status.json().value("protocol", 2); protocol > 2)
-    print_line(fmt::format("\nThe cluster uses protocol version {}: no member can go back to release {}.", protocol,
-                           newest_release_without(protocol)));
-  if (!fault.empty()) print_risks(status);
-  if (!status.has_majority()) return;  // the advice would be about an old map
-  for (const Json& advice : status.json().at("zones").at("advice"))
-    print_line("\n" + advice.get<std::string>());
+    print_paragraph(fmt::format("The cluster uses protocol version {}.", protocol));
+  if (!fault.empty() && status.has_majority()) print_risks(status);
+  print_advice(status);
 }
 
 void run_where(const Invocation& call) {

@@ -145,6 +145,10 @@ TEST_CASE("/dht/status has the fields that other programs rely on") {
       ], "list": [{"name": "localhost", "members": 1, "down": 0, "voters": 1, "several_copies": 0, "all_copies": 0,
                    "needed_for_majority": true}]},
     "has_statistics": true,
+    "health": {"level": "bad", "risks": [], "advice": [], "faults": [
+      {"kind": "partitions_unserved", "message": "2 partitions are not served.", "runbook": "troubleshooting.md"},
+      {"kind": "copies_missing", "message": "1 partition lacks a copy."},
+      {"kind": "rebalancing", "message": "Partitions are moving."}]},
     "fault_tolerance": {"members": 0, "zones": 0, "by_voters": 0, "by_copies": 0, "by_minimum": 0, "message":
       "Some keys are not served already. The cluster survives no failure, because each entry has one copy."},
     "members": [{"name": "a", "id": "0000000000000001", "address": "localhost:9876", "state": "active", "lease": true,

@@ -224,6 +224,29 @@ TEST_CASE_FIXTURE(SafeCluster, "a new member learns of a possible loss at once")
   CHECK(tick_after(std::chrono::milliseconds(500)) == 3);
 }
 
+TEST_CASE_FIXTURE(SafeCluster, "a removal is advised only when a member has been down for some minutes") {
+  dhtd::testing::FakeAdmin admin;
+  admin.node_status = status;
+  RecordedQueries queries;
+  dht::testing::ManualScheduler scheduler;
+  Doctor doctor({admin, queries, scheduler, {}, [] { return kToday; }, [](dht::LogLevel, std::string_view) {}});
+  const auto may_advise_after = [&](dht::Duration pause) {
+    scheduler.run_for(pause);
+    doctor.tick(status, {}, false);
+    return doctor.observations().may_advise_removal;
+  };
+  CHECK_FALSE(may_advise_after({}));
+  CHECK_FALSE(may_advise_after(Doctor::kTimeToReturn));
+  for (const std::size_t crashed : {1U, 2U}) {
+    auto next = std::make_shared<dht::ClusterMap>(*admin.node_status.map);
+    next->nodes.edit(crashed).state = dht::NodeState::down;
+    admin.node_status.map = next;
+    CHECK_FALSE(may_advise_after({}));
+    CHECK_FALSE(may_advise_after(Doctor::kTimeToReturn - std::chrono::seconds(1)));
+    CHECK(may_advise_after(std::chrono::seconds(1)));
+  }
+}
+
 TEST_CASE("only the authority that has signed a certificate counts for its expiry") {
   const auto early = dht::issue_certificate(dht::make_authority(days(5)), {"a"}, days(1));
   const auto late = dht::issue_certificate(dht::make_authority(days(50)), {"a"}, days(1));

@@ -83,8 +83,7 @@ TEST_CASE("a node that is not ready says why, in text") {
     std::function<void(ServerDouble&)> happens;
   };
   for (const Case& each :
-       {Case{"holds no lease, because it has had no contact with a majority of the voters for 1000 ms",
-             [](ServerDouble&) {}},
+       {Case{"has no contact with a majority of the voters, so it holds no lease", [](ServerDouble&) {}},
         Case{"is leaving", [](ServerDouble& server) { set_own_state(server.admin, dht::NodeState::leaving); }},
         Case{"counts this node as down",
              [](ServerDouble& server) { set_own_state(server.admin, dht::NodeState::down); }},

@@ -9,6 +9,7 @@
 #include <nlohmann/json.hpp>
 
 #include "admin/status_cache.h"
+#include "doctor/cluster_health.h"
 #include "metrics/metrics_page.h"
 #include "support/server_double.h"
 
@@ -158,8 +159,51 @@ TEST_CASE_FIXTURE(ThreeMembers, "links to crashed voters do not hide that the ma
   lose_lease();
   status.has_leader = false;
   status.symptoms = {{SymptomKind::broken_link, kMemberA, kMemberB}, {SymptomKind::broken_link, kMemberA, kMemberC}};
+  const nlohmann::json answer = fetch_status();
+  const std::string outage = answer.at("outage");
+  CHECK(contains(outage, "2 of these voters: a, b, c. Start the missing voters"));
+  CHECK(answer.at("refusal_cause") == outage);
+  CHECK(answer.at("health").at("faults").at(0).at("message") == outage);
   CHECK(contains(fetch("/readyz"), "Start the missing voters"));
   CHECK(stop_verdict() != "safe");
+}
+
+TEST_CASE_FIXTURE(ThreeMembers, "the health lists the worst fault first") {
+  admin.statistics = std::make_shared<dht::ClusterStatistics>(dht::ClusterStatistics{.members = {{kMemberA, {}, {}}}});
+  const auto worst = [&] {
+    const nlohmann::json health = fetch_status().at("health");
+    return health.value("level", "") + " " + health.at("faults").at(0).value("kind", "");
+  };
+  CHECK(fetch_status().at("health").at("level") == "good");
+  CHECK(fetch_status().at("health").at("faults").empty());
+  status.moving = 1;
+  CHECK(worst() == "warning rebalancing");
+  status.under_replicated = 1;
+  CHECK(worst() == "warning copies_missing");
+  mark_down(kMemberC);
+  CHECK(worst() == "warning member_down");
+  status.symptoms = {{SymptomKind::slow_disk, kMemberB}};
+  CHECK(worst() == "warning slow_disk");
+  status.unserved = 1;
+  CHECK(worst() == "bad partitions_unserved");
+  status.copy_faults = {{.node = kMemberB}};
+  CHECK(worst() == "bad damaged_file");
+  lose_lease();
+  CHECK(worst() == "bad no_majority");
+  status.outage = "Two clusters serve.";
+  CHECK(worst() == "bad requests_refused");
+}
+
+TEST_CASE_FIXTURE(ThreeMembers, "the health advises a removal only after the member has had time to return") {
+  mark_down(kMemberC);
+  CHECK(fetch_status().at("members").at(2).at("waits_for") == "a restart");
+  const auto advice = [&](bool is_late) {
+    return doctor::assess_health(status, {}, {.may_advise_removal = is_late}).advice;
+  };
+  CHECK(advice(false).at(0) == R"(Start "c", or check the network.)");
+  CHECK(contains(advice(true).at(0), "dht forget"));
+  status.symptoms = {{SymptomKind::excluded, kMemberC}};
+  CHECK(advice(true).empty());
 }
 
 TEST_CASE_FIXTURE(ThreeMembers, "an outage rules out a safe stop, and a possible loss does not") {

@@ -1,6 +1,10 @@
 #include "admin/diagnosis.h"
 
 #include <algorithm>
+#include <vector>
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
 
 namespace dhtd {
 namespace {
@@ -40,6 +44,17 @@ std::string why_forked(const dht::NodeStatus& status, dht::NodeId member) {
   return std::ranges::count(status.warnings, warning) != 0 ? dht::describe(warning, *status.map) : "";
 }
 
+bool awaits_replacement(const dht::NodeStatus& status, dht::NodeId member) {
+  return std::ranges::any_of(status.copy_faults, [member](const dht::CopyFault& fault) {
+    return fault.node == member && fault.replacement_obstacle;
+  });
+}
+
+bool is_known_to_run(const dht::NodeStatus& status, dht::NodeId member) {
+  return find_exclusion(status, member) != nullptr || awaits_replacement(status, member) ||
+         !why_forked(status, member).empty();
+}
+
 std::string why_copies_wait(const dht::NodeStatus& status) {
   const dht::Warning* warning = find_warning(status, dht::Warning::Kind::no_room_for_copies);
   if (warning == nullptr || status.unserved + status.under_replicated == 0) return {};
@@ -58,6 +73,22 @@ std::string refusal_cause(const dht::NodeStatus& status) {
 
 std::string refusal_cause(const ClusterAdmin& admin) {
   return admin.is_ready() ? std::string() : refusal_cause(*admin.recent_status());
+}
+
+bool lacks_majority(const dht::NodeStatus& status) {
+  return status.map && !status.search && !status.ready && !status.holds_lease && refusal_cause(status).empty();
+}
+
+std::string describe_lost_majority(const dht::ClusterMap& map) {
+  std::vector<std::string> voters;
+  for (const dht::NodeRecord& node : map.nodes) {
+    if (map.is_voter(node.id)) voters.push_back(node.name);
+  }
+  std::ranges::sort(voters);
+  return fmt::format(
+      "This node has no contact with a majority of the voters, so it holds no lease. Requests are refused until it "
+      "reaches {} of these voters: {}. Start the missing voters, or check the network of this node.",
+      voters.size() / 2 + 1, fmt::join(voters, ", "));
 }
 
 }  // namespace dhtd

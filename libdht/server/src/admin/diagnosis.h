@@ -28,6 +28,10 @@ std::string symptom_message(const dht::NodeStatus& status, const dht::Symptom& s
 const dht::Warning* find_warning(const dht::NodeStatus& status, dht::Warning::Kind kind);
 /// The message of the member's warning `forked_member`, or empty. It replaces any advice to start or forget the member.
 std::string why_forked(const dht::NodeStatus& status, dht::NodeId member);
+/// True for a member that runs, although it may be marked down because it cannot open its directory.
+bool awaits_replacement(const dht::NodeStatus& status, dht::NodeId member);
+/// True for a member that is excluded, forked or awaits a new directory. Nobody should start or remove such a member.
+bool is_known_to_run(const dht::NodeStatus& status, dht::NodeId member);
 
 /// Returns the cause and the cure if partitions lack a copy for which no member has room. Otherwise empty.
 std::string why_copies_wait(const dht::NodeStatus& status);
@@ -37,5 +41,9 @@ std::string why_copies_wait(const dht::NodeStatus& status);
 std::string refusal_cause(const dht::NodeStatus& status);
 /// The same from a recent status. Cheap enough for each refused request.
 std::string refusal_cause(const ClusterAdmin& admin);
+
+/// True if this member has no lease, and `refusal_cause` knows no other reason for that.
+bool lacks_majority(const dht::NodeStatus& status);
+std::string describe_lost_majority(const dht::ClusterMap& map);
 
 }  // namespace dhtd

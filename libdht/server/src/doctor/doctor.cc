@@ -82,6 +82,7 @@ void Doctor::tick(const dht::NodeStatus& status, const Expiries& own, bool has_n
   announce(facts, check_certificates({members.front()}, wall_time));
 
   Observations seen{check_certificates(members, wall_time), std::move(possible_loss)};
+  seen.may_advise_removal = parts_.scheduler.now() >= no_removal_until_;
   const dht::base::Lock lock(mutex_);
   const bool has_bad_certificate = !seen.certificates.empty() && seen.certificates.front().kind != kCertificateExpiring;
   if (has_bad_certificate || is_degraded(status))
@@ -102,6 +103,8 @@ void Doctor::note_members(const dht::ClusterMap& map) {
     if (node.state == dht::NodeState::active) active.push_back(node.id);
   }
   if (!std::ranges::includes(members_, active)) has_new_members_until_ = parts_.scheduler.now() + kNewMemberTime;
+  if (active != members_ || active.size() == map.nodes.size())
+    no_removal_until_ = parts_.scheduler.now() + kTimeToReturn;
   members_ = std::move(active);
 }
 

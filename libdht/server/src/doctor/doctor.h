@@ -27,6 +27,7 @@ class Doctor {
   static constexpr std::chrono::seconds kNoticeInterval{10};
   static constexpr std::chrono::seconds kNoticeLifetime{35};
   static constexpr std::chrono::seconds kNewMemberTime{2};
+  static constexpr std::chrono::minutes kTimeToReturn{5};
   static constexpr std::chrono::hours kLogInterval{24};
   static constexpr std::size_t kMostInFlight = 8;
 
@@ -70,6 +71,7 @@ class Doctor {
   std::string announced_;                  ///< the messages of this node's warnings
   std::vector<dht::NodeId> members_;       ///< the active ones at the last tick
   dht::Instant has_new_members_until_{};
+  dht::Instant no_removal_until_{};
   dht::Instant next_notice_{};
   dht::Instant next_log_{};
 

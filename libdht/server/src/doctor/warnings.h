@@ -35,6 +35,8 @@ struct Observations {
   Findings certificates{};
   std::string possible_loss{};  ///< as another member reports it
   std::optional<std::chrono::sys_seconds> degraded_since{};
+  /// False in the first minutes after a member was marked down, because a crashed member usually returns by itself.
+  bool may_advise_removal = false;
 };
 
 struct Member {

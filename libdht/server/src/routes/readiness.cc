@@ -131,10 +131,7 @@ std::string why_not_ready(const ClusterAdmin& admin, const SharedServiceState& s
     return "Not ready: the cluster counts this node as down. Requests are refused until the leader has contact with "
            "this node again.";
   }
-  return fmt::format(
-      "Not ready: this node holds no lease, because it has had no contact with a majority of the voters for {} ms. "
-      "Requests are refused until it has. Start the missing voters, or check the network of this node.",
-      map->settings.lease_ms);
+  return "Not ready. " + describe_lost_majority(*map);
 }
 
 std::string why_no_cluster(const ClusterAdmin& admin) {

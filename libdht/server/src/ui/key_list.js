@@ -99,7 +99,7 @@ export class KeyList {
     try {
       const { keys, next } = await listKeys(this.#db, this.#prefix, cursor, signal);
       const count = counted(kept.length + keys.length, 'key');
-      this.#show([...kept, ...keys], next, `${count}${next ? ' so far' : ''} · listed at ${formatClock()}`);
+      this.#show([...kept, ...keys], next, `${next ? 'A sample of ' : ''}${count} · listed at ${formatClock()}`);
       this.#hasListed = true;
     } catch (error) {
       if (signal.aborted) return;

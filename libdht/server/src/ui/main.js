@@ -41,6 +41,7 @@ function followLink() {
 function showHealth({ tone, text, alert = '' }) {
   byId('health').className = tone;
   fill(byId('health'), text);
+  byId('alert').className = tone || 'bad';
   fill(byId('alert'), alert);
   document.title = `${text} · dhtd`;
 }

@@ -4,11 +4,20 @@ import { UNKNOWN, compareNames, counted, formatBytes, formatCount, formatRate } 
 import { colourOf, memberLabel } from './member_colours.js';
 
 // Members that need attention come first, because a long table scrolls.
-const STATE_ORDER = ['down', 'excluded', 'leaving', 'joining', 'active'];
+const STATE_ORDER = ['no-lease', 'down', 'excluded', 'damaged', 'silent', 'leaving', 'joining', 'unknown', 'active'];
 const MOST_MEMBERS_WITHOUT_TILES = 5;
-const TONES = { active: 'good', down: 'bad', excluded: 'bad' };
+const TONES = { active: 'good', down: 'bad', excluded: 'bad', damaged: 'bad', 'no-lease': 'bad' };
 
-const stateOf = (member) => (member.excluded ? 'excluded' : member.state);
+const hasMajority = (status) => status.members.some(({ lease }) => lease);
+
+/** The same words as in `dht status`. Without a majority, the node cannot know which other members run. */
+function stateOf(member, status) {
+  if (member.excluded) return 'excluded';
+  if (!hasMajority(status)) return member.id === status.id ? 'no-lease' : 'unknown';
+  if (member.state !== 'active') return member.state;
+  if (!member.lease) return 'silent';
+  return status.copy_faults?.some(({ kind, node }) => kind === 'damaged' && node === member.name) ? 'damaged' : 'active';
+}
 
 /** The sum of a figure over the members that run, or null if the node has no statistics. */
 export function clusterTotal(status, figure) {
@@ -41,12 +50,13 @@ function row(member, status, mostLoad) {
   const waiting = member.waits_for && `waits for ${member.waits_for}`;
   const showsZone = status.zones.list.length > 1 && !member.address.startsWith(`${member.zone}:`);
   const zone = showsZone ? ` in ${member.zone}` : '';
-  const stateName = status.ready && stateOf(member) === 'active' && !member.lease ? 'silent' : stateOf(member);
+  const isLeader = member.name === status.leader && hasMajority(status);
+  const stateName = stateOf(member, status);
   const state = element('span', { class: TONES[stateName] ?? 'warning' }, stateName);
   return element(
     'tr',
     { '--colour': colourOf(member.name), title: `${member.address} in zone ${member.zone}, ${version} ${waiting}` },
-    element('th', { scope: 'row' }, memberLabel(member.name), note(member.name === status.leader && 'leader')),
+    element('th', { scope: 'row' }, memberLabel(member.name), note(isLeader && 'leader')),
     element('td', {}, state, note(waiting)),
     element('td', { class: 'optional note' }, member.address + zone),
     element('td', { class: 'optional note version' }, version),
@@ -59,17 +69,20 @@ function row(member, status, mostLoad) {
 export function showMembers(status) {
   // Give out the colours by name, so that a reload after a failure does not change them.
   status.members.map(({ name }) => name).toSorted(compareNames).forEach(colourOf);
-  const rank = (member) => STATE_ORDER.indexOf(stateOf(member));
+  const rank = (member) => STATE_ORDER.indexOf(stateOf(member, status));
   const members = status.members.toSorted((a, b) => rank(a) - rank(b) || compareNames(a.name, b.name));
   const mostLoad = Math.max(...members.map((member) => member.operations_per_s));
   byId('member-rows').parentElement.classList.toggle('tiles', members.length > MOST_MEMBERS_WITHOUT_TILES);
   fill(byId('member-rows'), ...members.map((member) => row(member, status, mostLoad)));
 
-  const totals = Array.from(Map.groupBy(members, stateOf), ([state, all]) => `${all.length} ${state}`);
+  const byState = Map.groupBy(members, (member) => stateOf(member, status));
+  const totals = Array.from(byState, ([state, all]) => `${all.length} ${state}`);
   if (status.has_statistics) {
     totals.push(counted(clusterTotal(status, 'entries'), 'entry', 'entries'));
     totals.push(`${formatBytes(clusterTotal(status, 'bytes'))} of data`);
   }
+  const { total, no_durable_copy: inMemory } = status.partitions;
+  if (inMemory > 0) totals.push(`${inMemory === total ? 'all data' : counted(inMemory, 'partition')} only in memory`);
   const { room_for_loss: fits = {} } = status;
   const survives = !status.warnings?.some(({ kind }) => kind === 'no_fault_tolerance');
   if (fits.member && survives) totals.push(`room to lose a member${fits.zone ? ' or zone' : ''}`);

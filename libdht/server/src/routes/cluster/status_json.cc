@@ -1,7 +1,6 @@
 #include "routes/cluster/status_json.h"
 
 #include <algorithm>
-#include <functional>
 #include <map>
 #include <optional>
 
@@ -11,6 +10,7 @@
 #include <dht/zones.h>
 
 #include "admin/diagnosis.h"
+#include "doctor/cluster_health.h"
 #include "doctor/fault_tolerance.h"
 
 namespace dhtd {
@@ -29,20 +29,19 @@ dht::MemberStatistics statistics_of(dht::NodeId node, const dht::ClusterStatisti
   return found != statistics.members.end() && found->node == node ? *found : dht::MemberStatistics{};
 }
 
-/// True for a member that runs, although it may be marked down because it cannot open its directory.
-bool awaits_replacement(const dht::NodeStatus& status, dht::NodeId member) {
-  return std::ranges::any_of(status.copy_faults, [member](const dht::CopyFault& fault) {
-    return fault.node == member && fault.replacement_obstacle;
-  });
+Json health_to_json(const doctor::Health& health) {
+  Json faults = Json::array();
+  for (const doctor::Fault& fault : health.faults) {
+    Json& entry = faults.emplace_back(Json{{"kind", fault.kind}, {"message", fault.message}});
+    if (!fault.runbook.empty()) entry["runbook"] = fault.runbook;
+  }
+  return {{"level", health.level}, {"faults", faults}, {"risks", health.risks}, {"advice", health.advice}};
 }
 
 Json zones_to_json(const dht::NodeStatus& status) {
   dht::ZoneReport report = dht::report_zones(*status.map);
-  // The map shows an excluded member as down, so the advice would be to start or to forget a member that runs.
-  if (std::ranges::count(status.symptoms, dht::Symptom::Kind::excluded, &dht::Symptom::kind) > 0) report.advice.clear();
-  if (std::ranges::any_of(status.members, std::bind_front(awaits_replacement, std::cref(status)),
-                          &dht::MemberStatus::id) ||
-      find_warning(status, dht::Warning::Kind::forked_member) != nullptr)
+  // The map shows such a member as down, so the advice would be to start or to forget a member that runs.
+  if (std::ranges::any_of(status.members, [&](const auto& member) { return is_known_to_run(status, member.id); }))
     report.advice.clear();
   Json list = Json::array();
   for (const dht::ZoneStatus& zone : report.zones) {
@@ -163,7 +162,8 @@ std::map<dht::NodeId, std::uint32_t> count_incoming_copies(const dht::NodeStatus
 }
 
 /// Completes the sentence "The member waits for". Empty if the member waits for nothing, or this node cannot know.
-std::string waits_for(const dht::NodeStatus& status, const dht::MemberStatus& member, std::uint32_t incoming_copies) {
+std::string waits_for(const dht::NodeStatus& status, const dht::MemberStatus& member, std::uint32_t incoming_copies,
+                      bool may_advise_removal) {
   const auto copies = [](std::uint32_t count) { return fmt::format("{} {}", count, count == 1 ? "copy" : "copies"); };
   if (const dht::Symptom* exclusion = find_exclusion(status, member.id))
     return exclusion->peer ? "a working link to " + name_of(*status.map, exclusion->peer) : "a faster disk";
@@ -174,7 +174,8 @@ std::string waits_for(const dht::NodeStatus& status, const dht::MemberStatus& me
   if (awaits_replacement(status, member.id)) return "a new data directory";
   if (!why_forked(status, member.id).empty()) return "a decision on its history";
   if (member.state == dht::NodeState::down)
-    return status.map->is_durable(member.id) ? "a restart, or dht forget" : "its return, or dht forget";
+    return std::string(status.map->is_durable(member.id) ? "a restart" : "its return") +
+           (may_advise_removal ? ", or dht forget" : "");
   if (member.state == dht::NodeState::joining) return "its own entries to be merged";
   if (!member.lease) return "contact with the leader";
   if (member.state == dht::NodeState::leaving) return copies(member.primary + member.backup) + " to move away";
@@ -264,6 +265,7 @@ std::string to_json(const dht::NodeStatus& status, const dht::ClusterStatistics&
     json["protocol"] = map.least_protocol;
   }
   json["ready"] = status.ready;
+  json["health"] = health_to_json(doctor::assess_health(status, statistics, observed));
   if (status.search) json["search"] = to_json(*status.search);
   if (!status.other_cluster.empty()) json["other_cluster"] = status.other_cluster;
   json["symptoms"] = symptoms_to_json(status);
@@ -272,6 +274,10 @@ std::string to_json(const dht::NodeStatus& status, const dht::ClusterStatistics&
   json["room_for_loss"] = room_for_loss_to_json(status, statistics);
   if (!status.outage.empty()) json["outage"] = status.outage;
   if (const std::string cause = refusal_cause(status); !cause.empty()) json["refusal_cause"] = cause;
+  if (lacks_majority(status)) {
+    for (const char* field : {"outage", "refusal_cause"})
+      json[field] = describe_lost_majority(*status.map);
+  }
   if (const auto left = doctor::fault_tolerance(status)) {
     json["fault_tolerance"] = {{"members", left->members},       {"zones", left->zones},
                                {"by_voters", left->by_voters},   {"by_copies", left->by_copies},
@@ -301,7 +307,7 @@ std::string to_json(const dht::NodeStatus& status, const dht::ClusterStatistics&
     entry["durable"] = status.map->is_durable(member.id);
     entry["dispensable"] = member.is_dispensable;
     entry["excluded"] = find_exclusion(status, member.id) != nullptr;
-    entry["waits_for"] = waits_for(status, member, incoming_copies[member.id]);
+    entry["waits_for"] = waits_for(status, member, incoming_copies[member.id], observed.may_advise_removal);
   }
   json["operations"] = Json::array();
   for (const auto& operation : statistics.operations)
