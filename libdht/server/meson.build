@@ -59,7 +59,6 @@ subdir('src/ui')
 server_common_sources = files(
   'src/access/access_control.cc',
   'src/access/account.cc',
-  'src/access/audited_table.cc',
   'src/access/token.cc',
   'src/activity/activity.cc',
   'src/activity/client.cc',
