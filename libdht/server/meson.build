@@ -131,7 +131,6 @@ server_redis_sources = files(
   'src/redis/protocol/arguments.cc',
   'src/redis/protocol/command_reader.cc',
   'src/redis/protocol/error_texts.cc',
-  'src/redis/protocol/inline_command.cc',
   'src/redis/protocol/reply_writer.cc',
   'src/redis/reply_queue.cc',
   'src/redis/scripts/known_scripts.cc',
