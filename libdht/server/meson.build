@@ -220,7 +220,6 @@ server_operations_sources = files(
   'src/routes/cluster/activity.cc',
   'src/routes/cluster/cluster.cc',
   'src/routes/cluster/doctor_report.cc',
-  'src/routes/cluster/health.cc',
   'src/routes/cluster/partition_json.cc',
   'src/routes/readiness.cc',
   'src/routes/cluster/status_json.cc',

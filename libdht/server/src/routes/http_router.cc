@@ -8,7 +8,6 @@
 
 #include "http/target.h"
 #include "routes/cluster/activity.h"
-#include "routes/cluster/health.h"
 #include "routes/entries/batch.h"
 #include "routes/entries/entry_listing.h"
 #include "routes/entries/key_listing.h"
@@ -17,6 +16,7 @@
 #include "routes/entries/watch.h"
 #include "routes/long_answer.h"
 #include "routes/parameter_reader.h"
+#include "routes/readiness.h"
 #include "routes/table_errors.h"
 #include "routes/ui.h"
 #include "routes/web_pages.h"
@@ -38,6 +38,22 @@ std::string query_without(std::string_view name, std::string_view query) {
     if (http::take_query_item(query).name != name) others.append(others.empty() ? "" : "&").append(item);
   }
   return others;
+}
+
+/// `/healthz` says whether the process is alive, and `/readyz` whether a load balancer should send
+/// clients to this node. Everybody gets the status. Only authenticated clients get the reason, which may name members.
+/// Answers OPTIONS with the same status as GET, because HAProxy's `option httpchk /readyz` sends OPTIONS.
+void answer_health_check(const ClusterAdmin& admin, const SharedServiceState& state, const Route& route,
+                         const http::Request& request, http::Responder responder) {
+  const bool is_live_check = route.operation == HttpOperation::healthz;
+  const bool gets_details = request.account->is_authenticated();
+  if (std::string reason = is_live_check ? std::string() : why_not_ready(admin, state); !reason.empty()) {
+    if (!gets_details) reason = "Not ready. Send a token to see the reason.";
+    return responder.send({503, http::ContentType::text, 0, http::kTryAgainSoon, reason + "\n"});
+  }
+  if (request.method == http::Method::options) return send_methods(responder, route.methods);
+  if (is_live_check) return responder.send({200, http::ContentType::text, 0, {}, "alive\n"});
+  responder.send({200, http::ContentType::text, 0, {}, "ready\n" + (gets_details ? describe_risk(admin) : "")});
 }
 
 }  // namespace
