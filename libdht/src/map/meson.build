@@ -11,7 +11,6 @@ dht_map_sources = files(
   'voters.cc',
   'warning.cc',
   'zones.cc',
-  'lineage.cc',
 )
 dht_map_node_lib = static_library('dht_map', dht_map_sources, cpp_args: fuzzed,
   include_directories: [dht_include, dht_src], dependencies: [fmt_dep])

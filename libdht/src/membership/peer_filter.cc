@@ -1,14 +1,16 @@
 #include "membership/peer_filter.h"
 
 #include <algorithm>
+#include <cstddef>
 #include <set>
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include <dht/cluster_map.h>
+
 #include "agreement/quorum.h"
 #include "leader/refusal.h"
-#include "map/lineage.h"
 #include "map/node_roles.h"
 #include "membership/local_member.h"
 
@@ -19,6 +21,22 @@ wire::Answer refusal_of_fork() {
   wire::Answer refused = refusal(Errc::incompatible, "the node belongs to another copy of this cluster");
   refused.is_forked = true;
   return refused;
+}
+
+bool may_succeed(const PartitionRecord& later, const PartitionRecord& earlier) {
+  if (later.epoch < earlier.epoch || later.empty_from < earlier.empty_from) return false;
+  if (later.primary_term != earlier.primary_term) return later.primary_term > earlier.epoch;
+  return later.primary == earlier.primary && (later.epoch > earlier.epoch || later.backups == earlier.backups);
+}
+
+/// Recognizes a map from another chain. Two chains under one cluster id exist if copies of data directories
+/// have formed a second majority.
+/// False if no sequence of changes leads from `earlier` to `later`. Requires `is_newer(later, earlier)`.
+bool may_descend(const ClusterMap& later, const ClusterMap& earlier) {
+  if (later.leader_term < earlier.leader_term || later.least_protocol < earlier.least_protocol) return false;
+  if (later.leader_term == earlier.leader_term && later.leader != earlier.leader) return false;
+  return std::ranges::all_of(later.partitions.differing_indices(earlier.partitions),
+                             [&](std::size_t p) { return may_succeed(later.partitions[p], earlier.partitions[p]); });
 }
 
 }  // namespace
