@@ -5,5 +5,4 @@ dht_plan_sources = files(
   'plan.cc',
   'seat_balancer.cc',
   'seat_table.cc',
-  'spread_pairs.cc',
 )
