@@ -14,7 +14,6 @@ dht_node_sources = files(
   'parts/checked_storage.cc',
   'parts/discovering_transport.cc',
   'placement/placement_service.cc',
-  'placement/placement_state.cc',
   'runtime/default_parts.cc',
   'runtime/last_leave.cc',
   'runtime/readiness_poll.cc',

@@ -19,8 +19,8 @@ namespace {
 /// After slower handlers, the next observer gets a new state.
 constexpr Duration kOldestToldState = std::chrono::milliseconds(10);
 
-node::PlacementState placement_in(const node::PartitionTable& table) {
-  node::PlacementState state{.map = table.map()};
+PlacementState placement_in(const node::PartitionTable& table) {
+  PlacementState state{.map = table.map()};
   for (PartitionId partition = 0; partition < table.size(); ++partition) {
     if (state.map->partitions[partition].primary != table.self()) continue;
     if (const auto ownership = table.ownership(partition)) state.owned.push_back(*ownership);
@@ -30,12 +30,56 @@ node::PlacementState placement_in(const node::PartitionTable& table) {
 }
 
 /// A membership announces no end of a lease, and may also give one up early.
-Instant next_look(const node::PlacementState& state, Instant now) {
+Instant next_look(const PlacementState& state, Instant now) {
   const Duration lease = std::chrono::milliseconds(state.map->settings.lease_ms);
   if (state.owned.empty()) return now + lease / 4;
   const Instant until = state.owned.front().until;
   const bool is_end_known = until > now;
   return is_end_known ? std::min(until, now + lease / 4) : now + lease / 32;
+}
+
+bool is_same_ownership(const Ownership& a, const Ownership& b) {
+  return a.partition == b.partition && a.term == b.term && a.cluster == b.cluster;
+}
+
+std::vector<Ownership> owned_only_in(const PlacementState& state, const PlacementState& other) {
+  std::vector<Ownership> owned;
+  for (const Ownership& one : state.owned) {
+    const auto found = std::ranges::lower_bound(other.owned, one.partition, {}, &Ownership::partition);
+    const bool is_in_both = found != other.owned.end() && is_same_ownership(*found, one);
+    if (!is_in_both || state.lease_since != other.lease_since) owned.push_back(one);
+  }
+  return owned;
+}
+
+std::vector<NodeRecord> members_only_in(const ClusterMapPtr& map, const ClusterMapPtr& other) {
+  std::vector<NodeRecord> members;
+  if (!map || map == other) return members;
+  for (const NodeRecord& node : map->nodes) {
+    const NodeRecord* const found = other ? other->find(node.id) : nullptr;
+    const bool is_in_both =
+        cluster::is_member(found) && found->address == node.address && found->metadata == node.metadata;
+    if (cluster::is_member(&node) && !is_in_both) members.push_back(node);
+  }
+  return members;
+}
+
+/// True if `change_between` would find nothing.
+bool is_unchanged(const PlacementState& before, const PlacementState& after) {
+  return before.map == after.map && (after.owned.empty() || before.lease_since == after.lease_since) &&
+         std::ranges::equal(before.owned, after.owned, is_same_ownership);
+}
+
+PlacementChange change_between(const PlacementState& before, const PlacementState& after) {
+  std::vector<PartitionId> lost;
+  for (const Ownership& one : owned_only_in(before, after))
+    lost.push_back(one.partition);
+  return {.before = before.map,
+          .after = after.map,
+          .gained = owned_only_in(after, before),
+          .lost = std::move(lost),
+          .members_up = members_only_in(after.map, before.map),
+          .members_down = members_only_in(before.map, after.map)};
 }
 
 }  // namespace
@@ -45,13 +89,13 @@ class PlacementService::Observer {
   explicit Observer(PlacementHandler handler) : handler_(std::move(handler)) {}
 
   /// `version` is that of `state`. It spares an idle observer the comparison.
-  void tell(const std::shared_ptr<const node::PlacementState>& state, std::uint64_t version) noexcept {
+  void tell(const std::shared_ptr<const PlacementState>& state, std::uint64_t version) noexcept {
     const std::lock_guard lock(mutex_);
     if (has_ended_) return;
     const auto before = std::exchange(told_, state);
     const bool is_same_version = std::exchange(told_version_, version) == version;
-    if (before && (is_same_version || node::is_unchanged(*before, *state))) return;
-    const PlacementChange change = before ? node::change_between(*before, *state) : node::change_between({}, *state);
+    if (before && (is_same_version || is_unchanged(*before, *state))) return;
+    const PlacementChange change = before ? change_between(*before, *state) : change_between({}, *state);
     PlacementHandler running = std::move(handler_);  // it may end its own observation
     running(change);
     if (!has_ended_) handler_ = std::move(running);
@@ -67,7 +111,7 @@ class PlacementService::Observer {
  private:
   std::recursive_mutex mutex_;  ///< guards all members, and is held while the handler runs
   PlacementHandler handler_;
-  std::shared_ptr<const node::PlacementState> told_;  ///< null before the first call
+  std::shared_ptr<const PlacementState> told_;  ///< null before the first call
   std::uint64_t told_version_ = 0;
   std::atomic<bool> has_ended_ = false;
 };
@@ -171,8 +215,8 @@ std::vector<std::shared_ptr<PlacementService::Observer>> PlacementService::obser
 }
 
 Instant PlacementService::look() {
-  auto state = std::make_shared<const node::PlacementState>(with_table(placement_in));
-  if (!state_ || !node::is_unchanged(*state_, *state)) ++version_;
+  auto state = std::make_shared<const PlacementState>(with_table(placement_in));
+  if (!state_ || !is_unchanged(*state_, *state)) ++version_;
   state_ = std::move(state);
   return now();
 }

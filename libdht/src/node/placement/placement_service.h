@@ -18,7 +18,6 @@
 #include "base/fork_guard.h"
 #include "base/mutex.h"
 #include "base/striped.h"
-#include "node/placement/placement_state.h"
 #include "node/runtime/side_strand.h"
 
 namespace dht::node {
@@ -26,6 +25,13 @@ class PartitionTable;
 }  // namespace dht::node
 
 namespace dht::detail {
+
+/// The members and ownerships of a node at one moment.
+struct PlacementState {
+  ClusterMapPtr map{};             ///< null without a cluster
+  std::vector<Ownership> owned{};  ///< in ascending order of partition
+  Instant lease_since{};           ///< see `ClusterTime::lease_since`
+};
 
 class PlacementService final : public Placement {
  public:
@@ -83,7 +89,7 @@ class PlacementService final : public Placement {
   std::atomic<bool> is_posted_ = false;  ///< `tell_observers` will run
 
   // On the strand.
-  std::shared_ptr<const node::PlacementState> state_;
+  std::shared_ptr<const PlacementState> state_;
   std::uint64_t version_ = 0;  ///< counts the changes of `state_`
   std::unique_ptr<Scheduler::Timer> timer_;
 };
