@@ -214,7 +214,6 @@ server_operations_sources = files(
   'src/redis/commands/server.cc',
   'src/redis/topology/master_election.cc',
   'src/redis/topology/sentinel.cc',
-  'src/redis/topology/sentinel_gossip.cc',
   'src/redis/topology/sentinel_port.cc',
   'src/routes/cluster/activity.cc',
   'src/routes/cluster/cluster.cc',
