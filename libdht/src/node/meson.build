@@ -15,7 +15,6 @@ dht_node_sources = files(
   'parts/discovering_transport.cc',
   'placement/placement_service.cc',
   'runtime/default_parts.cc',
-  'runtime/last_leave.cc',
   'runtime/readiness_poll.cc',
   'runtime/side_strand.cc',
   'runtime/static_member.cc',
