@@ -151,7 +151,6 @@ server_redis_sources = files(
   'src/redis/topology/slot_map.cc',
   'src/redis/transactions/cross_slot_copy.cc',
   'src/redis/transactions/entry_copies.cc',
-  'src/redis/transactions/full_collection.cc',
   'src/redis/transactions/key_job.cc',
   'src/redis/transactions/optimistic_transaction.cc',
   'src/redis/transactions/slot_transaction.cc',
