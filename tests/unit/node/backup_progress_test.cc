@@ -1,6 +1,6 @@
-#include "node/session/replication/backup_progress.h"
-
 #include <doctest/doctest.h>
+
+#include "node/session/replication/replication_streams.h"
 
 namespace {
 
