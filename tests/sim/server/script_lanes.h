@@ -5,7 +5,7 @@
 #include <array>
 #include <memory>
 
-#include "lua/task_queue.h"
+#include "lua/script_threads.h"
 #include "observations.h"
 
 namespace sim::server {
