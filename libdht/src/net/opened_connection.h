@@ -3,7 +3,7 @@
 // receives replies.
 //
 // If the addresses of the peer's name fail or are slow, a second socket tries the peer's source address
-// (source_addresses.h). The first socket that connects gets the usual handshake, which checks name and identity.
+// (SourceAddresses). The first socket that connects gets the usual handshake, which checks name and identity.
 //
 // Thread rule: as for PeerConnection. `start` may be called from any thread, once.
 #pragma once
