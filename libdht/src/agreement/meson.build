@@ -1,7 +1,6 @@
 dht_agreement_sources = files(
   'acceptor.cc',
   'founding.cc',
-  'operation.cc',
   'quorum.cc',
   'quorum_register.cc',
   'round.cc',

@@ -1,10 +1,9 @@
-#include "agreement/operation.h"
-
 #include <optional>
 #include <vector>
 
 #include <doctest/doctest.h>
 
+#include "agreement/quorum_register.h"
 #include "maps.h"
 
 namespace dht::testing {
