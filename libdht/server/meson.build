@@ -99,7 +99,6 @@ server_http_sources = files(
   'src/routes/program_routes.cc',
   'src/routes/routes.cc',
   'src/routes/seconds.cc',
-  'src/routes/entries/snapshot.cc',
   'src/routes/table_errors.cc',
   'src/routes/entries/watch.cc',
   'src/routes/web_pages.cc',
