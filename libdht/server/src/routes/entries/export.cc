@@ -8,6 +8,7 @@
 #include <memory>
 #include <span>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -15,9 +16,11 @@
 
 #include <dht/export_format.h>
 
+#include "access/account.h"
 #include "coordination/snapshot_reader.h"
+#include "http/request.h"
 #include "routes/entries/entry_json.h"
-#include "routes/entries/export_scope.h"
+#include "routes/entries/entry_listing.h"
 #include "routes/long_answer.h"
 #include "routes/table_errors.h"
 
@@ -26,6 +29,30 @@ namespace {
 
 constexpr std::uint32_t kExportSegments = 32;
 constexpr std::size_t kLargestExportPieceBytes = std::size_t{2} << 20U;
+
+/// The keys that an export or a snapshot has, as the request and its token choose them.
+/// Thread rule: constant once it is made. The request's account must outlive it.
+class ExportScope {
+ public:
+  /// Reads the last parameters of the request.
+  ExportScope(ParameterReader& reader, const http::Limits& limits, const http::Request& request)
+      : account_(*request.account), prefix_(read_prefix(reader, limits)) {
+    // If the token limits the keys, the header must say so.
+    if (account_.token().prefix.starts_with(prefix_)) prefix_ = account_.token().prefix;
+    if (reader.flag("all_databases") && !prefix_.empty()) all_databases_ = account_.make_all_databases_table();
+    reader.refuse_others();
+  }
+
+  dht::Table& table() const noexcept { return all_databases_ ? *all_databases_ : account_.table(); }
+  const std::string& prefix() const noexcept { return prefix_; }
+  /// The JSON that follows the prefix in the header.
+  std::string_view header_fields() const noexcept { return all_databases_ ? R"(,"all_databases":true)" : ""; }
+
+ private:
+  access::Account& account_;
+  std::string prefix_;
+  std::unique_ptr<dht::Table> all_databases_;
+};
 
 /// Each piece has one page of several segments of the table, which are read in parallel. The longer a piece takes,
 /// the more pages has the next one.
