@@ -11,7 +11,6 @@
 #include <doctest/doctest.h>
 
 #include "node/session/replication/copy_sender.h"
-#include "node/session/replication/copy_watchdog.h"
 
 namespace dht::node {
 namespace {

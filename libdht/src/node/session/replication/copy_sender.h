@@ -3,11 +3,13 @@
 // Thread rule: on the strand; `queue` and `has_more_to_rebalance` from any thread.
 #pragma once
 
+#include <algorithm>
 #include <atomic>
 #include <chrono>
 #include <cstdint>
 #include <deque>
 #include <optional>
+#include <utility>
 #include <vector>
 
 #include <dht/metrics.h>
@@ -16,10 +18,50 @@
 #include "node/join/copy_throttle.h"
 #include "node/runtime/memory_limit.h"
 #include "node/session/replication/copy_queue.h"
-#include "node/session/replication/copy_watchdog.h"
 #include "node/session/replication/replication_streams.h"
 
 namespace dht::node {
+
+/// Notices that this node has learners, but that none of their copies advances.
+///
+/// A stream has a timeout only while it waits for its learner. The watchdog covers the rest: a copy that waits in this
+/// node, for its turn or for the disk. It counts checks and not time, so a pause of the process does not set it off.
+/// Thread rule: none of its own; use one object from one thread at a time.
+class CopyWatchdog {
+ public:
+  static constexpr int kPatienceInLeases = 10;
+
+  /// True once in each lease. Then call `check`.
+  bool is_due(Instant now) const noexcept { return now >= next_check_; }
+
+  /// `is_stuck`: a copy is unfinished, and waits neither for a learner nor for a limit. Returns true if this has lasted
+  /// too long without progress. The caller then gives the copies up, so that the leader begins them again.
+  bool check(bool is_stuck, Instant now, Duration lease) noexcept {
+    next_check_ = now + lease;
+    const bool is_calm = std::exchange(has_progress_, false) || !is_stuck;
+    calm_checks_ = is_calm ? std::min(calm_checks_ + 1, kPatienceInLeases) : 0;
+    if (calm_checks_ >= kPatienceInLeases / 2) stalled_since_.reset();
+    if (is_calm) {
+      stuck_checks_ = 0;
+      return false;
+    }
+    if (++stuck_checks_ % kPatienceInLeases != 0) return false;
+    if (!stalled_since_) stalled_since_ = now - kPatienceInLeases * lease;
+    return true;
+  }
+
+  void note_progress() noexcept { has_progress_ = true; }
+
+  /// Set from the moment when `check` returns true. It outlasts the restart of the copies, which may stall again.
+  std::optional<Instant> stalled_since() const noexcept { return stalled_since_; }
+
+ private:
+  Instant next_check_{Duration::min()};
+  bool has_progress_ = false;  ///< since the last check
+  int stuck_checks_ = 0;
+  int calm_checks_ = 0;
+  std::optional<Instant> stalled_since_;
+};
 
 /// Turns a growing count into a rate per second.
 /// Thread rule: use an object from one thread at a time.
@@ -71,7 +113,7 @@ class CopySender {
   void queue(const std::vector<CopyQueue::Request>& requests);
   /// Sends the next chunk of a copy to a learner. `bytes_per_s` is `NodeOptions::move_bytes_per_s`.
   std::optional<CopyThrottle::Chunk> give_chunk(std::uint64_t bytes_per_s);
-  /// Gives up this node's copies if none advances (copy_watchdog.h). `is_throttled`: a limit or slow disks hold them
+  /// Gives up this node's copies if none advances (CopyWatchdog). `is_throttled`: a limit or slow disks hold them
   /// up. Called regularly.
   void watch(Instant now, bool is_throttled);
   std::optional<Instant> stalled_since() const { return watchdog_.stalled_since(); }
