@@ -38,7 +38,6 @@ class ElectionTimer {
   /// True for a lease after a vote, and while `forbids_election`.
   bool has_just_voted(Instant now) const;
   Instant takeover_at() const noexcept { return takeover_at_; }
-  bool is_takeover_due(Instant now) const { return now >= takeover_at_; }
   /// The time since the voter last confirmed a leader (perhaps itself) or accepted a map.
   Duration quiet_for(Instant now) const { return now - said_yes_; }
 

@@ -19,7 +19,7 @@ TEST_CASE("for a lease after its last yes a voter neither elects another leader 
        {Case{at(7000), true, false}, Case{at(8000) - kTick, true, false}, Case{at(8000), false, true}}) {
     CAPTURE(row.now.since_start.count());
     CHECK(duty.forbids_election(row.now) == row.forbids);
-    CHECK(duty.is_takeover_due(row.now) == row.is_due);
+    CHECK((row.now >= duty.takeover_at()) == row.is_due);
   }
 }
 
@@ -27,8 +27,7 @@ TEST_CASE("entering a cluster counts as a yes, because the node does not know wh
   const ElectionTimer duty(kLease, at(3000), static_cast<std::uint64_t>(ms(100).count()));
   CHECK(duty.forbids_election(at(3999)));
   CHECK_FALSE(duty.forbids_election(at(4000)));
-  CHECK_FALSE(duty.is_takeover_due(at(4100) - kTick));
-  CHECK(duty.is_takeover_due(at(4100)));
+  CHECK(duty.takeover_at() == at(4100));
   CHECK(duty.quiet_for(at(3700)) == ms(700));
 }
 
@@ -36,8 +35,7 @@ TEST_CASE("a failed attempt delays the voter's next one, but does not stop the v
   ElectionTimer duty(kLease, at(0), 0);
   duty.note_attempt(at(1200), 0);
   CHECK_FALSE(duty.forbids_election(at(1200)));
-  CHECK_FALSE(duty.is_takeover_due(at(1450) - kTick));
-  CHECK(duty.is_takeover_due(at(1450)));
+  CHECK(duty.takeover_at() == at(1450));
   CHECK(duty.quiet_for(at(1450)) == ms(1450));
 }
 
