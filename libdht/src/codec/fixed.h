@@ -165,6 +165,14 @@ class EncodedMessage {
   char short_[2048];
 };
 
+/// Reads a number of items. Refuses a wrong number before memory is reserved.
+inline std::uint32_t get_count(FixedReader& in, std::size_t least_bytes) noexcept {
+  const auto count = in.get<std::uint32_t>();
+  if (count <= in.left() / least_bytes) return count;
+  in.fail();
+  return 0;
+}
+
 /// Reads the number of elements, and then each element with `get`, which must take at least one byte. Reserves nothing,
 /// so a wrong number costs no memory.
 template <typename Get>

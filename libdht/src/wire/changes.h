@@ -165,11 +165,6 @@ inline StorageChange get_change(FixedReader& in) noexcept {
 }
 /// Reads the number of changes that follow. If too few bytes are left for so many changes, returns zero, and the reader
 /// has failed.
-inline std::uint32_t get_change_count(FixedReader& in) noexcept {
-  const auto count = in.get<std::uint32_t>();
-  if (count <= in.left() / kLeastChangeBytes) return count;
-  in.fail();
-  return 0;
-}
+inline std::uint32_t get_change_count(FixedReader& in) noexcept { return get_count(in, kLeastChangeBytes); }
 
 }  // namespace dht::wire

@@ -107,12 +107,4 @@ inline std::string_view get_key(FixedReader& in) {
   return key;
 }
 
-/// Reads a number of items. Refuses a wrong number before memory is reserved.
-inline std::uint32_t get_count(FixedReader& in, std::size_t least_bytes) {
-  const auto count = in.get<std::uint32_t>();
-  if (count <= in.left() / least_bytes) return count;
-  in.fail();
-  return 0;
-}
-
 }  // namespace dht::wire
