@@ -5,6 +5,7 @@
 
 #include "base/assert.h"
 #include "base/integer_text.h"
+#include "base/letter_case.h"
 
 namespace dhtd::redis {
 namespace {
@@ -15,9 +16,7 @@ constexpr std::size_t kKeptInput = 64 * 1024;
 
 std::uintptr_t address_of(std::string_view text) noexcept { return reinterpret_cast<std::uintptr_t>(text.data()); }
 
-bool is_at_word_end(std::string_view line) noexcept {
-  return line.empty() || line.front() == ' ' || (line.front() >= '\t' && line.front() <= '\r');
-}
+bool is_at_word_end(std::string_view line) noexcept { return line.empty() || dht::base::is_space(line.front()); }
 
 char take_byte(std::string_view& line) noexcept {
   const char first = line.front();
