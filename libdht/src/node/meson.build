@@ -15,7 +15,7 @@ dht_node_sources = files(
   'parts/discovering_transport.cc',
   'placement/placement_service.cc',
   'runtime/default_parts.cc',
-  'runtime/readiness_poll.cc',
+  'runtime/readiness.cc',
   'runtime/side_strand.cc',
   'runtime/static_member.cc',
   'runtime/stored_partitions.cc',

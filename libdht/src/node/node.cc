@@ -17,7 +17,6 @@
 #include "model/transaction_run.h"
 #include "node/node_impl.h"
 #include "node/runtime/readiness.h"
-#include "node/runtime/readiness_poll.h"
 #include "table/blocking_call.h"
 #include "table/time_budget.h"
 

@@ -25,7 +25,6 @@
 #include "lifecycle/stable_table.h"
 #include "node/placement/placement_service.h"
 #include "node/runtime/readiness.h"
-#include "node/runtime/readiness_poll.h"
 #include "table/time_budget.h"
 
 namespace dht {

@@ -1,13 +1,17 @@
-// The messages about a node that is not ready.
+// Waits for the readiness of a node or server without blocking, and says why a node is not ready. Readiness has no
+// event, because it depends on the clock.
 //
-// Thread rule: pure functions.
+// Thread rule: any thread.
 #pragma once
 
 #include <chrono>
+#include <optional>
+#include <stop_token>
 #include <string>
 #include <system_error>
 
 #include <dht/node.h>
+#include <dht/table.h>
 
 namespace dht::node {
 
@@ -33,5 +37,10 @@ inline std::string describe_shortage(const NodeStatus& status) {
       std::make_error_code(std::errc::timed_out),
       why_not_ready(status) + " It goes on trying, but is not ready after " + std::to_string(timeout.count()) + " ms");
 }
+
+/// Calls `look` on the table's timers until it has a result for `handler`. Other results: std::errc::timed_out,
+/// Errc::cancelled, and Errc::stopped if the table ends.
+void poll_readiness(Table& table, Function<std::optional<std::error_code>()> look, std::chrono::milliseconds timeout,
+                    const std::stop_token& stop, Function<void(std::error_code)> handler);
 
 }  // namespace dht::node

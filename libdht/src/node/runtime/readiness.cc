@@ -1,4 +1,4 @@
-#include "node/runtime/readiness_poll.h"
+#include "node/runtime/readiness.h"
 
 #include <memory>
 #include <mutex>
