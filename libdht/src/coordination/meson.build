@@ -1,7 +1,6 @@
 dht_coordination_sources = files(
   'lock.cc',
   'mirror.cc',
-  'mirrored_entries.cc',
   'snapshot_reader.cc',
   'watch.cc',
   'watch_state.cc',

@@ -1,5 +1,7 @@
 #include <algorithm>
+#include <cstddef>
 #include <mutex>
+#include <optional>
 #include <shared_mutex>
 #include <utility>
 #include <vector>
@@ -10,7 +12,6 @@
 
 #include "base/handler_scope.h"
 #include "coordination/change_request.h"
-#include "coordination/mirrored_entries.h"
 #include "coordination/watch_state.h"
 #include "net/thread_scheduler.h"
 
@@ -44,6 +45,100 @@ Function<void(Status)> or_cancelled(const std::stop_token& stop, Function<void(S
   auto link = std::make_unique<Link>(stop, [race] { Race::end(race, {Errc::cancelled, {}}); });
   if (const std::lock_guard lock(race->mutex); race->handler) race->link = std::move(link);
   return [race](Status status) { Race::end(race, std::move(status)); };
+}
+
+/// The entries of a Mirror. Pure logic: the events of a watch go in, and the changes for the mirror's
+/// handler come out.
+/// Thread rule: one thread at a time.
+class MirroredEntries {
+ public:
+  explicit MirroredEntries(std::size_t max_bytes) noexcept : max_bytes_(max_bytes) {}
+
+  const Mirror::Entries& entries() const noexcept { return shown_.entries; }
+  /// True until the next `synced`: `entries` are the old ones.
+  bool is_listing() const noexcept { return listed_.has_value(); }
+  /// Applies the events of one page, and returns the changes of `entries`. If these exceed the limit, returns
+  /// nullopt and keeps `entries`. A new listing must follow then.
+  std::optional<std::vector<WatchEvent>> apply(std::vector<WatchEvent> events);
+
+ private:
+  struct SizedEntries {
+    Mirror::Entries entries;
+    std::size_t bytes;
+
+    /// Returns the entry that the event has replaced.
+    std::optional<Entry> apply(const WatchEvent& event);
+  };
+
+  std::vector<WatchEvent> show_listed();
+
+  const std::size_t max_bytes_;
+  SizedEntries shown_{};
+  std::optional<SizedEntries> listed_ = SizedEntries{};
+};
+
+std::size_t mirrored_bytes(std::string_view key, const Entry& entry) noexcept {
+  constexpr std::size_t kOverheadBytes = 150;
+  return kOverheadBytes + key.size() + entry.value.size();
+}
+
+WatchEvent difference(const std::string& key, std::optional<Entry> entry) {
+  return {.kind = entry ? WatchEvent::Kind::put : WatchEvent::Kind::erase,
+          .key = key,
+          .entry = std::move(entry).value_or(Entry{}),
+          .cause = ChangeCause::listing};
+}
+
+std::optional<Entry> MirroredEntries::SizedEntries::apply(const WatchEvent& event) {
+  std::optional<Entry> replaced;
+  auto at = entries.lower_bound(event.key);
+  if (at != entries.end() && at->first == event.key) {
+    bytes -= mirrored_bytes(event.key, at->second);
+    replaced = std::move(at->second);
+    at = entries.erase(at);
+  }
+  if (event.kind == WatchEvent::Kind::put) {
+    bytes += mirrored_bytes(event.key, event.entry);
+    entries.emplace_hint(at, event.key, event.entry);
+  }
+  return replaced;
+}
+
+std::optional<std::vector<WatchEvent>> MirroredEntries::apply(std::vector<WatchEvent> events) {
+  std::vector<WatchEvent> changes;
+  std::vector<std::optional<Entry>> replaced;
+  bool is_synced = false;
+  for (WatchEvent& event : events) {
+    if (event.kind == WatchEvent::Kind::reset) listed_ = SizedEntries{};
+    is_synced = is_synced || event.kind == WatchEvent::Kind::synced;
+    if (event.kind > WatchEvent::Kind::erase) continue;
+    if (listed_) {
+      listed_->apply(event);
+    } else {
+      replaced.push_back(shown_.apply(event));
+      changes.push_back(std::move(event));
+    }
+  }
+  if ((listed_ ? *listed_ : shown_).bytes <= max_bytes_)
+    return listed_ && is_synced ? show_listed() : std::move(changes);
+  for (std::size_t i = changes.size(); i-- > 0;)
+    shown_.apply(difference(changes[i].key, std::move(replaced[i])));
+  listed_ = SizedEntries{};
+  return std::nullopt;
+}
+
+std::vector<WatchEvent> MirroredEntries::show_listed() {
+  const Mirror::Entries old = std::exchange(shown_, *std::exchange(listed_, std::nullopt)).entries;
+  std::vector<WatchEvent> changes;
+  for (const auto& [key, entry] : old) {
+    if (!shown_.entries.contains(key)) changes.push_back(difference(key, std::nullopt));
+  }
+  for (const auto& [key, entry] : shown_.entries) {
+    const auto before = old.find(key);
+    if (before == old.end() || before->second.version != entry.version || before->second.value != entry.value)
+      changes.push_back(difference(key, entry));
+  }
+  return changes;
 }
 
 }  // namespace
@@ -231,7 +326,7 @@ class Mirror::Impl final : public base::TableUser, public std::enable_shared_fro
   bool is_stopped_ = false;
 
   mutable std::shared_mutex data_mutex_;  ///< guards the members below; no other lock of the mirror is taken under it
-  client::MirroredEntries entries_;
+  MirroredEntries entries_;
   std::optional<Instant> confirmed_at_;
   Status status_;
 };
