@@ -83,7 +83,6 @@ server_http_sources = files(
   'src/routes/entries/batch.cc',
   'src/routes/entries/batch_answer.cc',
   'src/routes/entries/batch_line.cc',
-  'src/routes/entries/batch_source.cc',
   'src/routes/entries/entry.cc',
   'src/routes/entries/entry_json.cc',
   'src/routes/entries/entry_listing.cc',

@@ -1,7 +1,7 @@
 // BodySource: produces the body of a long answer in pieces, only as fast as the client reads them.
 //
 // Implementations: `KeyListSource` (handlers/key_listing.h), `EntryListSource` (handlers/entry_listing.h),
-// `BatchSource` (handlers/batch_source.h).
+// `BatchSource` (routes/entries/batch.cc).
 //
 // Thread rule: `next` is called on the connection's thread, and not again before its handler was called. The source may
 // call the handler on any thread, also inside `next`. The source exists until it calls the handler. The handler may

@@ -2,21 +2,28 @@
 
 #include <algorithm>
 #include <array>
+#include <atomic>
 #include <cstddef>
+#include <deque>
 #include <memory>
+#include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <system_error>
+#include <unordered_set>
 #include <utility>
 #include <vector>
 
 #include <fmt/format.h>
 
+#include "admin/key_locator.h"
+#include "http/body_source.h"
 #include "http/text.h"
+#include "listener/read_window.h"
 #include "model/transaction_run.h"
 #include "routes/entries/batch_answer.h"
 #include "routes/entries/batch_line.h"
-#include "routes/entries/batch_source.h"
 #include "routes/long_answer.h"
 #include "routes/parameter_reader.h"
 #include "routes/table_errors.h"
@@ -93,6 +100,251 @@ void run_atomic_batch(dht::Table& table, const ClusterAdmin& admin, const http::
           append_batch_answer(answer, batch->lines[i].action, result.steps[i]);
         batch->responder.send({200, http::ContentType::json_lines, 0, {}, answer});
       });
+}
+
+/// Carries out the lines of `POST /batch`, and produces a line of JSON for each.
+///
+/// It takes the lines in groups. The requests of a group run at the same time, so a group has no key twice: requests
+/// for one key are carried out in the order of their lines. The next group begins when the client has read most of the
+/// answers. So the answers are never in memory as a whole. A group with many or large reads needs several calls of
+/// `next`: see ReadWindow.
+///
+/// If a group has many small puts in one KeyGroup, they run as one transaction. So they share one message and one write
+/// to the storage. A put whose condition does not hold is skipped, and the other puts still run. An import has such
+/// groups, because an export is in the order of the partitions.
+/// Thread rule: as in BodySource. The table may answer on any thread.
+class BatchSource final : public http::BodySource {
+ public:
+  /// The references must outlive this object.
+  BatchSource(dht::Table& table, const ClusterAdmin& admin, const http::Limits& limits, dht::RedisDatabase database,
+              std::string body);
+  void next(http::BodyPieceHandler handler) override;
+
+ private:
+  struct BatchItem {
+    BatchLine line;
+    std::string answer;  ///< empty until the line is carried out
+    KeyGroup key_group{};
+    bool is_combined = false;  ///< true if the present call of `next` has put the line into a transaction
+  };
+
+  void read_group();
+  bool read_line(BatchItem& item);
+  void begin(BatchItem& item, bool is_first);
+  void combine_puts();
+  void begin_combined(std::span<BatchItem* const> puts);
+  void end_one();
+
+  dht::Table& table_;
+  const ClusterAdmin& admin_;
+  const http::Limits& limits_;
+  const KeyLocator locator_;
+  const std::string body_;
+  std::string_view rest_;  ///< the lines that are not carried out yet
+
+  std::deque<BatchItem> items_;  ///< the first `count_` are the present group; the others keep their memory
+  std::size_t count_ = 0;
+  std::vector<BatchItem*> small_puts_;         ///< of the present group, sorted by KeyGroup
+  std::size_t sent_ = 0;                       ///< how many items of the group have given their answer to the handler
+  std::unordered_set<std::string_view> keys_;  ///< the keys of the present group
+  std::atomic<std::size_t> missing_{0};        ///< how many requests have no answer yet
+  http::BodyPieceHandler handler_;
+  listener::ReadWindow window_;
+};
+
+using dht::TransactionStep;
+
+/// The most requests of a batch that run at the same time.
+constexpr std::size_t kMostInGroup = 1024;
+/// A group ends when its lines together are longer.
+constexpr std::size_t kMostGroupBytes = 1024u * 1024;
+/// Fewer or larger puts gain little from a transaction.
+constexpr std::ptrdiff_t kLeastCombinedPuts = 4;
+constexpr std::size_t kMostCombinedValueBytes = 4096;
+static_assert(kMostInGroup <= dht::kMaxTransactionSteps);
+
+/// Empties a text that will be used again. Frees a large buffer: all the requests of a group together could keep too
+/// much.
+void reset(std::string& text) noexcept {
+  constexpr std::size_t kKeptCapacity = 4096;
+  if (text.capacity() > kKeptCapacity) std::string().swap(text);
+  text.clear();
+}
+
+/// True if `error` means that the transaction has changed nothing, and that some of its puts might succeed alone.
+bool should_retry_lines_alone(std::error_code error) noexcept {
+  using enum dht::Errc;
+  return error == too_large || error == invalid_argument || error == access_denied || error == out_of_memory ||
+         error == overloaded || error == different_slots;
+}
+
+BatchSource::BatchSource(dht::Table& table, const ClusterAdmin& admin, const http::Limits& limits,
+                         dht::RedisDatabase database, std::string body)
+    : table_(table),
+      admin_(admin),
+      limits_(limits),
+      locator_(admin, database),
+      body_(std::move(body)),
+      rest_(body_),
+      window_(limits.max_value_bytes) {
+  skip_blank_lines(rest_);
+}
+
+void BatchSource::next(http::BodyPieceHandler handler) {
+  handler_ = std::move(handler);
+  const bool is_new_group = sent_ == count_;
+  if (is_new_group) read_group();
+  std::size_t kept_bytes = 0;
+  for (std::size_t i = sent_; i < count_; ++i) {
+    kept_bytes += items_[i].answer.size();
+    items_[i].is_combined = false;
+  }
+  std::size_t reads_left = window_.begin_group(kept_bytes);
+  missing_ = 1;
+  if (is_new_group) combine_puts();
+  std::array<std::string_view, http::kMostTogether> expected;
+  for (std::size_t i = sent_; i < count_; ++i) {
+    if ((i - sent_) % expected.size() == 0) {
+      const std::size_t together = std::min(expected.size(), count_ - i);
+      for (std::size_t j = 0; j < together; ++j)
+        expected[j] = items_[i + j].line.key;
+      table_.expect(std::span(expected).first(together));
+    }
+    if (items_[i].is_combined || !items_[i].answer.empty()) continue;
+    if (items_[i].line.action == TransactionStep::Action::read) {
+      if (i > sent_ && (reads_left == 0 || window_.is_full())) break;
+      --reads_left;
+    }
+    ++missing_;
+    begin(items_[i], i == sent_);
+  }
+  end_one();  // may destroy this object
+}
+
+/// Reads lines up to a key that the group has already, or up to a limit.
+void BatchSource::read_group() {
+  const std::size_t before = rest_.size();
+  sent_ = 0;
+  keys_.clear();
+  for (count_ = 0; count_ < kMostInGroup && !rest_.empty(); ++count_) {
+    if (before - rest_.size() >= kMostGroupBytes) return;
+    if (count_ == items_.size()) items_.emplace_back();
+    const std::string_view from_here = rest_;
+    BatchItem& item = items_[count_];
+    if (!read_line(item)) {
+      rest_ = from_here;
+      return;
+    }
+  }
+}
+
+/// Returns false if the group has the key of this line already.
+bool BatchSource::read_line(BatchItem& item) {
+  reset(item.line.key);
+  reset(item.line.value);
+  reset(item.answer);
+  std::optional<http::HttpFailure> failure = parse_batch_line(take_line(rest_), limits_, item.line);
+  skip_blank_lines(rest_);
+  if (!failure) return keys_.insert(item.line.key).second;
+  failure->message.insert(0, "The line was not carried out: ");
+  append_batch_answer(item.answer, *failure);
+  return true;
+}
+
+void BatchSource::begin(BatchItem& item, bool is_first) {
+  const BatchLine& line = item.line;
+  const auto end_with = [this, &item](std::error_code error, const dht::StepResult& result) {
+    if (error) {
+      append_batch_answer(item.answer, describe_table_error(error, admin_, locator_.group_of(item.line.key)));
+    } else {
+      append_batch_answer(item.answer, item.line.action, result);
+    }
+    end_one();
+  };
+  switch (line.action) {
+    case TransactionStep::Action::read:
+      table_.get(line.key, {admin_.deadline()},
+                 [this, end_with, is_first](std::error_code error, std::optional<dht::Entry> entry) {
+                   if (!window_.keep(entry ? entry->value.size() : 0, is_first)) return end_one();
+                   if (!entry) return end_with(error, {});
+                   end_with(error, {.version = entry->version, .ttl = entry->ttl, .value = std::move(entry->value)});
+                 });
+      return;
+    case TransactionStep::Action::put:
+    case TransactionStep::Action::erase: {
+      const bool is_put = line.action == TransactionStep::Action::put;
+      table_.write({is_put ? dht::WriteRequest::Kind::put : dht::WriteRequest::Kind::erase, line.key, line.value},
+                   {.deadline = admin_.deadline(), .precondition = line.condition, .ttl = line.ttl},
+                   [end_with](std::error_code error, dht::WriteResult result) {
+                     end_with(error, {.existed = result.existed, .version = result.version});
+                   });
+      return;
+    }
+    default: {
+      const TransactionStep step = line.step();
+      table_.transact({&step, 1}, {admin_.deadline()},
+                      [end_with](std::error_code error, const dht::TransactionResult& result) {
+                        end_with(error, error ? dht::StepResult{} : result.steps.front());
+                      });
+    }
+  }
+}
+
+/// Begins a transaction for each KeyGroup in which the group has enough small puts.
+void BatchSource::combine_puts() {
+  small_puts_.clear();
+  for (std::size_t i = 0; i < count_; ++i) {
+    BatchItem& item = items_[i];
+    const bool is_put = item.answer.empty() && item.line.action == TransactionStep::Action::put;
+    if (!is_put || item.line.value.size() > kMostCombinedValueBytes) continue;
+    item.key_group = locator_.group_of(item.line.key);
+    small_puts_.push_back(&item);
+  }
+  std::ranges::sort(small_puts_, {}, &BatchItem::key_group);
+  for (auto first = small_puts_.begin(); first != small_puts_.end();) {
+    const auto end = std::find_if(first, small_puts_.end(),
+                                  [&](const BatchItem* item) { return item->key_group != (*first)->key_group; });
+    if (end - first >= kLeastCombinedPuts) begin_combined({first, end});
+    first = end;
+  }
+}
+
+void BatchSource::begin_combined(std::span<BatchItem* const> puts) {
+  std::vector<TransactionStep> steps;
+  steps.reserve(puts.size());
+  for (BatchItem* item : puts) {
+    item->is_combined = true;
+    steps.emplace_back(item->line.step()).skips = true;
+  }
+  ++missing_;
+  table_.transact(steps, {admin_.deadline()},
+                  [this, puts](std::error_code error, const dht::TransactionResult& result) {
+                    // The lines keep their empty answers, so the next call of `next` runs each line alone.
+                    if (should_retry_lines_alone(error)) return end_one();
+                    std::string failure;
+                    append_batch_answer(failure, describe_table_error(error ? error : dht::Errc::precondition_failed,
+                                                                      admin_, puts.front()->key_group));
+                    for (std::size_t i = 0; i < puts.size(); ++i) {
+                      if (error || !result.steps[i].is_done) {
+                        puts[i]->answer = failure;
+                      } else {
+                        append_batch_answer(puts[i]->answer, TransactionStep::Action::put, result.steps[i]);
+                      }
+                    }
+                    end_one();
+                  });
+}
+
+/// Notes that one request of the group has its answer. The last one gives all answers to the handler.
+void BatchSource::end_one() {
+  if (missing_.fetch_sub(1, std::memory_order_acq_rel) > 1) return;
+  http::BodyPiece piece;
+  for (; sent_ < count_ && !items_[sent_].answer.empty(); ++sent_) {
+    piece.bytes.append(items_[sent_].answer);
+    reset(items_[sent_].answer);
+  }
+  piece.last = sent_ == count_ && rest_.empty();
+  std::exchange(handler_, {})(std::move(piece));  // may destroy this object
 }
 
 }  // namespace
