@@ -81,7 +81,6 @@ server_http_sources = files(
   'src/http/session.cc',
   'src/http/target.cc',
   'src/routes/entries/batch.cc',
-  'src/routes/entries/batch_answer.cc',
   'src/routes/entries/batch_line.cc',
   'src/routes/entries/entry.cc',
   'src/routes/entries/entry_json.cc',
