@@ -2,7 +2,7 @@
 #include <cerrno>
 
 #include "damaged_files.h"
-#include "upkeep/table_verification.h"
+#include "upkeep/file_scrubber.h"
 
 namespace dht::testing {
 namespace {
