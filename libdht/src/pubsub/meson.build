@@ -1,5 +1,4 @@
 dht_pubsub_sources = files(
-  'census.cc',
   'cluster_broker.cc',
   'outbox.cc',
   'subscriber_table.cc',
