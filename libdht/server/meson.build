@@ -131,7 +131,6 @@ server_redis_sources = files(
   'src/redis/protocol/reply_writer.cc',
   'src/redis/reply_queue.cc',
   'src/redis/scripts/known_scripts.cc',
-  'src/redis/scripts/receiver_counts.cc',
   'src/redis/scripts/renewal.cc',
   'src/redis/scripts/renewal_slot.cc',
   'src/redis/scripts/script.cc',
