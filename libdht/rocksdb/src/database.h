@@ -15,7 +15,6 @@
 #include <rocksdb/db.h>
 #include <rocksdb/write_batch.h>
 
-#include <dht/log.h>
 #include <dht/rocksdb.h>
 
 #include "base/accounting/pacer.h"

@@ -1,6 +1,5 @@
 #include "agreement/founding.h"
 
-#include <algorithm>
 #include <utility>
 
 #include "base/assert.h"

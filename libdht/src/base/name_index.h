@@ -4,7 +4,6 @@
 // Thread rule: use an object from one thread at a time.
 #pragma once
 
-#include <algorithm>
 #include <bit>
 #include <bitset>
 #include <cstddef>

@@ -1,7 +1,5 @@
 #include "client/client_broker.h"
 
-#include <string>
-
 #include "base/integer_text.h"
 #include "pubsub/frames.h"
 #include "table/time_budget.h"

@@ -10,7 +10,6 @@
 #include <string>
 #include <string_view>
 #include <system_error>
-#include <vector>
 
 #include <asio/io_context.hpp>
 #include <asio/ip/tcp.hpp>

@@ -7,12 +7,10 @@
 // Thread rule: none of its own. It reads no clock, and does I/O only through the transport.
 #pragma once
 
-#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <map>
 #include <random>
-#include <string>
 #include <string_view>
 #include <system_error>
 #include <utility>

@@ -7,7 +7,6 @@
 // Thread rule: none of their own; use one object from one thread at a time.
 #pragma once
 
-#include <algorithm>
 #include <bit>
 #include <cstddef>
 #include <cstdint>

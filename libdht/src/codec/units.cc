@@ -1,10 +1,8 @@
-#include <algorithm>
 #include <cerrno>
 #include <charconv>
 #include <cmath>
 #include <limits>
 #include <system_error>
-#include <utility>
 
 #include <fmt/format.h>
 

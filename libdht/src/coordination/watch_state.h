@@ -10,7 +10,6 @@
 #include <system_error>
 #include <vector>
 
-#include <dht/table.h>
 #include <dht/watch.h>
 
 #include "table/table_user.h"

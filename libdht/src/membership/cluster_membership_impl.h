@@ -15,7 +15,6 @@
 #include <dht/membership.h>
 
 #include "membership/bootstrap/cluster_search.h"
-#include "membership/cluster_membership.h"
 #include "membership/drivers/change_requests.h"
 #include "membership/drivers/heartbeats.h"
 #include "membership/drivers/leader_driver.h"

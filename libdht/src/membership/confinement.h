@@ -11,7 +11,6 @@
 #pragma once
 
 #include <set>
-#include <vector>
 
 #include <dht/cluster_map.h>
 #include <dht/scheduler.h>

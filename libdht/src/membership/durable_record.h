@@ -12,7 +12,6 @@
 #include <memory>
 #include <optional>
 #include <string>
-#include <utility>
 
 #include <dht/function.h>
 #include <dht/scheduler.h>

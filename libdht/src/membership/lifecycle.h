@@ -10,8 +10,6 @@
 #include <optional>
 #include <vector>
 
-#include <dht/membership.h>
-
 #include "membership/membership_store.h"
 
 namespace dht::cluster {

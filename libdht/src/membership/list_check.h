@@ -4,7 +4,6 @@
 // Thread rule: the membership's strand.
 #pragma once
 
-#include <cstdint>
 #include <map>
 #include <optional>
 #include <set>

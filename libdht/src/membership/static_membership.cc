@@ -8,8 +8,6 @@
 #include <dht/error.h>
 #include <dht/membership.h>
 
-#include "map/map_change.h"
-
 namespace dht {
 namespace {
 

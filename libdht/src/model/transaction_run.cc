@@ -1,6 +1,5 @@
 #include "model/transaction_run.h"
 
-#include <algorithm>
 #include <string>
 #include <unordered_map>
 #include <utility>

@@ -5,9 +5,7 @@
 
 #include <map>
 #include <memory>
-#include <mutex>
 #include <set>
-#include <string>
 #include <tuple>
 #include <unordered_map>
 

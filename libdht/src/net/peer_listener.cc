@@ -11,7 +11,6 @@
 
 #include "base/assert.h"
 #include "net/descriptors.h"
-#include "net/socket_options.h"
 
 namespace dht::net {
 namespace {

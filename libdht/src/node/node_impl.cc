@@ -13,7 +13,6 @@
 #include "base/assert.h"
 #include "base/handler_scope.h"
 #include "base/random_id.h"
-#include "map/node_roles.h"
 #include "membership/cluster_membership.h"
 #include "membership/recovery/old_files.h"
 #include "node/runtime/node_setup.h"

@@ -4,7 +4,6 @@
 // is the node's scheduler. Both may be the same. The transport calls this object on the transport's threads.
 #pragma once
 
-#include <algorithm>
 #include <atomic>
 #include <chrono>
 #include <functional>
@@ -21,7 +20,6 @@
 #include "base/closable_scheduler.h"
 #include "base/fork_guard.h"
 #include "base/striped.h"
-#include "membership/cluster_membership.h"
 #include "membership/fenced_transport.h"
 #include "membership/membership_store.h"
 #include "node/edit_fallback.h"

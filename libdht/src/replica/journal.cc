@@ -1,7 +1,6 @@
 #include "replica/journal.h"
 
 #include <algorithm>
-#include <iterator>
 #include <utility>
 
 #include "base/hash.h"

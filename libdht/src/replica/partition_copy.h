@@ -14,7 +14,6 @@
 #include <string>
 #include <vector>
 
-#include <dht/defaults.h>
 #include <dht/membership.h>
 
 #include "base/accounting/large_values.h"

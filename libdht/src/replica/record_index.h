@@ -5,7 +5,6 @@
 // Thread rule: that of its WriteRecords.
 #pragma once
 
-#include <cstddef>
 #include <cstdint>
 #include <vector>
 

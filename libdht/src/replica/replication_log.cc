@@ -1,6 +1,5 @@
 #include "replica/replication_log.h"
 
-#include <algorithm>
 #include <utility>
 
 #include "base/assert.h"

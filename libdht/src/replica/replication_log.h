@@ -10,7 +10,6 @@
 // Thread rule: guarded by the replica's lock. Pure.
 #pragma once
 
-#include <cstddef>
 #include <optional>
 #include <utility>
 #include <vector>

@@ -15,7 +15,6 @@
 // Thread rule: plain values. A decoded request borrows the bytes that were decoded.
 #pragma once
 
-#include <chrono>
 #include <cstdint>
 #include <optional>
 #include <string>

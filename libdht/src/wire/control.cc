@@ -1,7 +1,6 @@
 // Encodes the control messages as tagged fields. A new field takes the next tag. Never reuse a tag.
 #include "wire/control.h"
 
-#include <cstddef>
 #include <memory>
 #include <utility>
 

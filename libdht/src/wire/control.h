@@ -15,7 +15,6 @@
 #include <dht/cluster_map.h>
 #include <dht/error.h>
 #include <dht/membership.h>
-#include <dht/storage.h>
 #include <dht/types.h>
 
 #include "wire/agreement.h"

@@ -11,7 +11,6 @@
 #include <vector>
 
 #include <dht/membership.h>
-#include <dht/storage.h>
 #include <dht/types.h>
 
 namespace dht::wire {

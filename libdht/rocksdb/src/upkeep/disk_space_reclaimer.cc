@@ -4,7 +4,6 @@
 #include <chrono>
 #include <functional>
 #include <string>
-#include <utility>
 
 #include "upkeep/partition_compaction.h"
 #include "upkeep/stepwise_compaction.h"

@@ -12,7 +12,6 @@
 #include <memory>
 #include <mutex>
 #include <string>
-#include <utility>
 
 #include <rocksdb/file_system.h>
 #include <rocksdb/metadata.h>

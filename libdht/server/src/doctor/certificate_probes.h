@@ -10,7 +10,6 @@
 #include <memory>
 #include <set>
 #include <string>
-#include <utility>
 
 #include <dht/scheduler.h>
 #include <dht/security.h>

@@ -4,7 +4,6 @@
 // Thread rule: as in dht::Table. One thread calls `attach` and `detach`, outside of any operation.
 #pragma once
 
-#include <cstdint>
 #include <mutex>
 #include <optional>
 #include <span>

@@ -21,7 +21,6 @@
 #include <string_view>
 
 #include <dht/log.h>
-#include <dht/node.h>
 #include <dht/scheduler.h>
 
 #include "admin/cluster_admin.h"

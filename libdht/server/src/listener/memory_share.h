@@ -10,7 +10,6 @@
 
 #include <algorithm>
 #include <cstddef>
-#include <cstdint>
 
 #include "access/audit_log.h"
 #include "base/accounting/request_memory.h"

@@ -1,7 +1,6 @@
 #include "routes/parameter_reader.h"
 
 #include <algorithm>
-#include <system_error>
 
 #include <fmt/format.h>
 

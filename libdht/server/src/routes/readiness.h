@@ -3,7 +3,6 @@
 // Thread rule: may be called from any thread. Each result describes only the moment of the call.
 #pragma once
 
-#include <cstdint>
 #include <optional>
 #include <string>
 

@@ -4,7 +4,6 @@
 // Thread rule: may be called from any thread.
 #pragma once
 
-#include <string_view>
 #include <system_error>
 
 #include <dht/error.h>

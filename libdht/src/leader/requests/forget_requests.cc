@@ -9,7 +9,6 @@
 #include "leader/map_delivery.h"
 #include "leader/refusal.h"
 #include "map/copy_rules.h"
-#include "model/hybrid_clock.h"
 
 namespace dht::cluster {
 

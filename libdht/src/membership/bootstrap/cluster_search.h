@@ -17,8 +17,6 @@
 // Thread rule: the membership's strand; `add_to` and `cluster_watch` from any thread.
 #pragma once
 
-#include <cstdint>
-#include <memory>
 #include <mutex>
 #include <optional>
 #include <string>

@@ -4,8 +4,6 @@
 #include <chrono>
 #include <utility>
 
-#include <fmt/format.h>
-
 #include "base/sip_hash.h"
 #include "map/node_roles.h"
 #include "membership/address_book.h"

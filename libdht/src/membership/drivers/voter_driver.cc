@@ -6,8 +6,6 @@
 #include <optional>
 #include <utility>
 
-#include <fmt/format.h>
-
 #include <dht/error.h>
 
 #include "leader/moves/failover.h"

@@ -6,7 +6,6 @@
 
 #include <cstdint>
 #include <optional>
-#include <string_view>
 
 #include "agreement/quorum_register.h"
 #include "lease/election_timer.h"

@@ -19,7 +19,6 @@
 #include <cstdint>
 #include <map>
 #include <set>
-#include <system_error>
 #include <utility>
 #include <vector>
 

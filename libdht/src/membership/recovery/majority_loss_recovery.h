@@ -10,8 +10,6 @@
 // Thread rule: the membership's strand.
 #pragma once
 
-#include <dht/membership.h>
-
 #include "membership/drivers/membership_parts.h"
 #include "membership/recovery/recovery_verdict.h"
 

@@ -1,6 +1,5 @@
 #include "membership/recovery/roll_call.h"
 
-#include <algorithm>
 #include <chrono>
 #include <utility>
 

@@ -16,7 +16,6 @@
 #include <mutex>
 #include <optional>
 #include <string>
-#include <vector>
 
 #include <dht/function.h>
 

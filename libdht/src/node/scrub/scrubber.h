@@ -6,9 +6,7 @@
 // Thread rule: on the strand; `request` and `status` from any thread.
 #pragma once
 
-#include <memory>
 #include <optional>
-#include <string>
 
 #include <dht/node.h>
 

@@ -3,7 +3,6 @@
 // Thread rule: on the strand; `add_written_keys` from any thread.
 #pragma once
 
-#include <cstdint>
 #include <map>
 #include <optional>
 #include <string>

@@ -7,7 +7,6 @@
 // Thread rule: the strand.
 #pragma once
 
-#include <cstddef>
 #include <cstdint>
 #include <map>
 #include <memory>

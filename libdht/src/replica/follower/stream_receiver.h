@@ -6,7 +6,6 @@
 // Thread rule: guarded by the replica's lock. Pure.
 #pragma once
 
-#include <cstddef>
 #include <cstdint>
 #include <optional>
 

@@ -11,8 +11,6 @@
 // Thread rule: guarded by the replica's lock.
 #pragma once
 
-#include <optional>
-
 #include "replica/primary/sequencer.h"
 
 namespace dht::replica {

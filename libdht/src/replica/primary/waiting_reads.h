@@ -3,7 +3,6 @@
 // Thread rule: guarded by the replica's lock.
 #pragma once
 
-#include <cstddef>
 #include <cstdint>
 #include <string>
 #include <string_view>

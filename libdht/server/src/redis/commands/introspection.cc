@@ -1,7 +1,6 @@
 // COMMAND and HELP, which describe the command table. Cluster clients find the keys of a command by this description.
 
 #include <algorithm>
-#include <string>
 #include <vector>
 
 #include "redis/command_table.h"

@@ -16,7 +16,6 @@
 #include <memory>
 #include <optional>
 #include <system_error>
-#include <vector>
 
 #include "redis/command.h"
 

@@ -14,8 +14,6 @@
 #include <string_view>
 #include <vector>
 
-#include <dht/storage.h>
-
 #include "redis/transactions/translation.h"
 
 namespace dhtd::redis {

@@ -6,7 +6,6 @@
 // Thread rule: as in BodySource.
 #pragma once
 
-#include <cstddef>
 #include <cstdint>
 #include <string>
 

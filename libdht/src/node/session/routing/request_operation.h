@@ -7,7 +7,6 @@
 #include <array>
 #include <memory>
 #include <span>
-#include <string>
 #include <utility>
 
 #include "node/session/operations/retry_list.h"

@@ -28,7 +28,6 @@
 #include "node/session/table/member_mask.h"
 #include "node/session/table/partition_dropper.h"
 #include "replica/replica.h"
-#include "wire/data.h"
 
 namespace dht::node {
 

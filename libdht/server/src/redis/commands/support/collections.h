@@ -4,7 +4,6 @@
 // Thread rule: the functions keep no state.
 #pragma once
 
-#include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>

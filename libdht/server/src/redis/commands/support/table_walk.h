@@ -6,7 +6,6 @@
 // Thread rule: used from the connection's thread.
 #pragma once
 
-#include <cstdint>
 #include <memory>
 #include <utility>
 
