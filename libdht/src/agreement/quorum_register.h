@@ -35,8 +35,8 @@ struct RegisterOutcome {
   std::optional<std::uint64_t> confirmed_ms_ago{};  ///< see PaxosRound; zero or nullopt if not known
 };
 
-/// One read or change of the cluster map in the register. An operation takes one or more rounds. Its
-/// outcome tells whether the change was made, or that this is unknown.
+/// One read or change of the cluster map in the register. An operation takes one or more rounds. Its outcome tells
+/// whether the change was made, or that this is unknown.
 ///
 /// Pure. Thread rule: none of its own; use one object from one thread at a time.
 class RegisterOperation {

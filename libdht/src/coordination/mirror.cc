@@ -47,8 +47,7 @@ Function<void(Status)> or_cancelled(const std::stop_token& stop, Function<void(S
   return [race](Status status) { Race::end(race, std::move(status)); };
 }
 
-/// The entries of a Mirror. Pure logic: the events of a watch go in, and the changes for the mirror's
-/// handler come out.
+/// The entries of a Mirror. Pure logic: the events of a watch go in, and the changes for the mirror's handler come out.
 /// Thread rule: one thread at a time.
 class MirroredEntries {
  public:

@@ -29,8 +29,8 @@ bool may_succeed(const PartitionRecord& later, const PartitionRecord& earlier) {
   return later.primary == earlier.primary && (later.epoch > earlier.epoch || later.backups == earlier.backups);
 }
 
-/// Recognizes a map from another chain. Two chains under one cluster id exist if copies of data directories
-/// have formed a second majority.
+/// Recognizes a map from another chain. Two chains under one cluster id exist if copies of data directories have formed
+/// a second majority.
 /// False if no sequence of changes leads from `earlier` to `later`. Requires `is_newer(later, earlier)`.
 bool may_descend(const ClusterMap& later, const ClusterMap& earlier) {
   if (later.leader_term < earlier.leader_term || later.least_protocol < earlier.least_protocol) return false;

@@ -27,8 +27,8 @@
 
 namespace dht::net {
 
-/// The IP address from which each named peer has last authenticated. A name server may give the former
-/// address of a restarted peer for minutes, so an OpenedConnection also tries this one.
+/// The IP address from which each named peer has last authenticated. A name server may give the former address of a
+/// restarted peer for minutes, so an OpenedConnection also tries this one.
 class SourceAddresses {
  public:
   using Clock = std::chrono::steady_clock;

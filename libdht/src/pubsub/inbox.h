@@ -23,8 +23,8 @@
 
 namespace dht::pubsub {
 
-/// The handlers that a step under a lock has made due. Declare it before the lock, so that its destructor calls
-/// them after the unlock.
+/// The handlers that a step under a lock has made due. Declare it before the lock, so that its destructor calls them
+/// after the unlock.
 /// Thread rule: one thread.
 class Effects {
  public:

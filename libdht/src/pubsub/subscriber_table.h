@@ -28,8 +28,8 @@ namespace dht::pubsub {
 /// Each pattern is filed under an anchor: a few literal bytes that every matching channel contains. Of its possible
 /// anchors a pattern gets the one that the fewest others have. A search looks up the substrings of the channel. A
 /// pattern without literal bytes has the empty anchor, and is always found.
-/// Thread rule: use an object from one thread at a time.
 /// A `Key` identifies a pattern.
+/// Thread rule: use an object from one thread at a time.
 template <typename Key>
 class PatternIndex {
  public:

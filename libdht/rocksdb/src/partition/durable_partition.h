@@ -44,8 +44,7 @@
 
 namespace dht::rocks {
 
-/// Keeps the handlers of a partition's unfinished calls, until they are called or the partition is
-/// closed.
+/// Keeps the handlers of a partition's unfinished calls, until they are called or the partition is closed.
 /// Thread rule: may be used from any thread. A handler runs on the thread that calls `complete`. `close` waits for
 /// running handlers, so a handler must not call `close`.
 class PendingHandlers {

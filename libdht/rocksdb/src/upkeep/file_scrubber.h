@@ -29,8 +29,8 @@ namespace dht::rocks {
 using ReadPacer = Function<bool(std::size_t bytes)>;
 
 /// Reads a table file from the disk, past all caches, and checks each of its checksums.
-/// Thread rule: may be called from any thread. Waits for the disk.
 /// `size` is the size that the MANIFEST has for the file.
+/// Thread rule: may be called from any thread. Waits for the disk.
 rocksdb::Status verify_table(const std::shared_ptr<rocksdb::FileSystem>& files, const std::string& path,
                              std::uint64_t size, ReadPacer pace);
 

@@ -18,9 +18,9 @@ dht::OperationId deny(dht::Function<void(std::error_code, Result)>& handler, Res
   return 0;
 }
 
-/// An account's table in which the prefix of a listing or watch applies to each database. The results
-/// have the whole keys of the table. It reads all entries and drops those without the prefix, because a snapshot of one
-/// instant needs a single watch.
+/// An account's table in which the prefix of a listing or watch applies to each database. The results have the whole
+/// keys of the table. It reads all entries and drops those without the prefix, because a snapshot of one instant needs
+/// a single watch.
 /// Thread rule: as for dht::Table.
 class AllDatabasesTable final : public dht::TableDecorator {
  public:

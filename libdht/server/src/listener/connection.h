@@ -39,8 +39,8 @@ namespace dhtd::listener {
 
 class Worker;
 
-/// Finds a connection that keeps memory which other clients need, because its own client sends or
-/// reads too slowly. The ordinary time-outs cannot do this: a few bytes a minute satisfy them.
+/// Finds a connection that keeps memory which other clients need, because its own client sends or reads too slowly. The
+/// ordinary time-outs cannot do this: a few bytes a minute satisfy them.
 /// Thread rule: used from the thread of its connection.
 class HoardingDetector {
  public:

@@ -21,8 +21,8 @@
 
 namespace dhtd::lua {
 
-/// The order of the tasks that wait for a script thread. Each token gets an equal share of the time, however
-/// many tasks it has. The time of a task is known only afterwards, so a later turn of its token pays for it.
+/// The order of the tasks that wait for a script thread. Each token gets an equal share of the time, however many tasks
+/// it has. The time of a task is known only afterwards, so a later turn of its token pays for it.
 /// Thread rule: use an object from one thread at a time.
 class TaskQueue {
  public:

@@ -29,8 +29,8 @@
 
 namespace dhtd::redis {
 
-/// An entry that exists once a database other than 0 has been written. While it is absent, all entries
-/// belong to database 0, so counting them needs no key. Only counts depend on it.
+/// An entry that exists once a database other than 0 has been written. While it is absent, all entries belong to
+/// database 0, so counting them needs no key. Only counts depend on it.
 /// Thread rule: may be used from any thread.
 class DatabaseMarker {
  public:

@@ -40,8 +40,8 @@ std::string query_without(std::string_view name, std::string_view query) {
   return others;
 }
 
-/// `/healthz` says whether the process is alive, and `/readyz` whether a load balancer should send
-/// clients to this node. Everybody gets the status. Only authenticated clients get the reason, which may name members.
+/// `/healthz` says whether the process is alive, and `/readyz` whether a load balancer should send clients to this
+/// node. Everybody gets the status. Only authenticated clients get the reason, which may name members.
 /// Answers OPTIONS with the same status as GET, because HAProxy's `option httpchk /readyz` sends OPTIONS.
 void answer_health_check(const ClusterAdmin& admin, const SharedServiceState& state, const Route& route,
                          const http::Request& request, http::Responder responder) {

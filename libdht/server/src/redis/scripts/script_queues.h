@@ -32,8 +32,8 @@ inline std::optional<dht::NodeId> primary_of_slot(const dht::ClusterMap& map, st
   return map.partitions[slot * map.partitions.size() / dht::kHashSlots].primary;
 }
 
-/// A script that another member has sent. Until its effects are on their way to the table, this node can
-/// give it back, so that the sender runs it and its client sees no error.
+/// A script that another member has sent. Until its effects are on their way to the table, this node can give it back,
+/// so that the sender runs it and its client sees no error.
 /// Thread rule: may be used from any thread.
 class ForeignCall {
  public:

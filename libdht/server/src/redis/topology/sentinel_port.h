@@ -25,8 +25,8 @@
 
 namespace dhtd::redis {
 
-/// The pub/sub of one node's Sentinel port. It carries only this node's announcements and no message
-/// of a program, so every token may subscribe to every channel.
+/// The pub/sub of one node's Sentinel port. It carries only this node's announcements and no message of a program, so
+/// every token may subscribe to every channel.
 class SentinelChannels {
  public:
   SentinelChannels();

@@ -20,8 +20,8 @@
 
 namespace dht::node {
 
-/// Distinguishes a slow backup from a stuck one. A single stream may wait long
-/// behind the reads of other partitions. Giving the backup up would then cost copies, and cause even more reads.
+/// Distinguishes a slow backup from a stuck one. A single stream may wait long behind the reads of other partitions.
+/// Giving the backup up would then cost copies, and cause even more reads.
 /// Thread rule: may be used from any thread.
 class BackupProgress {
  public:
