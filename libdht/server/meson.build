@@ -165,7 +165,6 @@ server_runtime_sources = files(
   'src/listener/connection_stalls.cc',
   'src/listener/listener.cc',
   'src/listener/socket_handle.cc',
-  'src/listener/syn_filter.cc',
   'src/listener/turn_keeper.cc',
   'src/listener/worker.cc',
 )
