@@ -26,6 +26,7 @@ std::string text_of_set(const std::vector<std::string>& values) {
 std::map<std::string, std::string> shared_options(const dht::ServerOptions& options) {
   const auto set_if = [](bool is_set) { return is_set ? "set" : ""; };
   return {{"--audit-prefix", text_of_set(options.audit_prefixes)},
+          {"--balance", options.balance_bytes ? "" : "partitions"},
           {"--flush-role", options.flush_needs_operate ? "operate" : "write"},
           {"--full-collection-error", options.full_collection_is_oom ? "oom" : ""},
           {"--index-prefix", text_of_set(options.index_prefixes)},
