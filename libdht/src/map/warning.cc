@@ -68,7 +68,7 @@ std::string cure_for_full_member(const Warning& warning, const ClusterMap& map) 
     return "The leader tries to move large partitions to emptier members, if all members are healthy and all copies "
            "exist.";
   if (warning.outlook == Warning::Outlook::turned_off)
-    return fmt::format("With --balance bytes the leader would move them to emptier members. {}", kUsualCure);
+    return fmt::format("With --balance bytes the leader would move copies to emptier members. {}", kUsualCure);
   return std::string(kUsualCure);
 }
 
