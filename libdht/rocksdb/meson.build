@@ -51,7 +51,6 @@ if rocksdb_dep.found()
     'src/files/unsynced_marker.cc',
     'src/upkeep/recount.cc',
     'src/upkeep/partition_compaction.cc',
-    'src/partition/ingester.cc',
     'src/partition/partition_staging.cc',
     'src/partition/staged_copy.cc',
   )
