@@ -50,7 +50,6 @@ if rocksdb_dep.found()
     'src/files/table_damage.cc',
     'src/files/unsynced_marker.cc',
     'src/upkeep/recount.cc',
-    'src/upkeep/partition_compaction.cc',
     'src/partition/partition_staging.cc',
     'src/partition/staged_copy.cc',
   )

@@ -6,7 +6,7 @@
 
 #include "copy_source.h"
 #include "rocksdb_version.h"
-#include "upkeep/partition_compaction.h"
+#include "upkeep/disk_space_reclaimer.h"
 
 namespace dht::testing {
 namespace {
