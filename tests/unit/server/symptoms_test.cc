@@ -8,7 +8,7 @@
 #include <doctest/doctest.h>
 #include <nlohmann/json.hpp>
 
-#include "admin/status_cache.h"
+#include "admin/node_cluster_admin.h"
 #include "doctor/cluster_health.h"
 #include "metrics/metrics_page.h"
 #include "support/server_double.h"
