@@ -69,7 +69,6 @@ server_common_sources = files(
 )
 server_http_sources = files(
   'src/http/allowed_hosts.cc',
-  'src/http/authorization.cc',
   'src/http/date_line.cc',
   'src/http/failure.cc',
   'src/http/header_cache.cc',

@@ -25,11 +25,12 @@
 
 #include <dht/function.h>
 
+#include "access/login.h"
 #include "base/ring_queue.h"
-#include "http/authorization.h"
 #include "http/date_line.h"
 #include "http/limits.h"
 #include "http/parser.h"
+#include "http/request.h"
 #include "http/request_batch.h"
 #include "http/responder.h"
 #include "http/response.h"
@@ -38,6 +39,26 @@
 #include "listener/protocol.h"
 
 namespace dhtd::http {
+
+/// Gives a connection's Login the token of each request: `Bearer TOKEN` (RFC 6750), or `Basic` with the token's name
+/// and the token (RFC 7617). No request inherits the token of an earlier one, because a proxy sends the requests of
+/// many clients over one connection.
+/// Thread rule: used from the connection's thread.
+class Authorization {
+ public:
+  explicit Authorization(access::Login& login) noexcept : login_(login) {}
+
+  /// Sets `request.account` and `request.origin`.
+  void authenticate(Request& request);
+  /// True if the last request was authenticated, or if this client needs no token.
+  bool is_authenticated() { return login_.account().is_authenticated(); }
+
+ private:
+  void present(std::string_view field);
+
+  access::Login& login_;
+  std::string last_field_;  ///< the last Authorization field; a repeated field is not hashed again
+};
 
 class HttpSession {
  public:
