@@ -210,7 +210,6 @@ server_operations_sources = files(
   'src/redis/topology/sentinel_port.cc',
   'src/routes/cluster/activity.cc',
   'src/routes/cluster/cluster.cc',
-  'src/routes/cluster/partition_json.cc',
   'src/routes/readiness.cc',
   'src/routes/cluster/status_json.cc',
   'src/routes/ui.cc',
