@@ -27,7 +27,6 @@ dht_leader_sources = files(
   'requests/protocol_gate.cc',
   'integrity/replacements.cc',
   'room/room.cc',
-  'room_doubt.cc',
   'room/room_outlook.cc',
   'moves/target_layout.cc',
   'requests/step_aside.cc',
