@@ -1,6 +1,7 @@
-#include "membership/known_use.h"
 
 #include <doctest/doctest.h>
+
+#include "membership/drivers/heartbeats.h"
 
 namespace dht::testing {
 
