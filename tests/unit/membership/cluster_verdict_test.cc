@@ -1,11 +1,11 @@
 // What the ClusterWatch makes of a node of another cluster.
-#include "membership/bootstrap/cluster_verdict.h"
 
 #include <string>
 
 #include <doctest/doctest.h>
 
 #include "../map/maps.h"
+#include "membership/bootstrap/cluster_watch.h"
 #include "verdict_maps.h"
 
 namespace dht::testing::cluster_verdict_test {

@@ -19,10 +19,38 @@
 
 #include <dht/membership.h>
 
-#include "membership/bootstrap/cluster_verdict.h"
+#include "membership/bootstrap/found_peers.h"
 #include "membership/drivers/membership_parts.h"
+#include "membership/former_members.h"
 
 namespace dht::cluster {
+
+// Decides what a member makes of a node of another cluster at its seed addresses. cluster_watch.h has the reasons.
+
+/// What the judging member knows about itself.
+struct OwnCluster {
+  NodeId self{};
+  ClusterMapPtr map{};
+  TableUse use = TableUse::unknown;
+  bool has_left = false;
+  bool is_moving = false;          ///< it has decided to join another cluster, and may have left its own for that
+  ClusterMapPtr restarted_with{};  ///< the stored map, during the first minute after a restart; or null
+};
+
+enum class ClusterVerdict {
+  ignore,
+  split_brain,    ///< the peer serves another cluster of the same origin
+  join,           ///< this node joins the peer's cluster
+  report,         ///< an operator must choose one of the two clusters
+  report_leaver,  ///< the peer has left a cluster, and serves an old copy
+  ask_others,     ///< like `report`, but the answer of another node of that cluster may allow a join
+};
+
+/// `peer` must have a map.
+ClusterVerdict judge_cluster(const OwnCluster& own, const FoundPeer& peer, const FormerMembers& former);
+
+/// After a forced recovery, the list names the lost members. A join to one of them would bring deleted entries back.
+inline bool is_recovered(const ClusterMap& own, NodeId self) { return !own.former.empty() && own.is_durable(self); }
 
 class ClusterWatch {
  public:
