@@ -1,5 +1,4 @@
 // ChangeIndex, held against a plain list of all changes.
-#include "replica/change_index.h"
 
 #include <algorithm>
 #include <cstddef>
@@ -9,6 +8,8 @@
 #include <vector>
 
 #include <doctest/doctest.h>
+
+#include "replica/replication_log.h"
 
 namespace dht::replica {
 namespace {
