@@ -11,7 +11,6 @@ dht_replica_sources = files(
   'prefix_index.cc',
   'primary/chunk_reader.cc',
   'primary/comparison.cc',
-  'primary/eviction.cc',
   'primary/expiry.cc',
   'primary/followers.cc',
   'primary/join_writes.cc',
