@@ -1,7 +1,8 @@
 // UnsyncedChanges: which of a primary's changes its own storage has.
-#include "replica/primary/unsynced_changes.h"
 
 #include <doctest/doctest.h>
+
+#include "replica/primary/sequencer.h"
 
 namespace dht::replica {
 
