@@ -38,7 +38,6 @@ dht_node_sources = files(
   'session/replication/slot_reporter.cc',
   'session/replication/suspect_copies.cc',
   'session/routing/forwarder.cc',
-  'session/routing/outcome_resolver.cc',
   'session/routing/peer_server.cc',
   'session/routing/primary.cc',
   'session/routing/request_router.cc',
