@@ -49,7 +49,6 @@ if rocksdb_dep.found()
     'src/files/table_checks.cc',
     'src/files/table_damage.cc',
     'src/files/unsynced_marker.cc',
-    'src/upkeep/recount.cc',
     'src/partition/partition_staging.cc',
     'src/partition/staged_copy.cc',
   )
