@@ -1,5 +1,4 @@
 // CopyQueue and CopyWatchdog: which copy goes on next, and when copies count as stalled.
-#include "node/session/replication/copy_queue.h"
 
 #include <chrono>
 #include <cstddef>
