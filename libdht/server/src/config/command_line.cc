@@ -1,8 +1,10 @@
 #include <algorithm>
 #include <cstdlib>
+#include <filesystem>
 #include <map>
 #include <sstream>
 #include <stdexcept>
+#include <string>
 #include <utility>
 
 #include <CLI/CLI.hpp>
@@ -17,6 +19,7 @@
 #include <dht/types.h>
 #include <dht/units.h>
 
+#include "access/credential_files.h"
 #include "base/split.h"
 #include "config/flag_checks.h"
 #include "config/help_texts.h"
@@ -24,10 +27,23 @@
 #include "config/option_sources.h"
 #include "config/site/command_names.h"
 #include "config/site/make_commands.h"
-#include "config/start_check.h"
+#include "doctor/certificate_probes.h"
 
 namespace dhtd {
 namespace {
+
+// What `dhtd --check` adds to the checks of the command line.
+// Reads the credentials, but opens no port and no data directory. Throws if the node could not start or join.
+inline void check_start(const dht::ServerOptions& options, const dht::LogSink& log) {
+  const CredentialFiles credentials(completed(options), log);
+  if (std::error_code unknown; std::filesystem::is_directory(options.member_file, unknown))
+    log(dht::LogLevel::warning, "--member-file names a directory, so it has no effect");
+  const doctor::PeerTls tls{credentials.peer_security().tls, options.join, options.expect};
+  if (!tls.context || options.join.empty()) return;
+  const std::string host = dht::parse_address(options.advertise).value_or(dht::Address{options.host}).host;
+  if (const std::string reason = tls.own_refusal(host); !reason.empty())
+    throw std::invalid_argument("other members would refuse " + options.tls_certificate_file + ": " + reason);
+}
 
 constexpr int kBadUsage = 2;
 constexpr std::chrono::seconds kSecond{1};
