@@ -211,7 +211,6 @@ server_operations_sources = files(
   'src/routes/cluster/cluster.cc',
   'src/routes/readiness.cc',
   'src/routes/cluster/status_json.cc',
-  'src/routes/ui.cc',
 )
 
 server_uses = [asio_dep, cli11_dep, crypto_dep, fmt_dep, json_dep, llhttp_dep]

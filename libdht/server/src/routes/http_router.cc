@@ -3,6 +3,9 @@
 #include <algorithm>
 #include <array>
 #include <memory>
+#include <string_view>
+
+#include <fmt/format.h>
 
 #include <dht/peer_protocol.h>
 
@@ -18,11 +21,46 @@
 #include "routes/parameter_reader.h"
 #include "routes/readiness.h"
 #include "routes/table_errors.h"
-#include "routes/ui.h"
+#include "routes/ui_files.h"
 #include "routes/web_pages.h"
 
 namespace dhtd {
 namespace {
+
+constexpr std::string_view kUiFolder = "/ui/";
+
+// The page holds a token and shows untrusted text. So the browser must run only this node's scripts, connect only to
+// this node, and turn no string into markup. The browser does not run a stored value as a script, because values are
+// sent with another Content-Type and with nosniff.
+constexpr std::string_view kUiHeaders =
+    "Content-Security-Policy: default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; "
+    "connect-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'; "
+    "require-trusted-types-for 'script'; trusted-types 'none'\r\n"
+    "X-Content-Type-Options: nosniff\r\n"
+    "X-Frame-Options: DENY\r\n"
+    "Cache-Control: no-cache\r\n";
+
+// Answers `GET /`. Leads a browser to the page; any other client gets an empty 200.
+void send_root(const http::Request& request, http::Responder responder) {
+  // Some libraries accept HTML by default, and some health checks call themselves Mozilla. Only browsers do both.
+  const bool is_browser = request.field(http::Field::accept).value_or("").starts_with("text/html") &&
+                          request.field(http::Field::user_agent).value_or("").starts_with("Mozilla/");
+  responder.send({is_browser ? 302U : 200U, http::ContentType::none, 0, is_browser ? "Location: ui/\r\n" : "", {}});
+}
+
+// Serves the page at /ui/. Its files contain no data of the cluster, so they need no token.
+// Thread rule: call it on the thread of the connection.
+// `path` is "/ui", or begins with "/ui/".
+void send_ui_file(std::string_view path, http::Responder responder) {
+  // The location is relative, because a proxy may serve this node below a path.
+  if (!path.starts_with(kUiFolder)) return responder.send({302, http::ContentType::none, 0, "Location: ui/\r\n", {}});
+  const std::string_view name = path == kUiFolder ? "index.html" : path.substr(kUiFolder.size());
+  const std::span<const UiFile> files = ui_files();
+  const auto file = std::ranges::find(files, name, &UiFile::name);
+  if (file == files.end()) return responder.fail({404, "no_such_route", "There is no such file. The page is at /ui/."});
+  const std::string headers = fmt::format("Content-Type: {}; charset=utf-8\r\n{}", file->media_type, kUiHeaders);
+  responder.send({200, http::ContentType::none, 0, headers, file->content});
+}
 
 /// Of the routes that need no role, only the built-in ones are served without a required TLS: they have no secrets.
 bool is_denied(const Route& route, const http::Request& request) noexcept {
