@@ -174,7 +174,7 @@ struct Answer {
   std::set<Address> fenced{};               ///< as in Call, for `map` and `reply->map`
   bool is_forked = false;                   ///< the two nodes follow different chains of maps
   std::optional<StaticList> static_list{};  ///< as in Call
-  /// For `heartbeat`: the members' `NodeReport::use`, merged; often left out. For `hello`: see membership/known_use.h.
+  /// For `heartbeat`: the members' `NodeReport::use`, merged; often left out. For `hello`: see KnownUse.
   std::optional<TableUse> use{};
   bool lacks_reports = false;    ///< for `heartbeat`: `use` lacks a member that is down or has not reported yet
   bool has_left = false;         ///< for `hello`: the answering node has left its cluster or was removed, and is alone

@@ -3,7 +3,7 @@
 // - A cluster of the same origin (`ClusterMap::table`) is a *split brain*: both have recovered the same entries, and
 //   neither knows which one is right. This node refuses requests while it sees the other cluster. It keeps its lease,
 //   so that the other side sees the split brain, too.
-// - If the origins differ and this node's cluster was never used (known_use.h), the node joins the other one.
+// - If the origins differ and this node's cluster was never used (see KnownUse), the node joins the other one.
 //   Otherwise an operator decides, because a join keeps only one of two values of a key, and brings deleted keys back.
 //   An operator also decides for a durable node after a forced recovery, and for a node that has left.
 // - A node never follows a former member, or a node that has left.
