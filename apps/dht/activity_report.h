@@ -3,9 +3,7 @@
 // Thread rule: plain functions.
 #pragma once
 
-#include <optional>
 #include <string>
-#include <string_view>
 #include <vector>
 
 #include "http_client.h"

@@ -1,8 +1,6 @@
 #include "coordination/watch_state.h"
 
-#include <algorithm>
 #include <stdexcept>
-#include <string>
 #include <utility>
 
 #include <fmt/format.h>

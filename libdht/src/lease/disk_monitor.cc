@@ -1,6 +1,5 @@
 #include "lease/disk_monitor.h"
 
-#include <algorithm>
 #include <chrono>
 
 namespace dht::lease {

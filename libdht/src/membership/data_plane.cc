@@ -1,7 +1,5 @@
 #include "membership/data_plane.h"
 
-#include <utility>
-
 namespace dht::cluster {
 
 void DataPlane::apply(Call call) {

@@ -1,7 +1,5 @@
 #include "membership/survey.h"
 
-#include <utility>
-
 #include <dht/error.h>
 
 #include "leader/requests/admission.h"

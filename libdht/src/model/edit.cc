@@ -1,7 +1,6 @@
 #include "model/edit.h"
 
 #include <algorithm>
-#include <cstdint>
 #include <random>
 #include <utility>
 

@@ -1,7 +1,6 @@
 #include "pubsub/cluster_broker.h"
 
 #include <algorithm>
-#include <string>
 #include <utility>
 
 #include <fmt/format.h>

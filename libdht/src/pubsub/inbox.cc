@@ -1,7 +1,5 @@
 #include "pubsub/inbox.h"
 
-#include <utility>
-
 #include <dht/error.h>
 
 namespace dht::pubsub {

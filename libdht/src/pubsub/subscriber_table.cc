@@ -1,6 +1,5 @@
 #include "pubsub/subscriber_table.h"
 
-#include <algorithm>
 #include <stdexcept>
 #include <utility>
 

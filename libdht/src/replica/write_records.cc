@@ -1,7 +1,6 @@
 #include "replica/write_records.h"
 
 #include <algorithm>
-#include <string>
 #include <utility>
 
 #include "base/hash.h"

@@ -1,7 +1,6 @@
 #include "upkeep/disk_meter.h"
 
 #include <algorithm>
-#include <ctime>
 #include <filesystem>
 #include <system_error>
 #include <utility>

@@ -3,7 +3,6 @@
 #include <cerrno>
 #include <filesystem>
 #include <stdexcept>
-#include <tuple>
 
 #include <fcntl.h>
 #include <unistd.h>

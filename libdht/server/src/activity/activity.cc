@@ -1,6 +1,5 @@
 #include "activity/activity.h"
 
-#include <algorithm>
 #include <iterator>
 #include <utility>
 

@@ -1,6 +1,5 @@
 #include "lua/budget.h"
 
-#include <algorithm>
 #include <chrono>
 #include <cstdlib>
 #include <utility>

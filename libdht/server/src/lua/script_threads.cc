@@ -4,8 +4,6 @@
 #include <ctime>
 #include <stdexcept>
 #include <system_error>
-#include <tuple>
-#include <utility>
 
 #include <sched.h>
 #include <unistd.h>

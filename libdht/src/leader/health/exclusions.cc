@@ -2,9 +2,7 @@
 
 #include <algorithm>
 #include <chrono>
-#include <cstddef>
 #include <tuple>
-#include <utility>
 
 #include "map/copy_rules.h"
 #include "map/node_roles.h"

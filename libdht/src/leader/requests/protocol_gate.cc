@@ -1,10 +1,7 @@
 #include "leader/requests/protocol_gate.h"
 
 #include <algorithm>
-#include <optional>
-#include <string>
 #include <utility>
-#include <vector>
 
 #include <fmt/format.h>
 

@@ -1,6 +1,5 @@
 #include "replica/primary/sequencer.h"
 
-#include <algorithm>
 #include <memory>
 
 #include "model/transaction_run.h"

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <iterator>
-#include <utility>
 
 #include "admin/key_locator.h"
 #include "base/accounting/memory_budgets.h"

@@ -1,7 +1,6 @@
 #include "redis/scripts/script_router.h"
 
 #include <chrono>
-#include <memory>
 #include <utility>
 #include <vector>
 

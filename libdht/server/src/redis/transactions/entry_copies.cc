@@ -1,6 +1,5 @@
 #include "redis/transactions/entry_copies.h"
 
-#include <algorithm>
 #include <chrono>
 #include <optional>
 #include <utility>

@@ -1,9 +1,7 @@
 #include "node/session/replication/copy_sender.h"
 
-#include <algorithm>
 #include <map>
 #include <set>
-#include <utility>
 
 #include "base/handler_scope.h"
 
