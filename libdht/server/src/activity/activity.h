@@ -28,8 +28,7 @@
 
 namespace dhtd::activity {
 
-// The plain values that Activity collects.
-// Thread rule: plain values. The accounts and the views live as long as the server.
+// The accounts and the views in the following values live as long as the server.
 
 /// A key as its client names it.
 struct ShownKey {

@@ -34,7 +34,7 @@ namespace {
 
 // What `dhtd --check` adds to the checks of the command line.
 // Reads the credentials, but opens no port and no data directory. Throws if the node could not start or join.
-inline void check_start(const dht::ServerOptions& options, const dht::LogSink& log) {
+void check_start(const dht::ServerOptions& options, const dht::LogSink& log) {
   const CredentialFiles credentials(completed(options), log);
   if (std::error_code unknown; std::filesystem::is_directory(options.member_file, unknown))
     log(dht::LogLevel::warning, "--member-file names a directory, so it has no effect");

@@ -49,7 +49,6 @@ void send_root(const http::Request& request, http::Responder responder) {
 }
 
 // Serves the page at /ui/. Its files contain no data of the cluster, so they need no token.
-// Thread rule: call it on the thread of the connection.
 // `path` is "/ui", or begins with "/ui/".
 void send_ui_file(std::string_view path, http::Responder responder) {
   // The location is relative, because a proxy may serve this node below a path.

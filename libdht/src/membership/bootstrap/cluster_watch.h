@@ -25,8 +25,6 @@
 
 namespace dht::cluster {
 
-// Decides what a member makes of a node of another cluster at its seed addresses. cluster_watch.h has the reasons.
-
 /// What the judging member knows about itself.
 struct OwnCluster {
   NodeId self{};

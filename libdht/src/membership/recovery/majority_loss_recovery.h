@@ -18,8 +18,6 @@
 
 namespace dht::cluster {
 
-// Decides whether a member may recover its cluster by force, and whether it can follow the recovery of another member.
-
 struct RecoveryAnswer {
   std::string name{};  ///< of the member that was asked
   Greeting greeting{};

@@ -24,10 +24,6 @@
 namespace dhtd {
 namespace {
 
-// The answers to `GET /dht/partitions` and `GET /dht/where`: the state of partitions, and the members that hold them.
-
-// `status` must have a map.
-
 std::string_view name_of(dht::PartitionHealth health) noexcept {
   if (health == dht::PartitionHealth::unserved) return "unserved";
   return health == dht::PartitionHealth::healthy ? "healthy" : "under_replicated";
@@ -44,6 +40,7 @@ bool is_below_minimum(const dht::NodeStatus& status, dht::PartitionId partition)
          status.members[status.map->index_of(status.map->partitions[partition].primary)].lease;
 }
 
+// `status` must have a map.
 void append_partition(std::string& out, const dht::NodeStatus& status, dht::PartitionId partition) {
   const dht::ClusterMap& map = *status.map;
   const dht::PartitionRecord& record = map.partitions[partition];
@@ -93,7 +90,6 @@ std::string doctor_report_to_json(const doctor::Report& report) {
 }
 
 // Answers `GET /dht/doctor`. Programs rely on its JSON: fields may be added, but not renamed.
-// Thread rule: called from many threads at once.
 void send_doctor_report(doctor::Doctor& doctor, const http::Request& request, http::Responder responder) {
   ParameterReader reader(request.query);
   reader.refuse_others();
