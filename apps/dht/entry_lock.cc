@@ -52,9 +52,11 @@ void EntryLock::await_change(double seconds) {
   ask_for_entry_or_absence(client_, call_, request);
 }
 
-void EntryLock::release() {
+bool EntryLock::release() {
   entry_ = ask_for_entry_or_absence(client_, call_, entry_request("GET", call_));
-  if (is_own()) change("DELETE");
+  if (!is_own()) return false;
+  change("DELETE");
+  return true;
 }
 
 bool EntryLock::change(const char* method) {

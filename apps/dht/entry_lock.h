@@ -20,8 +20,8 @@ class EntryLock {
   bool write();
   /// After `write` has returned false: waits until the entry changes, for at most `seconds`.
   void await_change(double seconds);
-  /// Deletes the entry if it is this holder's. May be repeated after an exception.
-  void release();
+  /// Deletes the entry if it is this holder's, and otherwise returns false. May be repeated after an exception.
+  bool release();
 
   /// The entry as the last request has seen it. It has the version "0" if it is absent.
   const NodeAnswer& entry() const noexcept { return entry_; }

@@ -67,10 +67,10 @@ GuardedCommand::GuardedCommand(std::vector<std::string> words, double deadline_s
   sigemptyset(&signals_);
   for (const int number : {SIGHUP, SIGINT, SIGQUIT, SIGTERM, SIGUSR1, SIGUSR2, SIGWINCH, SIGCHLD})
     sigaddset(&signals_, number);
-  // SIGTTOU would stop this process when it takes the terminal back.
+  // A stop would end the renewals. SIGTTIN also comes when another program of the pipeline reads the terminal.
   sigset_t blocked = signals_;
-  sigaddset(&blocked, SIGTSTP);
-  sigaddset(&blocked, SIGTTOU);
+  for (const int number : {SIGTSTP, SIGTTIN, SIGTTOU})
+    sigaddset(&blocked, number);
   sigset_t former_mask;
   ::pthread_sigmask(SIG_BLOCK, &blocked, &former_mask);
 
@@ -121,6 +121,8 @@ std::optional<int> GuardedCommand::wait() {
   bool has_watchdog = true;
   for (int number = 0; ::sigwait(&signals_, &number) == 0;) {
     if (number != SIGCHLD) ::kill(-command_, number);
+    // A stopped command could not end.
+    if (number == SIGHUP || number == SIGINT || number == SIGQUIT || number == SIGTERM) ::kill(-command_, SIGCONT);
     if (has_watchdog && ::waitpid(watchdog_, &verdict, WNOHANG) == watchdog_) {
       has_watchdog = false;
       ::kill(-command_, SIGKILL);  // in case the watchdog was killed
@@ -133,14 +135,15 @@ std::optional<int> GuardedCommand::wait() {
   if (has_watchdog) ::waitpid(watchdog_, &verdict, 0);
   if (::tcgetpgrp(terminal_) == command_) ::tcsetpgrp(terminal_, ::getpgrp());
   if (verdict != 0) return std::nullopt;
-  return WIFEXITED(status) ? WEXITSTATUS(status) : 128 + WTERMSIG(status);
+  return status;
 }
 
 /// The command gets the terminal only when it needs it, because other programs of a pipeline may use it, too. Ctrl-Z is
 /// undone, because the shell would not get the terminal back.
 void GuardedCommand::continue_after(int stop_signal) const {
-  if (stop_signal == SIGSTOP) return;
-  if (stop_signal != SIGTSTP) {
+  // Some editors answer Ctrl-Z with SIGSTOP.
+  if (stop_signal == SIGSTOP && ::tcgetpgrp(terminal_) != command_) return;
+  if (stop_signal == SIGTTIN || stop_signal == SIGTTOU) {
     // A background job that needs the terminal waits for the shell's `fg`.
     if (::tcgetpgrp(terminal_) != ::getpgrp()) std::raise(SIGSTOP);
     if (::tcgetpgrp(terminal_) == ::getpgrp()) ::tcsetpgrp(terminal_, command_);

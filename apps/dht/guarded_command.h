@@ -27,8 +27,8 @@ class GuardedCommand {
 
   /// Has no effect once a deadline has passed.
   void set_deadline(double deadline_s) const noexcept;
-  /// Forwards signals until the command ends, and then ends the rest of its group. Returns the exit code as a shell
-  /// would, or nullopt if the deadline has passed.
+  /// Forwards signals until the command ends, and then ends the rest of its group. Returns its status from
+  /// `waitpid`, or nullopt if the deadline has passed.
   std::optional<int> wait();
 
  private:

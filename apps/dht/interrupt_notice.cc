@@ -14,6 +14,15 @@ constexpr int kWakeSignal = SIGURG;
 
 }  // namespace
 
+void end_by_signal(int number) noexcept {
+  sigset_t one;
+  sigemptyset(&one);
+  sigaddset(&one, number);
+  ::pthread_sigmask(SIG_UNBLOCK, &one, nullptr);
+  std::raise(number);
+  ::_exit(128 + number);  // the first process of a container survives the signal
+}
+
 InterruptNotice::InterruptNotice(std::string text) : text_(std::move(text)) {
   sigemptyset(&signals_);
   sigaddset(&signals_, kWakeSignal);
@@ -48,7 +57,7 @@ void InterruptNotice::await_signal() {
     ::pthread_sigmask(SIG_UNBLOCK, &signals_, nullptr);
     // On a terminal the present line has ^C, and perhaps a progress bar.
     print_notice((::isatty(STDERR_FILENO) == 1 ? "\ndht: Interrupted. " : "dht: Interrupted. ") + text_);
-    std::raise(number);
+    end_by_signal(number);
   }
 }
 

@@ -12,6 +12,9 @@
 
 namespace dht_tool {
 
+/// A shell ends its script after Ctrl-C only if the program has ended by the signal.
+[[noreturn]] void end_by_signal(int number) noexcept;
+
 class InterruptNotice {
  public:
   explicit InterruptNotice(std::string text);

@@ -82,6 +82,21 @@ class Lock(ToolTest):
             self.end(holder, code=9)
             self.assertEqual(self.entries(node), set())
 
+    def test_a_stopped_command_can_be_interrupted_and_the_tool_ends_by_the_signal(self):
+        node = self.node()
+        signal.signal(signal.SIGINT, signal.default_int_handler)  # a background job passes on an ignored SIGINT
+        holder, child = self.hold(node, "echo $$; exec sleep 100")
+        os.kill(child, signal.SIGSTOP)
+        holder.send_signal(signal.SIGINT)
+        self.end(holder, code=-signal.SIGINT)
+        self.assertEqual(self.entries(node), set())
+
+    def test_a_loss_after_the_last_renewal_is_reported(self):
+        node = self.node()
+        holder, _ = self.hold(node, WAITER, "--ttl=1h")
+        self.dht(node, "del", KEY)
+        self.end(holder, stdin=b"\n", code=LOST, says="perhaps too late")
+
     def test_no_process_of_the_group_outlives_the_lock(self):
         holder, child = self.hold(self.node(), "trap '' TERM; sleep 100 & echo $!", "--ttl=5")
         self.end(holder)
@@ -141,7 +156,7 @@ class Lock(ToolTest):
         screen, terminal = pty.openpty()
         self.addCleanup(os.close, screen)
         self.addCleanup(os.close, terminal)
-        script = f"{DHT} -s {address(self.node())} lock k -- sh -c 'read a; echo got $a'; read b; echo got $b"
+        script = f"{DHT} -s {address(self.node())} lock k -- sh -c 'read a; kill -STOP $$; echo got $a'; read b; echo got $b"
         shell = self.enterContext(subprocess.Popen(["sh", "-c", script], preexec_fn=lambda: os.login_tty(terminal)))
         self.addCleanup(shell.kill)
         os.write(screen, b"one\ntwo\n")

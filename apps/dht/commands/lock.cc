@@ -10,6 +10,7 @@
 #include <utility>
 
 #include <fmt/format.h>
+#include <sys/wait.h>
 
 #include "commands/commands.h"
 #include "entry_lock.h"
@@ -30,18 +31,23 @@ constexpr double kKillAfter = 4.0 / 5;
 /// Short, because only the end of a wait shows that the node is still there.
 constexpr double kLongestLockWaitS = 5;
 
+constexpr const char* kNotStarted = "The command was not started.";
+constexpr const char* kEntryIsGone = "Its entry has expired, or was deleted or overwritten.";
+
 /// Returns the time at which the successful write was sent.
-double acquire_lock(EntryLock& lock, const Invocation& call) {
+double acquire_lock(EntryLock& lock, const Invocation& call, InterruptNotice& notice) {
   const double give_up_s = uptime_s() + call.server.timeout_s.value_or(std::numeric_limits<double>::infinity());
   std::optional<Stopwatch> outage;
   for (bool has_told = call.quiet;;) {
     try {
+      notice.set(fmt::format("{} The lock may stay for up to {} s.", kNotStarted, call.lock_ttl_s));
       const double sent_s = uptime_s();
       if (lock.write()) {
         // The command must not start with too little time for a renewal.
         if (uptime_s() < sent_s + kTerminateAfter / 2 * call.lock_ttl_s) return sent_s;
         throw CommandError(ExitCode::unavailable, "The cluster answers too slowly for this --ttl.");
       }
+      notice.set(kNotStarted);
       outage.reset();
       if (lock.entry().version == "0") continue;
       const std::string taken = fmt::format("The lock is held by \"{}\".", shortened(printable(lock.entry().body), 80));
@@ -68,7 +74,7 @@ std::string renew_lock(EntryLock& lock, const GuardedCommand& command, double tt
     try {
       if (!lock.write()) {
         command.set_deadline(std::min(uptime_s(), written_s + kTerminateAfter * ttl_s));
-        return "Its entry has expired, or was deleted or overwritten.";
+        return kEntryIsGone;
       }
       written_s = sent_s;
       command.set_deadline(written_s + kTerminateAfter * ttl_s);
@@ -80,12 +86,14 @@ std::string renew_lock(EntryLock& lock, const GuardedCommand& command, double tt
   return failure;
 }
 
-/// A failure is no error, because the entry expires anyway. The second attempt goes to the next node of --server.
-void release_lock(EntryLock& lock, const Invocation& call, int attempts = 2) try {
-  lock.release();
+/// Returns false if the lock was lost already. A failure is no error, because the entry expires anyway. The second
+/// attempt goes to the next node of --server, and may find the entry deleted by the first.
+bool release_lock(EntryLock& lock, const Invocation& call, bool is_retry = false) try {
+  return lock.release() || is_retry;
 } catch (const CommandError& error) {
-  if (attempts > 1) return release_lock(lock, call, attempts - 1);
+  if (!is_retry) return release_lock(lock, call, true);
   print_notice(fmt::format("Warning: the lock may stay for up to {} s. {}", call.lock_ttl_s, error.what()));
+  return true;
 }
 
 }  // namespace
@@ -96,14 +104,14 @@ void run_lock(const Invocation& call) {
   std::optional<EntryLock> lock;
   double sent_s = 0;
   try {
-    const InterruptNotice notice("The command was not started.");
-    sent_s = acquire_lock(lock.emplace(call), call);
+    InterruptNotice notice(kNotStarted);
+    sent_s = acquire_lock(lock.emplace(call), call, notice);
   } catch (const CommandError& error) {
     // With --quiet, cron sends no mail from the hosts that did not get the lock.
     if (error.code() == ExitCode::lock_is_taken && call.quiet) throw CommandError(error.code(), "");
     if (lock && error.is_temporary()) release_lock(*lock, call);
     throw CommandError(error.is_temporary() ? ExitCode::unavailable : error.code(),
-                       fmt::format("The command was not started. {}", error.what()));
+                       fmt::format("{} {}", kNotStarted, error.what()));
   }
 
   ::setenv("DHT_FENCING_TOKEN", lock->entry().version.c_str(), 1);  // NOLINT(concurrency-mt-unsafe): one thread runs
@@ -112,16 +120,23 @@ void run_lock(const Invocation& call) {
   std::promise<void> ended;
   auto renewals = std::async(std::launch::async, renew_lock, std::ref(*lock), std::cref(command), ttl_s, sent_s,
                              ended.get_future());
-  const std::optional<int> exit_code = command.wait();
+  const std::optional<int> status = command.wait();
   ended.set_value();
   const std::string failure = renewals.get();
-  release_lock(*lock, call);
-  if (!exit_code) {
+  const bool was_held = release_lock(*lock, call);
+  if (!status) {
     throw CommandError(ExitCode::lock_is_lost,
                        fmt::format("The lock was lost, so the command was ended, and its work may be incomplete. {}",
                                    failure.empty() ? "No renewal came in time: dht may have been paused." : failure));
   }
-  if (*exit_code != 0) throw CommandError(static_cast<ExitCode>(*exit_code), "");
+  const int exit_code = WIFEXITED(*status) ? WEXITSTATUS(*status) : 128 + WTERMSIG(*status);
+  if (!was_held) {
+    throw CommandError(ExitCode::lock_is_lost,
+                       fmt::format("The lock was lost, and the command has ended with code {}, perhaps too late. {}",
+                                   exit_code, kEntryIsGone));
+  }
+  if (WIFSIGNALED(*status) && WTERMSIG(*status) == SIGINT) end_by_signal(SIGINT);
+  if (exit_code != 0) throw CommandError(static_cast<ExitCode>(exit_code), "");
 }
 
 }  // namespace dht_tool
