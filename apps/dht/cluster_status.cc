@@ -111,7 +111,7 @@ std::uint64_t ClusterStatus::entries() const {
 }
 
 std::string ClusterStatus::describe_copies() const {
-  const std::uint64_t wanted = json_.value("wanted_min_copies", min_copies());
+  const std::uint64_t wanted = wanted_min_copies();
   return fmt::format("up to {}, at least {}{}", counted(json_.at("replicas"), "copy", "copies"), min_copies(),
                      wanted == min_copies() ? "" : fmt::format(" ({} when the copies are made)", wanted));
 }

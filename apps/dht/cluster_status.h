@@ -80,6 +80,7 @@ class ClusterStatus {
   std::uint64_t partitions(const char* which) const { return json_.at("partitions").at(which); }
   std::uint64_t entries() const;
   std::uint64_t min_copies() const { return json_.value("min_copies", std::uint64_t{1}); }
+  std::uint64_t wanted_min_copies() const { return json_.value("wanted_min_copies", min_copies()); }
   /// Such as "up to 3 copies, at least 2".
   std::string describe_copies() const;
   /// Such as "12.0 MiB/s, 3 min 5 s left". Empty without a rate; a server or leader of 0.6.0 reports none.

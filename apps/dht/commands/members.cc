@@ -151,15 +151,15 @@ Leaver prepare_leave(const Invocation& call, const MemberRow& member) {
 
 /// Each node checks only its own leave, so some would leave before the last one is refused.
 void require_enough_staying(const ClusterStatus& status, const std::set<std::string>& names) {
-  const auto stays = [&names](const MemberRow& member) {
-    return !names.contains(member.name) && member.state != "down" && member.state != "leaving";
+  const auto stays = [&](const MemberRow& member) {
+    return !names.contains(member.name) && member.state == "active" && member.lease && !status.is_damaged(member.name);
   };
   const auto staying = static_cast<std::uint64_t>(std::ranges::count_if(status.members(), stays));
-  if (staying >= status.min_copies()) return;
+  if (staying >= status.wanted_min_copies()) return;
   throw CommandError(
       ExitCode::refused,
       fmt::format("Nothing was changed: {} would stay, and the data needs at least {}. Name fewer members.",
-                  counted(staying, "running member", "running members"), status.min_copies()));
+                  counted(staying, "running member", "running members"), status.wanted_min_copies()));
 }
 
 void await_leave(const Invocation& call, Leaver& leaver, bool is_alone) {
