@@ -239,6 +239,10 @@ TEST_CASE_FIXTURE(SafeCluster, "a removal is advised only when a member has been
   CHECK_FALSE(may_advise_after(Doctor::kTimeToReturn));
   for (const std::size_t crashed : {1U, 2U}) {
     auto next = std::make_shared<dht::ClusterMap>(*admin.node_status.map);
+    next->nodes.edit(crashed).state = dht::NodeState::leaving;
+    admin.node_status.map = std::make_shared<dht::ClusterMap>(*next);
+    may_advise_after({});
+    may_advise_after(Doctor::kTimeToReturn);
     next->nodes.edit(crashed).state = dht::NodeState::down;
     admin.node_status.map = next;
     CHECK_FALSE(may_advise_after({}));

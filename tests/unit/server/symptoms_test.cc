@@ -189,6 +189,8 @@ TEST_CASE_FIXTURE(ThreeMembers, "the health lists the worst fault first") {
   status.copy_faults = {{.node = kMemberB}};
   CHECK(worst() == "bad damaged_file");
   lose_lease();
+  CHECK(worst() == "bad damaged_file");
+  status.has_leader = false;
   CHECK(worst() == "bad no_majority");
   status.outage = "Two clusters serve.";
   CHECK(worst() == "bad requests_refused");

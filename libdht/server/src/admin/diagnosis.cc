@@ -76,7 +76,8 @@ std::string refusal_cause(const ClusterAdmin& admin) {
 }
 
 bool lacks_majority(const dht::NodeStatus& status) {
-  return status.map && !status.search && !status.ready && !status.holds_lease && refusal_cause(status).empty();
+  return status.map && !status.search && !status.ready && !status.holds_lease && !status.has_leader &&
+         refusal_cause(status).empty();
 }
 
 std::string describe_lost_majority(const dht::ClusterMap& map) {

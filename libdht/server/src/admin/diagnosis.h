@@ -42,7 +42,7 @@ std::string refusal_cause(const dht::NodeStatus& status);
 /// The same from a recent status. Cheap enough for each refused request.
 std::string refusal_cause(const ClusterAdmin& admin);
 
-/// True if this member has no lease, and `refusal_cause` knows no other reason for that.
+/// True if this member has no lease, no leader answers it, and `refusal_cause` knows no other reason for that.
 bool lacks_majority(const dht::NodeStatus& status);
 std::string describe_lost_majority(const dht::ClusterMap& map);
 

@@ -99,13 +99,15 @@ Observations Doctor::observations() const {
 /// ticks.
 void Doctor::note_members(const dht::ClusterMap& map) {
   std::vector<dht::NodeId> active;
+  std::vector<dht::NodeId> down;
   for (const dht::NodeRecord& node : map.nodes) {
     if (node.state == dht::NodeState::active) active.push_back(node.id);
+    if (node.state == dht::NodeState::down) down.push_back(node.id);
   }
   if (!std::ranges::includes(members_, active)) has_new_members_until_ = parts_.scheduler.now() + kNewMemberTime;
-  if (active != members_ || active.size() == map.nodes.size())
-    no_removal_until_ = parts_.scheduler.now() + kTimeToReturn;
+  if (down.empty() || down != down_) no_removal_until_ = parts_.scheduler.now() + kTimeToReturn;
   members_ = std::move(active);
+  down_ = std::move(down);
 }
 
 /// A change, such as a renewal, is announced at once.

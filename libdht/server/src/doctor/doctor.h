@@ -70,6 +70,7 @@ class Doctor {
   std::map<dht::NodeId, Notice> notices_;  ///< only of other members in the map
   std::string announced_;                  ///< the messages of this node's warnings
   std::vector<dht::NodeId> members_;       ///< the active ones at the last tick
+  std::vector<dht::NodeId> down_;          ///< at the last tick
   dht::Instant has_new_members_until_{};
   dht::Instant no_removal_until_{};
   dht::Instant next_notice_{};
