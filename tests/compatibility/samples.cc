@@ -144,7 +144,7 @@ StreamPiece sample_journal_piece() {
 
 /// The switch has no default, so a new message type does not compile until it has a sample.
 void add_messages(WireSamples& all, MessageType type) {
-  const auto add = [&](const char* name, const WireSample& payload, Lane lane = Lane::request) {
+  const auto add = [&](const std::string& name, const WireSample& payload, Lane lane = Lane::request) {
     all[name] = in_frame(static_cast<std::uint16_t>(type), lane, payload);
   };
   const auto add_with_body = [&](const char* name, const WireSample& payload) {
