@@ -1,8 +1,9 @@
 # Tests that read the bytes of releases, and build their examples. contributing.md says how to record a release.
-recorded_releases = ['0.2.0', '0.3.0', '0.4.0', '0.5.0', '0.6.0']
+recorded_releases = ['0.2.0', '0.3.0', '0.4.0', '0.5.0', '0.6.0', '0.7.0']
 # The folders with data directories and an export, and the protocol of each cluster.
 recorded_clusters = {'0.2.0': '2', '0.3.0': '2', '0.3.0/raised': '3', '0.4.0': '2', '0.4.0/raised': '4',
-                     '0.5.0': '2', '0.5.0/raised': '4', '0.6.0': '2', '0.6.0/raised': '4'}
+                     '0.5.0': '2', '0.5.0/raised': '4', '0.6.0': '2', '0.6.0/raised': '4',
+                     '0.7.0': '2', '0.7.0/raised': '4'}
 
 if builds_apps and not many_threads_only
   compatibility_exe = executable('compatibility',
@@ -51,6 +52,7 @@ frozen_programs = {
   '0.4.0': has_tls ? {'manual_library': [dht_server_dep, dht_rocksdb_dep, dht_gnutls_dep]} : {},
   '0.5.0': has_tls ? {'manual_library': [dht_server_dep, dht_rocksdb_dep, dht_gnutls_dep]} : {},
   '0.6.0': has_tls ? {'manual_library': [dht_server_dep, dht_rocksdb_dep, dht_gnutls_dep]} : {},
+  '0.7.0': has_tls ? {'manual_library': [dht_server_dep, dht_rocksdb_dep, dht_gnutls_dep]} : {},
 }
 frozen_class_tests = {
   '0.2.0': ['rate_limiter', 'session_store', 'leader_election', 'job_queue'],
@@ -58,6 +60,7 @@ frozen_class_tests = {
   '0.4.0': ['coroutine_service', 'manual_testing'],
   '0.5.0': ['manual_testing', 'metered_transport', 'sharded_worker'],
   '0.6.0': ['payment', 'sharded_worker'],
+  '0.7.0': ['map_storage'],
 }
 fs = import('fs')
 
@@ -105,6 +108,11 @@ if sqlite_dep.found()
                                           include_directories: '..', override_options: frozen_options),
        env: {'TMPDIR': '/dev/shm', 'DHT_TEST_DATA': meson.current_build_dir()}, suite: 'compatibility', timeout: 180)
 endif
+
+# This example runs until it gets a signal, so it only prints its usage.
+scaling_worker_0_7_0 = executable('scaling_worker_0_7_0', '0.7.0/examples/scaling_worker.cc', dependencies: dht_dep,
+                                  override_options: frozen_options)
+test('scaling_worker_0.7.0', sh, args: ['-c', '"$0" 2>&1 | grep -i usage', scaling_worker_0_7_0], suite: 'compatibility')
 
 if dht_server_dep.found()
   frozen_server = executable('embedded_server_0_3_0', '0.3.0/examples/embedded_server.cc',
