@@ -132,6 +132,9 @@ std::vector<Exchange> ByteBalancer::choose(const Window& window, ExchangeGoal go
         member.heavy.push_back(size.partition);
     }
   }
+  // An exchange that has yielded to a failure must not keep the members uneven for a day.
+  for (const auto& [exchange, bytes] : std::exchange(spent_.last_round, {}))
+    spent_.bytes -= map.partitions[exchange.heavy].is_held_by(exchange.taker) ? 0 : bytes;
   if (inputs.now >= spent_.until || members.size() != spent_.members)
     spent_ = {.until = inputs.now + std::chrono::hours(24), .members = members.size()};
   const std::uint64_t budget_bytes =
@@ -146,6 +149,7 @@ std::vector<Exchange> ByteBalancer::choose(const Window& window, ExchangeGoal go
     note(exchange.heavy, exchange.taker);
     note(exchange.light, exchange.taker);
     spent_.bytes += survey.size(exchange.heavy) + survey.size(exchange.light);
+    spent_.last_round.emplace_back(exchange, survey.size(exchange.heavy));
   }
   return exchanges;
 }

@@ -52,6 +52,7 @@ class ByteBalancer {
     Instant until{};
     std::size_t members = 0;
     std::uint64_t bytes = 0;
+    std::vector<std::pair<Exchange, std::uint64_t>> last_round{};  ///< with the bytes of the heavy copies
   };
 
   std::vector<Exchange> choose(const Window& window, ExchangeGoal goal, std::vector<LoadedMember> members,
