@@ -25,6 +25,9 @@ class PartitionStorageDecorator : public PartitionStorage {
   std::optional<StorageReadResult> get_version(std::string_view key, StorageReadHandler later) override {
     return inner_->get_version(key, std::move(later));
   }
+  std::optional<StorageReadResult> get_from_memory(std::string_view key) override {
+    return PartitionStorage::get_from_memory(key);
+  }
   std::optional<StorageWriteResult> apply(std::span<const StorageChange> changes, std::string_view state,
                                           StorageWriteHandler later) override {
     return inner_->apply(changes, state, std::move(later));
