@@ -39,12 +39,13 @@ std::string key_at(Cluster& cluster, std::size_t node) {
 
 std::size_t a_follower(Cluster& cluster) { return leader_of(cluster, 0) == 1 ? 2 : 1; }
 
-/// Returns how many of 200 reads a member has forwarded.
+/// Returns how many of 200 reads have come to another member than the primary.
 std::uint64_t second_hops(Cluster& cluster, dht::Table& client) {
   const auto forwarded = [&] {
     std::uint64_t sum = 0;
-    for (std::size_t i = 0; i < cluster.size(); ++i)
-      sum += cluster.is_running(i) ? cluster.node(i).metrics().forwarded.load() : 0;
+    for (std::size_t i = 0; i < cluster.size(); ++i) {
+      if (cluster.is_running(i)) sum += cluster.node(i).metrics().forwarded + cluster.node(i).metrics().backup_reads;
+    }
     return sum;
   };
   const std::uint64_t before = forwarded();

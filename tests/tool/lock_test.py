@@ -156,7 +156,8 @@ class Lock(ToolTest):
         screen, terminal = pty.openpty()
         self.addCleanup(os.close, screen)
         self.addCleanup(os.close, terminal)
-        script = f"{DHT} -s {address(self.node())} lock k -- sh -c 'read a; kill -STOP $$; echo got $a'; read b; echo got $b"
+        command = "sh -c 'read a; kill -STOP $$; echo got $a'"
+        script = f"{DHT} -s {address(self.node())} lock k -- {command}; read b; echo got $b"
         shell = self.enterContext(subprocess.Popen(["sh", "-c", script], preexec_fn=lambda: os.login_tty(terminal)))
         self.addCleanup(shell.kill)
         os.write(screen, b"one\ntwo\n")
