@@ -35,10 +35,11 @@ EntryLock::EntryLock(const Invocation& call)
 
 bool EntryLock::write() {
   const NodeAnswer known = entry_;
+  may_hold_ = true;
   try {
     const bool is_written = change("PUT");
     require_same_cluster();
-    return is_written;
+    return may_hold_ = is_written;
   } catch (const CommandError&) {
     entry_ = known;  // the answers may be from another cluster
     throw;
@@ -53,6 +54,7 @@ void EntryLock::await_change(double seconds) {
 }
 
 bool EntryLock::release() {
+  if (!may_hold_) return false;
   entry_ = ask_for_entry_or_absence(client_, call_, entry_request("GET", call_));
   if (!is_own()) return false;
   change("DELETE");

@@ -37,6 +37,7 @@ class EntryLock {
   const std::string cluster_;
   const std::string value_;
   NodeAnswer entry_{.version = "0"};
+  bool may_hold_ = false;  ///< the last write has succeeded, or its outcome is unknown
 };
 
 }  // namespace dht_tool

@@ -9,7 +9,7 @@ import time
 import unittest
 
 from harness import PATIENCE
-from tool_case import DHT, NOWHERE, UNAVAILABLE, ToolTest, address
+from tool_case import DHT, NOWHERE, REFUSED, UNAVAILABLE, ToolTest, address
 
 TAKEN, LOST = 75, 76
 KEY = "lock:runs"  # the key of the example's dht::Lock
@@ -47,6 +47,8 @@ class Lock(ToolTest):
                               (["no-such-program"], 127), (["/dev/null"], 126)):
             self.dht(node, "lock", KEY, "--", *command, code=code)
             self.assertEqual(self.entries(node), set())
+        self.assertEqual(node.request("PUT", "/kv/hash?field=a", "b").status, 201)
+        self.dht(node, "lock", "hash", "--", "true", code=REFUSED, says="has a collection")
         self.dht(NOWHERE, "lock", KEY, "--", "true", code=UNAVAILABLE, says="was not started")
 
     def test_holders_take_turns_with_growing_fencing_tokens(self):

@@ -50,6 +50,7 @@ double acquire_lock(EntryLock& lock, const Invocation& call, InterruptNotice& no
       notice.set(kNotStarted);
       outage.reset();
       if (lock.entry().version == "0") continue;
+      if (lock.entry().body.starts_with("\377dht-")) throw CommandError(ExitCode::refused, "The key has a collection.");
       const std::string taken = fmt::format("The lock is held by \"{}\".", shortened(printable(lock.entry().body), 80));
       const double left_s = give_up_s - uptime_s();
       if (left_s <= 0) throw CommandError(ExitCode::lock_is_taken, taken);
@@ -88,10 +89,10 @@ std::string renew_lock(EntryLock& lock, const GuardedCommand& command, double tt
 
 /// Returns false if the lock was lost already. A failure is no error, because the entry expires anyway. The second
 /// attempt goes to the next node of --server, and may find the entry deleted by the first.
-bool release_lock(EntryLock& lock, const Invocation& call, bool is_retry = false) try {
-  return lock.release() || is_retry;
+bool release_lock(EntryLock& lock, const Invocation& call, bool is_last = false) try {
+  return lock.release() || is_last;
 } catch (const CommandError& error) {
-  if (!is_retry) return release_lock(lock, call, true);
+  if (!is_last) return release_lock(lock, call, true);
   print_notice(fmt::format("Warning: the lock may stay for up to {} s. {}", call.lock_ttl_s, error.what()));
   return true;
 }
@@ -109,7 +110,7 @@ void run_lock(const Invocation& call) {
   } catch (const CommandError& error) {
     // With --quiet, cron sends no mail from the hosts that did not get the lock.
     if (error.code() == ExitCode::lock_is_taken && call.quiet) throw CommandError(error.code(), "");
-    if (lock && error.is_temporary()) release_lock(*lock, call);
+    if (lock && error.is_temporary()) release_lock(*lock, call, true);
     throw CommandError(error.is_temporary() ? ExitCode::unavailable : error.code(),
                        fmt::format("{} {}", kNotStarted, error.what()));
   }
@@ -123,14 +124,13 @@ void run_lock(const Invocation& call) {
   const std::optional<int> status = command.wait();
   ended.set_value();
   const std::string failure = renewals.get();
-  const bool was_held = release_lock(*lock, call);
   if (!status) {
     throw CommandError(ExitCode::lock_is_lost,
                        fmt::format("The lock was lost, so the command was ended, and its work may be incomplete. {}",
                                    failure.empty() ? "No renewal came in time: dht may have been paused." : failure));
   }
   const int exit_code = WIFEXITED(*status) ? WEXITSTATUS(*status) : 128 + WTERMSIG(*status);
-  if (!was_held) {
+  if (!release_lock(*lock, call)) {
     throw CommandError(ExitCode::lock_is_lost,
                        fmt::format("The lock was lost, and the command has ended with code {}, perhaps too late. {}",
                                    exit_code, kEntryIsGone));
