@@ -15,6 +15,8 @@ foreach seed : is_sanitized ? [] : ['665171713528', '665171704366', '75066210659
   test('sim_seed_' + seed, sim, args: ['--first', seed, '--runs', '1'], suite: 'sim', timeout: 120)
 endforeach
 if not is_sanitized
+  # A false notice of a loss, when an eligible copy won a comparison after a power cut.
+  test('sim_seed_7101426', sim, args: ['--kind', 'disks', '--first', '7101426', '--runs', '1'], suite: 'sim')
   test('sim_failovers', sim, args: ['--kind', 'failovers', '--runs', '200'], suite: 'sim', timeout: 300)
   test('sim_rollouts', sim, args: ['--kind', 'rollouts', '--runs', '60'], suite: 'sim', timeout: 300)
   test('sim_reads', sim, args: ['--kind', 'reads', '--runs', '100'], suite: 'sim', timeout: 300)

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <chrono>
 
+#include "map/node_roles.h"
+
 namespace dht::node {
 
 void SuspectCopies::begin() {
@@ -28,8 +30,11 @@ void SuspectCopies::on_view(const MembershipView& view) {
 }
 
 bool SuspectCopies::is_sound(const Replica& old_copy) const {
-  return old_copy.is_whole() && old_copy.is_idle() && !old_copy.is_suspect() && !old_copy.is_uncompared() &&
-         !uncompared_old_copies_.contains(old_copy.partition());
+  if (!old_copy.is_whole() || !old_copy.is_idle() || old_copy.is_suspect()) return false;
+  // While the holder runs, the copy can only win a comparison, and the newer of two synced copies is complete.
+  const ClusterMapPtr map = table_.map();
+  if (!are_suspect_ && !cluster::is_down(*map, map->partitions[old_copy.partition()].primary)) return true;
+  return !old_copy.is_uncompared() && !uncompared_old_copies_.contains(old_copy.partition());
 }
 
 void SuspectCopies::compare(const MembershipView& view) {
