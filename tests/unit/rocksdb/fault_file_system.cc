@@ -276,4 +276,11 @@ IOStatus FaultFileSystem::ReopenWritableFile(const std::string& path, const rock
   return status;
 }
 
+IOStatus FaultFileSystem::SyncFile(const std::string& path, const rocksdb::FileOptions& file_options,
+                                   const rocksdb::IOOptions& options, bool /*use_fsync*/, IODebugContext* debug) {
+  std::unique_ptr<rocksdb::FSWritableFile> file;
+  const IOStatus status = ReopenWritableFile(path, file_options, &file, debug);
+  return status.ok() ? file->Sync(options, debug) : status;
+}
+
 }  // namespace dht::testing

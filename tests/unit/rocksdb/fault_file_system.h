@@ -91,6 +91,9 @@ class FaultFileSystem final : public rocksdb::FileSystemWrapper {
   rocksdb::IOStatus ReopenWritableFile(const std::string& path, const rocksdb::FileOptions& options,
                                        std::unique_ptr<rocksdb::FSWritableFile>* made,
                                        rocksdb::IODebugContext* debug) override;
+  /// Overrides a function that only the newest versions of RocksDB have. They sync an ingested file with it.
+  rocksdb::IOStatus SyncFile(const std::string& path, const rocksdb::FileOptions& file_options,
+                             const rocksdb::IOOptions& options, bool use_fsync, rocksdb::IODebugContext* debug);
 
  private:
   struct Rule {
