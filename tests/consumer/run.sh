@@ -28,7 +28,7 @@ run_with_pkg_config() {
 
 case $2 in
   meson)
-    meson setup "$work/build" "$program" --buildtype=plain
+    env -C "$work" meson setup build "$program" --buildtype=plain
     meson test -C "$work/build" --print-errorlogs
     ;;
   cmake)

@@ -4,7 +4,8 @@
 #   sh tests/structure/check_files.sh BUILD_DIRECTORY [NINJA_OPTION...]
 set -eu
 root=$(CDPATH='' cd -- "$(dirname -- "$0")/../.." && pwd)
-build=$1
+build=$(realpath -m -- "$1")
+cd "$root" # Meson 1.0 rewrites the log of a ninja in its working directory
 shift
 [ -f "$build/build.ninja" ] ||
   meson setup "$build" "$root" --buildtype=plain -Dwerror=true -Dapps=false -Dtests=false -Dexamples=false

@@ -29,10 +29,11 @@ else
 fi
 
 # Most of the compiler's time goes into headers and optimization, so the units are large and not optimized.
+# Meson 1.0 rewrites the log of a ninja in its working directory, which then builds again while tests run.
 build() {
   git -C "$root" archive --prefix=source/ "$commit" | tar -x -C "$directory" &&
     { [ -z "$client" ] || add_client; } &&
-    meson setup "$directory/objects" "$directory/source" --buildtype=plain -Doptimization=0 -Dwarning_level=0 \
+    env -C "$directory" meson setup objects source --buildtype=plain -Doptimization=0 -Dwarning_level=0 \
       -Dunity=on -Dunity_size=200 -Dtests=false -Dtesting_library=false -Dexamples=false -Dbench=disabled \
       -Drocksdb=enabled -Dtls=disabled -Djemalloc=disabled "$@" \
       -Dcpp_args="'-fmacro-prefix-map=$(realpath -- "$directory")/='" &&
