@@ -5,6 +5,8 @@
 #include <optional>
 #include <queue>
 #include <set>
+#include <tuple>
+#include <unordered_map>
 #include <utility>
 
 namespace dht::cluster {
@@ -33,14 +35,15 @@ class ExchangeChooser {
         lightest_first_(members_.size()),
         is_free_(layout.size()),
         budget_bytes_(static_cast<double>(budget_bytes)) {
-    std::vector<PartitionId> order;
+    for (const LoadedMember& member : members_)
+      indices_.emplace(member.id.value, indices_.size());
+    std::vector<std::tuple<bool, std::uint64_t, PartitionId>> order;
     for (PartitionId p = 0; p < layout.size(); ++p) {
       is_free_[p] = partitions[p].may_move;
-      if (is_free_[p]) order.push_back(p);
+      if (is_free_[p]) order.emplace_back(partitions[p].was_large, partitions[p].bytes, p);
     }
-    std::ranges::stable_sort(order, {},
-                             [&](PartitionId p) { return std::pair(partitions[p].was_large, partitions[p].bytes); });
-    for (const PartitionId p : order) {
+    std::ranges::sort(order);
+    for (const auto& [was_large, bytes, p] : order) {
       lightest_first_[index_of(layout[p].primary)].push_back(p);
       for (const NodeId backup : layout[p].backups)
         lightest_first_[index_of(backup)].push_back(p);
@@ -76,9 +79,7 @@ class ExchangeChooser {
     return member.least_fill > kBeginFill && (member.least_fill - 1) * member.share_bytes >= kBeginExcessBytes;
   }
 
-  std::size_t index_of(NodeId node) const {
-    return static_cast<std::size_t>(std::ranges::lower_bound(members_, node, {}, &LoadedMember::id) - members_.begin());
-  }
+  std::size_t index_of(NodeId node) const { return indices_.at(node.value); }
   double size_of(PartitionId p) const { return static_cast<double>(partitions_[p].bytes); }
 
   bool is_worthwhile(const LoadedMember& giver, const LoadedMember& taker, double heavy, double light) const {
@@ -108,6 +109,7 @@ class ExchangeChooser {
       if (taker.is_durable != giver.is_durable || taker.room_bytes == 0) continue;
       ++tried;
       for (const PartitionId heavy : giver.heavy) {
+        if (!is_free_[heavy]) continue;
         const double bytes = size_of(heavy);
         if (!is_worthwhile(giver, taker, bytes, 0) || (best && merit_of(giver, taker, bytes, 0) <= best_merit))
           continue;
@@ -171,9 +173,10 @@ class ExchangeChooser {
   std::span<const PartitionHolders> layout_;
   std::span<const WeighedPartition> partitions_;
   std::vector<LoadedMember> members_;
-  std::vector<std::vector<PartitionId>> lightest_first_;  ///< by member
-  std::vector<bool> is_free_;                             ///< by partition: it may still be part of an exchange
-  std::set<std::pair<double, std::size_t>> takers_;       ///< the emptiest first
+  std::unordered_map<std::uint64_t, std::size_t> indices_;  ///< of `members_`, by id
+  std::vector<std::vector<PartitionId>> lightest_first_;    ///< by member
+  std::vector<bool> is_free_;                               ///< by partition: it may still be part of an exchange
+  std::set<std::pair<double, std::size_t>> takers_;         ///< the emptiest first
   double budget_bytes_;
 };
 
