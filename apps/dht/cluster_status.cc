@@ -244,4 +244,13 @@ ClusterStatus wait_for_status(HttpClient& client, const Invocation& call,
   }
 }
 
+ClusterStatus wait_until_served(HttpClient& client, Invocation call) {
+  call.server.timeout_s = call.server.timeout_s.value_or(kDefaultTimeoutS);
+  return wait_for_status(client, call, [least = call.least_members](const ClusterStatus& status) -> std::string {
+    if (!status.has_majority() || status.partitions("unserved") > 0) return status.why_not_healthy();
+    if (status.members().size() >= least) return {};
+    return fmt::format("The cluster of \"{}\" has {} of {} members.", status.name(), status.members().size(), least);
+  });
+}
+
 }  // namespace dht_tool

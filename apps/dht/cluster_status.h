@@ -129,5 +129,7 @@ CommandError cluster_changed_error(const ServerOptions& server);
 /// Afterwards `client` uses the node that has sent the status.
 ClusterStatus wait_for_status(HttpClient& client, const Invocation& call,
                               const std::function<std::string(const ClusterStatus&)>& obstacle);
+/// Waits until all partitions are served, and the cluster has --members. Throws CommandError after --timeout.
+ClusterStatus wait_until_served(HttpClient& client, Invocation call);
 
 }  // namespace dht_tool

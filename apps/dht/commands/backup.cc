@@ -9,11 +9,11 @@
 #include <fmt/format.h>
 
 #include "backup_directory.h"
+#include "cluster_status.h"
 #include "commands/commands.h"
 #include "export_download.h"
 #include "interrupt_notice.h"
 #include "output.h"
-#include "served_cluster.h"
 #include "stopwatch.h"
 
 namespace dht_tool {

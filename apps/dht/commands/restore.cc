@@ -9,10 +9,10 @@
 #include <fmt/format.h>
 
 #include "backup_directory.h"
+#include "cluster_status.h"
 #include "commands/commands.h"
 #include "file_import.h"
 #include "output.h"
-#include "served_cluster.h"
 #include "stopwatch.h"
 
 namespace dht_tool {
