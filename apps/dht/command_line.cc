@@ -111,6 +111,11 @@ std::string check_seconds(const std::string& text) {
   return fmt::format("'{}' is not a number of seconds", text);
 }
 
+std::string check_lock_ttl(const std::string& text) {
+  const double seconds = std::strtod(text.c_str(), nullptr);
+  return seconds >= 1 && seconds <= 86'400 ? check_seconds(text) : "give a time from 1s to 24h";
+}
+
 std::string check_time(const std::string& text) {
   return text == "0" || dht::parse_duration(text, {}) ? ""
                                                       : fmt::format("'{}' is no time with a unit, such as 50ms", text);
@@ -313,8 +318,7 @@ void ToolParser::add_lock_command() {
     return "write -- before it";
   });
   option("--ttl", call_.lock_ttl_s, "SECONDS", "How long the lock outlives a holder that has crashed (default: 15)")
-      ->check(check_seconds)
-      ->check(CLI::Range(1.0, 86'400.0).description(""));
+      ->check(check_lock_ttl);
 }
 
 void ToolParser::add_lookup_commands() {

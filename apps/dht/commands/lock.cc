@@ -12,6 +12,8 @@
 #include <fmt/format.h>
 #include <sys/wait.h>
 
+#include <dht/collections.h>
+
 #include "commands/commands.h"
 #include "entry_lock.h"
 #include "guarded_command.h"
@@ -36,8 +38,9 @@ constexpr const char* kEntryIsGone = "Its entry has expired, or was deleted or o
 
 /// Returns the time at which the successful write was sent.
 double acquire_lock(EntryLock& lock, const Invocation& call, InterruptNotice& notice) {
-  const double give_up_s = uptime_s() + call.server.timeout_s.value_or(std::numeric_limits<double>::infinity());
-  std::optional<Stopwatch> outage;
+  constexpr double kNever = std::numeric_limits<double>::infinity();
+  const double give_up_s = uptime_s() + call.server.timeout_s.value_or(kNever);
+  double outage_since_s = kNever;
   for (bool has_told = call.quiet;;) {
     try {
       notice.set(fmt::format("{} The lock may stay for up to {} s.", kNotStarted, call.lock_ttl_s));
@@ -48,17 +51,18 @@ double acquire_lock(EntryLock& lock, const Invocation& call, InterruptNotice& no
         throw CommandError(ExitCode::unavailable, "The cluster answers too slowly for this --ttl.");
       }
       notice.set(kNotStarted);
-      outage.reset();
+      outage_since_s = kNever;
       if (lock.entry().version == "0") continue;
-      if (lock.entry().body.starts_with("\377dht-")) throw CommandError(ExitCode::refused, "The key has a collection.");
+      if (dht::type_of(lock.entry().body) != dht::ValueType::string)
+        throw CommandError(ExitCode::refused, "The key has a collection.");
       const std::string taken = fmt::format("The lock is held by \"{}\".", shortened(printable(lock.entry().body), 80));
       const double left_s = give_up_s - uptime_s();
       if (left_s <= 0) throw CommandError(ExitCode::lock_is_taken, taken);
       if (!std::exchange(has_told, true)) print_notice(taken + " Waiting.");
       lock.await_change(std::clamp(left_s, 0.01, kLongestLockWaitS));
     } catch (const CommandError& error) {
-      if (!outage) outage.emplace();
-      const bool is_over = call.server.timeout_s ? uptime_s() >= give_up_s : outage->seconds() >= kDefaultTimeoutS;
+      outage_since_s = std::min(outage_since_s, uptime_s());
+      const bool is_over = uptime_s() >= (call.server.timeout_s ? give_up_s : outage_since_s + kDefaultTimeoutS);
       if (!error.is_temporary() || is_over) throw;
       std::this_thread::sleep_for(kPollInterval);
     }
@@ -87,14 +91,20 @@ std::string renew_lock(EntryLock& lock, const GuardedCommand& command, double tt
   return failure;
 }
 
-/// Returns false if the lock was lost already. A failure is no error, because the entry expires anyway. The second
-/// attempt goes to the next node of --server, and may find the entry deleted by the first.
-bool release_lock(EntryLock& lock, const Invocation& call, bool is_last = false) try {
-  return lock.release() || is_last;
-} catch (const CommandError& error) {
-  if (!is_last) return release_lock(lock, call, true);
+/// A failure is no error, because the entry expires anyway.
+void try_to_release(EntryLock& lock, const Invocation& call) try { lock.release(); } catch (const CommandError& error) {
   print_notice(fmt::format("Warning: the lock may stay for up to {} s. {}", call.lock_ttl_s, error.what()));
-  return true;
+}
+
+/// Returns false if the lock was lost already.
+bool release_lock(EntryLock& lock, const Invocation& call) {
+  try {
+    return lock.release();
+  } catch (const CommandError&) {
+    // At the next node of --server. An absent entry is no loss, because the first attempt may have deleted it.
+    try_to_release(lock, call);
+    return true;
+  }
 }
 
 }  // namespace
@@ -110,7 +120,7 @@ void run_lock(const Invocation& call) {
   } catch (const CommandError& error) {
     // With --quiet, cron sends no mail from the hosts that did not get the lock.
     if (error.code() == ExitCode::lock_is_taken && call.quiet) throw CommandError(error.code(), "");
-    if (lock && error.is_temporary()) release_lock(*lock, call, true);
+    if (lock && error.is_temporary()) try_to_release(*lock, call);
     throw CommandError(error.is_temporary() ? ExitCode::unavailable : error.code(),
                        fmt::format("{} {}", kNotStarted, error.what()));
   }
