@@ -11,6 +11,7 @@
 #include "admin/node_cluster_admin.h"
 #include "doctor/cluster_health.h"
 #include "metrics/metrics_page.h"
+#include "routes/cluster/status_json.h"
 #include "support/server_double.h"
 
 namespace dhtd::testing {
@@ -246,6 +247,18 @@ dhtd_symptoms{kind="small_frames_only"} 0
 dhtd_symptoms{kind="stalled_copies"} 0
 dhtd_symptoms{kind="excluded"} 2
 )"));
+}
+
+TEST_CASE_FIXTURE(ThreeMembers, "the warning about a last copy offers no removal in the first minutes") {
+  mark_down(kMemberB);
+  status.warnings = {{dht::Warning::Kind::last_copy_down, kMemberB, 3}};
+  status.map = std::make_shared<const dht::ClusterMap>(map);
+  const auto message = [&](bool is_late) {
+    const auto json = nlohmann::json::parse(dhtd::to_json(status, {}, {.may_advise_removal = is_late}));
+    return json.at("warnings").at(0).at("message").get<std::string>();
+  };
+  CHECK(message(false) == "Start \"b\": it has the only current copy of some keys.");
+  CHECK(contains(message(true), "'dht forget b' would make these partitions begin empty"));
 }
 
 TEST_CASE_FIXTURE(ThreeMembers, "a warning forbids no stop, but explains a missing copy") {

@@ -45,11 +45,8 @@ export function noticeOf(status) {
   const { health, possible_loss: possibleLoss, warnings = [] } = status;
   // A warning about certificates already names all its members.
   const topicOf = ({ kind, message }) => (kind.startsWith('certificate_') ? message : kind);
-  // A member that has just crashed may return, and its removal can lose data.
-  const mayOfferForget = health?.advice.some((text) => text.includes('dht forget'));
-  const textOf = ({ message }) => (mayOfferForget ? message : message.split(' If it is lost for good')[0]);
   const messages = Array.from(Map.groupBy(warnings, topicOf).values(), ([first, ...others]) =>
-    textOf(first) + (others.length > 0 ? ` The same holds for ${counted(others.length, 'more member')}.` : ''));
+    first.message + (others.length > 0 ? ` The same holds for ${counted(others.length, 'more member')}.` : ''));
   const advice = health?.faults.length === 0 ? health.advice : [];
   return [describeDegradation(status), possibleLoss, describeDetails(status), ...messages, ...advice]
     .filter(Boolean).join('\n');

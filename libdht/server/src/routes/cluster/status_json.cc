@@ -68,9 +68,9 @@ Json symptoms_to_json(const dht::NodeStatus& status) {
   return list;
 }
 
-Json warnings_to_json(const doctor::Findings& warnings) {
+Json warnings_to_json(const dht::NodeStatus& status, const doctor::Observations& observed) {
   Json list = Json::array();
-  for (const doctor::Finding& warning : warnings) {
+  for (const doctor::Finding& warning : doctor::all_warnings(status, observed.certificates)) {
     Json& entry = list.emplace_back(Json{{"kind", warning.kind}});
     if (!warning.members.empty()) entry["node"] = warning.members.front();
     const dht::Warning figures =
@@ -79,6 +79,8 @@ Json warnings_to_json(const doctor::Findings& warnings) {
     entry["missing_bytes"] = figures.missing_bytes;
     if (figures.kind == dht::Warning::Kind::wrong_clock) entry["clock_ahead_ms"] = figures.clock_ahead_ms;
     entry["message"] = warning.message;
+    if (figures.kind == dht::Warning::Kind::last_copy_down && !observed.may_advise_removal)
+      entry["message"] = fmt::format("Start \"{}\": it has the only current copy of some keys.", warning.members[0]);
   }
   return list;
 }
@@ -269,7 +271,7 @@ std::string to_json(const dht::NodeStatus& status, const dht::ClusterStatistics&
   if (status.search) json["search"] = to_json(*status.search);
   if (!status.other_cluster.empty()) json["other_cluster"] = status.other_cluster;
   json["symptoms"] = symptoms_to_json(status);
-  json["warnings"] = warnings_to_json(doctor::all_warnings(status, observed.certificates));
+  json["warnings"] = warnings_to_json(status, observed);
   json["copy_faults"] = copy_faults_to_json(status);
   json["room_for_loss"] = room_for_loss_to_json(status, statistics);
   if (!status.outage.empty()) json["outage"] = status.outage;
