@@ -37,13 +37,13 @@ class ExchangeChooser {
         budget_bytes_(static_cast<double>(budget_bytes)) {
     for (const LoadedMember& member : members_)
       indices_.emplace(member.id.value, indices_.size());
-    std::vector<std::tuple<bool, std::uint64_t, PartitionId>> order;
+    std::vector<std::tuple<bool, Revision, std::uint64_t, PartitionId>> order;
     for (PartitionId p = 0; p < layout.size(); ++p) {
       is_free_[p] = partitions[p].may_move;
-      if (is_free_[p]) order.emplace_back(partitions[p].was_large, partitions[p].bytes, p);
+      if (is_free_[p]) order.emplace_back(partitions[p].was_large, partitions[p].changed_in, partitions[p].bytes, p);
     }
     std::ranges::sort(order);
-    for (const auto& [was_large, bytes, p] : order) {
+    for (const auto& [was_large, changed_in, bytes, p] : order) {
       lightest_first_[index_of(layout[p].primary)].push_back(p);
       for (const NodeId backup : layout[p].backups)
         lightest_first_[index_of(backup)].push_back(p);

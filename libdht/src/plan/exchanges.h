@@ -21,6 +21,7 @@ struct WeighedPartition {
   std::uint64_t bytes = 0;       ///< of one copy
   bool may_move = true;          ///< if true, all holders are members
   bool was_large = false;        ///< it may grow again, so it is the last choice for a light copy
+  Revision changed_in = 0;       ///< the copy that has rested longest is the first choice for a light one
   std::vector<NodeId> barred{};  ///< these must not take it
 };
 

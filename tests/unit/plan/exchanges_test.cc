@@ -195,5 +195,14 @@ TEST_CASE("a partition that was large is the last choice for the light copy") {
   CHECK(cluster.choose(ExchangeGoal::begin).at(0).light != first_choice);
 }
 
+TEST_CASE("the light copy is the one that has rested longest, even if another one is smaller") {
+  SizedCluster cluster(2, 1, 1);
+  cluster.fill(1000);
+  cluster.load_first(2, 80 * kMebibyte);
+  const PartitionId first_choice = cluster.choose(ExchangeGoal::begin).at(0).light;
+  cluster.partitions[first_choice] = {.bytes = 0, .changed_in = 7};
+  CHECK(cluster.choose(ExchangeGoal::begin).at(0).light != first_choice);
+}
+
 }  // namespace
 }  // namespace dht::cluster

@@ -77,6 +77,10 @@ std::vector<Exchange> ByteBalancer::update(const ClusterMap& map, const MoveInpu
   const Instant now = inputs.now;
   if (now < next_sample_) return {};
   next_sample_ = now + kSampleInterval;
+  if (last_seen_.empty()) last_seen_ = map.partitions;
+  changed_in_.resize(map.partitions.size());
+  for (const std::size_t p : map.partitions.differing_indices(std::exchange(last_seen_, map.partitions)))
+    changed_in_[p] = map.revision;
   const bool rests = is_at_rest(map, inputs, plan);
   const LargePartitions large = rests ? large_partitions(map, inputs.members) : LargePartitions{};
   if (std::exchange(revision_, map.revision) != map.revision || large.empty()) usual_ = urgent_ = {};
@@ -113,7 +117,7 @@ std::vector<Exchange> ByteBalancer::choose(const Window& window, ExchangeGoal go
   std::vector<WeighedPartition> partitions;
   partitions.reserve(map.partitions.size());
   for (PartitionId p = 0; p < map.partitions.size(); ++p)
-    partitions.push_back({.bytes = survey.size(p), .may_move = plan.is_ideal(p), .was_large = large_at_.contains(p)});
+    partitions.push_back({survey.size(p), plan.is_ideal(p), large_at_.contains(p), changed_in_[p]});
   for (const auto& [copy, past] : involved_) {
     if (goal != ExchangeGoal::relieve || inputs.now - past.last < past.urgent_pause)
       partitions[copy.first].barred.push_back(copy.second);

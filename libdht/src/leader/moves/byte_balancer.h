@@ -59,6 +59,8 @@ class ByteBalancer {
                                const ClusterMap& map, const MoveInputs& inputs, const TargetLayout& plan);
 
   Revision revision_ = 0;  ///< of the map in all samples
+  SharedList<PartitionRecord> last_seen_;
+  std::vector<Revision> changed_in_;  ///< by partition; includes the planner's moves, which an exchange must not undo
   Instant next_sample_{Duration::min()};
   Window usual_;
   Window urgent_;  ///< a short one, while a member refuses puts
