@@ -17,7 +17,7 @@ endforeach
 if not is_sanitized
   # A false notice of a loss, when an eligible copy won a comparison after a power cut.
   test('sim_seed_7101426', sim, args: ['--kind', 'disks', '--first', '7101426', '--runs', '1'], suite: 'sim')
-  # An exchange that undid a move of the planner, and members in memory that begin to help a full disk.
+  # An exchange of which only the light half succeeds, and members in memory that begin to help a full disk.
   test('sim_seed_7216709', sim, args: ['--first', '7216709', '--runs', '1'], suite: 'sim')
   test('sim_seed_7003182', sim, args: ['--kind', 'skews', '--first', '7003182', '--runs', '1'], suite: 'sim')
   test('sim_failovers', sim, args: ['--kind', 'failovers', '--runs', '200'], suite: 'sim', timeout: 300)

@@ -33,10 +33,13 @@ void ExchangeWatch::on_new_map(const ClusterMapPtr& map) {
     const auto p = static_cast<PartitionId>(changed);
     for (const NodeRecord& node : map->nodes) {
       const bool holds = map->partitions[p].is_held_by(node.id);
+      if (!holds && last_->partitions[p].has_learner(node.id) && !map->partitions[p].has_learner(node.id))
+        failed_bytes_[node.id] = bytes_[p];
       if (holds == last_->partitions[p].is_held_by(node.id)) continue;
       if (holds) moved_bytes_ += bytes_[p];
       if (!holds) given_.emplace(p, node.id);
-      if (holds && given_.contains({p, node.id}))
+      // A member that could not take a heavy copy lacks one, and may get a light one back.
+      if (holds && given_.contains({p, node.id}) && bytes_[p] >= std::exchange(failed_bytes_[node.id], 0))
         findings_.add("exchanges end",
                       fmt::format("partition {} returns to {} in map {}", p, node.name, map->revision));
     }

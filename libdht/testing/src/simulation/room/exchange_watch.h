@@ -5,6 +5,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <set>
 #include <utility>
 #include <vector>
@@ -33,6 +34,7 @@ class ExchangeWatch {
   std::uint64_t all_bytes_ = 0;       ///< of all copies
   std::uint64_t moved_bytes_ = 0;
   std::set<std::pair<PartitionId, NodeId>> given_;
+  std::map<NodeId, std::uint64_t> failed_bytes_;  ///< of the last copy that the member has failed to take
 };
 
 }  // namespace dht::testing::simulation
