@@ -19,7 +19,9 @@ if not is_sanitized
   test('sim_seed_7101426', sim, args: ['--kind', 'disks', '--first', '7101426', '--runs', '1'], suite: 'sim')
   # An exchange of which only the light half succeeds, and members in memory that begin to help a full disk.
   test('sim_seed_7216709', sim, args: ['--first', '7216709', '--runs', '1'], suite: 'sim')
-  test('sim_seed_7003182', sim, args: ['--kind', 'skews', '--first', '7003182', '--runs', '1'], suite: 'sim')
+  foreach seed : ['7003182', '743044902612', '743044902942']
+    test('sim_seed_skews_' + seed, sim, args: ['--kind', 'skews', '--first', seed, '--runs', '1'], suite: 'sim')
+  endforeach
   test('sim_failovers', sim, args: ['--kind', 'failovers', '--runs', '200'], suite: 'sim', timeout: 300)
   test('sim_rollouts', sim, args: ['--kind', 'rollouts', '--runs', '60'], suite: 'sim', timeout: 300)
   test('sim_reads', sim, args: ['--kind', 'reads', '--runs', '100'], suite: 'sim', timeout: 300)

@@ -47,20 +47,8 @@ void ExchangeWatch::on_new_map(const ClusterMapPtr& map) {
   last_ = map;
 }
 
-/// Members in memory get their shares only when a disk is full. That is their join, and no exchange.
-std::uint64_t ExchangeWatch::bytes_of_late_joins() const {
-  std::uint64_t bytes = 0;
-  for (const NodeRecord& node : last_->nodes) {
-    const auto is_held = [&](const PartitionRecord& record) { return record.is_held_by(node.id); };
-    if (node.is_durable || std::ranges::any_of(first_->partitions, is_held)) continue;
-    for (PartitionId p = 0; p < bytes_.size(); ++p)
-      bytes += is_held(last_->partitions[p]) ? bytes_[p] : 0;
-  }
-  return bytes;
-}
-
 void ExchangeWatch::judge() const {
-  if (moved_bytes_ - bytes_of_late_joins() > all_bytes_ / 2)
+  if (moved_bytes_ > all_bytes_ / 2)
     findings_.add("exchanges end", fmt::format("{} of {} bytes have moved", moved_bytes_, all_bytes_));
   // Beside durable members, those in memory count as one zone.
   const auto durable = std::ranges::count(last_->nodes, true, &NodeRecord::is_durable);

@@ -25,8 +25,6 @@ class ExchangeWatch {
   bool are_near_shares(const std::vector<std::pair<NodeId, std::uint32_t>>& weights) const;
 
  private:
-  std::uint64_t bytes_of_late_joins() const;
-
   ClusterMapPtr first_;
   ClusterMapPtr last_;
   Findings& findings_;

@@ -19,6 +19,16 @@
 namespace dht::testing::simulation {
 namespace {
 
+bool has_learners(const ClusterMap& map) {
+  return std::ranges::any_of(map.partitions, [](const PartitionRecord& record) { return !record.learners.empty(); });
+}
+
+bool has_role(const ClusterMap& map, NodeId node) {
+  return std::ranges::any_of(map.partitions, [node](const PartitionRecord& record) {
+    return record.is_held_by(node) || record.has_learner(node);
+  });
+}
+
 class RoomRun {
  public:
   RoomRun(const SimulationOptions& options, Dice& dice, RoomPlan plan)
@@ -36,9 +46,9 @@ class RoomRun {
   SimulationReport run() {
     is_watching_ = true;
     observer_.on_new_map([this](const ClusterMapPtr& map) {
-      last_map_at_ = now();
       watch_.on_new_map(map);
-      if (exchange_watch_) exchange_watch_->on_new_map(map);
+      watch_exchanges(map);
+      last_map_at_ = now();
     });
     observer_.set_filter([this](const Address&, const Address& to, Lane lane, Frame frame) {
       return lane != Lane::replication || frame.size() < 2 * plan_.value_bytes || passes_chunk(to);
@@ -67,6 +77,8 @@ class RoomRun {
   static constexpr int kPatienceLeases = 250;
   /// The leader judges the sizes of each whole minute, so it acts on a change within two.
   static constexpr Duration kBeyondWindow = std::chrono::seconds(150);
+  /// Even a full member gives a copy away only after the map has not changed for this long.
+  static constexpr Duration kRestBeforeExchange = std::chrono::seconds(2);
 
   ProcessHook hook(const SimulationOptions& options) {
     return [this, of_user = options.on_new_process](const NewProcess& process) {
@@ -163,13 +175,7 @@ class RoomRun {
 
   /// Runs until a copy has begun, or the leader sees no need for one.
   void await_copy() {
-    run_for(kBeyondWindow, [this] { return last_map_at_ == now() && has_learners(); });
-  }
-
-  bool has_learners() {
-    const auto is_moving = [](const PartitionRecord& record) { return !record.learners.empty(); };
-    const ClusterMapPtr map = world_.newest_map();
-    return std::ranges::any_of(map->partitions, is_moving);
+    run_for(kBeyondWindow, [this] { return last_map_at_ == now() && has_learners(*world_.newest_map()); });
   }
 
   /// Another program takes space, so that the disk is at `percent` of its limit. It never takes the reserve.
@@ -223,7 +229,7 @@ class RoomRun {
       const ClusterMapPtr map = world_.newest_map();
       if (now() - last_map_at_ < plan_.lease() * kRestLeases)
         return fmt::format("the map keeps changing, and has reached revision {}", map->revision);
-      return has_learners() ? "a copy does not end" : members_.unfinished(Standing::joining);
+      return has_learners(*map) ? "a copy does not end" : members_.unfinished(Standing::joining);
     });
   }
 
@@ -258,10 +264,25 @@ class RoomRun {
     return findings_.empty();
   }
 
+  /// Members in memory get their shares only when a disk is full. That is a join, so the watch begins anew after it.
+  void watch_exchanges(const ClusterMapPtr& map) {
+    const bool join_begins = std::erase_if(idle_in_memory_, [&](NodeId node) { return has_role(*map, node); }) != 0;
+    const bool has_rested = !had_learners_ && now() - last_map_at_ >= kRestBeforeExchange;
+    is_join_in_flight_ = join_begins || (is_join_in_flight_ && !has_rested);
+    had_learners_ = has_learners(*map);
+    if (!exchange_watch_) return;
+    if (is_join_in_flight_) exchange_watch_.emplace(map, plan_, clients_.ballast(), findings_);
+    exchange_watch_->on_new_map(map);
+  }
+
   bool check_exchanges() {
     plan_.break_percent = 0;  // an exclusion would move copies, too
     clients_.stop();
     if (!await_rest() || !await("progress", [this] { return lack_of_health(); })) return false;
+    const ClusterMapPtr map = world_.newest_map();
+    for (const NodeRecord& node : map->nodes) {
+      if (!node.is_durable && !has_role(*map, node.id)) idle_in_memory_.push_back(node.id);
+    }
     for (std::size_t changes = dice_.between(1, 3); changes > 0; --changes)
       change_tag();
     trace_.line("the table stops changing");
@@ -326,6 +347,9 @@ class RoomRun {
   RoomMembers members_;
   RoomWatch watch_;
   std::optional<ExchangeWatch> exchange_watch_;
+  std::vector<NodeId> idle_in_memory_;
+  bool is_join_in_flight_ = false;
+  bool had_learners_ = false;  ///< in the last map
   Instant last_map_at_{};
   std::size_t chunks_ = 0;
   Address last_receiver_{};
