@@ -39,36 +39,37 @@ def fault(zones="abc", storage=None, partitions=FEW_PARTITIONS):
     return register
 
 
-def expect_failover(trial, suspects, limit_leases):
-    """Expects that the cluster goes on without one of the suspects, and restores its copies. Returns that suspect."""
-    serving = trial.expect_service([trial.others(suspect) for suspect in suspects], limit_leases)
-    if not serving:
-        return suspects[0]
-    trial.expect_copies(serving)
-    return trial.others(*serving)[0]
+def expect_failover(trial, node, limit_leases):
+    """Expects that the cluster goes on without the node, and restores its copies."""
+    if trial.expect_service([trial.others(node)], limit_leases):
+        trial.expect_copies(trial.others(node))
 
 
 def break_link(trial, what, rules_of):
     """Breaks the link between two members that do not lead. Returns the end that still serves."""
     _, a, b, *_ = trial.cast()
     trial.drop(f"{what} {a} and {b}", rules_of([a], [b]))
-    expect_failover(trial, [a, b], MEMBER_LEASES)
+    served = trial.expect_service([trial.others(a), trial.others(b)], MEMBER_LEASES)
     trial.expect_symptom("the link", lambda symptom: {symptom.node, symptom.peer} == {a.name, b.name})
     # Both ends may serve until a large packet meets the fault. So only /readyz tells which end is excluded.
     trial.expect(f"/readyz of {a} or {b} fails", lambda: None in (a.get("/readyz"), b.get("/readyz")))
-    return b if a.get("/readyz") is None else a
+    excluded, serving = (a, b) if a.get("/readyz") is None else (b, a)
+    if served and excluded in served:
+        trial.expect_service([trial.others(excluded)], MEMBER_LEASES)
+    trial.expect_copies(trial.others(excluded))
+    return serving
 
 
 def silence(trial, node, limit_leases):
     trial.isolate(node)
-    expect_failover(trial, [node], limit_leases)
+    expect_failover(trial, node, limit_leases)
     trial.expect_down(node)
     trial.expect_not_ready(node)
 
 
 def sicken_disk(trial, node, delay_s, limit_leases):
     trial.delay_syncs([node], delay_s)
-    expect_failover(trial, [node], limit_leases)
+    expect_failover(trial, node, limit_leases)
     trial.expect_symptom(f"the disk of {node}", lambda symptom: symptom == ("slow_disk", node.name, None))
     trial.expect_not_ready(node)
 
@@ -149,7 +150,7 @@ def mtu_member(trial):
     """All links of one member drop large packets."""
     member = trial.cast()[1]
     trial.drop(f"drop large packets of {member}", large(between([member], trial.nodes)))
-    expect_failover(trial, [member], MEMBER_LEASES)
+    expect_failover(trial, member, MEMBER_LEASES)
     trial.expect_symptom("the MTU", lambda symptom: symptom.kind == "small_frames_only")
     trial.expect_down(member)
     trial.expect_not_ready(member)
@@ -177,7 +178,7 @@ def paused_leader(trial):
     """The leader gets SIGSTOP."""
     leader = trial.cast()[0]
     trial.pause(leader)
-    expect_failover(trial, [leader], LEADER_LEASES)
+    expect_failover(trial, leader, LEADER_LEASES)
     trial.expect_down(leader)
 
 
@@ -187,7 +188,7 @@ def crash(trial):
     leader, *_ = trial.cast()
     node = trial.rng.choice(trial.nodes)
     trial.kill(node)
-    expect_failover(trial, [node], LEADER_LEASES if node is leader else MEMBER_LEASES)
+    expect_failover(trial, node, LEADER_LEASES if node is leader else MEMBER_LEASES)
     trial.expect_down(node)
 
 
@@ -247,7 +248,7 @@ def hung_leader_disk_then_crash(trial):
     trial.delay_syncs([leader], disks.FOREVER_S)
     trial.hold(4)
     trial.kill(leader)
-    expect_failover(trial, [leader], LEADER_LEASES)
+    expect_failover(trial, leader, LEADER_LEASES)
 
 
 @fault(storage="disk")
