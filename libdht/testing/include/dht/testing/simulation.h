@@ -74,8 +74,8 @@
 // A *skew run* is a room run with several heavy tags, which grow, shrink and vanish. Faults also hit the exchanges that
 // even out the bytes. In the end the table stops changing, and these properties hold, too:
 //
-//   exchanges end        the map comes to rest, no copy returns to a member that has given it, except the light one of a
-//                        failed exchange, and at most half of all bytes move
+//   exchanges end        the map comes to rest, no copy returns to a member that has given it, except the light one of
+//                        a failed exchange, and at most half of all bytes move
 //   zones stay           no partition ends in fewer zones
 //   no needless move     nothing moves for a short wave of entries, or while all members are near their shares
 //
