@@ -210,13 +210,15 @@ void OpenedConnection::take_hello_reply() {
   if (!payload) return;
   const auto reply = wire::decode_hello_reply(*payload);
   if (!reply) return fail(Errc::unreachable, "is no dht node: its handshake is malformed");
+  // The node that has called may refuse, as it does for its predecessor. Its source address must stay known.
+  if (source_ && reply->node == source_->node) source_.reset();
   if (reply->verdict != wire::HandshakeResult::accepted) {
     return end(wire::denies_access(reply->verdict) ? Errc::access_denied : Errc::incompatible,
                std::min(failure_level(), refusal_level(reply->verdict)),
                fmt::format("refused the connection: {}", wire::to_string(reply->verdict)));
   }
   // A guest names no node, but a source address is right only for the node that has called from there.
-  if (source_ && addresses_.front() == source_->address && reply->node != source_->node)
+  if (source_ && addresses_.front() == source_->address)
     return fail(Errc::unreachable, "cannot be reached: another node is at the address from which it has called");
   set_version(reply->version);
   if (is_outdated() || reply->version > wire::kProtocolVersion) {

@@ -85,7 +85,7 @@ class OpenedConnection final : public PeerConnection {
   NameResolver::RequestId look_up_request_ = 0;
   asio::steady_timer look_up_timer_;
   NameResolver::Addresses addresses_;              ///< empty until this node begins to connect
-  std::optional<SourceAddresses::Source> source_;  ///< set once it is tried
+  std::optional<SourceAddresses::Source> source_;  ///< set from its trial until the right node answers
   asio::ip::tcp::socket source_socket_;            ///< open while it connects
   std::error_code name_error_;                     ///< set when the addresses of the name have failed
   Phase phase_ = Phase::connecting;

@@ -282,7 +282,8 @@ TEST_CASE_FIXTURE(NamedPeerFixture,
   CHECK(anna_heard.count(Event::Kind::broken) == 0);
 }
 
-TEST_CASE_FIXTURE(NamedPeerFixture, "a source address gets the usual handshake, and is forgotten if that fails") {
+TEST_CASE_FIXTURE(NamedPeerFixture,
+                  "a source address gets the usual handshake, and is forgotten if another node answers") {
   names->set("carl", answer_with("127.0.0.2"));
   Peer carl = peer("carl");
   carl.node = NodeId{99};
@@ -293,14 +294,29 @@ TEST_CASE_FIXTURE(NamedPeerFixture, "a source address gets the usual handshake, 
     REQUIRE(world->run_until([&] { return anna_heard.count(Event::Kind::broken) == 1; }));
     return anna_heard.events.back().reason;
   };
+  bert->set_identity({NodeId{98}, ClusterId{7}, carl.address});
   SUBCASE("a member") { CHECK(send_to_carl(Lane::control) == Errc::incompatible); }
   SUBCASE("a guest") {
-    bert->set_identity({NodeId{98}, ClusterId{7}, carl.address});
     carl = {.address = carl.address};
     CHECK(send_to_carl(Lane::control) == Errc::unreachable);
   }
   CHECK(send_to_carl(Lane::request) == Errc::unreachable);
   CHECK(bert_heard.all_of(Lane::control).empty());
+}
+
+TEST_CASE_FIXTURE(NamedPeerFixture, "a source address is kept if the node that has called refuses a connection") {
+  names->set("bert", answer_with("127.0.0.2"));
+  Peer refused = peer("bert");
+  SUBCASE("for its predecessor under the same name") { refused.node = NodeId{99}; }
+  SUBCASE("for another cluster") { refused.cluster = ClusterId{8}; }
+  let_bert_call_as(refused.address);
+  anna->send(refused, Lane::control, {5, ""});
+  REQUIRE(world->run_until([&] { return anna_heard.count(Event::Kind::broken) == 1; }));
+  CHECK(anna_heard.events.back().reason == Errc::incompatible);
+  anna->send(peer("bert"), Lane::request, {5, ""});
+  REQUIRE(world->run_until(
+      [&] { return !bert_heard.all_of(Lane::request).empty() || anna_heard.count(Event::Kind::broken) == 2; }));
+  CHECK(bert_heard.all_of(Lane::request).size() == 1);
 }
 
 TEST_CASE("source addresses are kept only for names, and only for a while") {
