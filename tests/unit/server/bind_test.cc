@@ -20,6 +20,17 @@ TEST_CASE("a port that is in use is refused, also if this process uses it") {
   CHECK_THROWS_AS((void)listener::bind_all("0.0.0.0", bound.port, {&loop}), std::system_error);
 }
 
+TEST_CASE("a check of a port lets no client connect, and finds a port that is in use") {
+  asio::io_context loop;
+  const auto checked = listener::bind_all("127.0.0.1", 0, {&loop}, listener::BindMode::check);
+  std::error_code error;
+  asio::ip::tcp::socket(loop).connect(checked.endpoints.front(), error);
+  CHECK(error == asio::error::connection_refused);
+  const auto bound = listener::bind_all("127.0.0.1", 0, {&loop, &loop});
+  CHECK_THROWS_WITH_AS((void)listener::bind_all("127.0.0.1", bound.port, {&loop}, listener::BindMode::check),
+                       doctest::Contains("cannot listen on 127.0.0.1:"), std::system_error);
+}
+
 TEST_CASE("a wildcard address is recognized, however it is written") {
   asio::io_context loop;
   for (const char* host : {"0.0.0.0", "00.0.0.0", "0"}) {

@@ -79,7 +79,7 @@ Service::Service(const dht::ServerOptions& options, const dht::ServerParts& part
   if (options.lua) script_threads_.emplace(dht::base::quick_script_threads(options.threads));
   // The ports stay closed while the storage replays its log, so that clients turn to another node at once. But a port
   // that is in use should fail the start before a directory is made.
-  if (!options.data_dir.empty()) listener::bind_all(options.host, options.port, {&control_});
+  if (!options.data_dir.empty()) listener::bind_all(options.host, options.port, {&control_}, listener::BindMode::check);
   storage_ = open_storage(parts);
   if (!storage_) throw std::invalid_argument("ServerParts::open_data_dir has returned no storage");
   std::vector<listener::ListenerPort> ports = open_ports();

@@ -46,7 +46,7 @@ std::vector<tcp::endpoint> resolve(const std::string& host, std::uint16_t port) 
 
 /// `shared` is false for the first socket of an endpoint. That socket gets SO_REUSEPORT only after `listen`. So its
 /// `bind` fails if another process uses the port, even if that process is a dhtd.
-tcp::acceptor listen_on(asio::io_context& loop, const tcp::endpoint& endpoint, bool shared, bool only_v6,
+tcp::acceptor listen_on(asio::io_context& loop, const tcp::endpoint& endpoint, bool shared, bool only_v6, BindMode mode,
                         std::error_code& error) {
   tcp::acceptor acceptor(loop);
   const auto step = [&error](auto&& action) {
@@ -62,7 +62,7 @@ tcp::acceptor listen_on(asio::io_context& loop, const tcp::endpoint& endpoint, b
   if (endpoint.address().is_v6()) step([&] { acceptor.set_option(asio::ip::v6_only(only_v6), error); });
   if (shared) step(reuse_port);
   step([&] { acceptor.bind(endpoint, error); });
-  step([&] { acceptor.listen(kBacklog, error); });
+  if (mode == BindMode::listen) step([&] { acceptor.listen(kBacklog, error); });
   if (!shared) step(reuse_port);
   return acceptor;
 }
@@ -71,17 +71,8 @@ tcp::acceptor listen_on(asio::io_context& loop, const tcp::endpoint& endpoint, b
   throw std::system_error(error, fmt::format("cannot listen on {}", show(endpoint)));
 }
 
-void bind_others(ListeningSockets& bound, const tcp::endpoint& endpoint, bool only_v6,
-                 const std::vector<asio::io_context*>& loops) {
-  for (std::size_t i = 1; i < loops.size(); ++i) {
-    std::error_code error;
-    bound.acceptors[i].push_back(listen_on(*loops[i], endpoint, true, only_v6, error));
-    if (error) refuse(error, endpoint);
-  }
-}
-
 ListeningSockets try_bind(const std::vector<tcp::endpoint>& endpoints, std::uint16_t port,
-                          const std::vector<asio::io_context*>& loops) {
+                          const std::vector<asio::io_context*>& loops, BindMode mode) {
   ListeningSockets bound;
   bound.port = port;
   bound.acceptors.resize(loops.size());
@@ -91,7 +82,7 @@ ListeningSockets try_bind(const std::vector<tcp::endpoint>& endpoints, std::uint
   for (tcp::endpoint endpoint : endpoints) {
     endpoint.port(bound.port);
     std::error_code error;
-    tcp::acceptor acceptor = listen_on(*loops.front(), endpoint, false, only_v6, error);
+    tcp::acceptor acceptor = listen_on(*loops.front(), endpoint, false, only_v6, mode, error);
     if (error == std::errc::address_in_use) refuse(error, endpoint);
     if (error) {
       last_error = error;
@@ -101,7 +92,10 @@ ListeningSockets try_bind(const std::vector<tcp::endpoint>& endpoints, std::uint
     endpoint = acceptor.local_endpoint();
     bound.port = endpoint.port();
     bound.acceptors.front().push_back(std::move(acceptor));
-    bind_others(bound, endpoint, only_v6, loops);
+    for (std::size_t i = 1; i < loops.size(); ++i) {
+      bound.acceptors[i].push_back(listen_on(*loops[i], endpoint, true, only_v6, mode, error));
+      if (error) refuse(error, endpoint);
+    }
     bound.endpoints.push_back(endpoint);
   }
   if (bound.endpoints.empty()) refuse(last_error, endpoints.front());
@@ -115,11 +109,12 @@ bool ListeningSockets::has_wildcard() const noexcept {
                      [](const tcp::endpoint& endpoint) { return endpoint.address().is_unspecified(); });
 }
 
-ListeningSockets bind_all(const std::string& host, std::uint16_t port, const std::vector<asio::io_context*>& loops) {
+ListeningSockets bind_all(const std::string& host, std::uint16_t port, const std::vector<asio::io_context*>& loops,
+                          BindMode mode) {
   const auto endpoints = resolve(host, port);
   for (int attempt = 1;; ++attempt) {
     try {
-      return try_bind(endpoints, port, loops);
+      return try_bind(endpoints, port, loops, mode);
     } catch (const std::system_error& error) {
       const bool another_may_do = port == 0 && error.code() == std::errc::address_in_use;
       if (!another_may_do || attempt == kFreePortAttempts) throw;

@@ -22,10 +22,14 @@ struct ListeningSockets {
   bool has_wildcard() const noexcept;
 };
 
+/// A check of a port must not listen, because its close would reset the clients that have connected meanwhile.
+enum class BindMode : std::uint8_t { listen, check };
+
 /// Listens on `port` at each address of `host`. Port 0 means any free port. An address that cannot be bound adds a
 /// warning, for example an IPv6 address on a machine without IPv6. But a port that is in use at one address is an
 /// error: with SO_REUSEPORT two servers could share the port, and each server would get half of the connections. Throws
 /// std::system_error, with a message.
-ListeningSockets bind_all(const std::string& host, std::uint16_t port, const std::vector<asio::io_context*>& loops);
+ListeningSockets bind_all(const std::string& host, std::uint16_t port, const std::vector<asio::io_context*>& loops,
+                          BindMode mode = BindMode::listen);
 
 }  // namespace dhtd::listener
