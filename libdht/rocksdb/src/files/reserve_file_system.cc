@@ -101,6 +101,26 @@ class WriteAheadLogFile final : public rocksdb::FSWritableFileOwnerWrapper {
   std::atomic<bool> has_failed_ = false;
 };
 
+/// Stands for a log that could not be created, and fails at the first write. If the creation itself failed, RocksDB 7.8
+/// would abort the process at the next manual compaction.
+class MissingLogFile final : public rocksdb::FSWritableFile {
+ public:
+  explicit MissingLogFile(IOStatus error) : error_(std::move(error)) {}
+
+  using FSWritableFile::Append;
+  IOStatus Append(const Slice& /*data*/, const IOOptions& /*options*/, IODebugContext* /*debug*/) override {
+    return error_;
+  }
+  IOStatus Sync(const IOOptions& /*options*/, IODebugContext* /*debug*/) override { return error_; }
+  IOStatus Flush(const IOOptions& /*options*/, IODebugContext* /*debug*/) override { return IOStatus::OK(); }
+  IOStatus Close(const IOOptions& /*options*/, IODebugContext* /*debug*/) override { return IOStatus::OK(); }
+  std::uint64_t GetFileSize(const IOOptions& /*options*/, IODebugContext* /*debug*/) override { return 0; }
+  bool IsSyncThreadSafe() const override { return true; }
+
+ private:
+  const IOStatus error_;
+};
+
 class ReserveFileSystem final : public rocksdb::FileSystemWrapper {
  public:
   ReserveFileSystem(const std::shared_ptr<rocksdb::FileSystem>& below, DiskReserve& reserve,
@@ -114,14 +134,20 @@ class ReserveFileSystem final : public rocksdb::FileSystemWrapper {
     std::unique_ptr<rocksdb::FSWritableFile> file;
     IOStatus status = write_with([&] { return target()->NewWritableFile(path, options, &file, debug); },
                                  [&] { return reserve_.free_file(); });
-    if (!status.ok()) return status;
-    file = std::make_unique<WritableFile>(std::move(file), reserve_, is_compaction ? &compactions_ : nullptr);
-    if (path.ends_with(".log")) file = log_order_.wrap(std::move(file));
-    if (log_errors_ == LogErrors::at_next_sync && path.ends_with(".log")) {
-      file = std::make_unique<WriteAheadLogFile>(std::move(file));
+    const bool is_log = path.ends_with(".log");
+    // The first log belongs to the opening, which must fail without it.
+    const bool is_later_log = is_log && has_log_.exchange(true);
+    if (status.ok()) {
+      file = std::make_unique<WritableFile>(std::move(file), reserve_, is_compaction ? &compactions_ : nullptr);
+    } else if (is_later_log) {
+      file = std::make_unique<MissingLogFile>(std::move(status));
+    } else {
+      return status;
     }
+    if (is_log) file = log_order_.wrap(std::move(file));
+    if (is_log && log_errors_ == LogErrors::at_next_sync) file = std::make_unique<WriteAheadLogFile>(std::move(file));
     *made = std::move(file);
-    return status;
+    return IOStatus::OK();
   }
 
  private:
@@ -129,6 +155,7 @@ class ReserveFileSystem final : public rocksdb::FileSystemWrapper {
   CompactionWrites& compactions_;
   const LogErrors log_errors_;
   LogOrder log_order_;
+  std::atomic<bool> has_log_ = false;
 };
 
 }  // namespace
