@@ -68,6 +68,11 @@ class BackgroundErrorListener final : public rocksdb::EventListener {
       failure_.fail(*status, "cannot write");
     }
   }
+  /// After a lack of space RocksDB would resume by itself, whatever `max_bgerror_resume_count` says.
+  void OnErrorRecoveryBegin(rocksdb::BackgroundErrorReason /*reason*/, rocksdb::Status /*error*/,
+                            bool* recovers) override {
+    *recovers = false;
+  }
 
  private:
   StorageFailure& failure_;
