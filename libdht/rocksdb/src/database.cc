@@ -244,6 +244,8 @@ rocksdb::Status Database::ingest(const std::string& path) {
 #else
   options.fail_if_not_bottommost_level = true;
 #endif
+  // Before 8.9, RocksDB ignores a failed read of the file's first or last key. This check meets the error first.
+  options.verify_checksums_before_ingest = DHT_ROCKSDB_BEFORE(8, 9);
   // A sequence number that no log has would look like a lost write.
   options.allow_global_seqno = options.snapshot_consistency = false;
   const std::vector<std::string> files{path};

@@ -11,6 +11,7 @@
 #include <rocksdb/table.h>
 
 #include "failure.h"
+#include "files/directory.h"
 
 namespace dht::rocks {
 namespace {
@@ -47,6 +48,10 @@ bool is_plausible_footer(std::string_view footer, std::uint64_t file_bytes) noex
 
 rocksdb::IOStatus as_damage_if_lasting(const rocksdb::IOStatus& status, const std::string& path) {
   return is_lasting_read_error(status) ? rocksdb::IOStatus::Corruption(path, status.ToString()) : status;
+}
+
+bool is_table_file(std::string_view path) noexcept {
+  return path.ends_with(".sst") || path.substr(path.rfind('/') + 1).starts_with(kStagedFilePrefix);
 }
 
 class CheckedTableFile final : public rocksdb::FSRandomAccessFileOwnerWrapper {
@@ -87,7 +92,7 @@ class TableChecks final : public rocksdb::FileSystemWrapper {
   rocksdb::IOStatus NewRandomAccessFile(const std::string& path, const rocksdb::FileOptions& options,
                                         std::unique_ptr<rocksdb::FSRandomAccessFile>* made,
                                         rocksdb::IODebugContext* debug) override {
-    if (!path.ends_with(".sst")) return target()->NewRandomAccessFile(path, options, made, debug);
+    if (!is_table_file(path)) return target()->NewRandomAccessFile(path, options, made, debug);
     std::unique_ptr<rocksdb::FSRandomAccessFile> file;
     std::uint64_t size = 0;
     rocksdb::IOStatus status = target()->NewRandomAccessFile(path, options, &file, debug);
