@@ -18,7 +18,6 @@
 
 #include "base/fork_guard.h"
 #include "base/threads.h"
-#include "files/deletion_guard.h"
 #include "files/directory.h"
 #include "files/opening.h"
 #include "files/reserve_file_system.h"
@@ -76,7 +75,7 @@ Database::Database(const RocksdbOptions& options, const Tuning& tuning)
       reserve_(options.directory, tuning.most_reserve_bytes, options.log, options.max_disk_bytes),
       file_boundaries_(std::make_shared<FileBoundaries>(tuning.partition_file_bytes)),
       descriptors_(std::make_shared<DescriptorFileSystem>(tuning.env->GetFileSystem(), options.directory, options.log)),
-      files_(with_reserve(with_deletion_guard(with_table_checks(descriptors_), KeptFiles::current_manifest), reserve_,
+      files_(with_reserve(with_deletion_guard(with_table_checks(descriptors_), manifest_errors_), reserve_,
                           *compaction_writes_, options.sync_answers ? LogErrors::at_next_sync : LogErrors::at_once)) {
   // The threads that RocksDB starts meanwhile inherit the name and the blocked signals of this one.
   std::packaged_task<void()> opening([&] { open(options, tuning); });
@@ -119,6 +118,7 @@ void Database::open_rocks_as(Opening opening, DirectoryState state, const Rocksd
   made.env = files_.get();
   made.wal_filter = &replay_limit_.emplace(checked.flushed);
   made.listeners.push_back(compaction_writes_);
+  made.listeners.push_back(manifest_errors_);
   made.sst_partitioner_factory = file_boundaries_;
   most_staged_files_ = take_staging_descriptors(made);
   if (reserve_.bytes() != 0) fit_to_reserve(made, reserve_.bytes());

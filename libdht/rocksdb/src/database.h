@@ -20,6 +20,7 @@
 #include "base/accounting/pacer.h"
 #include "failure.h"
 #include "files/compaction_writes.h"
+#include "files/deletion_guard.h"
 #include "files/descriptor_file_system.h"
 #include "files/directory.h"
 #include "files/disk_reserve.h"
@@ -122,6 +123,7 @@ class Database {
   TableDamage damage_;
   DiskReserve reserve_;
   const std::shared_ptr<CompactionWrites> compaction_writes_ = std::make_shared<CompactionWrites>();
+  const std::shared_ptr<ManifestErrors> manifest_errors_ = std::make_shared<ManifestErrors>();
   const std::shared_ptr<FileBoundaries> file_boundaries_;
   const std::shared_ptr<DescriptorFileSystem> descriptors_;
   const std::unique_ptr<rocksdb::Env> files_;

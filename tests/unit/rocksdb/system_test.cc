@@ -101,17 +101,18 @@ TEST_CASE("a reserve that cannot be made causes one warning") {
 
 TEST_CASE("RocksDB cannot delete the current MANIFEST, nor any file of a database that it only reads") {
   const TempDirectory directory;
-  const auto is_deleted = [&](rocks::KeptFiles kept, const char* name) {
+  const auto is_deleted = [&](const std::shared_ptr<rocksdb::FileSystem>& files, const char* name) {
     write_file(directory.path() / name, "x");
-    const auto files = rocks::with_deletion_guard(rocksdb::FileSystem::Default(), kept);
     CHECK(files->DeleteFile((directory.path() / name).string(), {}, nullptr).ok());
     return !std::filesystem::exists(directory.path() / name);
   };
   write_file(directory.path() / "CURRENT", "MANIFEST-000007\n");
-  CHECK_FALSE(is_deleted(rocks::KeptFiles::current_manifest, "MANIFEST-000007"));
-  CHECK(is_deleted(rocks::KeptFiles::current_manifest, "MANIFEST-000005"));
-  CHECK(is_deleted(rocks::KeptFiles::current_manifest, "000004.sst"));
-  CHECK_FALSE(is_deleted(rocks::KeptFiles::all, "000004.sst"));
+  const auto guarded =
+      rocks::with_deletion_guard(rocksdb::FileSystem::Default(), std::make_shared<rocks::ManifestErrors>());
+  CHECK_FALSE(is_deleted(guarded, "MANIFEST-000007"));
+  CHECK(is_deleted(guarded, "MANIFEST-000005"));
+  CHECK(is_deleted(guarded, "000004.sst"));
+  CHECK_FALSE(is_deleted(rocks::without_deletions(rocksdb::FileSystem::Default()), "000004.sst"));
 }
 
 }  // namespace

@@ -3,6 +3,9 @@
 #include <filesystem>
 #include <sstream>
 #include <string>
+#include <utility>
+
+#include <dht/function.h>
 
 #include "base/read_file.h"
 
@@ -23,25 +26,35 @@ bool is_current_manifest(const std::filesystem::path& file) {
 
 class DeletionGuard final : public rocksdb::FileSystemWrapper {
  public:
-  DeletionGuard(const std::shared_ptr<rocksdb::FileSystem>& below, KeptFiles kept)
-      : FileSystemWrapper(below), kept_(kept) {}
+  DeletionGuard(const std::shared_ptr<rocksdb::FileSystem>& below, Function<bool(const std::string&)> keeps)
+      : FileSystemWrapper(below), keeps_(std::move(keeps)) {}
   const char* Name() const override { return "dht.DeletionGuard"; }
 
   rocksdb::IOStatus DeleteFile(const std::string& path, const rocksdb::IOOptions& options,
                                rocksdb::IODebugContext* debug) override {
-    if (kept_ == KeptFiles::all || is_current_manifest(path)) return rocksdb::IOStatus::OK();
+    if (keeps_(path)) return rocksdb::IOStatus::OK();
     return target()->DeleteFile(path, options, debug);
   }
 
  private:
-  const KeptFiles kept_;
+  Function<bool(const std::string&)> keeps_;
 };
 
 }  // namespace
 
+void ManifestErrors::OnBackgroundError(rocksdb::BackgroundErrorReason reason, rocksdb::Status* /*status*/) {
+  if (reason == rocksdb::BackgroundErrorReason::kManifestWrite) has_failed_ = true;
+}
+
 std::shared_ptr<rocksdb::FileSystem> with_deletion_guard(const std::shared_ptr<rocksdb::FileSystem>& below,
-                                                         KeptFiles kept) {
-  return std::make_shared<DeletionGuard>(below, kept);
+                                                         std::shared_ptr<const ManifestErrors> errors) {
+  return std::make_shared<DeletionGuard>(below, [errors = std::move(errors)](const std::string& path) {
+    return is_current_manifest(path) || (errors->has_failed() && path.ends_with(".sst"));
+  });
+}
+
+std::shared_ptr<rocksdb::FileSystem> without_deletions(const std::shared_ptr<rocksdb::FileSystem>& below) {
+  return std::make_shared<DeletionGuard>(below, [](const std::string& /*path*/) { return true; });
 }
 
 }  // namespace dht::rocks

@@ -166,8 +166,7 @@ void check_mark(std::uint64_t mark, std::uint64_t synced, const std::string& dir
 
 CheckedFiles inspect_files(const std::string& directory, std::uint64_t synced, const Tuning& tuning, Opening opening) {
   const DirectoryLock lock(directory, *tuning.env);
-  const auto files =
-      rocksdb::NewCompositeEnv(with_deletion_guard(with_table_checks(tuning.env->GetFileSystem()), KeptFiles::all));
+  const auto files = rocksdb::NewCompositeEnv(without_deletions(with_table_checks(tuning.env->GetFileSystem())));
   rocksdb::Options options = looking_options(tuning);
   options.env = files.get();
   const LogFindings found = read_logs(directory, options);
