@@ -51,6 +51,8 @@ if rocksdb_dep.found()
     'src/files/unsynced_marker.cc',
     'src/partition/partition_staging.cc',
     'src/partition/staged_copy.cc',
+    'src/upkeep/count_check.cc',
+    'src/upkeep/orphans.cc',
   )
   dht_rocksdb_lib = library('dht-rocksdb', dht_rocksdb_sources,
     include_directories: [dht_include, dht_rocksdb_include, dht_rocksdb_src, dht_src], link_with: dht_lib,

@@ -182,11 +182,11 @@ rocksdb::Status Database::read(std::string_view key, ReadScope reach, rocksdb::P
 }
 
 std::error_code Database::scan(std::string_view begin, std::string_view end, RangeVisitor visit,
-                               std::uint64_t* tombstones) {
+                               std::uint64_t* tombstones, DroppedKeys dropped) {
   const WithoutPerfCounters uncounted;
   if (tombstones != nullptr) rocksdb::SetPerfLevel(rocksdb::PerfLevel::kEnableCount);
   const std::uint64_t before = rocksdb::get_perf_context()->internal_delete_skipped_count;
-  const rocksdb::Status status = scan_range(*rocks_, begin, end, std::move(visit));
+  const rocksdb::Status status = scan_range(*rocks_, begin, end, std::move(visit), dropped);
   if (tombstones != nullptr) *tombstones = rocksdb::get_perf_context()->internal_delete_skipped_count - before;
   if (!status.ok()) note_read_error(status, "cannot read entries");
   if (failure_.failed()) return failure_.code();

@@ -72,6 +72,9 @@ class Database {
     unsynced_->note_compared();
     stopped_uncleanly_ = false;
   }
+  /// See `SyncNumberFile::first_unchecked`. Call the second function only when all corrections are synced.
+  StoredPartitionId first_unchecked() const noexcept { return sync_file_->first_unchecked(); }
+  void note_checked_before(StoredPartitionId partition) noexcept { sync_file_->note_checked_before(partition); }
   void resize_block_cache(std::uint64_t bytes);
   /// Returns all partitions that had entries or a state at the opening. Call this once.
   std::map<StoredPartitionId, StoredPartitionState> take_partitions() noexcept { return std::move(partitions_); }
@@ -81,7 +84,7 @@ class Database {
   rocksdb::Status read(std::string_view key, ReadScope reach, rocksdb::PinnableSlice& value);
   /// Like `scan_range`. Errors are reported as in `read`. `tombstones` gets the number of skipped deletions.
   std::error_code scan(std::string_view begin, std::string_view end, RangeVisitor visit,
-                       std::uint64_t* tombstones = nullptr);
+                       std::uint64_t* tombstones = nullptr, DroppedKeys dropped = DroppedKeys::hide);
   /// Reports to `failure()` that an entry on disk is malformed.
   void malformed_entry();
   /// Writes without waiting. Returns Incomplete if nothing was written, because writes must wait for a flush or a

@@ -14,6 +14,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -85,6 +86,7 @@ struct StoredPartitionState {
 
   bool empty() const noexcept { return statistics.entries == 0 && state.empty(); }
 };
+using PartitionRecords = std::map<StoredPartitionId, StoredPartitionState>;
 std::string partition_value(const StorageStatistics& statistics, std::string_view state);
 std::optional<StoredPartitionState> parse_partition_value(std::string_view bytes);
 

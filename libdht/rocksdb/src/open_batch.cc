@@ -4,6 +4,17 @@
 
 namespace dht::rocks {
 
+void delete_entries(rocksdb::WriteBatch& batch, StoredPartitionId partition) {
+  batch.DeleteRange(entries_from(partition, 0), entries_end(partition));
+  // Before 8.1, RocksDB ends a file only at a single key. A file with many ranges would make a huge compaction.
+  batch.Delete(entries_from(partition, 0));
+  batch.Delete(entries_end(partition));
+}
+
+void delete_expiries(rocksdb::WriteBatch& batch, StoredPartitionId partition) {
+  batch.DeleteRange(expiries_from(partition, 0), expiries_from(partition, PartitionStorage::kNeverExpires));
+}
+
 WriteOutcome OpenBatch::write_up_to(Number batch, SyncNumber number) noexcept {
   if (is_written(batch)) return WriteOutcome::done;
   const std::lock_guard writing(writing_mutex_);

@@ -34,6 +34,10 @@ inline constexpr std::chrono::milliseconds kTryWriteAgainAfter{2};
 /// thread this would delay the node's heartbeats.
 inline constexpr std::size_t kLongWriteBytes = std::size_t{1024} * 1024;
 
+/// Add the deletion of all entries of a partition to `batch`, and that of the keys of their expiries.
+void delete_entries(rocksdb::WriteBatch& batch, StoredPartitionId partition);
+void delete_expiries(rocksdb::WriteBatch& batch, StoredPartitionId partition);
+
 class OpenBatch {
  public:
   using Number = std::uint64_t;

@@ -108,7 +108,7 @@ class RocksdbStorage final : public Storage, public base::KeptAfterFork<RocksdbS
   std::vector<StoredPartitionId> stored_;
   std::mutex mutex_;  ///< guards `closed_` and the members below
   std::set<StoredPartitionId> open_;
-  OpenBatch::Number last_batch_of_closed_ = 0;
+  OpenBatch::Number last_batch_of_closed_ = batches_.newest();  ///< at first that of the corrections
 };
 
 }  // namespace dht::rocks

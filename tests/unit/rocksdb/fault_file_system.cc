@@ -30,7 +30,7 @@ class WritableFile final : public rocksdb::FSWritableFileOwnerWrapper {
   }
   IOStatus Sync(const IOOptions&, IODebugContext*) override {
     IOStatus status = files_.before(Action::sync, path_);
-    if (status.ok()) files_.synced(path_);
+    status.ok() ? files_.synced(path_) : files_.sync_failed(path_);
     return status;
   }
   IOStatus Fsync(const IOOptions& options, IODebugContext* debug) override { return Sync(options, debug); }
@@ -63,11 +63,16 @@ class ReadableFile final : public rocksdb::FSRandomAccessFileOwnerWrapper {
 /// Files stay created, renamed or deleted after a crash, without a sync of their directory.
 class Directory final : public rocksdb::FSDirectoryWrapper {
  public:
-  explicit Directory(std::unique_ptr<rocksdb::FSDirectory> directory) : FSDirectoryWrapper(std::move(directory)) {}
-  IOStatus Fsync(const IOOptions&, IODebugContext*) override { return IOStatus::OK(); }
-  IOStatus FsyncWithDirOptions(const IOOptions&, IODebugContext*, const rocksdb::DirFsyncOptions&) override {
-    return IOStatus::OK();
+  Directory(FaultFileSystem& files, std::unique_ptr<rocksdb::FSDirectory> directory)
+      : FSDirectoryWrapper(std::move(directory)), files_(files) {}
+  IOStatus Fsync(const IOOptions&, IODebugContext*) override { return files_.before(Action::sync_directory, "."); }
+  IOStatus FsyncWithDirOptions(const IOOptions& options, IODebugContext* debug,
+                               const rocksdb::DirFsyncOptions&) override {
+    return Fsync(options, debug);
   }
+
+ private:
+  FaultFileSystem& files_;
 };
 
 }  // namespace
@@ -169,6 +174,37 @@ void FaultFileSystem::thaw(bool machine_crashed) {
   }
 }
 
+void FaultFileSystem::strike(Strike strike) {
+  const std::lock_guard lock(mutex_);
+  strike_ = std::move(strike);
+}
+
+bool FaultFileSystem::has_struck() {
+  const std::lock_guard lock(mutex_);
+  return !std::exchange(strike_, std::nullopt);
+}
+
+void FaultFileSystem::resume() {
+  const std::lock_guard lock(mutex_);
+  frozen_ = false;
+}
+
+bool FaultFileSystem::lose_synced_bytes() {
+  const std::lock_guard lock(mutex_);
+  bool has_lost = false;
+  for (auto& [path, file] : written_) {
+    // A cut table file is always noticed, and would hide what the other cuts do.
+    const std::uint64_t one_in = path.ends_with(".log") || path.find("MANIFEST") != std::string::npos ? 2 : 100;
+    if (file.synced == 0 || random_() % one_in != 0 || !std::filesystem::exists(path)) continue;
+    const std::uint64_t back = 1 + (random_() % std::min<std::uint64_t>(file.earlier_syncs.size(), 8));
+    const std::uint64_t earlier = file.earlier_syncs[file.earlier_syncs.size() - back];
+    file.synced = random_() % 2 == 0 ? earlier : earlier + (random_() % (file.synced - earlier));
+    std::filesystem::resize_file(path, file.synced);
+    has_lost = true;
+  }
+  return has_lost;
+}
+
 IOStatus FaultFileSystem::before(Action action, const std::string& path) {
   const auto concerns = [&](const std::optional<Rule>& rule) {
     return rule && rule->action == action && std::string_view(path).ends_with(rule->ending);
@@ -180,6 +216,14 @@ IOStatus FaultFileSystem::before(Action action, const std::string& path) {
     --holding_;
   }
   const bool is_change = action != Action::read && action != Action::open_for_reading;
+  const bool is_aimed_at = strike_ && strike_->links_before == 0 && (is_change || !strike_->spares_reads) &&
+                           path.find(strike_->name_part, path.rfind('/') + 1) != std::string::npos;
+  if (is_aimed_at && strike_->calls_before-- == 0) {
+    IOStatus error = std::exchange(strike_, std::nullopt)->error;
+    if (!error.ok()) return error;
+    frozen_ = true;
+  }
+  if (action == Action::sync_directory) return IOStatus::OK();
   if (is_change && actions_until_frozen_ && (*actions_until_frozen_)-- == 0) frozen_ = true;
   if (frozen_ && is_change) return IOStatus::IOError("the disk is gone");
   if (concerns(failing_)) ++failures_;
@@ -199,7 +243,14 @@ void FaultFileSystem::synced(const std::string& path) {
   if (frozen_) return;
   ++syncs_;
   unsynced_logs_.erase(path);
-  written_[path].synced = written_[path].bytes;
+  Written& file = written_[path];
+  if (file.has_failed_sync || file.synced == file.bytes) return;
+  file.earlier_syncs.push_back(std::exchange(file.synced, file.bytes));
+}
+
+void FaultFileSystem::sync_failed(const std::string& path) {
+  const std::lock_guard lock(mutex_);
+  written_[path].has_failed_sync = true;
 }
 
 IOStatus FaultFileSystem::NewWritableFile(const std::string& path, const rocksdb::FileOptions& options,
@@ -232,7 +283,7 @@ IOStatus FaultFileSystem::NewDirectory(const std::string& path, const IOOptions&
                                        std::unique_ptr<rocksdb::FSDirectory>* made, IODebugContext* debug) {
   std::unique_ptr<rocksdb::FSDirectory> directory;
   IOStatus status = target()->NewDirectory(path, options, &directory, debug);
-  if (status.ok()) *made = std::make_unique<Directory>(std::move(directory));
+  if (status.ok()) *made = std::make_unique<Directory>(*this, std::move(directory));
   return status;
 }
 
@@ -264,6 +315,8 @@ IOStatus FaultFileSystem::LinkFile(const std::string& from, const std::string& t
   const IOStatus status = before(Action::link, to);
   if (!status.ok()) return status;
   const std::lock_guard lock(mutex_);
+  ++links_;
+  if (strike_ && strike_->links_before != 0) --strike_->links_before;
   written_[to] = written_[from];
   return target()->LinkFile(from, to, options, debug);
 }

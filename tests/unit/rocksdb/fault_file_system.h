@@ -16,6 +16,7 @@
 #include <random>
 #include <set>
 #include <string>
+#include <vector>
 
 #include <rocksdb/env.h>
 #include <rocksdb/file_system.h>
@@ -29,10 +30,11 @@ void zero_sector(const std::string& path, std::uint64_t at);
 
 class FaultFileSystem final : public rocksdb::FileSystemWrapper {
  public:
-  enum class Action : unsigned char { write, sync, read, open_for_reading, link };
+  enum class Action : unsigned char { write, sync, read, open_for_reading, link, sync_directory };
 
   explicit FaultFileSystem(std::uint64_t seed = 1) : FileSystemWrapper(rocksdb::FileSystem::Default()), random_(seed) {}
   const char* Name() const override { return "FaultFileSystem"; }
+  void seed(std::uint64_t seed) { random_.seed(seed); }
 
   /// From now on `action` fails with `status` on files whose names end in `ending`; "" means all files.
   void fail(Action action, std::string ending, rocksdb::IOStatus status);
@@ -56,6 +58,8 @@ class FaultFileSystem final : public rocksdb::FileSystemWrapper {
   /// How many bytes were read from table files.
   std::uint64_t read_bytes() const { return read_bytes_; }
   std::uint64_t created_table_files() const;
+  /// How many files were linked, which is the first step of an ingestion.
+  std::uint64_t links() const { return links_; }
   /// Waits until more than `count` table files were created. Returns false if that takes too long.
   bool await_table_files_beyond(std::uint64_t count);
 
@@ -68,10 +72,27 @@ class FaultFileSystem final : public rocksdb::FileSystemWrapper {
   /// were written and not synced: its end, and in a log also a sector before that.
   void thaw(bool machine_crashed);
 
+  /// One fault, at a call of any kind.
+  struct Strike {
+    std::string name_part{};  ///< only calls on files with this in their name count
+    std::uint64_t calls_before = 0;
+    std::uint64_t links_before = 0;  ///< no call counts until so many further files were linked
+    bool spares_reads = false;
+    rocksdb::IOStatus error{};  ///< of this one call; OK freezes the disk instead
+  };
+  void strike(Strike strike);
+  /// Cancels the strike if it is still to come.
+  bool has_struck();
+  /// Ends a `freeze` like a crash of the process. Unlike after `thaw`, a later power cut can lose its writes.
+  void resume();
+  /// Lets some files lose synced bytes from their end, each by itself. Call it before `thaw`. False if none has.
+  bool lose_synced_bytes();
+
   // Called for each action. `before` returns the error with which the action must fail.
   rocksdb::IOStatus before(Action action, const std::string& path);
   void appended(const std::string& path, std::uint64_t bytes);
   void synced(const std::string& path);
+  void sync_failed(const std::string& path);
   void was_read(std::uint64_t bytes) { read_bytes_ += bytes; }
 
   rocksdb::IOStatus NewWritableFile(const std::string& path, const rocksdb::FileOptions& options,
@@ -104,6 +125,8 @@ class FaultFileSystem final : public rocksdb::FileSystemWrapper {
   struct Written {
     std::uint64_t bytes = 0;
     std::uint64_t synced = 0;
+    std::vector<std::uint64_t> earlier_syncs{};
+    bool has_failed_sync = false;  ///< no later sync writes the bytes that this one has lost
   };
 
   mutable std::mutex mutex_;
@@ -112,12 +135,14 @@ class FaultFileSystem final : public rocksdb::FileSystemWrapper {
   std::condition_variable created_;
   std::optional<Rule> failing_;
   std::optional<Rule> held_;
+  std::optional<Strike> strike_;
   unsigned holding_ = 0;
   std::uint64_t syncs_ = 0;
   std::uint64_t deletions_ = 0;
   std::uint64_t written_bytes_ = 0;
   std::atomic<std::uint64_t> read_bytes_ = 0;
   std::atomic<std::uint64_t> failures_ = 0;
+  std::atomic<std::uint64_t> links_ = 0;
   std::atomic<std::uint64_t> most_unsynced_logs_ = 0;
   std::set<std::string> unsynced_logs_;
   std::uint64_t created_table_files_ = 0;

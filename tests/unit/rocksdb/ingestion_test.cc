@@ -75,7 +75,6 @@ TEST_CASE_FIXTURE(IngestionTrial, "ingestion: a read sees a held write") {
 TEST_CASE_FIXTURE(IngestionTrial, "ingestion: a copy that cannot be staged or ingested goes through the log") {
   CopySource source(300);
   int writes = 1;
-  bool stays_staged = false;
   SUBCASE("a small one") {
     tuning.partition_file_bytes = 4 * source.bytes();
     open();
@@ -110,10 +109,9 @@ TEST_CASE_FIXTURE(IngestionTrial, "ingestion: a copy that cannot be staged or in
     close();
     open();
     REQUIRE(rocks().SetOptions({{"disable_auto_compactions", "true"}}).ok());
-    stays_staged = true;
   }
   REQUIRE_FALSE(source.send_rest(*partition(1), writes));
-  CHECK(source.is_staged() == stays_staged);
+  CHECK_FALSE(source.is_staged());
   CHECK(count_staged_files(*this) == 0);
   crash(true);
   open();
@@ -235,6 +233,31 @@ TEST_CASE_FIXTURE(IngestionTrial, "ingestion: a failed write or sync of the file
   SUBCASE("sync under its new name") { files().fail(FaultFileSystem::Action::sync, ".sst", error); }
   CHECK(CopySource(50).send_rest(*partition()));
   CHECK(put(*partition(1), "k", "v"));
+}
+
+TEST_CASE_FIXTURE(IngestionTrial, "ingestion: after a failed sync of the MANIFEST the directory opens") {
+  open();
+  REQUIRE_FALSE(put(*partition(1), "k", "v"));
+  files().fail(FaultFileSystem::Action::sync, manifest().filename(), rocksdb::IOStatus::IOError("injected"));
+  CHECK(CopySource(50).send_rest(*partition()));
+  close();
+  files().fail_nothing();
+  REQUIRE_FALSE(try_open());
+  CHECK(scrub(storage()) == "");
+  CHECK(get(*partition(1), "k").entry);
+}
+
+TEST_CASE("ingestion: no failed read of the staged file loses entries") {
+  bool has_struck = true;
+  for (std::uint64_t calls = 0; has_struck; ++calls) {
+    CAPTURE(calls);
+    IngestionTrial trial;
+    trial.open();
+    CopySource source(30);
+    trial.files().strike({.name_part = "incoming", .calls_before = calls, .error = rocksdb::IOStatus::IOError("x")});
+    if (!source.send_rest(*trial.partition())) source.check(*trial.partition());
+    has_struck = trial.files().has_struck();
+  }
 }
 
 TEST_CASE_FIXTURE(IngestionTrial, "ingestion: staged files count as used, and a nearly full disk stages nothing") {

@@ -116,6 +116,7 @@ class Trial {
     storage_ = std::make_unique<rocks::RocksdbStorage>(options, tuning);
     return *storage_;
   }
+  Storage& storage() { return *storage_; }
   void close() { storage_.reset(); }
   /// Ends the storage like a crash of the process, or of the machine. All partitions must be closed.
   void crash(bool of_the_machine = false) {

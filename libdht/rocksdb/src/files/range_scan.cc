@@ -20,14 +20,22 @@ std::unique_ptr<rocksdb::Iterator> seek(rocksdb::DB& database, const rocksdb::Re
   return at;
 }
 
+rocksdb::Status visit_all(rocksdb::DB& database, const rocksdb::ReadOptions& options, std::string_view begin,
+                          RangeVisitor& visit) {
+  const auto at = seek(database, options, begin);
+  while (at->Valid() && visit(at->key().ToStringView(), at->value().ToStringView()))
+    at->Next();
+  return at->status();
+}
+
 #if DHT_ROCKSDB_BEFORE(8, 7)
 
 /// An ordinary iterator of these versions may drop a read error, and then skips the rest of a level. An iterator that
 /// ignores deleted ranges reports every error, but also shows the keys of dropped partitions. So that iterator leads,
 /// and the ordinary one only confirms each key. A lookup, which reports errors, decides the keys that it does not
 /// confirm. They share no snapshot, because the release of a snapshot starts compactions.
-rocksdb::Status visit_all(rocksdb::DB& database, const rocksdb::ReadOptions& options, std::string_view begin,
-                          RangeVisitor& visit) {
+rocksdb::Status visit_confirmed(rocksdb::DB& database, const rocksdb::ReadOptions& options, std::string_view begin,
+                                RangeVisitor& visit) {
   rocksdb::ReadOptions with_dropped = options;
   with_dropped.ignore_range_deletions = true;
   const auto at = seek(database, with_dropped, begin);
@@ -48,25 +56,20 @@ rocksdb::Status visit_all(rocksdb::DB& database, const rocksdb::ReadOptions& opt
   return at->status();
 }
 
-#else
-
-rocksdb::Status visit_all(rocksdb::DB& database, const rocksdb::ReadOptions& options, std::string_view begin,
-                          RangeVisitor& visit) {
-  const auto at = seek(database, options, begin);
-  while (at->Valid() && visit(at->key().ToStringView(), at->value().ToStringView()))
-    at->Next();
-  return at->status();
-}
-
 #endif
 
 }  // namespace
 
-rocksdb::Status scan_range(rocksdb::DB& database, std::string_view begin, std::string_view end, RangeVisitor visit) {
+rocksdb::Status scan_range(rocksdb::DB& database, std::string_view begin, std::string_view end, RangeVisitor visit,
+                           [[maybe_unused]] DroppedKeys dropped) {
   const rocksdb::Slice upper(end);
   rocksdb::ReadOptions options;
   options.iterate_upper_bound = &upper;
   options.fill_cache = false;  // scanned entries are rarely read again, and would push others out of the cache
+#if DHT_ROCKSDB_BEFORE(8, 7)
+  if (dropped == DroppedKeys::hide) return visit_confirmed(database, options, begin, visit);
+  options.ignore_range_deletions = true;
+#endif
   return visit_all(database, options, begin, visit);
 }
 

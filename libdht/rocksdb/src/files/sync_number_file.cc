@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "base/crc32c.h"
+#include "base/read_file.h"
 #include "layout.h"
 #include "open_error.h"
 
@@ -27,8 +28,15 @@ std::string with_checksum(std::uint64_t number) {
   return bytes;
 }
 
-bool write_number(const FileHandle& file, std::uint64_t number) {
-  const std::string bytes = with_checksum(number);
+std::string with_checksums(std::uint64_t number, StoredPartitionId first_unchecked) {
+  std::string bytes = with_checksum(number);
+  bytes += number_value(first_unchecked.cluster.value);
+  bytes += number_value(first_unchecked.partition);
+  bytes += number_value(base::crc32c(bytes));
+  return bytes;
+}
+
+bool overwrite(const FileHandle& file, std::string_view bytes) {
   ssize_t written = 0;
   do {
     written = ::pwrite(file.number(), bytes.data(), bytes.size(), 0);
@@ -46,13 +54,24 @@ std::optional<std::uint64_t> read_number(const std::string& path) {
   return number;
 }
 
+/// Returns the first of all partitions if the file does not tell.
+StoredPartitionId read_first_unchecked(const std::string& path) {
+  constexpr std::size_t kBytesWithCheck = 40;
+  std::error_code ignored;
+  const std::string bytes = base::read_file(path, ignored, kBytesWithCheck);
+  if (bytes.size() != kBytesWithCheck) return {};
+  const auto number_at = [&bytes](std::size_t at) { return *parse_number_value(bytes.substr(at, 8)); };
+  const StoredPartitionId first{ClusterId{number_at(16)}, static_cast<PartitionId>(number_at(24))};
+  return with_checksums(number_at(0), first) == bytes ? first : StoredPartitionId{};
+}
+
 }  // namespace
 
 std::optional<std::uint64_t> read_sync_file(const std::string& directory) { return read_number(path_in(directory)); }
 
 void write_closed_file(const std::string& directory, std::uint64_t number) noexcept try {
   const FileHandle file(::open(closed_path_in(directory).c_str(), O_WRONLY | O_CREAT | O_CLOEXEC, 0644));
-  if (file) write_number(file, number);
+  if (file) overwrite(file, with_checksum(number));
 } catch (...) {
   // Memory has run out. The next process compares its copies.
 }
@@ -64,16 +83,28 @@ std::optional<std::uint64_t> take_closed_file(const std::string& directory) {
 }
 
 SyncNumberFile::SyncNumberFile(const std::string& directory, std::uint64_t number)
-    : file_(::open(path_in(directory).c_str(), O_WRONLY | O_CREAT | O_CLOEXEC, 0644)) {
-  if (file_ && write_number(file_, number)) return;
+    : file_(::open(path_in(directory).c_str(), O_WRONLY | O_CREAT | O_CLOEXEC, 0644)),
+      number_(number),
+      first_unchecked_(read_first_unchecked(path_in(directory))) {
+  if (file_ && save()) return;
   const int error = errno;
   throw OpenError(system_code(error), fmt::format("The file {} cannot be written: {}. All data is kept. Make sure that "
                                                   "this user can write in the directory and that the disk has space.",
                                                   path_in(directory), std::strerror(error)));
 }
 
-void SyncNumberFile::write(std::uint64_t number) noexcept try { write_number(file_, number); } catch (...) {
+void SyncNumberFile::write(std::uint64_t number) noexcept try {
+  number_ = number;
+  save();
+} catch (...) {
   // Memory has run out. The file keeps its older number.
 }
+
+void SyncNumberFile::note_checked_before(StoredPartitionId partition) noexcept {
+  first_unchecked_ = partition;
+  write(number_);
+}
+
+bool SyncNumberFile::save() const { return overwrite(file_, with_checksums(number_, first_unchecked_)); }
 
 }  // namespace dht::rocks

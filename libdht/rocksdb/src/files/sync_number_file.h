@@ -11,12 +11,19 @@
 // may also be missing or damaged while the log is fine. So a file without a valid checksum is ignored, and the storage
 // opens. If the number is too low or ignored, a lost end of the log may stay undetected. See also log_history.h.
 //
+// The file also says up to which partition the counts of entries were checked (upkeep/count_check.h). That part has a
+// checksum over the number, too. Release 0.7.0 rewrites only the number, so each of its runs voids the check.
+//
+//   number(8) checksum(8) cluster(8) partition(8) checksum(8)
+//
 // Thread rule: one thread at a time.
 #pragma once
 
 #include <cstdint>
 #include <optional>
 #include <string>
+
+#include <dht/storage.h>
 
 #include "files/file_handle.h"
 
@@ -25,6 +32,9 @@ namespace dht::rocks {
 /// At most so many numbers are written between two syncs: one with a batch that RocksDB had refused, one with the open
 /// batch, and one alone. So a number in the log proves that the number which is lower by this count has been synced.
 inline constexpr std::uint64_t kMostNumbersOfOneSync = 3;
+
+/// Sorts after every partition.
+inline constexpr StoredPartitionId kAllChecked{ClusterId{UINT64_MAX}, UINT32_MAX};
 
 /// The number in the file, or nullopt if the file is missing or damaged.
 std::optional<std::uint64_t> read_sync_file(const std::string& directory);
@@ -42,9 +52,16 @@ class SyncNumberFile {
   /// Writes the number of a sync. Call this after the sync, never before. Errors are ignored, because the file may have
   /// an older number.
   void write(std::uint64_t number) noexcept;
+  /// The counts of all partitions before this one were checked.
+  StoredPartitionId first_unchecked() const noexcept { return first_unchecked_; }
+  void note_checked_before(StoredPartitionId partition) noexcept;
 
  private:
+  bool save() const;
+
   FileHandle file_;
+  std::uint64_t number_;
+  StoredPartitionId first_unchecked_;
 };
 
 }  // namespace dht::rocks

@@ -1,5 +1,5 @@
 // TableDamage: the first damage that was found in a table file. The file `damaged` keeps it for later processes.
-// The empty file `recount` comes with it, and stays when the operator deletes `damaged`: see recount_after_damage.
+// The empty file `recount` comes with it, and stays when the operator deletes `damaged`: see upkeep/count_check.h.
 //
 // Thread rule: may be used from any thread. Only `is_found`, `file_number` and `text` never wait for the disk.
 #pragma once

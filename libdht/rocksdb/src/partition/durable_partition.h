@@ -222,6 +222,7 @@ class DurablePartition : public std::enable_shared_from_this<DurablePartition> {
   Chunk classify(std::span<const StorageChange> chunk) const;
   void work_on_copy(Queued& first);
   bool stage(Queued& call);
+  bool is_blank_on_disk();
   bool end_segment();
   bool write_segment_to_log();
   bool write_held(bool is_end);

@@ -71,11 +71,27 @@ bool DurablePartition::stage(Queued& call) {
     }
     return true;
   }
-  if (call.chunk == Chunk::of_small_copy && staged_->last_key().empty()) return false;
+  const bool is_first = staged_->last_key().empty();
+  if (is_first && (call.chunk == Chunk::of_small_copy || !is_blank_on_disk())) return false;
   if (!staged_->append(call.changes)) return false;
   if (!run_to_end({.kind = Queued::Kind::count_staged, .changes = std::move(call.changes), .state = record_.state}))
     return false;
   return !staged_->is_segment_full() || (end_segment() && write_held(/*is_end=*/false));
+}
+
+/// True if RocksDB has neither a key nor a tombstone of the partition. Then no loss of the log can bring back former
+/// entries, among which a start would not find those of an ingested file (upkeep/orphans.h).
+bool DurablePartition::is_blank_on_disk() {
+  if (!await_written(last_write_.batch, engine_.ingester.threads())) return false;
+  bool has_key = false;
+  const auto take = [&has_key](std::string_view /*key*/, std::string_view /*value*/) {
+    has_key = true;
+    return false;
+  };
+  std::uint64_t tombstones = 0;
+  const std::error_code error =
+      engine_.database.scan(entries_from(name_, 0), entries_end(name_), take, &tombstones, DroppedKeys::may_show);
+  return !error && !has_key && tombstones == 0;
 }
 
 bool DurablePartition::end_segment() {

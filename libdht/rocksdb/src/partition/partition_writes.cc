@@ -174,12 +174,8 @@ void DurablePartition::write_drop() {
   engine_.batches.add(name_, {}, last_write_, [this](rocksdb::WriteBatch& batch) {
     // Delete the range only if there are entries, because each deleted range slows later reads a little.
     if (record_.statistics.entries == 0) return;
-    batch.DeleteRange(entries_from(name_, 0), entries_end(name_));
-    // Before 8.1, RocksDB ends a file only at a single key. A file with many ranges would make a huge compaction.
-    batch.Delete(entries_from(name_, 0));
-    batch.Delete(entries_end(name_));
-    if (next_expiry_ms() != PartitionStorage::kNeverExpires)
-      batch.DeleteRange(expiries_from(name_, 0), expiries_from(name_, PartitionStorage::kNeverExpires));
+    delete_entries(batch, name_);
+    if (next_expiry_ms() != PartitionStorage::kNeverExpires) delete_expiries(batch, name_);
   });
   unwritten_ = ~std::uint64_t{0};
   engine_.reclaimer.note_drop(name_, record_.statistics, last_write_.batch);
