@@ -1,7 +1,8 @@
 # Rolling upgrades from earlier releases, which are built from the git history.
 build_old = [sh, files('build_old.sh')]
 programs_of = {}
-foreach release, commit : {'0.3.0': '43ad538c', '0.4.0': 'b207a014', '0.5.0': 'fd1807ee', '0.6.0': '6c84d2b3'}
+foreach release, commit : {'0.3.0': '43ad538c', '0.4.0': 'b207a014', '0.5.0': 'fd1807ee', '0.6.0': '6c84d2b3',
+                           '0.7.0': '38f70167'}
   programs_of += {release: custom_target('release_' + release, output: ['dhtd_' + release, 'line_client_' + release],
                                          command: [build_old, commit, '@OUTPUT@'], depend_files: 'line_client.cc')}
 endforeach
@@ -14,7 +15,8 @@ line_client_exe = executable('line_client', 'line_client.cc', dependencies: dht_
 upgrade_env = harness_env + {'PYTHONPATH': harness_env['PYTHONPATH'] + ':' + meson.current_source_dir() / '../chaos'}
 
 # A release, the protocol of its cluster, and the step. The step `upgrade` has the last release.
-upgrades = [['0.6.0', '2', 'upgrade'], ['0.6.0', '4', 'upgrade'],
+upgrades = [['0.7.0', '2', 'upgrade'], ['0.7.0', '4', 'upgrade'],
+            ['0.6.0', '2', 'upgrade_older'], ['0.6.0', '4', 'upgrade_older'],
             ['0.5.0', '2', 'upgrade_older'], ['0.5.0', '4', 'upgrade_older'],
             ['0.4.0', '2', 'upgrade_older'], ['0.4.0', '4', 'upgrade_older'],
             ['0.3.0', '2', 'upgrade_older'], ['0.3.0', '3', 'upgrade_older']]
