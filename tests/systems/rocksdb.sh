@@ -34,4 +34,5 @@ for version in "$@"; do
   c++ "$prefix/tests.o" "$prefix/storage.o" "$release/tests/libdoctest_main.a" "$release/libdht/testing/libdht-testing.a" \
     "$release/libdht/libdht.a" -L"$prefix/lib" -Wl,-rpath,"$prefix/lib" -lrocksdb -lfmt -pthread -o "$prefix/unit_rocksdb"
   timeout 600 "$prefix/unit_rocksdb"
+  timeout 600 "$prefix/unit_rocksdb" --no-skip --test-case='crash property: a short run'
 done

@@ -31,10 +31,16 @@ if dht_rocksdb_dep.found()
       'log_history_test.cc',
       'ingestion_test.cc',
       'partition_files_test.cc',
+      'crash_property_test.cc',
+      'orphans_test.cc',
     ),
     cpp_args: light_test_args,
     include_directories: [dht_src, dht_rocksdb_src],
     dependencies: [dht_rocksdb_dep, dht_testing_dep, rocksdb_dep, doctest_main_dep, fmt_dep],
     objects: optimized_objects, override_options: in_units)
   test('unit_rocksdb', unit_rocksdb, suite: ['unit', 'threads'], timeout: 300)
+  test('storage_crashes', unit_rocksdb, args: ['--no-skip', '--test-case=crash property: a short run'],
+       suite: ['integration', 'threads'], timeout: 300)
+  test('storage_crashes_long', unit_rocksdb,
+       args: ['--no-skip', '--test-case=crash property: a long run', '--rand-seed=time'], suite: 'long', timeout: 1800)
 endif
