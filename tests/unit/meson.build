@@ -19,5 +19,6 @@ if not many_threads_only
   subdir('session')
   subdir('redis')
   subdir('import')
+  subdir('du')
   subdir('exit')
 endif

@@ -1,9 +1,6 @@
 // dht du: entries and bytes by prefix or by hash tag. The tool adds up a listing, so a node keeps no state for it.
-#include <algorithm>
 #include <cstddef>
 #include <cstdint>
-#include <functional>
-#include <map>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -19,72 +16,21 @@
 #include "commands/commands.h"
 #include "listing.h"
 #include "output.h"
+#include "prefix_usage.h"
 #include "progress_bar.h"
 
 namespace dht_tool {
 namespace {
 
-// Adds up entries and bytes by prefix, in limited memory.
-// Thread rule: use an object from one thread at a time.
-class PrefixUsage {
- public:
-  struct Sum {
-    std::uint64_t entries = 0;
-    std::uint64_t bytes = 0;
-  };
-  struct Row {
-    unsigned database = 0;
-    std::string_view prefix;
-    Sum sum;
-    std::string_view example;
-  };
-
-  // If a new prefix does not fit, its entries count only for the total. So each row is exact. A row keeps the
-  // `example` of its first entry.
-  void add(unsigned database, std::string_view prefix, std::uint64_t bytes, std::string_view example = {}) {
-    ++total_.entries;
-    total_.bytes += bytes;
-    std::pair name(database, std::string(prefix));
-    if (used_bytes_ >= kMostBytes && !sums_.contains(name)) {
-      has_dropped_prefixes_ = true;
-      return;
-    }
-    Sum& sum = sums_.try_emplace(std::move(name), Sum{}, example).first->second.first;
-    if (sum.entries++ == 0) used_bytes_ += kBytesPerRow + prefix.size() + example.size();
-    sum.bytes += bytes;
-  }
-
-  // The rows with the most bytes, the largest first. They are valid as long as this object.
-  std::vector<Row> largest(std::size_t count) const {
-    std::vector<Row> rows;
-    rows.reserve(sums_.size());
-    for (const auto& [name, row] : sums_)
-      rows.push_back({name.first, name.second, row.first, row.second});
-    std::ranges::stable_sort(rows, std::greater<>(), [](const Row& row) { return row.sum.bytes; });
-    rows.resize(std::min(count, rows.size()));
-    return rows;
-  }
-  Sum total() const noexcept { return total_; }
-  bool has_dropped_prefixes() const noexcept { return has_dropped_prefixes_; }
-
- private:
-  static constexpr std::size_t kMostBytes = std::size_t{64} << 20U;
-  static constexpr std::size_t kBytesPerRow = 192;
-
-  std::map<std::pair<unsigned, std::string>, std::pair<Sum, std::string>> sums_;
-  Sum total_;
-  std::size_t used_bytes_ = 0;
-  bool has_dropped_prefixes_ = false;
-};
-
 constexpr std::uint32_t kDefaultUsageRows = 20;
+constexpr std::size_t kUsageMemoryBytes = std::size_t{64} << 20U;
 
 /// The keys without a further separator count for `call.prefix` itself.
 PrefixUsage measure_usage(const Invocation& call) {
   std::string target = "/kv?values=true";
   add_parameter(target, "prefix", call.prefix);
   add_database(target, call);
-  PrefixUsage usage;
+  PrefixUsage usage(kUsageMemoryBytes);
   const auto count = [&](const JsonLine& entry, std::string_view /*line*/) {
     std::string_view key = entry.key;
     dht::RedisDatabase database(call.database.value_or(0));
@@ -117,8 +63,9 @@ std::string partition_of_tag(HttpClient& client, const PrefixUsage::Row& row) tr
 
 void print_usage_as_json(const PrefixUsage& usage, const std::vector<PrefixUsage::Row>& rows, const Invocation& call) {
   const std::string_view list = call.by_tags ? "tags" : "prefixes";
-  std::string json = fmt::format(R"({{"entries":{},"bytes":{},"too_many_{}":{},"{}":[)", usage.total().entries,
-                                 usage.total().bytes, list, usage.has_dropped_prefixes(), list);
+  std::string json =
+      fmt::format(R"({{"entries":{},"bytes":{},"too_many_{}":{},"max_error_bytes":{},"{}":[)", usage.total().entries,
+                  usage.total().bytes, list, usage.has_dropped_prefixes(), usage.max_error_bytes(), list);
   HttpClient client(call.server);
   for (const PrefixUsage::Row& row : rows) {
     json += fmt::format(R"({}{{"db":{},)", json.ends_with('[') ? "" : ",", row.database);
@@ -163,10 +110,10 @@ void run_du(const Invocation& call) {
   if (!call.prefix.empty() && !call.database && !call.quiet && !call.json)
     print_notice("Only database 0 was counted. Choose another with --db.");
   if (usage.has_dropped_prefixes()) {
-    print_notice(
-        fmt::format("Warning: there are too many {}, so a large one may be missing. The printed figures are exact. "
-                    "Give a longer PREFIX{}.",
-                    call.by_tags ? "tags" : "prefixes", call.by_tags ? "" : " or other --separators"));
+    print_notice(fmt::format(
+        "Warning: there are too many {0} to count each exactly. A row may lack entries of up to {1} bytes, and only "
+        "{0} within that size can be overlooked. The total is exact. For exact rows, give a longer PREFIX{2}.",
+        call.by_tags ? "tags" : "prefixes", usage.max_error_bytes(), call.by_tags ? "" : " or other --separators"));
   }
 }
 
