@@ -153,6 +153,26 @@ TEST_CASE_FIXTURE(Observed, "clients are sorted by the chosen measure, and many 
         std::map<std::string, std::uint64_t>{{"read", 10'000}, {"shop", 1}, {"write", 2}});
 }
 
+TEST_CASE_FIXTURE(Observed, "a heavy client is named, even if many light ones came first") {
+  constexpr int kLight = static_cast<int>(activity::Recorder::kMostSenders) + 1000;
+  SUBCASE("their connections stay open") {
+    for (int i = 0; i < kLight; ++i)
+      add_user("read", std::to_string(i));
+  }
+  SUBCASE("their connections have ended") {}
+  run_second(2 * kLight, [&](int i) {
+    User(shared, "read", std::to_string(i)).use("a");
+    if (i < kLight || i >= kLight + 100) return;
+    User heavy(shared, "shop", "10.0.0.9");
+    heavy.listed.used = {.bytes = 1000};
+    heavy.use("shop/a");
+  });
+  const Json first = report({.order = Question::Order::bytes})["clients"][0];
+  CHECK(first["address"] == "10.0.0.9");
+  CHECK(first["bytes_per_s"].get<double>() == doctest::Approx(100'000));
+  CHECK(report()["tokens"][0]["requests_per_s"].get<double>() == doctest::Approx(2 * kLight));
+}
+
 TEST_CASE_FIXTURE(Observed, "the reports of members are added up, and a missing one is named") {
   const User& user = add_user("write");
   run_second(10, [&](int) { user.use("key"); });

@@ -49,7 +49,6 @@ void Client::report() {
   const Usage added = total - facts_.usage;
   if (added.requests == 0 && added.bytes == 0 && state.has_subscription == facts_.has_subscription) return;
   const dht::base::Lock lock(recorder_->mutex_);
-  find_sender();  // there may be room for this identity by now
   sender_->seconds.front() += added;
   if (added.requests != 0) {
     recorder_->reported_requests_[facts_.identity.account] += added.requests;

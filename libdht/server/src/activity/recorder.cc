@@ -1,7 +1,9 @@
 #include "activity/recorder.h"
 
 #include <algorithm>
+#include <functional>
 #include <numeric>
+#include <span>
 
 #include "activity/client.h"
 
@@ -18,7 +20,31 @@ constexpr double kSamplesPerS = static_cast<double>(Recorder::kMostSamples) / (k
 /// After so many samples in one second the gap grows, without waiting for the second's end.
 constexpr std::size_t kSamplesUntilBackOff = 512;
 constexpr std::size_t kSlowRequestsPerSecond = 100;
+/// A merge keeps so many, and as many may come until the next one. Each sample may hold a further sender.
+constexpr std::size_t kKeptSenders = (Recorder::kMostSenders - Recorder::kMostSamples) / 2;
 constexpr std::size_t kSampledKeyBytes = access::Database::kPrefixBytes + access::kShownKeyBytes + 1;
+
+const std::shared_ptr<Sender>& find_or_add(std::map<Identity, std::shared_ptr<Sender>>& senders,
+                                           const Identity& identity) {
+  std::shared_ptr<Sender>& sender = senders[identity];
+  if (!sender) sender = std::make_shared<Sender>(Sender{identity});
+  return sender;
+}
+
+Usage sum_of(std::span<const Usage> seconds) {
+  Usage sum;
+  for (const Usage& second : seconds)
+    sum += second;
+  return sum;
+}
+
+double largest_share(const Usage& part, const Usage& total) {
+  const auto share = [](auto some, auto all) {
+    return all == 0 ? 0 : static_cast<double>(some) / static_cast<double>(all);
+  };
+  return std::max({share(part.requests, total.requests), share(part.bytes, total.bytes),
+                   share(part.cpu.count(), total.cpu.count())});
+}
 
 }  // namespace
 
@@ -82,11 +108,32 @@ bool Recorder::admit_slow(dht::Duration duration) {
   return true;
 }
 
-std::shared_ptr<Sender> Recorder::sender_for(Identity identity) {
-  if (senders_.size() >= kMostSenders && !senders_.contains(identity)) identity = {identity.account};
-  std::shared_ptr<Sender>& sender = senders_[identity];
-  if (!sender) sender = std::make_shared<Sender>(Sender{std::move(identity)});
-  return sender;
+std::shared_ptr<Sender> Recorder::sender_for(const Identity& identity) {
+  if (const auto found = senders_.find(identity); found != senders_.end()) return found->second;
+  if (++senders_since_merge_ == kKeptSenders) merge_light_senders();
+  return find_or_add(senders_, identity);
+}
+
+/// Of the senders that nothing refers to, keeps the heaviest, and adds the others to the row of their account. A sender
+/// weighs its largest share of the requests, bytes or CPU time, because a report may be sorted by each of them.
+void Recorder::merge_light_senders() {
+  senders_since_merge_ = 0;
+  Usage total;
+  std::vector<std::pair<Usage, std::shared_ptr<Sender>>> closed;
+  for (const auto& [identity, sender] : senders_) {
+    if (sender.use_count() > 1 || identity.host.empty()) continue;
+    closed.emplace_back(sum_of(sender->seconds), sender);
+    total += closed.back().first;
+  }
+  if (closed.size() <= kKeptSenders) return;
+  std::ranges::nth_element(closed, closed.begin() + kKeptSenders, std::greater<>(),
+                           [&total](const auto& one) { return largest_share(one.first, total); });
+  for (const auto& [usage, light] : std::span(closed).subspan(kKeptSenders)) {
+    senders_.erase(light->identity);
+    Sender& others = *find_or_add(senders_, {light->identity.account});
+    for (std::size_t i = 0; i < others.seconds.size(); ++i)
+      others.seconds[i] += light->seconds[i];
+  }
 }
 
 std::pair<std::vector<KeySample>, dht::Duration> Recorder::samples() const {
@@ -103,8 +150,7 @@ std::pair<std::vector<std::pair<Identity, Usage>>, dht::Duration> Recorder::usag
   std::vector<std::pair<Identity, Usage>> all;
   const dht::base::Lock lock(mutex_);
   for (const auto& [identity, sender] : senders_) {
-    Usage sum;
-    std::for_each(sender->seconds.begin() + 1, sender->seconds.end(), [&sum](const Usage& second) { sum += second; });
+    const Usage sum = sum_of(std::span(sender->seconds).subspan(1));
     if (sum != Usage{}) all.emplace_back(identity, sum);
   }
   return {std::move(all), std::reduce(second_lengths_.begin(), second_lengths_.end())};

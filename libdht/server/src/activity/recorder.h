@@ -45,6 +45,7 @@ struct KeySample {
 class Recorder final : public dht::base::KeySampler {
  public:
   static constexpr std::size_t kMostSamples = 2048;
+  /// Beside those of open connections, and one for the others of each account.
   static constexpr std::size_t kMostSenders = 4096;
 
   /// `activity` must exist as long as the worker runs.
@@ -65,7 +66,8 @@ class Recorder final : public dht::base::KeySampler {
 
   void sample(dht::base::Flow& flow, std::string_view key, bool writes) override;
   void draw_gap();
-  std::shared_ptr<Sender> sender_for(Identity identity) DHT_REQUIRES(mutex_);
+  std::shared_ptr<Sender> sender_for(const Identity& identity) DHT_REQUIRES(mutex_);
+  void merge_light_senders() DHT_REQUIRES(mutex_);
   /// Limits the slow requests of a second, except for ever slower ones.
   bool admit_slow(dht::Duration duration);
 
@@ -82,6 +84,7 @@ class Recorder final : public dht::base::KeySampler {
   mutable dht::base::Mutex mutex_;
   std::map<std::uint64_t, Client*> clients_ DHT_GUARDED_BY(mutex_);
   std::map<Identity, std::shared_ptr<Sender>> senders_ DHT_GUARDED_BY(mutex_);
+  std::size_t senders_since_merge_ DHT_GUARDED_BY(mutex_) = 0;
   std::map<const access::Account*, std::uint64_t> reported_requests_ DHT_GUARDED_BY(mutex_);
   std::array<dht::Duration, kWindow.count()> second_lengths_ DHT_GUARDED_BY(mutex_){};
   std::vector<KeySample> samples_ DHT_GUARDED_BY(mutex_);
