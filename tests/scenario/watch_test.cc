@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <deque>
 #include <map>
+#include <memory>
 #include <string>
 #include <system_error>
 #include <utility>
@@ -13,6 +14,7 @@
 #include <doctest/doctest.h>
 
 #include <dht/mirror.h>
+#include <dht/table_decorator.h>
 #include <dht/testing/cluster.h>
 
 #include "support/cluster_checks.h"
@@ -228,6 +230,48 @@ TEST_CASE("a mirror has its own writes after sync, and ages while the cluster is
     cluster.resume(node);
   cluster.run_for(30s);
   CHECK_FALSE(mirror.status());
+  CHECK(mirror.age() <= 10s);
+}
+
+/// Asks node 0 for the first page and node 1 for the others, as a Client may.
+struct RoamingTable final : dht::TableDecorator {
+  explicit RoamingTable(Cluster& nodes) : TableDecorator(nodes.table(0)), cluster(nodes) {}
+
+  dht::OperationId do_read_changes(const dht::ChangeQuery& query, dht::ChangePageHandler handler) override {
+    return cluster.table(query.cursor.empty() ? 0 : 1)
+        .read_changes(query, [this, handler = std::move(handler)](std::error_code error, dht::ChangePage page) mutable {
+          if (!is_busy) return handler(error, std::move(page));
+          pause = cluster.scheduler(0).call_later(
+              100ms, [handler = std::move(handler)]() mutable { handler(Errc::unchanged, {}); });
+        });
+  }
+  void do_cancel(dht::OperationId operation) override { cluster.table(1).cancel(operation); }
+
+  Cluster& cluster;
+  bool is_busy = false;  ///< drops the pages, as a server does that has no memory for them
+  std::unique_ptr<dht::Scheduler::Timer> pause;
+};
+
+TEST_CASE("a new mirror is young, even if its last page had to catch up") {
+  Cluster cluster{{.node = {.partitions = 4}}};
+  for (int i = 0; i < 200; ++i)
+    cluster.table(0).put("key" + std::to_string(i), std::string(1000, 'v'));
+  RoamingTable table{cluster};
+  const dht::Mirror mirror{table, "key"};
+  CHECK(mirror.size() == 200);
+  CHECK(mirror.age() <= 1s);
+}
+
+TEST_CASE("a mirror ages while a busy server drops its pages") {
+  Cluster cluster{{.node = {.partitions = 4}}};
+  RoamingTable table{cluster};
+  const dht::Mirror mirror{table, "key"};
+  cluster.run_for(10s);
+  table.is_busy = true;
+  cluster.run_for(30s);
+  CHECK(mirror.age() >= 30s);
+  table.is_busy = false;
+  cluster.run_for(5s);
   CHECK(mirror.age() <= 10s);
 }
 

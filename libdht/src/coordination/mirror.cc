@@ -248,6 +248,7 @@ class Mirror::Impl final : public base::TableUser, public std::enable_shared_fro
     std::vector<WatchEvent> events;
     const Status status = watch_->take(error, std::move(page), events);
     if (error == Errc::cancelled && syncs_.empty()) return read();
+    if (error == Errc::unchanged) return read();  // there is no page that could confirm the entries
     if (status) return fail(status, kMirrorRetryPause);
     const bool is_synced = std::ranges::count(events, WatchEvent::Kind::synced, &WatchEvent::kind) != 0;
     const std::optional<std::vector<WatchEvent>> changes = apply(std::move(events));

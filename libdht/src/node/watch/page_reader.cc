@@ -83,10 +83,11 @@ void PageReader::take_buffered(PrefixBuffer& buffer, std::uint64_t now_ms) {
       add(first_partition_ + item.partition, item.record, now_ms);
   }
   confirmed_at_.reset();
-  if (cursor_.followed < cursor_.listed) return;
-  const PrefixBuffer::Progress progress = buffer.progress_at(cursor_.next_item);
-  cursor_.low_water = std::max(cursor_.low_water, progress.low_water);
-  confirmed_at_ = progress.confirmed_at;
+  const std::optional<PrefixBuffer::Progress> progress = buffer.progress_at(cursor_.next_item);
+  if (!progress) return;
+  // This holds also for the partitions that the page goes on to follow, because their polls begin later.
+  confirmed_at_ = progress->confirmed_at;
+  if (cursor_.followed == cursor_.listed) cursor_.low_water = std::max(cursor_.low_water, progress->low_water);
 }
 
 /// A page also ends after many round trips, so that the followed partitions are not left waiting.
@@ -165,7 +166,9 @@ ChangePage PageReader::finish(Instant now) {
   page_.cursor = wire::encode(cursor_);
   if (cursor_.listed == partitions_) page_.token = wire::token_of(cursor_, prefix_);
   page_.is_synced = cursor_.is_synced;
-  page_.age = confirmed_at_ ? std::chrono::ceil<std::chrono::milliseconds>(now - *confirmed_at_) : kUnknownAge;
+  page_.age = kUnknownAge;
+  if (confirmed_at_ && cursor_.followed == cursor_.listed)
+    page_.age = std::chrono::ceil<std::chrono::milliseconds>(now - *confirmed_at_);
   return std::move(page_);
 }
 

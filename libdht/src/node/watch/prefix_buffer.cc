@@ -26,6 +26,7 @@ bool PrefixBuffer::open(PartitionId partition, std::uint64_t feed, ChangeStamp c
   missing_up_to_ = std::max(missing_up_to_, cursor);
   if (--unopened_ != 0) return false;
   state_ = State::following;
+  opened_at_item_ = end();
   on_news_();
   return true;
 }
@@ -34,9 +35,14 @@ void PrefixBuffer::add(PartitionId partition, wire::JournalRecord record, const 
   const std::size_t bytes = replica::bytes_of(record);
   bytes_ += bytes;
   budget_.used_bytes += bytes;
-  items_.push_back({partition, std::move(record), state_ == State::following ? before : Progress{}});
+  items_.push_back({partition, std::move(record), before});
   trim();
   on_news_();
+}
+
+std::optional<PrefixBuffer::Progress> PrefixBuffer::progress_at(std::uint64_t number) {
+  if (number < opened_at_item_) return std::nullopt;
+  return number < end() ? item(number).before : group_->progress();
 }
 
 void PrefixBuffer::trim() {

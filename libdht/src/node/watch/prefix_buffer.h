@@ -9,6 +9,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -60,7 +61,8 @@ class PrefixBuffer {
   std::uint64_t begin() const noexcept { return begin_; }
   std::uint64_t end() const noexcept { return begin_ + items_.size(); }
   const Item& item(std::uint64_t number) const noexcept { return items_[number - begin_]; }
-  Progress progress_at(std::uint64_t number) { return number < end() ? item(number).before : group_->progress(); }
+  /// That of the items before `number`. Nullopt if the buffer was still opening then.
+  std::optional<Progress> progress_at(std::uint64_t number);
   /// True if the buffer has every change above `stamp` that the polls have brought.
   bool reaches_back_to(ChangeStamp stamp) const noexcept { return stamp >= missing_up_to_; }
   /// See PollGroup.
@@ -89,6 +91,7 @@ class PrefixBuffer {
 
   base::RingQueue<Item> items_;
   std::uint64_t begin_ = 0;
+  std::uint64_t opened_at_item_ = 0;
   std::uint64_t bytes_ = 0;
   ChangeStamp missing_up_to_{};
   const PollGroup::MemberId member_ = group_->add(*this);
