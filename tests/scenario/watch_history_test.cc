@@ -2,6 +2,7 @@
 #include <chrono>
 #include <cstddef>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include <doctest/doctest.h>
@@ -88,6 +89,51 @@ TEST_CASE("an outdated token gives a reset") {
   SUBCASE("nobody watches") {}
   SUBCASE("another watcher has opened the feeds again") { token_for(cluster, "key"); }
   CHECK(resets_after(cluster, 1, "key", token) == 1);
+}
+
+TEST_CASE("the backups of a quiet partition close the feed of an ended watch, too") {
+  dht::testing::ClusterOptions options{.node = {.partitions = 4}};
+  SUBCASE("in memory") {}
+  SUBCASE("on a disk that completes later") {
+    options.durable = true;
+    options.storage_delay = 1ms;
+  }
+  Cluster cluster{std::move(options)};
+  const std::string token = token_for(cluster, "{t}/");
+  cluster.run_for(6min);
+  const std::size_t primary = primary_of(cluster, "{t}/");
+  cluster.crash(primary);
+  cluster.run_for(8s);
+  CHECK(resets_after(cluster, (primary + 1) % 3, "{t}/", token) == 1);
+}
+
+TEST_CASE("ended watches keep their feeds only within the memory for prefixes") {
+  // A quarter of the memory holds 16 prefixes that count as 1 KiB in each partition.
+  Cluster cluster{{.nodes = 1, .node = {.partitions = 16, .max_memory_bytes = 1 << 20}}};
+  std::vector<std::pair<std::string, std::string>> tokens;
+  const auto watch_briefly = [&](int prefixes) {
+    for (int i = 0; i < prefixes; ++i) {
+      const std::string prefix = std::to_string(1000 + tokens.size()).append(892, 'p');
+      tokens.emplace_back(prefix, token_for(cluster, prefix));
+    }
+  };
+  const auto resumes = [&](std::size_t i) { return resets_after(cluster, 0, tokens[i].first, tokens[i].second) == 0; };
+  SUBCASE("one after the other, beside a running watch") {
+    const Watcher running{cluster.table(0), {.prefix = "running/"}};
+    for (int i = 0; i < 30; ++i) {
+      watch_briefly(1);
+      cluster.run_for(3s);
+    }
+    CHECK(resumes(30 - 10));
+    CHECK_FALSE(resumes(30 - 17));
+    CHECK(running.count(Kind::reset) == 0);
+  }
+  SUBCASE("in waves, between which the node watches nothing") {
+    watch_briefly(16);
+    cluster.run_for(11s);
+    watch_briefly(16);
+    CHECK_FALSE(resumes(15));
+  }
 }
 
 TEST_CASE("the token of another cluster gives a reset") {

@@ -4,6 +4,8 @@
 // Thread rule: use an object from one thread at a time.
 #pragma once
 
+#include <algorithm>
+#include <bit>
 #include <cstddef>
 #include <memory>
 #include <new>
@@ -72,6 +74,10 @@ class RingQueue {
   void clear() noexcept {
     while (size_ != 0)
       pop_back();
+  }
+  /// Frees most of the block if at most a quarter of it is used. For a long queue that may never become empty.
+  void shrink() {
+    if (capacity_ > kMostKept && size_ <= capacity_ / 4) move_to(std::bit_ceil(std::max(2 * size_, kMostKept)));
   }
 
  private:

@@ -185,7 +185,7 @@ Node::Impl::SessionPtr Node::Impl::make_session(ClusterMapPtr map) {
                          options_.log,
                          view_,
                          options_.index_prefixes,
-                         watch_budgets().journal_bytes,
+                         watch_budgets(),
                          options_.max_value_bytes,
                          &inspection_.large_values,
                          base::write_record_budget(options_.write_record_bytes, options_.max_memory_bytes),

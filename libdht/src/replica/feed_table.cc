@@ -8,8 +8,7 @@
 namespace dht::replica {
 namespace {
 
-/// A group ends after this time without a poll. If there is no room for a new feed, it replaces those that were not
-/// polled for this time.
+/// After this time without a poll, a group ends, and a feed outside of all groups is idle.
 constexpr Duration kAbandonedAfter = std::chrono::seconds(15);
 
 }  // namespace
@@ -55,31 +54,32 @@ void FeedTable::clear() noexcept { *this = {}; }
 void FeedTable::begin_term() noexcept {
   groups_.clear();
   for (auto& [prefix, feed] : feeds_)
-    feed.polled_at = kNeverPolled;
-  idlest_polled_at_ = kNeverPolled;
+    feed.idle_from = kUnknown;
+  earliest_idle_from_ = kUnknown;
 }
 
 std::uint64_t FeedTable::open(std::string_view prefix, std::uint64_t new_id, ChangeStamp stamp, Instant now) {
   if (const auto found = feeds_.find(prefix); found != feeds_.end()) {
-    found->second.polled_at = std::max(found->second.polled_at, now);
+    note_poll(prefix, found->second.id, now);
     return found->second.id;
   }
   if (!has_reserved_place(prefix) && !make_room(bytes_of_feed(prefix), now)) return 0;
-  feeds_.emplace(prefix, Feed{.id = new_id, .opened = stamp, .polled_at = now});
+  feeds_.emplace(prefix, Feed{.id = new_id, .opened = stamp, .idle_from = now + kAbandonedAfter});
   bytes_ += bytes_of_feed(prefix);
   unsent_.emplace_back(prefix);
-  idlest_polled_at_ = std::min(idlest_polled_at_, now);
+  earliest_idle_from_ = std::min(earliest_idle_from_, now + kAbandonedAfter);
   return new_id;
 }
 
 bool FeedTable::make_room(std::size_t bytes, Instant now) {
-  if (bytes_ + bytes > kMostFeedBytes) close_unpolled(now, kAbandonedAfter);
+  shrink_to(kMostFeedBytes - std::min(bytes, kMostFeedBytes), now);
   return bytes_ + bytes <= kMostFeedBytes;
 }
 
 void FeedTable::note_poll(std::string_view prefix, std::uint64_t id, Instant now) noexcept {
   const auto found = feeds_.find(prefix);
-  if (found != feeds_.end() && found->second.id == id) found->second.polled_at = std::max(found->second.polled_at, now);
+  if (found == feeds_.end() || found->second.id != id) return;
+  found->second.idle_from = std::max(found->second.idle_from, now + kAbandonedAfter);
 }
 
 void FeedTable::close_idle(Instant now) {
@@ -87,28 +87,37 @@ void FeedTable::close_idle(Instant now) {
     const auto group = at++;
     if (now - group->second.polled_at >= kAbandonedAfter) drop_group(group->first, now);
   }
-  close_unpolled(now, kJournalRetention);
+  close_longest_idle(kJournalRetention, 0, now);
 }
 
-void FeedTable::close_unpolled(Instant now, Duration patience) {
-  if (idlest_polled_at_ > now - patience) return;
-  idlest_polled_at_ = kInGroup;
-  for (auto at = feeds_.begin(); at != feeds_.end();) {
-    Feed& feed = at->second;
-    if (feed.polled_at == kNeverPolled) feed.polled_at = now;
-    if (feed.polled_at <= now - patience) {
-      unsent_.push_back(at->first);
-      at = erase(at);
-    } else {
-      idlest_polled_at_ = std::min(idlest_polled_at_, feed.polled_at);
-      ++at;
+/// Frees an eighth more than it must, so that not each new feed causes a look at all others.
+void FeedTable::shrink_to(std::size_t most_bytes, Instant now) {
+  if (bytes_ > most_bytes) close_longest_idle({}, most_bytes - most_bytes / 8, now);
+}
+
+void FeedTable::close_longest_idle(Duration idle_time, std::size_t kept_bytes, Instant now) {
+  if (earliest_idle_from_ > now - idle_time) return;
+  std::vector<Feeds::iterator> ungrouped;
+  for (auto at = feeds_.begin(); at != feeds_.end(); ++at) {
+    if (at->second.idle_from == kUnknown) at->second.idle_from = now + kAbandonedAfter;
+    if (at->second.idle_from != kInGroup) ungrouped.push_back(at);
+  }
+  // Stable, so that all partitions close the same prefixes: a resume needs the feed in each of them.
+  std::ranges::stable_sort(ungrouped, {}, [](Feeds::iterator feed) { return feed->second.idle_from; });
+  earliest_idle_from_ = kInGroup;
+  for (const Feeds::iterator feed : ungrouped) {
+    if (bytes_ <= kept_bytes || feed->second.idle_from > now - idle_time) {
+      earliest_idle_from_ = feed->second.idle_from;
+      return;
     }
+    unsent_.push_back(feed->first);
+    erase(feed);
   }
 }
 
-FeedTable::Feeds::iterator FeedTable::erase(Feeds::iterator feed) noexcept {
+void FeedTable::erase(Feeds::iterator feed) noexcept {
   bytes_ -= bytes_of_feed(feed->first);
-  return feeds_.erase(feed);
+  feeds_.erase(feed);
 }
 
 const FeedTable::Group& FeedTable::group(std::uint64_t id) const noexcept {
@@ -129,7 +138,7 @@ void FeedTable::join(std::uint64_t group, std::string_view prefix, Instant now) 
   joined.members_.insert(std::ranges::lower_bound(joined.members_, feed.id, {}, &Group::Member::id), {feed.id, &feed});
   joined.digest += feed.id;
   joined.newest = std::max(joined.newest, feed.newest);
-  feed.polled_at = kInGroup;
+  feed.idle_from = kInGroup;
 }
 
 void FeedTable::leave(std::uint64_t group, std::uint64_t feed, Instant now) {
@@ -138,6 +147,7 @@ void FeedTable::leave(std::uint64_t group, std::uint64_t feed, Instant now) {
   const auto member = std::ranges::lower_bound(left.members_, feed, {}, &Group::Member::id);
   Feed& released = *member->feed;
   left.members_.erase(member);
+  if (left.members_.size() <= left.members_.capacity() / 4) left.members_.shrink_to_fit();
   left.digest -= feed;
   release(released, now);
 }
@@ -149,10 +159,10 @@ void FeedTable::drop_group(std::uint64_t group, Instant now) {
     release(*member.feed, now);
 }
 
-void FeedTable::release(Feed& feed, Instant polled_at) noexcept {
+void FeedTable::release(Feed& feed, Instant now) noexcept {
   if (std::ranges::any_of(groups_, [&feed](const auto& group) { return group.second.has(feed.id); })) return;
-  feed.polled_at = polled_at;
-  idlest_polled_at_ = std::min(idlest_polled_at_, polled_at);
+  feed.idle_from = now;
+  earliest_idle_from_ = std::min(earliest_idle_from_, now);
 }
 
 void FeedTable::follow(const wire::JournalState& state) {

@@ -1,6 +1,8 @@
 // FeedTable: the feeds of one Journal and, at a primary, the groups that poll them. Pure logic. Nothing that a write or
 // an idle partition does takes time for each feed.
 //
+// A feed is *idle* when no node needs it any more. It stays open only so that a watch can resume.
+//
 // Thread rule: guarded by the replica's lock.
 #pragma once
 
@@ -21,7 +23,7 @@
 
 namespace dht::replica {
 
-/// A feed is closed after this time without a poll, and a record is dropped at this age.
+/// A feed is closed when it has been idle for this time, and a record is dropped at this age.
 inline constexpr std::chrono::milliseconds kJournalRetention = std::chrono::minutes(5);
 /// The memory for the feeds of one copy of a partition.
 inline constexpr std::size_t kMostFeedBytes = std::size_t{384} * 1024;
@@ -37,7 +39,7 @@ class FeedTable {
     ChangeStamp opened{};  ///< as in wire::Feed
     ChangeStamp horizon{};
     ChangeStamp newest{};  ///< of its last change; at least the horizon
-    Instant polled_at = kNeverPolled;
+    Instant idle_from = kUnknown;
   };
   using Feeds = std::map<std::string, Feed, std::less<>>;
 
@@ -61,6 +63,7 @@ class FeedTable {
   };
 
   bool empty() const noexcept { return feeds_.empty(); }
+  std::size_t bytes() const noexcept { return bytes_; }
   const Feeds& all() const noexcept { return feeds_; }
   /// Null unless the prefix has a feed with this id.
   const Feed* find(std::string_view prefix, std::uint64_t id) const noexcept;
@@ -78,8 +81,12 @@ class FeedTable {
   /// Opens the feed unless it is open. Returns its id, or zero if there is no room.
   std::uint64_t open(std::string_view prefix, std::uint64_t new_id, ChangeStamp stamp, Instant now);
   void note_poll(std::string_view prefix, std::uint64_t id, Instant now) noexcept;
-  /// Drops the groups and closes the feeds that nobody has polled for long.
+  /// Drops the abandoned groups, and closes the feeds that have been idle for `kJournalRetention`.
   void close_idle(Instant now);
+  /// If the feeds take more than `most_bytes`, closes idle ones until they take somewhat less.
+  void shrink_to(std::size_t most_bytes, Instant now);
+  /// Exact only directly after feeds were closed; later it may be false although it should be true.
+  bool are_all_in_groups() const noexcept { return earliest_idle_from_ == kInGroup; }
   bool has_unsent() const noexcept { return !unsent_.empty(); }
   /// The prefixes whose feeds were opened or closed since the last call.
   std::vector<std::string> take_unsent() noexcept { return std::exchange(unsent_, {}); }
@@ -99,20 +106,21 @@ class FeedTable {
 
  private:
   /// Until this copy has been the primary for a moment.
-  static constexpr Instant kNeverPolled{Duration::min()};
+  static constexpr Instant kUnknown{Duration::min()};
   static constexpr Instant kInGroup{Duration::max()};
 
-  Feeds::iterator erase(Feeds::iterator feed) noexcept;
+  void erase(Feeds::iterator feed) noexcept;
   bool make_room(std::size_t bytes, Instant now);
-  void close_unpolled(Instant now, Duration patience);
-  void release(Feed& feed, Instant polled_at) noexcept;
+  /// Closes feeds that have been idle for `idle_time`, the longest idle first, until the others take `kept_bytes`.
+  void close_longest_idle(Duration idle_time, std::size_t kept_bytes, Instant now);
+  void release(Feed& feed, Instant now) noexcept;
   void raise(const wire::JournalRecord& record, ChangeStamp Feed::*of_feed, ChangeStamp Group::*of_group) noexcept;
 
   Feeds feeds_;
   std::size_t bytes_ = 0;
   std::vector<std::string> unsent_;
   std::map<std::uint64_t, Group> groups_;
-  Instant idlest_polled_at_ = kNeverPolled;  ///< no feed has an earlier time
+  Instant earliest_idle_from_ = kUnknown;  ///< no feed has an earlier time
 };
 
 }  // namespace dht::replica

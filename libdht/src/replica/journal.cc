@@ -46,7 +46,7 @@ ChangeStamp Journal::advance(const JournalTime& time) noexcept {
 
 std::uint64_t Journal::open(std::string_view prefix, std::uint64_t new_id, Instant now) {
   const std::uint64_t id = feeds_.open(prefix, new_id, last_, now);
-  note_feeds();
+  keep_feeds_within_budget(now);
   return id;
 }
 
@@ -129,17 +129,26 @@ wire::PollAnswer Journal::change_group(const wire::GroupPoll& request, std::uint
     if (added[i].feed != 0) continue;
     added[i].status = PollStatus::has_more;
     if (answer.status != PollStatus::complete) continue;
-    const std::uint64_t id = open(request.added[i].prefix, base::split_mix(random) | 1U, now);
+    const std::uint64_t id = feeds_.open(request.added[i].prefix, base::split_mix(random) | 1U, last_, now);
     if (id != 0) feeds_.join(request.group, request.added[i].prefix, now);
     added[i] = {id != 0 ? PollStatus::complete : PollStatus::too_many_feeds, id};
   }
+  keep_feeds_within_budget(now);
   answer.added = std::move(added);
   return answer;
 }
 
-/// This needs no write of its own: the followers learn it with the first change that is not recorded.
-void Journal::close_idle_feeds(Instant now) {
+bool Journal::close_idle_feeds(Instant now) {
+  const std::size_t bytes_before = feeds_.bytes();
   feeds_.close_idle(now);
+  keep_feeds_within_budget(now);
+  return feeds_.bytes() < bytes_before && feeds_.are_all_in_groups();
+}
+
+void Journal::keep_feeds_within_budget(Instant now) {
+  note_feeds();
+  if (budget_ == nullptr || budget_->feed_bytes <= budget_->feed_limit_bytes) return;
+  feeds_.shrink_to(budget_->feed_share_bytes, now);
   note_feeds();
 }
 
@@ -214,8 +223,10 @@ void Journal::clear() noexcept {
 }
 
 void Journal::note_feeds() noexcept {
-  if (budget_ != nullptr && std::exchange(is_counted_, has_feeds()) != has_feeds())
-    has_feeds() ? ++budget_->journals_with_feeds : --budget_->journals_with_feeds;
+  if (budget_ != nullptr && counted_feed_bytes_ != feeds_.bytes()) {
+    budget_->feed_bytes += feeds_.bytes() - counted_feed_bytes_;  // wraps around if the feeds have shrunk
+    counted_feed_bytes_ = feeds_.bytes();
+  }
   while (feeds_.empty() && !records_.empty())
     drop_oldest();
 }
@@ -224,10 +235,11 @@ std::optional<std::uint64_t> Journal::oldest_surplus_ms() const noexcept {
   return is_over_share() ? std::optional(records_.front().mark.stamp.tick / kTicksPerMs) : std::nullopt;
 }
 
-void Journal::drop_before(std::uint64_t cluster_ms, bool keeps_share) noexcept {
+void Journal::drop_before(std::uint64_t cluster_ms, bool keeps_share) {
   while (!records_.empty() && records_.front().mark.stamp.tick / kTicksPerMs < cluster_ms &&
          (!keeps_share || is_over_share()))
     drop_oldest();
+  records_.shrink();
 }
 
 void Journal::drop_oldest() noexcept {

@@ -30,8 +30,11 @@ namespace dht::replica {
 struct JournalBudget {
   std::uint64_t limit_bytes = 0;
   std::uint64_t share_bytes = 0;  ///< a journal within this size keeps its records even if the limit is reached
-  std::atomic<std::uint64_t> used_bytes = 0;
-  std::atomic<std::size_t> journals_with_feeds = 0;
+  /// Above this limit for all feeds, the journals close their idle feeds down to `feed_share_bytes`.
+  std::uint64_t feed_limit_bytes = UINT64_MAX;
+  std::uint64_t feed_share_bytes = 0;
+  std::atomic<std::uint64_t> used_bytes = 0;  ///< by records
+  std::atomic<std::uint64_t> feed_bytes = 0;
 
   /// The owner should then drop the oldest records of all journals, so that busy partitions have room.
   bool is_tight() const noexcept { return used_bytes.load(std::memory_order_relaxed) > limit_bytes / 4 * 3; }
@@ -75,7 +78,8 @@ class Journal {
   }
   /// Answers a poll that changes the members. New feeds get their ids from `random`.
   wire::PollAnswer change_group(const wire::GroupPoll& request, std::uint64_t random, Instant now);
-  void close_idle_feeds(Instant now);
+  /// Returns true if it has closed the last feeds that no group polls.
+  bool close_idle_feeds(Instant now);
   /// True until `take_unsent_feeds`: the followers do not know the present feeds.
   bool has_unsent_feeds() const noexcept { return feeds_.has_unsent(); }
   std::optional<wire::JournalState> take_unsent_feeds(bool as_delta = false);
@@ -98,7 +102,7 @@ class Journal {
   /// The cluster time of the oldest record, about. Nullopt if the journal is within its share of the budget.
   std::optional<std::uint64_t> oldest_surplus_ms() const noexcept;
   /// Drops the records from before `cluster_ms`. With `keeps_share`, stops at the journal's share of the budget.
-  void drop_before(std::uint64_t cluster_ms, bool keeps_share) noexcept;
+  void drop_before(std::uint64_t cluster_ms, bool keeps_share);
 
  private:
   bool is_gone(ChangeStamp after, ChangeStamp horizon) const noexcept { return after < horizon || after > last_; }
@@ -108,13 +112,14 @@ class Journal {
   wire::PollAnswer read_group(const wire::GroupPoll& request) const;
   /// The feed for a follower that lacks the first `lacking` records.
   wire::Feed sent_form(const FeedTable::Feeds::value_type& feed, std::size_t lacking) const;
+  void keep_feeds_within_budget(Instant now);
   /// Call it after feeds were opened or closed.
   void note_feeds() noexcept;
   bool is_over_share() const noexcept { return budget_ != nullptr && bytes_ > budget_->share_bytes; }
   void drop_oldest() noexcept;
 
   FeedTable feeds_;
-  bool is_counted_ = false;  ///< in `JournalBudget::journals_with_feeds`
+  std::uint64_t counted_feed_bytes_ = 0;  ///< in `JournalBudget::feed_bytes`
   JournalBudget* const budget_;
   const std::uint64_t scan_seed_;
   Version floor_ = 0;

@@ -28,6 +28,7 @@ TEST_CASE("a ring is a queue, however it grows and shrinks") {
       ring.pop_front();
       model.pop_front();
     }
+    if (step % 3 == 0) ring.shrink();
     REQUIRE(ring.size() == model.size());
     REQUIRE(ring.empty() == model.empty());
     if (model.empty()) continue;

@@ -7,6 +7,8 @@
 
 #include <doctest/doctest.h>
 
+#include "../storage/allocation_watch.h"
+
 namespace dht::replica::journal_test {
 namespace {
 
@@ -98,7 +100,7 @@ TEST_CASE("journal: over the budget the oldest records go, and only their own fe
   CHECK(keys_after(small.journal, small.begin) == "a/kept ");
   small.journal.clear();
   CHECK(budget.used_bytes == 0);
-  CHECK(budget.journals_with_feeds == 0);
+  CHECK(budget.feed_bytes == 0);
 }
 
 TEST_CASE("journal: a follower keeps a feed only while its primary has the same one") {
@@ -130,9 +132,10 @@ TEST_CASE("journal: a feed without polls is closed, and the followers are told")
   Bench bench;
   bench.journal.take_unsent_feeds();
   CHECK(bench.journal.admit({.prefix = "a/", .feed = kFeed, .after = bench.begin}, kStart + 1min));
-  bench.journal.close_idle_feeds(kStart + kJournalRetention);
+  const Instant idle_from = kStart + 1min + 15s;
+  CHECK_FALSE(bench.journal.close_idle_feeds(idle_from + kJournalRetention - 1s));
   CHECK(bench.journal.has_feeds());
-  bench.journal.close_idle_feeds(kStart + kJournalRetention + 1min);
+  CHECK(bench.journal.close_idle_feeds(idle_from + kJournalRetention));
   CHECK_FALSE(bench.journal.has_feeds());
   CHECK((bench.journal.take_unsent_feeds() == wire::JournalState{}));
 }
@@ -169,6 +172,59 @@ TEST_CASE("journal: a feed joins a group only when the group has caught up, and 
   bench.journal.close_idle_feeds(kStart + 2h);
   bench.journal.close_idle_feeds(kStart + 3h);
   CHECK_FALSE(bench.journal.has_feeds());
+}
+
+TEST_CASE("journal: over the budget for feeds, a new primary gives the groups time to come back") {
+  JournalBudget budget{.feed_limit_bytes = 1};
+  Bench bench{&budget};
+  bench.journal.begin_term(0);
+  bench.journal.close_idle_feeds(kStart + 1h);
+  bench.journal.close_idle_feeds(kStart + 1h + 14s);
+  CHECK(budget.feed_bytes == bytes_of_feed("a/"));
+  bench.journal.close_idle_feeds(kStart + 1h + 15s);
+  CHECK(budget.feed_bytes == 0);
+}
+
+TEST_CASE("journal: within the budget for feeds, a partition keeps more than its share") {
+  JournalBudget budget{.feed_limit_bytes = 1000, .feed_share_bytes = 1};
+  Bench bench{&budget};
+  bench.journal.close_idle_feeds(kStart + 1min);
+  CHECK(bench.journal.has_feeds());
+}
+
+TEST_CASE("journal: the memory of a burst of changes returns, although later changes remain") {
+  Bench bench;
+  const std::int64_t before = testing::live_bytes();
+  for (int i = 0; i < 5000; ++i)
+    bench.write("a/1");
+  bench.journal.advance({.revision = 5, .cluster_ms = 3000});
+  const ChangeStamp last = bench.write("a/2").mark.stamp;
+  bench.write("a/3");
+  bench.journal.drop_before(2000, false);
+  CHECK(testing::live_bytes() - before < 4096);
+  CHECK(keys_after(bench.journal, last) == "a/3 ");
+}
+
+TEST_CASE("journal: the memory of the feeds that have left a group returns") {
+  Bench bench;
+  const std::int64_t before = testing::live_bytes();
+  {
+    wire::GroupPoll joining{.group = 1, .added = {{"a/"}}};
+    for (int i = 0; i < 1000; ++i)
+      joining.added.push_back({std::to_string(i)});
+    const wire::PollAnswer joined = bench.journal.change_group(joining, 1, kStart);
+    wire::GroupPoll leaving{.group = 1, .after = joined.cursor};
+    for (const wire::PollAnswer::Admission& member : joined.added) {
+      leaving.digest += member.feed;
+      if (member.feed != kFeed) leaving.removed.push_back(member.feed);
+    }
+    bench.journal.change_group(leaving, 2, kStart);
+  }
+  bench.journal.note_group_poll(1, kStart + 1h);
+  bench.journal.close_idle_feeds(kStart + 1h);
+  bench.journal.take_unsent_feeds();
+  CHECK(bench.journal.has_feeds());
+  CHECK(testing::live_bytes() - before < 1024);
 }
 
 TEST_CASE("journal: a delta names only the feeds that were opened or closed") {

@@ -54,7 +54,7 @@ struct SessionParts {
   const LogSink& log;
   const SessionView& view;
   const std::vector<std::string>& index_prefixes;
-  std::uint64_t max_journal_bytes = kDefaultWatchHistoryBytes;
+  base::WatchBudgets watch_budgets;
   std::size_t max_value_bytes = kDefaultMaxValueBytes;
   base::LargeValues* large_values = nullptr;
   std::uint64_t max_record_bytes = kDefaultWriteRecordBytes;
@@ -67,7 +67,7 @@ class ClusterSession final : private EffectRunner {
   ClusterSession(const SessionParts& parts, ClusterMapPtr map)
       : parts_(parts),
         table_({parts.self, parts.scheduler, parts.storage, parts.drops, parts.partitioner, parts.membership,
-                parts.max_journal_bytes, parts.max_value_bytes, parts.index_prefixes, parts.memory.index_bytes(),
+                parts.watch_budgets, parts.max_value_bytes, parts.index_prefixes, parts.memory.index_bytes(),
                 parts.metrics.searched_write_records, parts.large_values, parts.max_record_bytes,
                 base::collection_cache_budget(parts.memory.max_bytes())},
                std::move(map), *this) {}

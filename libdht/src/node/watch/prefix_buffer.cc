@@ -53,6 +53,7 @@ void PrefixBuffer::trim() {
     missing_up_to_ = std::max(missing_up_to_, items_.front().record.mark.stamp);
     items_.pop_front();
   }
+  items_.shrink();
 }
 
 void PrefixBuffer::stop(State state) {

@@ -21,6 +21,9 @@ constexpr std::size_t kWokenTogether = 16;
 constexpr std::size_t kBytesOfPagesTogether = std::size_t{256} << 10U;
 /// The polls of a prefix go on for at least this time after its last call, because its watchers ask again.
 constexpr Duration kPrefixLinger = std::chrono::seconds(5);
+/// A primary cannot close the feeds of a group until it has not been polled for 15 s. So an empty group stays for this
+/// time: if it gets a new prefix, its next poll releases the former ones.
+constexpr Duration kGroupLinger = std::chrono::seconds(20);
 /// If a partition has not answered for this time, an empty page would pretend that nothing has changed.
 constexpr Duration kLongestSilence = std::chrono::seconds(15);
 constexpr std::chrono::milliseconds kLongestPageWait = std::chrono::minutes(1);
@@ -229,15 +232,21 @@ Status WatchService::open(const std::string& text, Prefix& prefix, ClusterSessio
         "watched partitions on one node while a member runs release 0.3.0 (a prefix without a hash tag watches all)",
         kMostPolls);
   }
-  std::shared_ptr<PollGroup> group = shares_polls_ ? groups_[range].lock() : nullptr;
-  if (!group) group = std::make_shared<PollGroup>(parts_, range, shares_polls_);
-  if (shares_polls_) groups_[range] = group;
+  std::shared_ptr<PollGroup> group = group_for(range);
   prefix.buffer = std::make_unique<PrefixBuffer>(std::move(group), text, parts_.strand.random(), budget_,
                                                  [this, &prefix] { wake(prefix); });
   feeds_ += range.partitions;
   feed_bytes_ += bytes;
   budget_.share_bytes = budget_.limit_bytes / 2 / prefixes_.size();
   return {};
+}
+
+std::shared_ptr<PollGroup> WatchService::group_for(const PollGroup::Range& range) {
+  if (!shares_polls_) return std::make_shared<PollGroup>(parts_, range, false);
+  SharedGroup& group = groups_[range];
+  if (!group.polls) group.polls = std::make_shared<PollGroup>(parts_, range, true);
+  group.used_at = parts_.strand.now();
+  return group.polls;
 }
 
 void WatchService::close(Prefix& prefix) {
@@ -285,19 +294,26 @@ void WatchService::advance_woken() {
 void WatchService::close_unused() {
   const Instant now = parts_.strand.now();
   update_sharing();
+  close_unused_groups(now);
   for (auto at = prefixes_.begin(); at != prefixes_.end();) {
     const bool is_unused = at->second.calls == 0 && now - at->second.used_at >= kPrefixLinger;
     if (is_unused) close(at->second);
     at = is_unused ? prefixes_.erase(at) : std::next(at);
   }
-  std::erase_if(groups_, [](const auto& group) { return group.second.expired(); });
-  if (prefixes_.empty()) return;
-  budget_.share_bytes = budget_.limit_bytes / 2 / prefixes_.size();
+  if (prefixes_.empty() && groups_.empty()) return;
+  budget_.share_bytes = budget_.limit_bytes / 2 / std::max<std::size_t>(prefixes_.size(), 1);
   // A quiet prefix may still have the larger share of an earlier time.
   for (const auto& [text, prefix] : prefixes_) {
     if (prefix.buffer) prefix.buffer->trim();
   }
   close_timer_ = parts_.strand.call_later(kPrefixLinger, [this] { close_unused(); });
+}
+
+void WatchService::close_unused_groups(Instant now) {
+  for (auto& [range, group] : groups_) {
+    if (group.polls.use_count() > 1) group.used_at = now;
+  }
+  std::erase_if(groups_, [now](const auto& group) { return now - group.second.used_at >= kGroupLinger; });
 }
 
 std::uint64_t WatchService::now_ms() const {

@@ -47,6 +47,10 @@ class WatchService {
     std::set<OperationId> waiting{};
     Instant used_at{};
   };
+  struct SharedGroup {
+    std::shared_ptr<PollGroup> polls{};
+    Instant used_at{};  ///< when it last had a buffer, about
+  };
 
   void begin(std::unique_ptr<Call> call);
   /// Returns a task that runs `step` for the call, unless the call has ended by then.
@@ -62,11 +66,13 @@ class WatchService {
   /// Gives the prefix a buffer, unless it has one that works. Fails if there are too many, with Errc::not_applied if
   /// that is not certain yet.
   Status open(const std::string& text, Prefix& prefix, ClusterSession& session);
+  std::shared_ptr<PollGroup> group_for(const PollGroup::Range& range);
   void close(Prefix& prefix);
   void update_sharing();
   void wake(Prefix& prefix);
   void advance_woken();
   void close_unused();
+  void close_unused_groups(Instant now);
   std::uint64_t now_ms() const;
 
   const WatchParts& parts_;
@@ -74,7 +80,7 @@ class WatchService {
   BufferBudget budget_;
   std::uint16_t common_protocol_ = kBaseProtocol;
   bool shares_polls_ = false;
-  std::map<PollGroup::Range, std::weak_ptr<PollGroup>> groups_;
+  std::map<PollGroup::Range, SharedGroup> groups_;
   std::size_t feeds_ = 0;  ///< one for each partition of each buffer
   std::uint64_t feed_bytes_ = 0;
   std::size_t polling_calls_ = 0;

@@ -167,7 +167,20 @@ void Polls::on_record(const wire::Changes& changes, ReplicaActions& effects) {
 void Polls::end_polls(const JournalTime& time, ReplicaActions& effects) {
   copy_.journal.advance(time);
   wake_polls([&](const Poll& poll) { return poll.until <= time.at; }, effects);
-  copy_.journal.close_idle_feeds(time.at);
+}
+
+bool Polls::close_idle_feeds(Instant now, ReplicaActions& effects) {
+  if (!copy_.journal.close_idle_feeds(now)) return false;
+  // The followers learn of closed feeds with the next change. In a quiet partition they would keep them for ever.
+  sequencer_.turns().wait(
+      kWholePartition, [this](ReplicaActions& later) { announce_closed_feeds(later); }, effects);
+  return true;
+}
+
+/// After an error, the next change announces them.
+void Polls::announce_closed_feeds(ReplicaActions& effects) {
+  if (!sequencer_.may_answer() || !copy_.journal.has_unsent_feeds()) return;
+  if (!sequencer_.make_change({}, std::nullopt, effects)) sequencer_.await_change(kWholePartition);
 }
 
 void Polls::send_back(ReplicaActions& effects) {

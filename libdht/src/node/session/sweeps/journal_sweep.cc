@@ -13,7 +13,7 @@ constexpr Duration kJournalSweepInterval = std::chrono::milliseconds(900);
 }  // namespace
 
 void JournalSweep::run(Instant now) {
-  if (table_.journal_budget().journals_with_feeds == 0) return;
+  if (table_.journal_budget().feed_bytes == 0) return;
   const std::uint64_t now_ms = table_.cluster_time(now).now_ms;
   make_room(now_ms);
   if (now < next_run_) return;
@@ -21,12 +21,17 @@ void JournalSweep::run(Instant now) {
   const std::uint64_t oldest_ms = now_ms - std::min<std::uint64_t>(now_ms, replica::kJournalRetention.count());
   for (PartitionId partition = 0; partition < table_.size(); ++partition) {
     ReplicaActions effects;
+    bool has_effects = false;
     table_.with_slot(partition, [&](PartitionSlot& slot) {
       if (!slot.replica || !slot.replica->journal().has_feeds()) return;
       slot.replica->journal().drop_before(oldest_ms, false);
-      if (table_.serves(slot, now)) slot.as_primary()->polls().end_polls({slot.revision, now_ms, now}, effects);
+      if (!table_.serves(slot, now)) return;
+      replica::Polls& polls = slot.as_primary()->polls();
+      polls.end_polls({slot.revision, now_ms, now}, effects);
+      has_effects = polls.close_idle_feeds(now, effects) || !effects.done.empty();
+      table_.before_unlock(slot, effects);
     });
-    if (!effects.done.empty()) table_.after_unlock(partition, effects);
+    if (has_effects) table_.after_unlock(partition, effects);
   }
 }
 

@@ -22,6 +22,7 @@
 #include <dht/transport.h>
 #include <dht/types.h>
 
+#include "base/accounting/memory_budgets.h"
 #include "base/accounting/request_memory.h"
 #include "base/mutex.h"
 #include "base/striped.h"
@@ -123,7 +124,7 @@ class PartitionTable final : public replica::ReplicaRunner {
     PartitionDropper& drops;
     const Partitioner& partitioner;
     const Membership& membership;
-    std::uint64_t max_journal_bytes;
+    base::WatchBudgets watch_budgets;
     std::size_t max_value_bytes;
     const std::vector<std::string>& index_prefixes;
     std::atomic<std::uint64_t>& index_bytes;
@@ -305,7 +306,10 @@ class PartitionTable final : public replica::ReplicaRunner {
   std::atomic<ClusterId> cluster_;
   const ClusterId id_;
   const PartitionId size_;
-  replica::JournalBudget journal_budget_{parts_.max_journal_bytes, parts_.max_journal_bytes / 2 / size_};
+  replica::JournalBudget journal_budget_{.limit_bytes = parts_.watch_budgets.journal_bytes,
+                                         .share_bytes = parts_.watch_budgets.journal_bytes / 2 / size_,
+                                         .feed_limit_bytes = parts_.watch_budgets.feed_bytes,
+                                         .feed_share_bytes = parts_.watch_budgets.feed_bytes / size_};
   replica::RecordBudget record_budget_{parts_.scheduler, parts_.max_record_bytes, size_, parts_.searched_records};
   replica::CollectionBudget collection_budget_{parts_.max_collection_bytes};
   replica::IndexContext indexes_{parts_.index_prefixes, parts_.index_bytes};
