@@ -53,7 +53,8 @@ class Lock {
   /// Each request to the table may take its usual deadline beyond that. The lock is not reentrant. A node that has left
   /// its cluster loses its locks, and gets none.
   [[nodiscard]] Lock(Table& table, std::string_view key, LockOptions options = {});
-  /// Returns nullopt if another holder has the lock. Throws for errors of the table.
+  /// Returns nullopt if another holder has the lock. Throws for errors of the table. Both ways to acquire throw
+  /// Errc::wrong_type if the key has an entry without a TTL, which is not a lock.
   [[nodiscard]] static std::optional<Lock> try_acquire(Table& table, std::string_view key, LockOptions options = {});
   /// `try_acquire` with a handler. `stop` acts like `options.stop`. The destructor of this lock does not block.
   static void request(Table& table, std::string_view key, LockOptions options, std::stop_token stop,

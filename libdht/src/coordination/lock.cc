@@ -249,6 +249,12 @@ class Lock::Acquisition final : public std::enable_shared_from_this<Acquisition>
   void on_read(Table& /*table*/, std::error_code error, std::optional<Entry> entry) {
     if (error) return fail(error);
     if (entry && entry->value == holder_->value()) return write(Precondition::matches(entry->version));
+    wait_for_holder(entry);
+  }
+
+  /// An entry that never expires is data, so a wait for it would not end.
+  void wait_for_holder(const std::optional<Entry>& entry) {
+    if (entry && !entry->ttl) return fail(Errc::wrong_type);
     wait_until_free(version_of(entry));
   }
 
@@ -264,8 +270,9 @@ class Lock::Acquisition final : public std::enable_shared_from_this<Acquisition>
 
   void on_change(Table& /*table*/, std::error_code error, std::optional<Entry> entry) {
     if (error == Errc::not_applied) return write();
-    if (error && error != Errc::unchanged) return fail(error);
-    wait_until_free(error ? known_ : version_of(entry));
+    if (error == Errc::unchanged) return wait_until_free(known_);
+    if (error) return fail(error);
+    wait_for_holder(entry);
   }
 
   /// Erases an entry that a write with an unknown outcome may have left, so that others need not wait for its expiry.
@@ -311,6 +318,8 @@ std::optional<Lock> Lock::try_acquire(Table& table, std::string_view key, LockOp
   if (holder->table() == nullptr) throw std::system_error(Errc::stopped, holder->explain(error));
   if (error == Errc::stopped && table.is_private_copy())
     throw std::system_error(error, "a node that has left its cluster cannot take the cluster's locks");
+  if (error == Errc::wrong_type)
+    throw std::system_error(error, fmt::format("the entry \"{}\" has no TTL, so it is not a lock", key));
   throw_table_error(table, error, "locking", key);
 }
 

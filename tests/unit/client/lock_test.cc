@@ -94,6 +94,18 @@ TEST_CASE("a lock waits for the other holder, for as long as it is told") {
   CHECK_FALSE(first.is_held());
 }
 
+TEST_CASE("an entry without a TTL is not taken for a held lock") {
+  testing::ManualScheduler scheduler;
+  testing::FakeTable table{scheduler};
+  table.put("data", "value");
+  CHECK_THROWS_WITH(static_cast<void>(Lock::try_acquire(table, "data")), doctest::Contains("is not a lock"));
+  table.put("data", "holder", {.ttl = 1h});
+  CHECK_FALSE(Lock::try_acquire(table, "data"));
+  const auto timer = scheduler.call_later(1s, [&] { table.put("data", "value", {}, [](auto, auto) {}); });
+  CHECK_THROWS_WITH(static_cast<void>(Lock{table, "data", {.wait = 1min}}), doctest::Contains("is not a lock"));
+  CHECK(table.get("data").value_or(Entry{}).value == "value");
+}
+
 TEST_CASE("a lock can be moved, and released by its own handler") {
   testing::FakeTable table;
   std::optional<Lock> lock;
