@@ -21,7 +21,8 @@ enum class ExitCode {
   bad_file = 6,
   backup_shrank = 7,    ///< the backup is made, but is so much smaller that no old one was deleted
   backup_degraded = 8,  ///< the backup is made, but members are missing, so no old one was deleted
-  // `dht lock` also passes on the exit code of its command, so these two are numbers that few programs use.
+  // `dht lock` also passes on the exit code of its command, so these are numbers that few programs use.
+  lock_ended_processes = 74,
   lock_is_taken = 75,
   lock_is_lost = 76,
 };

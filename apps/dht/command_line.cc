@@ -87,6 +87,7 @@ constexpr const char* kFooter =
     "  7  the backup is made, but has less than half the entries of\n"
     "     an older one, so nothing was deleted\n"
     "  8  the backup is made with --allow-fewer, and nothing was deleted\n"
+    "  74 lock: the command has left processes that had to be ended\n"
     "  75 lock: another holder has the lock, so the command was not started\n"
     "  76 lock: the lock was lost, so the command was ended";
 
@@ -307,11 +308,11 @@ void ToolParser::add_entry_commands() {
 void ToolParser::add_lock_command() {
   command(
       "lock", run_lock, "Run a command while holding a lock",
-      "dht waits for the lock, renews it while the command runs, and exits with the command's exit code. The command "
-      "gets the fencing token in $DHT_FENCING_TOKEN. If the lock cannot be renewed, dht ends the command's process "
-      "group before the lock expires, and exits with 76. If another holder still has the lock after --timeout, dht "
-      "exits with 75. This does not wait at all:\n"
-      "  dht lock --timeout 0 lock:report -- make-report --daily");
+      "dht waits for the lock, renews it while the command or any of its descendants runs, and exits with the "
+      "command's exit code. The command gets the fencing token in $DHT_FENCING_TOKEN. If the lock cannot be renewed, "
+      "dht ends all these processes before the lock expires, and exits with 76. If another holder still has the lock "
+      "after --timeout, dht exits with 75. In the crontab of several hosts, this runs a daily job on one of them:\n"
+      "  dht -q lock --timeout 0 --hold 12h lock:report -- make-report");
   key();
   // `parse` takes the words after -- away, so CLI11 sees only a command without it.
   option("COMMAND", call_.locked_command, "", "The program and its arguments, after --")->check([](const std::string&) {
@@ -319,6 +320,13 @@ void ToolParser::add_lock_command() {
   });
   option("--ttl", call_.lock_ttl_s, "SECONDS", "How long the lock outlives a holder that has crashed (default: 15)")
       ->check(check_lock_ttl);
+  option(
+      "--hold", call_.lock_hold_s, "SECONDS",
+      "Keep the lock for at least this time after taking it, even if the\ncommand ends, fails or crashes (default: 0)")
+      ->check(check_seconds);
+  option("--linger", call_.lock_linger_s, "SECONDS",
+         "How long to wait for processes that outlive the command, before\ndht ends them and fails (default: 60)")
+      ->check(check_seconds);
 }
 
 void ToolParser::add_lookup_commands() {

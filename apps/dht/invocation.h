@@ -68,6 +68,8 @@ struct Invocation {
   std::optional<std::string> if_version;
   std::optional<std::uint32_t> count;
   double lock_ttl_s = 15;
+  double lock_hold_s = 0;
+  double lock_linger_s = 60;
   std::vector<std::string> locked_command;
 
   std::string wait;

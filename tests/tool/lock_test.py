@@ -1,43 +1,22 @@
 """`dht lock`: exclusion, exit codes, signals, and a holder or a node that fails."""
 import os
 import pathlib
-import pty
-import select
+import re
 import signal
 import subprocess
 import time
 import unittest
 
 from harness import PATIENCE
-from tool_case import DHT, NOWHERE, REFUSED, UNAVAILABLE, ToolTest, address
+from lock_case import KEY, LOST, TAKEN, WAITER, LockTest, is_running
+from tool_case import DHT, NOWHERE, REFUSED, UNAVAILABLE, address
 
-TAKEN, LOST = 75, 76
-KEY = "lock:runs"  # the key of the example's dht::Lock
-# Runs until its input has a line.
-WAITER = "echo $$; read line"
+GUIDE = pathlib.Path(__file__).resolve().parents[2] / "libdht/doc/guide/promises.md"
 # Only SIGKILL ends the shell and its child.
 STUBBORN = "trap '' TERM; sleep 100 & trap 'echo terminated' TERM; echo $!; while :; do wait; done"
 
 
-def is_running(pid):
-    try:
-        return pathlib.Path(f"/proc/{pid}/stat").read_text().rpartition(") ")[2][0] not in "ZX"
-    except OSError:
-        return False
-
-
-class Lock(ToolTest):
-
-    def hold(self, node, script, *options):
-        """Returns dht's process, and the number that the script prints first."""
-        holder = self.begin(node, "lock", KEY, *options, "--", "sh", "-c", script)
-        return holder, int(holder.stdout.readline())
-
-    def await_end(self, pid):
-        self.servers.wait_for("the process has ended", lambda: not is_running(pid))
-
-    def version(self, node):
-        return int(self.json(node, "get", KEY)["version"])
+class Lock(LockTest):
 
     def test_the_command_gets_its_arguments_and_gives_its_exit_code(self):
         node = self.node()
@@ -99,11 +78,6 @@ class Lock(ToolTest):
         self.dht(node, "del", KEY)
         self.end(holder, stdin=b"\n", code=LOST, says="perhaps too late")
 
-    def test_no_process_of_the_group_outlives_the_lock(self):
-        holder, child = self.hold(self.node(), "trap '' TERM; sleep 100 & echo $!", "--ttl=5")
-        self.end(holder)
-        self.await_end(child)
-
     def test_the_command_of_a_paused_or_killed_holder_ends_before_the_lock(self):
         node = self.node()
         for number, code in ((signal.SIGSTOP, LOST), (signal.SIGKILL, -signal.SIGKILL)):
@@ -154,19 +128,81 @@ class Lock(ToolTest):
         self.end(holder, stdin=b"\n")
         self.assertEqual(self.entries(nodes[1]), set())
 
-    def test_the_command_can_read_the_terminal_and_gives_it_back(self):
-        screen, terminal = pty.openpty()
-        self.addCleanup(os.close, screen)
-        self.addCleanup(os.close, terminal)
-        command = "sh -c 'read a; kill -STOP $$; echo got $a'"
-        script = f"{DHT} -s {address(self.node())} lock k -- {command}; read b; echo got $b"
-        shell = self.enterContext(subprocess.Popen(["sh", "-c", script], preexec_fn=lambda: os.login_tty(terminal)))
-        self.addCleanup(shell.kill)
-        os.write(screen, b"one\ntwo\n")
-        shown = b""
-        while b"got two" not in shown and select.select([screen], [], [], PATIENCE)[0]:
-            shown += os.read(screen, 4096)
-        self.assertIn(b"got one\r\ngot two", shown)
+    def test_data_is_never_taken_for_a_held_lock_in_silence(self):
+        node = self.node()
+        for options, code, says in (([], REFUSED, "is not a lock"), (["--ttl=1h"], TAKEN, "has data or a lock")):
+            self.dht(node, "put", KEY, "format=pdf", *options)
+            self.dht(node, "-q", "lock", KEY, "--timeout=0", "--", "true", code=code, says=says)
+            self.assertEqual(self.dht(node, "get", KEY), b"format=pdf")
+        # The values of dht::Lock, without and with an owner, and of the tool.
+        for value in ("0123456789abcdef", "anna 0123456789abcdef", "host:12 0123456789abcdef"):
+            self.dht(node, "put", KEY, value, "--ttl=1h")
+            skipper = self.begin(node, "-q", "lock", KEY, "--timeout=0", "--", "echo", "ran")
+            self.assertEqual((skipper.communicate(), skipper.returncode), ((b"", b""), TAKEN))
+
+    def test_hold_outlasts_a_failure_and_a_crash_but_does_not_prolong_a_longer_job(self):
+        node = self.node()
+        self.dht(node, "lock", "failed", "--hold=1h", "--", "false", code=1)
+        holder, token = self.hold(node, "echo $DHT_FENCING_TOKEN; read line", "--hold=1h", "--ttl=1")
+        self.servers.wait_for("the lock is renewed", lambda: self.version(node) > token)
+        holder.kill()
+        for key in ("failed", KEY):
+            self.assertTrue(3000 < self.json(node, "get", key)["ttl"] < 3600)
+        self.dht(node, "lock", "long", "--hold=100ms", "--ttl=1h", "--", "sleep", "0.2")
+        self.dht(node, "get", "long", code=1)
+
+    def test_hold_lets_a_job_run_through_an_outage(self):
+        node = self.node()
+        holder, job = self.hold(node, WAITER, "--hold=1h", "--ttl=3")
+        control = self.begin(node, "lock", "control", "--ttl=3", "--", "sh", "-c", WAITER)
+        control_job = int(control.stdout.readline())
+        node.kill()
+        self.await_end(control_job)
+        self.assertEqual(control.wait(PATIENCE), LOST)
+        self.assertTrue(is_running(job))
+        self.end(holder, stdin=b"\n")
+
+
+class Crontab(LockTest):
+    """Runs the line of the guide, in which only the addresses are replaced."""
+
+    def start_host(self, nodes):
+        line, = re.findall(r"^    0 3 \* \* \* (.*)$", GUIDE.read_text(), re.MULTILINE)
+        self.assertNotIn("%", line)  # cron would cut the line there
+        line = re.sub(r"db1:\S+", ",".join(map(address, nodes)), line)
+        path = f"{pathlib.Path(DHT).resolve().parent}:{self.directory}:{os.defpath}"
+        host = subprocess.Popen(["sh", "-c", f"exec {line}"], env={**os.environ, "PATH": path},
+                                stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
+        self.enterContext(host)
+        self.addCleanup(host.kill)
+        return host
+
+    def result_of(self, host):
+        return host.communicate(timeout=PATIENCE)[0], host.returncode
+
+    def setUp(self):
+        super().setUp()
+        job = self.directory / "make-report"
+        job.write_text("#!/bin/sh\necho ran\n")
+        job.chmod(0o755)
+
+    def test_a_short_job_runs_once_although_the_other_hosts_are_late(self):
+        node = self.node()
+        results = [self.result_of(self.start_host([node])) for _ in range(3)]
+        self.assertEqual(results, [(b"ran\n", 0), (b"", TAKEN), (b"", TAKEN)])
+        # A clock that is hours behind finds the lock held, and one that is hours ahead finds it free the next day.
+        self.assertAlmostEqual(self.json(node, "get", "lock:report")["ttl"] / 3600, 12, delta=0.1)
+
+    def test_the_job_runs_once_in_a_long_failover(self):
+        nodes = self.cluster(3, "--lease=4000")
+        self.dht(nodes[0], "put", "lock:report", "to find the primary")
+        nodes.sort(key=lambda node: not node.get("/db"))
+        self.dht(nodes[0], "del", "lock:report")
+        nodes[0].kill()
+        hosts = [self.start_host(nodes) for _ in range(3)]
+        # This key has the same primary.
+        self.dht(",".join(map(address, nodes)), "lock", "{lock:report}without hold", "--timeout=0", "--", "true")
+        self.assertEqual(sorted(map(self.result_of, hosts)), [(b"", TAKEN), (b"", TAKEN), (b"ran\n", 0)])
 
 
 unittest.main()

@@ -20,5 +20,6 @@ if not many_threads_only
   subdir('redis')
   subdir('import')
   subdir('du')
+  subdir('lock')
   subdir('exit')
 endif

@@ -4,6 +4,7 @@
 // Thread rule: use an object from one thread at a time.
 #pragma once
 
+#include <optional>
 #include <string>
 
 #include "http_client.h"
@@ -17,19 +18,23 @@ class EntryLock {
 
   /// Takes or renews the lock. Returns false if the key has another entry, or has lost this holder's entry. After an
   /// exception the outcome may be unknown, and the call may be repeated.
-  bool write();
+  bool write(double ttl_s);
   /// After `write` has returned false: waits until the entry changes, for at most `seconds`.
   void await_change(double seconds);
-  /// Deletes the entry if it is this holder's, and otherwise returns false. May be repeated after an exception.
-  bool release();
+  /// Lets the entry expire in `after_s`, or deletes it if that time is over. Returns false if the entry is not this
+  /// holder's. May be repeated after an exception.
+  bool release(double after_s);
 
   /// The entry as the last request has seen it. It has the version "0" if it is absent.
   const NodeAnswer& entry() const noexcept { return entry_; }
+  /// The TTL of the last call of `write`.
+  double ttl_s() const noexcept { return ttl_s_; }
 
  private:
   bool is_own() const { return entry_.body == value_; }
-  /// Returns false if the key has no entry that this holder may change.
-  bool change(const char* method);
+  /// Writes the entry, or deletes it if there is no TTL. Returns false if the key has no entry that this holder may
+  /// change.
+  bool change(std::optional<double> ttl_s);
   void require_same_cluster();
 
   Invocation call_;
@@ -37,6 +42,7 @@ class EntryLock {
   const std::string cluster_;
   const std::string value_;
   NodeAnswer entry_{.version = "0"};
+  double ttl_s_ = 0;
   bool may_hold_ = false;  ///< the last write has succeeded, or its outcome is unknown
 };
 

@@ -1,9 +1,8 @@
-#include "entry_lock.h"
+#include "lock/entry_lock.h"
 
 #include <algorithm>
 #include <array>
 #include <random>
-#include <string_view>
 
 #include <fmt/format.h>
 #include <unistd.h>
@@ -33,11 +32,12 @@ ServerOptions with_lock_timeout(const Invocation& call) {
 EntryLock::EntryLock(const Invocation& call)
     : call_(call), client_(with_lock_timeout(call)), cluster_(fetch_cluster_id(client_)), value_(unique_lock_value()) {}
 
-bool EntryLock::write() {
+bool EntryLock::write(double ttl_s) {
+  ttl_s_ = ttl_s;
   const NodeAnswer known = entry_;
   may_hold_ = true;
   try {
-    const bool is_written = change("PUT");
+    const bool is_written = change(ttl_s);
     require_same_cluster();
     return may_hold_ = is_written;
   } catch (const CommandError&) {
@@ -53,21 +53,22 @@ void EntryLock::await_change(double seconds) {
   ask_for_entry_or_absence(client_, call_, request);
 }
 
-bool EntryLock::release() {
+bool EntryLock::release(double after_s) {
+  constexpr double kShortestTtlS = 0.001;
   if (!may_hold_) return false;
   entry_ = ask_for_entry_or_absence(client_, call_, entry_request("GET", call_));
   if (!is_own()) return false;
-  change("DELETE");
+  change(after_s >= kShortestTtlS ? std::optional(after_s) : std::nullopt);
   return true;
 }
 
-bool EntryLock::change(const char* method) {
-  const bool is_put = std::string_view(method) == "PUT";
+bool EntryLock::change(std::optional<double> ttl_s) {
+  const bool is_put = ttl_s.has_value();
   do {
     Invocation conditional = call_;
     conditional.if_version = is_own() ? entry_.version : "0";
-    if (is_put) conditional.ttl = fmt::format("{:.3f}", call_.lock_ttl_s);
-    NodeRequest request = entry_request(method, conditional);
+    if (is_put) conditional.ttl = fmt::format("{:.3f}", *ttl_s);
+    NodeRequest request = entry_request(is_put ? "PUT" : "DELETE", conditional);
     if (is_put) request.body = value_;
     try {
       entry_ = is_put ? ask_for_entry(client_, call_, request) : send_for_key(client_, call_.key, request);
