@@ -1,8 +1,8 @@
 """The steps of tests/run.sh, and the builds that they use. A step is a choice of Meson tests."""
 import dataclasses
 
-# All builds compile many files together, which takes half the time.
-COMMON = ("-Dwerror=true", "-Dunity=on", "-Dunity_size=100", "-Dtests=true")
+# All builds compile the files of a target as one. That takes half the time, and finds each name that is defined twice.
+COMMON = ("-Dwerror=true", "-Dunity=on", "-Dunity_size=1000", "-Dtests=true")
 # -O1: as the sanitizers' manuals recommend. -g1, below: a report needs no more than line numbers.
 SANITIZED = (*COMMON, "--buildtype=plain", "-Doptimization=1", "-Dexamples=false", "-Dbench=disabled",
              "-Dprivate_asio=false")

@@ -27,7 +27,7 @@ using namespace std::chrono_literals;
 constexpr Duration kStep = 100ms;
 constexpr Duration kLease = 1s;
 constexpr Duration kLongestCache = 30s;
-constexpr Duration kPatience = 180s;
+constexpr Duration kRolloutPatience = 180s;
 constexpr std::size_t kMostPods = 5;
 constexpr std::size_t kKeys = 12;
 
@@ -314,7 +314,7 @@ class RolloutRun {
   }
 
   bool await(std::string_view otherwise, Function<bool()> is_done) {
-    for (Duration left = kPatience; left > Duration{0} && findings_.empty(); left -= kStep) {
+    for (Duration left = kRolloutPatience; left > Duration{0} && findings_.empty(); left -= kStep) {
       if (is_done()) return true;
       run_for(kStep);
     }
