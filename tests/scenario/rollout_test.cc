@@ -4,12 +4,15 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <map>
+#include <memory>
 #include <string>
 #include <utility>
 
 #include <doctest/doctest.h>
 
 #include <dht/testing/cluster.h>
+#include <dht/transport_decorator.h>
 
 #include "support/durable_cluster.h"
 #include "support/steady_writer.h"
@@ -187,6 +190,41 @@ TEST_CASE("a node with other seeds neither bootstraps at the seed address of a c
   cluster.stop(0);
   cluster.stop(1);
   CHECK(cluster.run_until([&] { return cluster.node(stranger).is_ready(); }, 5s));
+}
+
+TEST_CASE("members stop greeting a silent address that their seed name no longer has") {
+  struct Counting final : TransportDecorator {
+    Counting(Transport* inner, std::map<Address, int>& sent) : TransportDecorator(inner), frames(sent) {}
+    SendResult send(const Peer& peer, Lane lane, Frame frame) override {
+      ++frames[peer.address];
+      return TransportDecorator::send(peer, lane, std::move(frame));
+    }
+    std::map<Address, int>& frames;
+  };
+  std::map<Address, int> frames;
+  ClusterOptions options{.nodes = 0, .node = {.join = "pods:9876", .expect = 3, .partitions = 16}};
+  options.on_new_process = [&](const NewProcess& process) {
+    auto counting = std::make_shared<Counting>(process.parts.transport, frames);
+    process.parts.transport = counting.get();
+    return counting;
+  };
+  Cluster cluster(std::move(options));
+  const Address name{"pods", 9876};
+  while (cluster.size() < 4)
+    cluster.add_node();
+  cluster.network().set_name(name, {name_of(0), name_of(1), name_of(2), name_of(3)});
+  REQUIRE(cluster.run_until([&] { return cluster.node(0).map()->nodes.size() == 4 && is_whole(cluster); }, 30s));
+  REQUIRE_FALSE(outcome_of(cluster, cluster.leave_for_good(3)));
+  cluster.crash(3, MemoryNetwork::Crash::machine);
+  const auto greetings_after = [&](Duration pause) {
+    cluster.run_for(pause);
+    frames.clear();
+    cluster.run_for(20s);
+    return frames[name_of(3)];
+  };
+  CHECK(greetings_after(20s) > 0);
+  cluster.network().set_name(name, {name_of(0), name_of(1), name_of(2)});
+  CHECK(greetings_after(1min) == 0);
 }
 
 }  // namespace

@@ -143,11 +143,16 @@ wire::Call ClusterSearch::make_hello(bool is_to_seed) const {
   return hello;
 }
 
-void ClusterSearch::greet_vacant_seeds() {
+bool ClusterSearch::may_greet_vacant_seeds() const {
   const ClusterMapPtr map = member_.map();
-  if (member_.store().has_left() || (map->nodes.size() > kSmallCluster && !map->is_voter(member_.id()))) return;
-  if (peers_.address_count() > kSmallCluster) return;  // so many seeds do not restart together
-  for (const Address& name : peers_.names_without_member(*map)) {
+  if (is_stopped_ || member_.store().has_left()) return false;
+  if (map->nodes.size() > kSmallCluster && !map->is_voter(member_.id())) return false;
+  return peers_.address_count() <= kSmallCluster;  // more seeds do not restart together
+}
+
+void ClusterSearch::greet_vacant_seeds() {
+  if (!may_greet_vacant_seeds()) return;
+  for (const Address& name : peers_.names_without_member(*member_.map())) {
     vacant_seeds_.resolve(name, [this](std::error_code, const std::vector<Address>& addresses) {
       for (const Address& address : addresses)
         greet_vacant(address);
@@ -156,7 +161,8 @@ void ClusterSearch::greet_vacant_seeds() {
 }
 
 void ClusterSearch::greet_vacant(const Address& address) {
-  if (is_stopped_ || vacant_seeds_.is_greeting(address) || peers_.has_member_at(address, *member_.map())) return;
+  if (!may_greet_vacant_seeds()) return;
+  if (vacant_seeds_.is_greeting(address) || peers_.has_member_at(address, *member_.map())) return;
   wire::Call hello = make_hello(true);
   hello.wants_no_map = true;
   const auto on_answer = [this](const Greeting& greeting) {
@@ -166,7 +172,10 @@ void ClusterSearch::greet_vacant(const Address& address) {
     }
     // TCP retransmits ever more rarely, so only a new attempt reaches a new process soon.
     if (greeting.error == Errc::outcome_unknown) member_.transport().disconnect({.address = greeting.address});
-    if (member_.scheduler().now() - greeting.asked_at >= kSearchInterval) greet_vacant(greeting.address);
+    if (member_.scheduler().now() - greeting.asked_at < kSearchInterval) return;
+    if (peers_.is_seed(greeting.address)) return greet_vacant(greeting.address);
+    // The address is either no seed any more, or newer than `peers_`. Only its name can tell.
+    greet_vacant_seeds();
   };
   // The transport's attempt must end first, or it would take the next greeting with it.
   vacant_seeds_.greet(address, kAnswerTime + kSearchInterval, on_answer, std::move(hello));

@@ -12,7 +12,7 @@
 //
 // A node that has a cluster keeps asking the addresses behind its list, every ten seconds, and passes the answers to
 // its ClusterWatch. It greets an address without a member each second, so that a new process there joins this cluster
-// and founds no other.
+// and founds no other. The greetings end when no name of the list has that address any more.
 //
 // Thread rule: the membership's strand; `add_to` and `cluster_watch` from any thread.
 #pragma once
@@ -65,6 +65,7 @@ class ClusterSearch {
   bool forget_former_cluster();
   void resolve(const Address& name);
   wire::Call make_hello(bool is_to_seed) const;
+  bool may_greet_vacant_seeds() const;
   void greet_vacant_seeds();
   void greet_vacant(const Address& address);
   bool needs_all_answers() const;
