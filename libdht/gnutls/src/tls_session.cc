@@ -54,6 +54,35 @@ class ControlRecordLimit {
   std::uint64_t data_bytes_ = 0;
 };
 
+// Finds an unencrypted alert at the end of a client's input. In TLS 1.3 a client sends one if it gives up before it has
+// read the server's hello, and OpenSSL's clients also if they refuse the certificate. GnuTLS already expects encrypted
+// records then, and reports only that decryption has failed.
+// Thread rule: use an object from one thread at a time.
+class PlainAlertFinder {
+ public:
+  void on_input(std::string_view bytes) {
+    tail_ += bytes.substr(bytes.size() - std::min(bytes.size(), kRecordBytes));
+    tail_.erase(0, tail_.size() - std::min(tail_.size(), kRecordBytes));
+  }
+
+  // The record has its type, two bytes of version, two of length, the level and the description (RFC 8446, 5.1 and 6).
+  std::optional<gnutls_alert_description_t> alert() const {
+    const bool is_alert =
+        tail_.size() == kRecordBytes && tail_.starts_with("\x15\x03") && tail_[3] == 0 && tail_[4] == 2;
+    if (!is_alert) return std::nullopt;
+    return static_cast<gnutls_alert_description_t>(static_cast<unsigned char>(tail_.back()));
+  }
+
+ private:
+  static constexpr std::size_t kRecordBytes = 7;
+
+  std::string tail_;
+};
+
+bool is_about_certificate(gnutls_alert_description_t alert) {
+  return alert == GNUTLS_A_UNKNOWN_CA || (alert >= GNUTLS_A_BAD_CERTIFICATE && alert <= GNUTLS_A_CERTIFICATE_UNKNOWN);
+}
+
 constexpr std::size_t kLargestRecord = 16 * 1024;
 // No resumption: a cache is memory that anybody can fill, and a key for tickets would have to be changed regularly.
 constexpr unsigned kSessionFlags = GNUTLS_NONBLOCK | GNUTLS_NO_TICKETS | GNUTLS_KEY_SHARE_TOP;
@@ -160,12 +189,22 @@ class GnutlsSession final : public TlsSession {
     return static_cast<ssize_t>(bytes);
   }
 
-  bool takes_input() const noexcept { return state_ == State::handshake || state_ == State::open; }
+  bool takes_input() const noexcept {
+    return (state_ == State::handshake && !has_client_left_) || state_ == State::open;
+  }
   bool may_send() const noexcept { return state_ == State::open || state_ == State::input_ended; }
 
   void continue_handshake() {
+    if (!hosts_) plain_alerts_.on_input(input_);
     const int result = gnutls_handshake(session_.get());
-    if (result != GNUTLS_E_AGAIN) result < 0 ? fail_with(result) : complete_handshake();
+    if (result == GNUTLS_E_AGAIN) return;
+    if (result >= 0) return complete_handshake();
+    const auto alert = plain_alerts_.alert();
+    if (!alert) return fail_with(result);
+    // A client that has waited too long, as for a paused node, is no error. Its connection ends as if it had only
+    // closed.
+    has_client_left_ = *alert == GNUTLS_A_CLOSE_NOTIFY || *alert == GNUTLS_A_USER_CANCELED;
+    if (!has_client_left_) fail_with_alert(*alert);
   }
 
   void complete_handshake() {
@@ -193,14 +232,16 @@ class GnutlsSession final : public TlsSession {
   }
 
   void fail_with(int error) {
-    if (error == GNUTLS_E_FATAL_ALERT_RECEIVED) {
-      const char* const alert = gnutls_alert_get_name(gnutls_alert_get(session_.get()));
-      return fail(std::string("the other side reports: ") + (alert != nullptr ? alert : "an unknown error"));
-    }
+    if (error == GNUTLS_E_FATAL_ALERT_RECEIVED) return fail_with_alert(gnutls_alert_get(session_.get()));
     gnutls_alert_send_appropriate(session_.get(), error);
-    // OpenSSL's clients send their alert about a certificate unencrypted.
-    const bool may_be_alert = state_ == State::handshake && error == GNUTLS_E_DECRYPTION_FAILED;
-    fail(error_text(error) + (may_be_alert ? "; the client probably does not trust this node's certificate" : ""));
+    fail(error_text(error));
+  }
+
+  void fail_with_alert(gnutls_alert_description_t alert) {
+    const char* const name = gnutls_alert_get_name(alert);
+    const bool is_distrusted = !hosts_ && is_about_certificate(alert);
+    fail(std::string("the other side reports: ") + (name != nullptr ? name : "an unknown error") +
+         (is_distrusted ? "; the client does not trust this node's certificate" : ""));
   }
 
   void fail(std::string reason) {
@@ -216,6 +257,8 @@ class GnutlsSession final : public TlsSession {
   std::string output_;
   std::string early_plaintext_;
   ControlRecordLimit limit_;
+  PlainAlertFinder plain_alerts_;  ///< only of a server
+  bool has_client_left_ = false;   ///< during the handshake, which then never completes
   std::string channel_binding_;
   std::string failure_;
 };

@@ -166,7 +166,7 @@ void OpenedConnection::shake_hands() {
   net::close_socket(source_socket_);
   connected();
   set_deadline(context().options().handshake_timeout, Errc::unreachable, failure_level(),
-               "is no dht node: it did not answer the handshake in time");
+               "did not answer the handshake in time: it is paused or overloaded, or is no dht node");
   phase_ = Phase::greeting;
   if (tries_tls_) set_tls(security().tls->connect(context().certificate_hosts(target_.peer.address)));
   write_first(kPeerRequest);

@@ -171,6 +171,23 @@ TEST_CASE("TLS takes any number of records with data, however they are split, an
   CHECK(flooded->failure() == "too many records have no data");
 }
 
+TEST_CASE("a client's unencrypted alert blames the certificate only if it says so") {
+  const auto tls = make_tls_context(make_development_certificate({"localhost"}));
+  const auto after_alert = [&](char level, char description) {
+    auto server = tls->accept();
+    std::string received;
+    server->decrypt(tls->connect({"localhost"})->output() + std::string{0x15, 3, 3, 0, 2, level, description},
+                    received);
+    return server;
+  };
+  constexpr char kCloseNotify = 0;
+  constexpr char kUnknownAuthority = 48;
+  constexpr char kInternalError = 80;
+  CHECK(after_alert(1, kCloseNotify)->state() == TlsSession::State::handshake);
+  CHECK(after_alert(2, kUnknownAuthority)->failure().ends_with("the client does not trust this node's certificate"));
+  CHECK(after_alert(2, kInternalError)->failure() == "the other side reports: Internal error");
+}
+
 TEST_CASE("a node can see that a large reply would fill the connection") {
   SecuredPair pair({}, {});
   REQUIRE_FALSE(pair.send());

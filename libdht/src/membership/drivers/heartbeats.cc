@@ -4,6 +4,8 @@
 #include <array>
 #include <utility>
 
+#include <fmt/format.h>
+
 #include <dht/error.h>
 
 #include "lease/rules.h"
@@ -53,6 +55,7 @@ Heartbeats::~Heartbeats() = default;
 void Heartbeats::start() {
   is_running_ = true;
   leader_since_ = member_.scheduler().now();  // the leader does not know this process yet
+  last_beat_ = leader_since_;
   if (member_.has_past()) symptoms_.check_links_first();
   beat();
 }
@@ -125,12 +128,21 @@ void Heartbeats::log_loss() {
   if (logged_loss_ || !has_had_lease() || holds_lease()) return;
   logged_loss_ = true;
   if (member_.is_stalled()) return;  // the LoopWatchdog has logged the cause
-  member_.log(LogLevel::warning,
-              symptoms_.is_excluded()
-                  ? "this node holds no lease any more: the leader has excluded it. It passes requests on where it "
-                    "can, and returns by itself when the fault is over"
-                  : "this node holds no lease any more: it has no contact with a majority of the voters. Requests are "
-                    "refused until it has");
+  member_.log(LogLevel::warning, "this node holds no lease any more: " + describe_loss());
+}
+
+std::string Heartbeats::describe_loss() const {
+  if (symptoms_.is_excluded())
+    return "the leader has excluded it. It passes requests on where it can, and returns by itself when the fault is "
+           "over";
+  const Duration gap = member_.scheduler().now() - last_beat_;
+  if (gap > member_.lease() / 2) {
+    return fmt::format(
+        "it was paused or overloaded, and sent no heartbeat for {} ms. Requests are refused until it has "
+        "a new lease",
+        gap / std::chrono::milliseconds(1));
+  }
+  return "it has no contact with a majority of the voters. Requests are refused until it has";
 }
 
 void Heartbeats::log_new_warnings(const std::vector<Warning>& warnings) {

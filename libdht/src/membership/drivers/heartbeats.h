@@ -15,6 +15,7 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <string>
 
 #include <dht/membership.h>
 #include <dht/types.h>
@@ -131,6 +132,7 @@ class Heartbeats {
   void beat();
   /// If the lease has ended, logs once that the node refuses all requests.
   void log_loss();
+  std::string describe_loss() const;
   void log_new_warnings(const std::vector<Warning>& warnings);
   void send();
   wire::LeaseRequest ask_with(lease::NodeLease& lease);
