@@ -10,8 +10,9 @@ test('deploy_compose', sh, args: ['-c', 'docker-compose -f examples/deploy/compo
 # systemd checks that the program exists.
 service_file = configure_file(input: '../../apps/dhtd/dhtd.service.in', output: 'dhtd.service',
                               configuration: {'bindir': meson.project_build_root() / 'apps' / 'dhtd'})
-test('deploy_service', sh, args: ['-c', 'systemd-analyze verify --man=no "$0"', service_file], depends: dhtd_exe,
-     kwargs: deploy_test)
+test('deploy_service', sh, depends: dhtd_exe, kwargs: deploy_test,
+     args: ['-c', 'systemd-analyze verify --man=no "$0" "$1"', service_file,
+            files('../../apps/dhtd/dhtd-time-sync.service')])
 
 test('deploy_backup', system_python, args: ['-B', files('backup_recipes_test.py'), dhtd_exe, dht_exe],
      kwargs: long_deploy_test)

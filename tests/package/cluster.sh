@@ -30,6 +30,15 @@ installation_makes_user_and_directory() {
   on a 'cd /usr/share; ls man/man1/dht.1.gz man/man1/dhtd.1.gz bash-completion/completions/dht.bash' >/dev/null
 }
 
+# The unit stands for systemd-time-wait-sync.service, which does not run in a container. Its wait takes a minute.
+node_starts_without_a_time_server() {
+  on a "printf '[Unit]\\nBefore=time-sync.target\\n[Service]\\nType=oneshot\\nExecStart=/bin/sleep infinity\\n' \
+    >/run/systemd/system/no-clock.service"
+  on a 'systemctl stop time-sync.target; systemctl start --no-block no-clock; timeout 100 systemctl start dhtd'
+  expect a 'journalctl -u dhtd-time-sync' 'dhtd starts anyway'
+  on a 'systemctl stop no-clock'
+}
+
 one_node_needs_no_options() {
   on a 'systemctl enable --quiet --now dhtd'
   eventually on a 'dht put first alone'
@@ -96,8 +105,8 @@ remove_and_purge_keep_entries() {
 }
 
 boot_machines
-for check in installation_makes_user_and_directory one_node_needs_no_options make_cluster_makes_a_protected_cluster \
-  upgrade_hands_over_first remove_and_purge_keep_entries; do
+for check in installation_makes_user_and_directory node_starts_without_a_time_server one_node_needs_no_options \
+  make_cluster_makes_a_protected_cluster upgrade_hands_over_first remove_and_purge_keep_entries; do
   "$check"
   echo "$check: OK"
 done
