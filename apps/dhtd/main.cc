@@ -1,9 +1,6 @@
-#include <algorithm>
 #include <cstdio>
-#include <cstdlib>
 #include <exception>
 #include <memory>
-#include <optional>
 #include <stdexcept>
 #include <string>
 #include <system_error>
@@ -22,24 +19,18 @@
 #include "log.h"
 #include "man_page.h"
 #include "signals.h"
+#include "supervisor.h"
 
 namespace {
 
-constexpr int kCannotStart = 1;
-constexpr int kNotHandedOver = 3;
-constexpr int kStorageFailed = 4;
+using dhtd::kCannotStart;
+using dhtd::kStorageFailed;
 
 /// Returns the exit code if the server cannot start. A full disk has the same exit code at the start as later.
 int exit_code_for(const std::exception& error) {
   const auto* const of_system = dynamic_cast<const std::system_error*>(&error);
   const bool is_disk_full = of_system != nullptr && of_system->code() == std::errc::no_space_on_device;
   return is_disk_full ? kStorageFailed : kCannotStart;
-}
-
-int exit_code_for(const dht::Status& end) {
-  if (end.code == std::errc::io_error) return kStorageFailed;
-  if (end.code == dht::Errc::stopped) return kCannotStart;
-  return end ? kNotHandedOver : 0;
 }
 
 std::unique_ptr<dht::Storage> open_data_dir([[maybe_unused]] const dht::RocksdbOptions& options) {
@@ -50,12 +41,6 @@ std::unique_ptr<dht::Storage> open_data_dir([[maybe_unused]] const dht::RocksdbO
       "--data-dir cannot be used, because this dhtd was built without RocksDB; leave the option out, or install "
       "librocksdb-dev and build dhtd again");
 #endif
-}
-
-bool is_excluded_for_its_disk(const dht::NodeStatus& status) {
-  return std::ranges::any_of(status.symptoms, [&](const dht::Symptom& symptom) {
-    return symptom.kind == dht::Symptom::Kind::excluded && symptom.node == status.id && !symptom.peer;
-  });
 }
 
 /// Raises the limit of open files as far as the system allows, because each connection is an open file.
@@ -82,33 +67,12 @@ void open_standard_streams() {
   if (opened > STDERR_FILENO) close(opened);
 }
 
-/// Serves until a signal or a failure ends the server. Returns only after a clean end. Otherwise it ends the process
-/// without destructors, because closing the storage could take long.
-void serve(dht::ServerOptions options, const dhtd::Log& log) {
-  dhtd::Signals signals(log.sink());
-  std::optional<dht::Server> server;
-  options.log = log.sink();
-  options.on_end = [&](const dht::Status& end) {
-    if (!end && !signals.has_aborted()) {
-      if (!is_excluded_for_its_disk(server->status())) return signals.stop_waiting();
-      log.sink()(dht::LogLevel::warning,
-                 "the disk is slow, so this process ends without closing its storage, as after a crash");
-    }
-    log.flush();
-    std::_Exit(exit_code_for(end));
-  };
-  server.emplace(std::move(options), dht::ServerParts{.open_data_dir = open_data_dir});
-  server->start();
-  signals.pass_to(*server);
-  server->wait();
-}
-
 int run(const dht::ParsedCommandLine& parsed) {
   const dhtd::Log log(parsed.log_format, parsed.log_level);
   for (const std::string& warning : parsed.warnings)
     log.sink()(dht::LogLevel::warning, warning);
   try {
-    serve(*parsed.options, log);
+    dhtd::Supervisor(*parsed.options, {.open_data_dir = open_data_dir}, log).run();
   } catch (const std::exception& error) {
     log.sink()(dht::LogLevel::error, "cannot start: " + why_not_started(error));
     return exit_code_for(error);

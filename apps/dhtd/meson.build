@@ -16,7 +16,8 @@ dhtd_log_dep = declare_dependency(
 # A sanitizer has an allocator of its own.
 jemalloc_dep = dependency('jemalloc', required: get_option('jemalloc').disable_auto_if(get_option('b_sanitize') != 'none'))
 
-dhtd_exe = executable('dhtd', files('main.cc', 'signals.cc', jemalloc_dep.found() ? ['jemalloc.cc'] : []),
+dhtd_exe = executable('dhtd',
+  files('main.cc', 'signals.cc', 'supervisor.cc', jemalloc_dep.found() ? ['jemalloc.cc'] : []),
   cpp_args: [dht_rocksdb_dep.found() ? ['-DDHTD_WITH_ROCKSDB'] : [], jemalloc_dep.found() ? ['-DDHTD_WITH_JEMALLOC'] : []],
   dependencies: [dht_server_dep, dht_rocksdb_dep, dhtd_log_dep, man_page_dep, jemalloc_dep],
   override_options: in_units, install: true, install_rpath: program_rpath)
@@ -24,3 +25,4 @@ dhtd_exe = executable('dhtd', files('main.cc', 'signals.cc', jemalloc_dep.found(
 # systemd looks in lib/, whatever the directory of libraries is.
 configure_file(input: 'dhtd.service.in', output: 'dhtd.service', install_dir: 'lib/systemd/system',
                configuration: {'bindir': get_option('prefix') / get_option('bindir')})
+install_data('dhtd-time-sync.service', install_dir: 'lib/systemd/system')

@@ -1,16 +1,17 @@
-// Signals: turns the signals of the process into calls of a dht::Server.
+// Signals: turns the signals of the process into requests to stop.
 //
-// Thread rule: the main thread. `stop_waiting` and `has_aborted` may be called from any thread.
+// Thread rule: the thread of the loop.
 #pragma once
 
-#include <atomic>
 #include <chrono>
+#include <functional>
 #include <optional>
+#include <string>
 
 #include <asio/io_context.hpp>
 #include <asio/signal_set.hpp>
 
-#include <dht/server.h>
+#include <dht/log.h>
 
 namespace dhtd {
 
@@ -19,25 +20,27 @@ namespace dhtd {
 /// your files again", and `Signals` logs them.
 void ignore_signals();
 
+/// Keeps the signals that `Signals` takes away from this thread, and from the threads that it starts. A signal that the
+/// system gives to a thread would wait as long as that thread waits for a disk.
+void block_signals_in_this_thread();
+
 class Signals {
  public:
-  /// Signals wait from now on until `pass_to` is called.
-  explicit Signals(dht::LogSink log);
+  struct Handlers {
+    std::function<void()> stop;                            ///< for the first SIGTERM, SIGINT or SIGQUIT
+    std::function<void(const std::string& reason)> abort;  ///< for each further one
+  };
 
-  /// The first SIGTERM, SIGINT or SIGQUIT stops the server, and the second aborts it. Returns after `stop_waiting`.
-  void pass_to(dht::Server& server);
-  void stop_waiting() { loop_.stop(); }
-  bool has_aborted() const noexcept { return has_aborted_; }
+  Signals(asio::io_context& loop, dht::LogSink log, Handlers handlers);
 
  private:
-  void await(dht::Server& server);
-  void on_signal(int signal, dht::Server& server);
+  void await();
+  void on_signal(int signal);
 
   const dht::LogSink log_;
-  asio::io_context loop_;
-  asio::signal_set signals_{loop_};
+  const Handlers handlers_;
+  asio::signal_set signals_;
   std::optional<std::chrono::steady_clock::time_point> stopping_since_;
-  std::atomic<bool> has_aborted_ = false;
 };
 
 }  // namespace dhtd

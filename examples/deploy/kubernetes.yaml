@@ -157,6 +157,7 @@ spec:
             periodSeconds: 2
             timeoutSeconds: 2
             failureThreshold: 900
+            terminationGracePeriodSeconds: 30
           readinessProbe:
             httpGet: {path: /readyz, port: https}
             periodSeconds: 1
@@ -165,6 +166,8 @@ spec:
             httpGet: {path: /healthz, port: https}
             timeoutSeconds: 5
             failureThreshold: 6
+            # A node that fails this probe or the startup probe hangs, so it must not get the pod's grace period.
+            terminationGracePeriodSeconds: 30
           lifecycle:
             # Kubernetes needs some seconds to keep new clients away from a pod that ends.
             preStop:

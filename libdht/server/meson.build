@@ -197,6 +197,7 @@ server_operations_sources = files(
   'src/lifecycle/own_facts.cc',
   'src/lifecycle/start_log.cc',
   'src/lifecycle/stop_sequence.cc',
+  'src/lifecycle/stop_watchdog.cc',
   'src/metrics/metrics_page.cc',
   'src/metrics/process_usage.cc',
   'src/redis/commands/activity.cc',

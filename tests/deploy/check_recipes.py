@@ -87,6 +87,9 @@ def kubernetes_nodes():
     probes = {kind: container[kind]["httpGet"]["path"] for kind in ("readinessProbe", "livenessProbe")}
     require(probes == {"readinessProbe": "/readyz", "livenessProbe": "/healthz"}, f"wrong probes: {probes}")
     require(container["startupProbe"]["httpGet"]["path"] == "/healthz", "the start must not depend on other nodes")
+    for kind in ("startupProbe", "livenessProbe"):
+        grace = container[kind].get("terminationGracePeriodSeconds", pod["terminationGracePeriodSeconds"])
+        require(grace <= LONGEST_STOP, f"a node that fails its {kind} is killed only after {grace} s")
     require(clients["ports"][0]["port"] == container["ports"][0]["containerPort"], "ports differ")
     check_secret_volume(pod)
 

@@ -131,6 +131,31 @@ TEST_CASE("abort ends a server that cannot hand over, and on_end gets the same r
   CHECK(told == std::errc::timed_out);
 }
 
+TEST_CASE("on_end tells of a stop that hangs, and the server closes when its thread runs again") {
+  std::promise<void> entered;
+  std::promise<void> released;
+  const auto hang = [&](const dht::HttpRequest&, dht::HttpResponder send) {
+    entered.set_value();
+    released.get_future().wait();
+    send({});
+  };
+  std::promise<dht::Status> told;
+  dht::ServerOptions options = small_server();
+  options.threads = 1;
+  options.stop_timeout = std::chrono::milliseconds(1);
+  options.on_end = [&](const dht::Status& end) { told.set_value(end); };
+  dht::Server server{options, {.routes = {{"GET", "/hang", hang}}}};
+  server.start();
+  const auto client = std::async(std::launch::async, [&] { return fetch(server, "GET /hang"); });
+  entered.get_future().wait();
+  server.begin_stop();
+  const dht::Status end = told.get_future().get();
+  CHECK(end.code == std::errc::timed_out);
+  CHECK(end.message.find("the stop hangs") != std::string::npos);
+  released.set_value();
+  CHECK(server.wait().code == std::errc::timed_out);
+}
+
 TEST_CASE("a server whose port is taken can be started when the port is free") {
   dht::Server first{small_server()};
   first.start();

@@ -61,7 +61,8 @@ class Server {
   /// Ends the server without a hand-over, as a crash would, and returns at once. The log gets a line with `reason`.
   void abort(std::string_view reason = "aborted");
   /// Waits until the server has ended and has closed everything. Returns at once if it was never started. Errors:
-  /// - std::errc::timed_out: the hand-over made no progress, or exceeded `ServerOptions::stop_timeout`.
+  /// - std::errc::timed_out: the hand-over made no progress, or exceeded `ServerOptions::stop_timeout`. If a thread of
+  ///   the server hangs, only `ServerOptions::on_end` gets the result in time, and this call waits for the thread.
   /// - Errc::cancelled: `abort` was called before the hand-over was complete.
   /// - std::errc::io_error: the storage has failed, is full, or does not belong to this node any more. With
   ///   `data_dir` and a minimum of two copies or more, the server first tries up to ten times to open it again.

@@ -75,7 +75,8 @@ struct ServerOptions {
   std::size_t max_open_files = 0;
   LogSink log{};
   /// Called once, with the result of `Server::wait`, when a started server ends for any reason. The call comes before
-  /// the server closes its storage, which can take long on a failed disk. Do not block, and do not destroy the server.
+  /// the server closes its storage, which can take long on a failed disk. The call also comes if a thread of the
+  /// server hangs during a stop or an abort. Do not block, and do not destroy the server.
   std::function<void(const Status&)> on_end{};
   /// See NodeOptions. `parse_command_line` sets these two for values that release 0.2.0 read in another way.
   std::string former_zone{};

@@ -1,6 +1,7 @@
 #include <atomic>
 #include <chrono>
 #include <condition_variable>
+#include <future>
 #include <mutex>
 #include <optional>
 #include <stdexcept>
@@ -23,6 +24,7 @@
 #include "lifecycle/reopen_backoff.h"
 #include "lifecycle/service.h"
 #include "lifecycle/stable_table.h"
+#include "lifecycle/stop_watchdog.h"
 #include "node/placement/placement_service.h"
 #include "node/runtime/readiness.h"
 #include "table/time_budget.h"
@@ -71,9 +73,11 @@ class Server::Impl {
       open_service();
       started_in_ = base::ForkGuard();
       has_run_ = is_running_ = true;
+      watchdog_.start();
       thread_ = base::start_thread("dht-server", [this] { run(); });
     } catch (...) {
       is_running_ = false;
+      watchdog_.finish();
       close_service();
       set_started(false);
       throw;
@@ -110,6 +114,8 @@ class Server::Impl {
   dhtd::Gate<dhtd::Service>::Pass service() const noexcept { return gate_.enter(); }
 
  private:
+  using StopRequest = dhtd::StopWatchdog::Request;
+
   /// Returns false if nothing changes. Otherwise forgets earlier requests to stop, because no service was there for
   /// them.
   bool set_started(bool is_started) {
@@ -117,6 +123,7 @@ class Server::Impl {
     if (std::exchange(is_started_, is_started) == is_started) return false;
     must_stop_ = false;
     abort_reason_.reset();
+    watchdog_.set_request(StopRequest::none);
     return true;
   }
 
@@ -132,11 +139,31 @@ class Server::Impl {
         end = reopen_after(*end);
       }
     }
-    end_ = *std::move(end);
-    is_running_ = false;
-    if (options_.on_end) options_.on_end(end_);
+    const bool has_hung = watchdog_.finish();
+    if (!has_hung) report_end(*std::move(end));
     close_service();
     parts_.storage = {};
+  }
+
+  void report_end(Status end) {
+    end_ = std::move(end);
+    is_running_ = false;
+    if (options_.on_end) options_.on_end(end_);
+  }
+
+  void ping_service() {
+    if (const auto service = gate_.enter()) service->ping([this] { watchdog_.on_answer(); });
+  }
+
+  /// Reports the end at once. The server closes when the hanging thread runs again, because that thread still uses it.
+  void on_hang(const Status& end) {
+    // The log may be what hangs.
+    constexpr std::chrono::seconds kLogPatience{1};
+    const auto logged = std::async(std::launch::async, [this, &end] { options_.log(LogLevel::error, end.message); });
+    logged.wait_for(kLogPatience);
+    report_end(end);
+    abort("the stop hangs");
+    logged.wait();
   }
 
   /// Returns the server's end, or nullopt if a new service runs.
@@ -195,6 +222,7 @@ class Server::Impl {
   /// A request that comes during a restart is for the next service, unless it ends a back-off.
   void pass_requests_on() {
     requested_.notify_one();
+    if (abort_reason_ || must_stop_) watchdog_.set_request(abort_reason_ ? StopRequest::abort : StopRequest::stop);
     const auto service = gate_.enter();
     if (service && abort_reason_) return service->abort(*abort_reason_);
     if (service && must_stop_) service->begin_stop();
@@ -204,9 +232,12 @@ class Server::Impl {
   ServerParts parts_;
   dhtd::StableTable table_;
   detail::PlacementService placement_;
+  dhtd::StopWatchdog watchdog_{
+      {.ping = [this] { ping_service(); }, .on_hang = [this](const Status& end) { on_hang(end); }},
+      options_.stop_timeout};
   dhtd::Gate<dhtd::Service> gate_;
   std::unique_ptr<dhtd::Service> service_;  ///< after `start` only `thread_` uses this pointer
-  Status end_;                              ///< written by `thread_`
+  Status end_;                              ///< written by `thread_`, or by `watchdog_`
   dhtd::ReopenBackoff backoff_;             ///< used by `thread_`
   std::atomic<bool> is_running_ = false;
   base::ForkGuard started_in_;  ///< written before `has_run_`

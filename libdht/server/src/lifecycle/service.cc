@@ -173,6 +173,7 @@ Service::Service(const dht::ServerOptions& options, const dht::ServerParts& part
 }
 
 void Service::end(std::optional<dht::Status> result, bool may_reopen) {
+  must_return_ = true;
   asio::post(control_, [this, result = std::move(result), may_reopen] {
     result_ = result;
     may_reopen_ = may_reopen;
@@ -418,6 +419,12 @@ void Service::begin_stop() {
     if (sentinel_port_) sentinel_port_->begin_stop();
     if (script_router_) script_router_->begin_stop();
     stop_sequence_->begin();
+  });
+}
+
+void Service::ping(std::function<void()> answer) {
+  scheduler_->post([this, answer = std::move(answer)] {
+    if (!must_return_) answer();
   });
 }
 

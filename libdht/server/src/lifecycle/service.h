@@ -5,7 +5,8 @@
 // has a thread of its own. The loop of `run` waits for `end`, polls the credential files, refreshes the view of
 // Redis' cluster clients, and makes the reports for operators.
 //
-// Thread rule: `begin_stop`, `abort`, `table` and `node` from any thread; the other methods from one thread at a time.
+// Thread rule: `begin_stop`, `abort`, `ping`, `table` and `node` from any thread; the other methods from one thread at
+// a time.
 #pragma once
 
 #include <chrono>
@@ -62,6 +63,8 @@ class Service {
   bool may_reopen() const noexcept { return may_reopen_; }
   void begin_stop();
   void abort(std::string reason);
+  /// Calls `answer` on the loop of the StopSequence, unless that loop hangs or `run` should have returned.
+  void ping(std::function<void()> answer);
 
   /// Replaces each port 0 by the port that the system has chosen, so that clients find the next Service.
   void keep_ports_in(dht::ServerOptions& options) const;
@@ -94,6 +97,7 @@ class Service {
   const std::shared_ptr<dht::RequestMemory> request_memory_;
   std::optional<dht::Status> result_;
   bool may_reopen_ = false;
+  std::atomic<bool> must_return_ = false;  ///< `end` was called
   std::atomic<bool> is_ending_ = false;
 
   // The order matters: members are destroyed from the last to the first, and each member may call the members above it.

@@ -6,6 +6,7 @@
 #include <fmt/format.h>
 
 #include "admin/diagnosis.h"
+#include "lifecycle/stop_limit.h"
 
 namespace dhtd {
 namespace {
@@ -23,7 +24,6 @@ constexpr std::chrono::milliseconds kAnsweringMembers{50};
 constexpr std::chrono::milliseconds kRefusing{200};
 constexpr std::chrono::milliseconds kLongestDrain{1000};
 constexpr std::chrono::milliseconds kDrainPoll{10};
-constexpr std::chrono::seconds kLongestStall{60};
 constexpr std::chrono::seconds kProgressInterval{1};
 
 /// True if this node knows another member that can take over.
@@ -156,7 +156,7 @@ void StopSequence::watch_progress(dht::Instant last_progress) {
                                     });
   if (may_wait_for_members) progress_ = {};
   if (progress_.has_advanced(status, parts_.copied_bytes(), now)) last_progress = now;
-  const std::chrono::seconds longest = kLongestStall + parts_.longest_copy_pause;
+  const std::chrono::seconds longest = kLongestStopStall + parts_.longest_copy_pause;
   if (now - last_progress >= longest) {
     return give_up(fmt::format("not everything was handed over, and there was no progress for {} s", longest.count()));
   }
