@@ -107,7 +107,8 @@ TrackedMember* MemberTracker::find(NodeId node) {
 }
 
 void MemberTracker::adopt(const ClusterMap& before, const ClusterMap& map) {
-  std::erase_if(records_, [&](const auto& item) { return map.find(item.first) == nullptr; });
+  const auto is_removed = [&](const auto& item) { return map.find(item.first) == nullptr; };
+  if (std::erase_if(records_, is_removed) != 0) collect_outliers();
   for (const NodeRecord& node : map.nodes)
     follow(before.find(node.id), node, map.revision);
   backups_of_.clear();
@@ -139,11 +140,22 @@ bool MemberTracker::take_report(TrackedMember& member, NodeReport report, Revisi
                         member.report.old_copies != report.old_copies || member.report.damage != report.damage ||
                         completed_scrub(member.report) != completed_scrub(report) ||
                         member.report.usage.weight != report.usage.weight || (report.is_full && !member.report.is_full);
+  const bool has_new_differences = member.report.differences != report.differences;
   entries_ += report.statistics.entries - member.report.statistics.entries;
   expiring_ += expiring_in(report) - expiring_in(member.report);
   member.report = std::move(report);
   member.reported_at = revision;
-  return has_news;
+  if (has_new_differences) collect_outliers();
+  return has_news || has_new_differences;
+}
+
+void MemberTracker::collect_outliers() {
+  outliers_.clear();
+  for (const auto& [node, member] : records_) {
+    for (const CopyFault& difference : member.report.differences) {
+      if (difference.outlier) outliers_.insert(difference.outlier);
+    }
+  }
 }
 
 bool MemberTracker::is_forked(NodeId node) const {

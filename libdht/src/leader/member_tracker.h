@@ -149,11 +149,14 @@ class MemberTracker {
   void adopt(const ClusterMap& before, const ClusterMap& map);
 
   /// Stores the member's newer report, which it has made with the map of `revision`. Returns true if it is the first
-  /// report, has news about partitions, old copies or the weight, or says that the member has become full.
+  /// report, has news about partitions, old copies, differences or the weight, or says that the member has become full.
   bool take_report(TrackedMember& member, NodeReport report, Revision revision);
   bool have_reported(const std::vector<NodeId>& nodes) const {
     return std::ranges::all_of(nodes, [this](NodeId node) { return of(node).reported_at.has_value(); });
   }
+  /// The members with a copy that differs from two equal ones, by the last reports of all members. An outlier keeps its
+  /// copies. But it is a primary only where no other member can be, so that neither clients nor new copies get them.
+  const std::set<NodeId>& outliers() const noexcept { return outliers_; }
   /// True if a member reports that `node` has followed another chain of maps.
   bool is_forked(NodeId node) const;
   /// The number of entries of all members except `node`.
@@ -183,10 +186,12 @@ class MemberTracker {
     return std::min(report.usage.expiring_entries, report.statistics.entries);
   }
   void count_entries(const ClusterMap& map);
+  void collect_outliers();
   void follow(const NodeRecord* before, const NodeRecord& node, Revision revision);
 
   NodeId self_;
   std::map<NodeId, TrackedMember> records_;
+  std::set<NodeId> outliers_;
   std::uint64_t entries_ = 0;   ///< the number of entries, summed over all reports
   std::uint64_t expiring_ = 0;  ///< how many of `entries_` have an expiry
   /// By primary: the backups of its partitions. Made when it is first needed after a new map.

@@ -20,6 +20,7 @@ dht_node_sources = files(
   'runtime/static_member.cc',
   'runtime/stored_partitions.cc',
   'runtime/node_setup.cc',
+  'scrub/known_differences.cc',
   'scrub/scrub_pass.cc',
   'scrub/scrubber.cc',
   'session/founding_copy.cc',

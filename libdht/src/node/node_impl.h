@@ -232,8 +232,9 @@ class Node::Impl final : public detail::OutcomeFinder,
   bool needs_former_ = false;  ///< keep `former_`: its entries are not dropped yet; on the strand
   SessionPtr founding_;        ///< the session in a new cluster of one, until it has its entries; on the strand
 
-  node::Scrubber scrubber_{
-      {options_, strand_, *parts_.storage, *membership_, std::bind_front(&Impl::current_table, this)}};
+  node::Scrubber scrubber_{{options_, strand_, *parts_.storage, *membership_,
+                            std::bind_front(&Impl::current_table, this),
+                            [this]() -> node::ReadGrants& { return current()->grants(); }}};
   std::unique_ptr<node::JoinUpload> copy_;
   std::unique_ptr<node::FoundingCopy> founding_copy_;
   std::unique_ptr<Scheduler::Timer> house_timer_;

@@ -249,7 +249,7 @@ void Node::Impl::on_view(const MembershipView& view) {
   admission_.pace_writes(pace);
   copies_.set_pace(pace);
   current()->suspects().on_view(view);
-  scrubber_.run(view.scrub_request.value_or(0));
+  scrubber_.on_view(view);
   memory_.set_view(view, map()->nodes.size());
   if (!memory_.parts_of_members().empty()) wake_eviction();
 }

@@ -4,7 +4,7 @@
 #pragma once
 
 #include <cstdint>
-#include <set>
+#include <map>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -13,8 +13,8 @@
 
 namespace dht::wire {
 
-/// The partitions whose copy on a member differs from this node's.
-using CopyDifferences = std::set<std::pair<NodeId, PartitionId>>;
+/// The copies on other members that differ from this node's, each with its `CopyFault::outlier`.
+using CopyDifferences = std::map<std::pair<NodeId, PartitionId>, NodeId>;
 
 struct ScrubCursor {
   enum class Phase : std::uint8_t { idle, files, copies };

@@ -2,6 +2,9 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <map>
 #include <tuple>
 #include <utility>
 
@@ -56,6 +59,37 @@ CopyFault with_outlier(CopyFault difference, const LeaderContext& context) {
   if (!difference.outlier && std::ranges::all_of(difference.partitions, do_backups_agree))
     difference.outlier = difference.node;
   return difference;
+}
+
+/// True if `other` is the same difference as the other member reports it, perhaps with further partitions.
+bool is_mirrored_by(const CopyFault& difference, const CopyFault& other) {
+  return other.node == difference.peer && other.peer == difference.node && other.outlier == difference.outlier &&
+         other.count >= difference.count && std::ranges::includes(other.partitions, difference.partitions);
+}
+
+/// Members learn from the list (node/scrub/known_differences.h), and the list is short. So news comes first.
+void add_differences(const LeaderContext& context, std::vector<CopyFault>& faults) {
+  enum class News : std::uint8_t { outlier, for_peer, none };
+  std::multimap<News, CopyFault> differences;
+  for (const auto& [node, member] : context.members.all()) {
+    for (const CopyFault& reported : member.report.differences) {
+      // A copy that cannot be read differs, too, and its member may not have reported the damage yet.
+      const TrackedMember& peer = context.members.of(reported.peer);
+      const bool is_explained =
+          member.is_damaged() || peer.is_damaged() || peer.reported_time <= member.differences_since;
+      if (is_explained || !is_running(node, context) || !is_running(reported.peer, context)) continue;
+      const bool is_known_to_peer =
+          std::ranges::any_of(peer.report.differences, std::bind_front(is_mirrored_by, std::cref(reported)));
+      CopyFault difference = with_outlier(reported, context);
+      News news = is_known_to_peer ? News::none : News::for_peer;
+      if (difference.outlier != reported.outlier) news = News::outlier;
+      differences.emplace(news, std::move(difference));
+    }
+  }
+  for (const auto& [news, difference] : differences) {
+    const bool is_listed = std::ranges::any_of(faults, std::bind_front(is_mirrored_by, std::cref(difference)));
+    if (!is_listed && faults.size() < kMostCopyFaults) faults.push_back(difference);
+  }
 }
 
 /// Returns the first obstacle to the replacement of the member's directory.
@@ -124,17 +158,7 @@ std::vector<CopyFault> list_copy_faults(const LeaderContext& context, bool are_c
     if (fault.stage == Stage::replaceable && context.map->is_voter(node) && std::exchange(frees_voter, true))
       fault.stage = Stage::needs_voters;
   }
-  for (const auto& [node, member] : context.members.all()) {
-    for (const CopyFault& difference : member.report.differences) {
-      // A copy that cannot be read differs, too, and its member may not have reported the damage yet.
-      const TrackedMember& peer = context.members.of(difference.peer);
-      const bool is_explained =
-          member.is_damaged() || peer.is_damaged() || peer.reported_time <= member.differences_since;
-      if (!is_explained && is_running(node, context) && is_running(difference.peer, context) &&
-          faults.size() < kMostCopyFaults)
-        faults.push_back(with_outlier(difference, context));
-    }
-  }
+  add_differences(context, faults);
   return faults;
 }
 

@@ -1,6 +1,7 @@
 #include "leader/moves/failover.h"
 
 #include <algorithm>
+#include <cstdint>
 #include <map>
 #include <tuple>
 #include <vector>
@@ -40,7 +41,7 @@ void remove_backups_without_copy(const LeaderContext& context, MapChange& change
 
 void fail_over(const LeaderContext& context, MapChange& change) {
   const auto sealed = context.members.sealed_backups(*context.map);
-  std::map<NodeId, std::uint64_t> loads;
+  std::map<NodeId, std::int64_t> loads;
   if (sealed.empty()) return;
   for (const PartitionRecord& record : change.map().partitions)
     ++loads[record.primary];
@@ -52,9 +53,11 @@ void fail_over(const LeaderContext& context, MapChange& change) {
     if (left.empty()) continue;
     // One uncompared copy is not enough; see suspect_partitions.h.
     if (left.size() == 1 && context.members.of(left.front().backup).find(partition)->uncompared) continue;
-    // If several backups have the greatest position, take the backup that is the primary of the fewest partitions.
-    const auto furthest = std::max_element(left.begin(), left.end(), [&](const Sealed& a, const Sealed& b) {
-      return std::make_tuple(a.at, loads[b.backup], b.backup) < std::make_tuple(b.at, loads[a.backup], a.backup);
+    // Of the backups with the greatest position, take one that is no outlier, and then the primary of the fewest
+    // partitions.
+    const auto furthest = std::ranges::max_element(left, {}, [&](const Sealed& one) {
+      const bool is_sound = !context.members.outliers().contains(one.backup);
+      return std::tuple(one.at, is_sound, -loads[one.backup], one.backup);
     });
     std::vector<NodeId> others;
     for (const Sealed& one : left) {

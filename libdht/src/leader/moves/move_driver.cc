@@ -76,6 +76,7 @@ MoveDriver::PartitionStatus MoveDriver::look_at(PartitionId p, const PartitionRe
   PartitionStatus at{.partition = p, .record = map.partitions[p], .target = &plan_.target()[p], .report = report};
   at.has_stopped = report != nullptr && report->stopped;
   at.is_served = is_alive(map, at.record.primary, inputs);
+  if (has_replaceable_outlier(p, map, inputs)) return at;
   for (const LearnerRecord& learner : at.record.learners) {
     const bool is_lost = report != nullptr && contains(report->lost, learner);
     const bool is_level = report != nullptr && contains(report->level, learner);
@@ -205,13 +206,18 @@ void MoveDriver::finish_stopped(const PartitionStatus& at, const MoveInputs& inp
   back_offs_.erase(to);
 }
 
-/// Returns the backup that replaces a primary that steps aside or sheds its copies. Returns an empty id for any other
-/// primary, or if no backup can take over.
+/// Returns the backup that replaces a primary that steps aside, sheds its copies or is an outlier. Returns an empty
+/// id for any other primary, or if no backup can take over.
 NodeId MoveDriver::successor_of(const PartitionStatus& at, const MoveInputs& inputs, const ClusterMap& map) {
-  if (!inputs.must_hand_over(at.record.primary)) return {};
-  if (at.record.has_backup(at.target->primary) && is_target(map, at.target->primary, inputs)) {
-    return at.target->primary;
-  }
+  if (!inputs.must_hand_over(at.record.primary) && !has_replaceable_outlier(at.partition, map, inputs)) return {};
+  // A new leader may not know yet which of the backups is an outlier.
+  const auto is_unknown = [&](NodeId node) {
+    return !inputs.members.of(node).reported_at && is_target(map, node, inputs);
+  };
+  if (at.record.backups.size() > 1 && std::ranges::any_of(at.record.backups, is_unknown)) return {};
+  const NodeId planned = at.target->primary;
+  if (at.record.has_backup(planned) && is_target(map, planned, inputs) && !inputs.is_outlier(planned)) return planned;
+  if (const NodeId backup = sound_backup(at.partition, map, inputs)) return backup;
   for (const NodeId backup : at.record.backups) {
     if (is_target(map, backup, inputs)) return backup;
   }
@@ -300,12 +306,15 @@ void MoveDriver::order(const ClusterMap& chosen, const ClusterMap* proposal, con
     const PartitionRecord& record = chosen.partitions[p];
     const PartitionHolders& target = plan_.target()[p];
     // This runs with each tick, and most partitions of a rebalancing still wait for their copy.
-    if (!must_anybody_hand_over && !target.backups.empty() && !record.has_backup(target.primary)) continue;
+    const bool is_outlier = inputs.is_outlier(record.primary);
+    if (!must_anybody_hand_over && !is_outlier && !target.backups.empty() && !record.has_backup(target.primary))
+      continue;
     if (was_ordered(p, record.epoch) && inputs.now - last_orders_[p].at < kOrderAgain) continue;
     if ((proposal != nullptr && proposal->partitions[p] != record) || inputs.suspect.contains(p)) continue;
-    const bool has_successor = target.primary != record.primary || inputs.must_hand_over(record.primary);
+    const bool must_hand_over = is_outlier || inputs.must_hand_over(record.primary);
+    const bool has_successor = target.primary != record.primary || must_hand_over;
     if (record.learners.empty() && (!has_successor || record.backups.empty())) continue;
-    if (record.learners.empty() && !is_complete(record, target) && !inputs.must_hand_over(record.primary)) continue;
+    if (record.learners.empty() && !is_complete(record, target) && !must_hand_over) continue;
     const PartitionStatus at = look_at(p, report_on(p, reports), inputs, chosen);
     if (at.has_stopped || !at.is_served) continue;
     const bool is_ready = at.is_direct() ? !at.level.empty()

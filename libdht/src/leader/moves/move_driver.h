@@ -23,6 +23,7 @@
 // - A learner that fails is removed. If A may have been ordered to hand over, A stays the primary, but in a new epoch.
 // - A member that will soon stop and return hands over to a backup immediately, even if the plan differs. The member
 //   becomes a backup.
+// - So does an outlier (`MemberTracker::outliers`), and it has no learners until then.
 // - If a write waits for a durable backup that is down, the primary asks the leader to remove this backup. For a while
 //   the copies of the backup are not replaced. When the node returns, it becomes a learner with an old copy, and gets
 //   only the changes that it lacks.

@@ -31,6 +31,7 @@ struct MoveInputs {
   bool is_stepping_aside(NodeId node) const { return cluster::is_stepping_aside(members.of(node), now); }
   /// True if any backup should take the place of this primary, whatever the plan says.
   bool must_hand_over(NodeId node) const { return is_stepping_aside(node) || members.of(node).sheds_copies(); }
+  bool is_outlier(NodeId node) const { return members.outliers().contains(node); }
 };
 
 template <typename T>
@@ -48,6 +49,19 @@ inline bool is_target(const ClusterMap& map, NodeId id, const MoveInputs& inputs
 inline bool is_alive(const ClusterMap& map, NodeId id, const MoveInputs& inputs) {
   const NodeRecord* node = map.find(id);
   return node != nullptr && node->state != NodeState::down && inputs.grants.is_alive(id, inputs.now);
+}
+
+/// Returns a backup that may become the primary and is no outlier, or an empty id.
+inline NodeId sound_backup(PartitionId p, const ClusterMap& map, const MoveInputs& inputs) {
+  for (const NodeId backup : map.partitions[p].backups) {
+    if (is_target(map, backup, inputs) && !inputs.is_outlier(backup)) return backup;
+  }
+  return {};
+}
+
+/// True if the primary is an outlier, and a backup can take over. The primary sends no copy until then.
+inline bool has_replaceable_outlier(PartitionId p, const ClusterMap& map, const MoveInputs& inputs) {
+  return inputs.is_outlier(map.partitions[p].primary) && sound_backup(p, map, inputs);
 }
 
 inline const PartitionReport* report_on(PartitionId p, const std::map<PartitionId, const PartitionReport*>& reports) {

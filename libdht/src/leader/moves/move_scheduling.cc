@@ -154,6 +154,10 @@ void MoveDriver::begin(const ClusterMap& chosen, const MoveInputs& inputs, MapCh
       begin_beside_hole(p, inputs, change);
       continue;
     }
+    if (has_replaceable_outlier(p, change.map(), inputs)) {
+      ++moves_left_[plan_.target()[p].primary];
+      continue;
+    }
     if (falls_short(record, change.map(), inputs)) {
       is_only_rebalancing_ = false;
       begin_partition(p, report_on(p, reports), inputs, change, under_way);

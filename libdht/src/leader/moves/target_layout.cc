@@ -269,8 +269,26 @@ CopyPlacement TargetLayout::placement_of(PartitionId p, const ClusterMap& map, c
   return at;
 }
 
+/// Gives the role of a primary that is an outlier to another planned member, or else to a present holder. So no plan
+/// returns a partition to the member that has had to hand it over.
+PartitionHolders TargetLayout::with_sound_primary(PartitionHolders holders, const PartitionRecord& record) const {
+  if (!outliers_.contains(holders.primary)) return holders;
+  std::vector<NodeId> sound = everybody({record.primary, record.backups});
+  sound.insert(sound.end(), holders.backups.begin(), holders.backups.end());
+  std::erase_if(sound, [&](NodeId node) { return !is_listed(node, members_) || outliers_.contains(node); });
+  if (sound.empty()) return holders;
+  // The present primary comes first, so that a new plan moves nothing.
+  const NodeId best = std::ranges::min(sound, {}, [&](NodeId node) {
+    return std::tuple(!contains(holders.backups, node), contains(slow_, node), node != record.primary);
+  });
+  std::ranges::replace(holders.backups, best, holders.primary);
+  std::ranges::sort(holders.backups);
+  holders.primary = best;
+  return holders;
+}
+
 void TargetLayout::set_target(PartitionId p, PartitionHolders holders, const PartitionRecord& record) {
-  target_[p] = std::move(holders);
+  target_[p] = with_sound_primary(std::move(holders), record);
   unsettled_.erase(p);
   if (!is_settled(p, record)) unsettled_.insert(p);
 }
@@ -282,7 +300,8 @@ bool TargetLayout::update_ideal(const ClusterMap& map, const MoveInputs& inputs)
   for (const NodeRecord& node : map.nodes) {
     if (is_target(map, node.id, inputs)) {
       members.push_back({node.id, node.zone_name(), inputs.members.of(node.id).report.usage.weight});
-      if (inputs.members.of(node.id).relief != Warning::Relief::none) slow.push_back(node.id);
+      if (inputs.members.of(node.id).relief != Warning::Relief::none || inputs.is_outlier(node.id))
+        slow.push_back(node.id);
     } else if (node.state != NodeState::joining && !is_alive(map, node.id, inputs)) {
       silent.push_back(node.id);
     }
@@ -295,7 +314,7 @@ bool TargetLayout::update_ideal(const ClusterMap& map, const MoveInputs& inputs)
       partitions.push_back(copy.partition);
   }
   const bool is_same = map.replicas() == planned_from_.replicas() && members == members_ && silent == silent_ &&
-                       slow == slow_ && has_no_more(old_copies, old_copies_);
+                       slow == slow_ && inputs.members.outliers() == outliers_ && has_no_more(old_copies, old_copies_);
   const bool has_new_sizes = !awaits_sizes_.empty() && have_reported(members, inputs.members);
   const bool must_cancel = std::ranges::any_of(exchanges_, [&](const Exchange& one) { return lacks_room(one, map); });
   if (is_same && !has_new_sizes && !must_cancel && track_changes(map)) return false;
@@ -310,17 +329,17 @@ bool TargetLayout::update_ideal(const ClusterMap& map, const MoveInputs& inputs)
     add_old_copies(members[i].id, old_copies[i], map, now);
   target_ = plan_layout(std::move(now), members, silent, map.replicas());
   spare_primaries(slow, map, target_);
-  unsettled_.clear();
-  ideal_.clear();
-  for (PartitionId p = 0; p < target_.size(); ++p) {
-    if (!is_settled(p, map.partitions[p])) unsettled_.insert(unsettled_.end(), p);
-  }
   planned_from_ = map;
   last_seen_ = map.partitions;
   members_ = std::move(members);
   silent_ = std::move(silent);
   slow_ = std::move(slow);
   old_copies_ = std::move(old_copies);
+  outliers_ = inputs.members.outliers();
+  unsettled_.clear();
+  ideal_.clear();
+  for (PartitionId p = 0; p < target_.size(); ++p)
+    set_target(p, std::move(target_[p]), map.partitions[p]);
   return true;
 }
 

@@ -32,7 +32,7 @@ class TargetLayout {
   /// - Moves from `map` cannot reach the present plan.
   /// - The set of nodes that can hold partitions, their zones or weights, or the set of silent or slow nodes has
   /// changed.
-  /// - Members report additional old copies, or the number of copies has changed.
+  /// - Members report additional old copies or other outliers, or the number of copies has changed.
   bool update(const ClusterMap& map, const MoveInputs& inputs);
   /// The planned nodes of each partition. Empty before the first `update`.
   const std::vector<PartitionHolders>& target() const noexcept { return target_; }
@@ -75,6 +75,7 @@ class TargetLayout {
   void fit(const ClusterMap& map, const MoveInputs& inputs);
   CopyPlacement placement_of(PartitionId p, const ClusterMap& map, const MoveInputs& inputs,
                              const RoomSurvey& survey) const;
+  PartitionHolders with_sound_primary(PartitionHolders holders, const PartitionRecord& record) const;
   void set_target(PartitionId p, PartitionHolders holders, const PartitionRecord& record);
   bool track_changes(const ClusterMap& map);
   bool leads_to_target(PartitionId p, const PartitionRecord& record) const;
@@ -89,6 +90,7 @@ class TargetLayout {
   std::vector<NodeId> silent_;
   std::vector<NodeId> slow_;                          ///< the members that should be the primary of no partition
   std::vector<std::vector<PartitionId>> old_copies_;  ///< for each member: the partitions that it has an old copy of
+  std::set<NodeId> outliers_;
   std::vector<PartitionHolders> target_;
   std::map<PartitionId, PartitionHolders> ideal_;  ///< only where it differs from `target_`
   std::map<PartitionId, std::uint64_t> without_room_;

@@ -18,6 +18,8 @@ namespace {
 constexpr int kRequestLeases = 10;
 /// A restart repeats at most this much of a pass.
 constexpr Duration kSaveDelay = std::chrono::seconds(30);
+/// Differences that are found or forgotten within this time share a write and a report.
+constexpr Duration kDifferencesTogether = std::chrono::milliseconds(10);
 
 ScrubPass::Pace scrub_pace(std::uint64_t bytes_per_s, bool is_requested) {
   constexpr std::uint64_t kSpeedUp = 16;
@@ -48,7 +50,25 @@ ScrubRequest Scrubber::request() {
   return newest_ = std::max(cluster_ms(), newest_ + 1);
 }
 
+void Scrubber::on_view(const MembershipView& view) {
+  leader_lists_difference_ = std::ranges::count(view.copy_faults, CopyFault::Kind::different, &CopyFault::kind) != 0;
+  run(view.scrub_request.value_or(0));
+  if (record_.table == parts_.table().id()) differences_.learn(view.copy_faults, parts_.table());
+}
+
+/// The own record covers the times in which the leader's list is incomplete, as after an election.
+void Scrubber::update_grants() {
+  parts_.grants().set_suspended(leader_lists_difference_ || !record_.differences.empty());
+}
+
+void Scrubber::on_new_differences() {
+  stored_.note_change(kDifferencesTogether);
+  parts_.membership.report_within(kDifferencesTogether);
+  update_grants();
+}
+
 void Scrubber::run(ScrubRequest told) {
+  update_grants();
   const Instant now = parts_.strand.now();
   if (!parts_.membership.may_serve(now)) return;  // the cluster time may be wrong
   const PartitionTable& table = parts_.table();
@@ -61,7 +81,8 @@ void Scrubber::run(ScrubRequest told) {
     newest = newest_ = std::max(newest_, told);
     is_own = now < repeats_until_;
   }
-  save_progress(table);
+  if (pass_ && std::exchange(record_.cursor, pass_->cursor()) != pass_->cursor()) stored_.note_change(kSaveDelay);
+  differences_.forget_ended(table);
   begin_due_pass(newest);
   ScrubStatus status{
       .requested = is_own ? newest : std::max(running_, for_damage_),
@@ -110,18 +131,11 @@ void Scrubber::begin_due_pass(ScrubRequest newest) {
   if (is_requested) running_ = newest;
   pass_.emplace(parts_.table(), parts_.storage, parts_.strand,
                 scrub_pace(parts_.options.scrub_bytes_per_s, is_requested),
-                is_requested ? ScrubCursor{} : record_.cursor, record_.differences, witnessed_, [this] { end_pass(); });
+                is_requested ? ScrubCursor{} : record_.cursor, differences_, [this] { end_pass(); });
 }
 
 void Scrubber::end_pass() {
   if (!pass_) return;
-  // The new primary of a partition finds its difference again, unless only this node has repeated its pass.
-  if (running_ == 0 || running_ > std::max(record_.ended_at_ms, skipped_at_ms_)) {
-    const PartitionTable& table = parts_.table();
-    std::erase_if(record_.differences, [&](const auto& known) {
-      return known.second >= table.size() || table.map()->partitions[known.second].primary != table.self();
-    });
-  }
   (pass_->has_skipped_all() ? skipped_at_ms_ : record_.ended_at_ms) = cluster_ms();
   record_.cursor = {};
   compared_partitions_ = pass_->compared_partitions();
@@ -129,7 +143,7 @@ void Scrubber::end_pass() {
   pass_.reset();
   stored_.note_change();
   if (!record_.differences.empty() && parts_.options.log) {
-    const auto [peer, partition] = *record_.differences.begin();
+    const auto [peer, partition] = record_.differences.begin()->first;
     const ClusterMapPtr map = parts_.table().map();
     parts_.options.log(LogLevel::error,
                        fmt::format("the scrub has found that the copy of partition {} on \"{}\" differs from this "
@@ -138,13 +152,6 @@ void Scrubber::end_pass() {
   }
   run();
   parts_.membership.report_within(Duration::zero());
-}
-
-void Scrubber::save_progress(const PartitionTable& table) {
-  if (pass_ && std::exchange(record_.cursor, pass_->cursor()) != pass_->cursor()) stored_.note_change(kSaveDelay);
-  // A replaced directory has another id. A copy that has only caught up still differs.
-  const ClusterMapPtr map = table.map();
-  std::erase_if(record_.differences, [&](const auto& difference) { return map->find(difference.first) == nullptr; });
 }
 
 ScrubStatus Scrubber::status() const {
@@ -157,15 +164,7 @@ void Scrubber::add_to(NodeReport& report, const PartitionTable& table) const {
   report.damage = table.damage().substr(0, wire::kLongestDamageText);
   // A pass from before the damage verifies nothing.
   if (!report.damage.empty() && for_damage_ == 0) scrub.requested = 0;
-  for (const auto& [peer, partition] : record_.differences) {
-    const NodeId outlier = witnessed_.contains(partition) ? peer : NodeId{};
-    auto fault = std::ranges::find(report.differences, std::pair(peer, outlier),
-                                   [](const CopyFault& known) { return std::pair(known.peer, known.outlier); });
-    if (fault == report.differences.end())
-      fault = report.differences.insert(
-          fault, {.kind = CopyFault::Kind::different, .node = table.self(), .peer = peer, .outlier = outlier});
-    fault->add_partition(partition);
-  }
+  differences_.add_to(report, table.self());
 }
 
 }  // namespace dht::node

@@ -1,4 +1,5 @@
-// Scrubber: decides when this node runs a pass of the scrub, and reports its findings.
+// Scrubber: decides when this node runs a pass of the scrub, and reports its findings. While this node or the leader
+// knows of a difference, it suspends this node's reads at backups.
 //
 // A request is the cluster time at which it was made. Members repeat it in their heartbeats, and the leader tells all
 // members the newest one, so a request outlasts a change of the leader. A damaged member makes a request by itself.
@@ -13,6 +14,7 @@
 #include "base/mutex.h"
 #include "membership/durable_record.h"
 #include "node/scrub/scrub_pass.h"
+#include "node/session/reads/read_grants.h"
 
 namespace dht::node {
 
@@ -24,14 +26,17 @@ class Scrubber {
     Storage& storage;
     Membership& membership;
     Function<PartitionTable&()> table;  ///< of the node's current session
+    Function<ReadGrants&()> grants;     ///< the same
   };
 
   explicit Scrubber(Parts parts);
 
   /// See `Node::verify`.
   ScrubRequest request();
-  /// Call this at least once a second, and with each request that the leader tells.
+  /// Call this at least once a second.
   void run(ScrubRequest told = 0);
+  /// Call this with each answer of the leader.
+  void on_view(const MembershipView& view);
   /// Call this before the table is replaced.
   void leave_table();
   ScrubStatus status() const;
@@ -43,12 +48,14 @@ class Scrubber {
   void note_damage();
   void begin_due_pass(ScrubRequest newest);
   void end_pass();
-  void save_progress(const PartitionTable& table);
+  void on_new_differences();
+  void update_grants();
 
   Parts parts_;
   const std::uint64_t interval_ms_;  ///< zero without regular passes
   wire::ScrubRecord record_;
-  std::set<PartitionId> witnessed_;  ///< see ScrubPass; not stored
+  KnownDifferences differences_{record_.differences, [this] { on_new_differences(); }};
+  bool leader_lists_difference_ = false;
   cluster::DurableRecord stored_;
   std::optional<ScrubPass> pass_;
   ScrubRequest running_ = 0;  ///< the request that `pass_` serves

@@ -8,7 +8,7 @@ namespace dht::replica {
 
 bool BackupReader::is_sound() const noexcept {
   return copy_.role == Role::backup && copy_.is_complete && !copy_.is_suspect &&
-         copy_.pending_check == PendingCheck::none && !copy_.storage.has_hole() && !differs_ &&
+         copy_.pending_check == PendingCheck::none && !copy_.storage.has_hole() && !differs_.value_or(false) &&
          copy_.storage.may_get_from_memory();
 }
 

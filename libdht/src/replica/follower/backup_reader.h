@@ -31,6 +31,8 @@ class BackupReader {
   void note_committed(Seq committed) noexcept { committed_ = committed; }
   /// Call it with the result of a comparison. Unlike the digest of a difference, this outlasts a term.
   void set_differs(bool differs) noexcept { differs_ = differs; }
+  /// Empty before the first result.
+  std::optional<bool> differs() const noexcept { return differs_; }
 
   /// Sets `entry`, or returns why the primary must answer. The entry may have expired.
   std::optional<ForwardCause> read(std::string_view key, Instant now, std::optional<StoredEntry>& entry);
@@ -51,7 +53,7 @@ class BackupReader {
   const StreamReceiver& receiver_;
   Timed grant_;  ///< with its end
   std::uint32_t dirty_reads_ = 0;
-  bool differs_ = false;
+  std::optional<bool> differs_;
   Seq committed_ = 0;
   std::uint64_t ask_number_ = 0;
   Timed ask_;  ///< with its beginning

@@ -98,7 +98,7 @@ void FollowerRole::resume_following(ReplicaActions& effects) {
     copy_.role = Role::backup;  // this primary has handed over
   }
   differing_.clear();
-  if (copy_.stream.term != before.term) differing_digest_ = 0;
+  if (copy_.stream.term != before.term) forget_comparison();
   followed_.resume(copy_.stream);
   full_copy_ = FullCopy::none;
   if (can_patch_again()) copy_.history.begin_copy(copy_.patched_from->seq, {});
@@ -339,12 +339,24 @@ StorageWriteResult FollowerRole::fail_ranges(const RangeJob& job, std::error_cod
   return {};
 }
 
+void FollowerRole::forget_comparison() noexcept {
+  differing_digest_ = 0;
+  compared_up_to_ = 0;
+}
+
+/// The end of a comparison shows equal copies only if this replica has seen all of the comparison.
+void FollowerRole::note_compared(const RangeJob& job) {
+  const ScanCursor from = job.ranges.front().range.from;
+  if (from == 0) forget_comparison();
+  if (from <= compared_up_to_) compared_up_to_ = job.end();
+  if (copy_.is_complete) differing_digest_ += job.differing_digest;
+  if (differing_digest_ != 0 || compared_up_to_ == kScanEnd) reader_.set_differs(differing_digest_ != 0);
+}
+
 std::optional<StorageWriteResult> FollowerRole::finish_ranges(RangeJob& job) {
   if (!job.replaces) {
     job.close_up_to(job.end());
-    if (job.ranges.front().range.from == 0) differing_digest_ = 0;
-    if (copy_.is_complete) differing_digest_ += job.differing_digest;
-    if (differing_digest_ != 0 || job.end() == kScanEnd) reader_.set_differs(differing_digest_ != 0);
+    note_compared(job);
     differing_.insert(differing_.end(), job.differing.begin(), job.differing.end());
     return StorageWriteResult{};
   }

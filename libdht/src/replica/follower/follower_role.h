@@ -71,6 +71,8 @@ class FollowerRole {
   std::optional<StorageWriteResult> read_ranges(RangeJob& job);
   StorageWriteResult fail_ranges(const RangeJob& job, std::error_code error);
   std::optional<StorageWriteResult> finish_ranges(RangeJob& job);
+  void note_compared(const RangeJob& job);
+  void forget_comparison() noexcept;
 
   PartitionCopy& copy_;
   StreamReceiver followed_;
@@ -85,6 +87,7 @@ class FollowerRole {
   Epoch sealed_in_ = 0;      ///< the epoch in which the map called the primary down
   Epoch caught_up_in_ = 0;
   std::uint64_t differing_digest_ = 0;
+  ScanCursor compared_up_to_ = 0;  ///< `differing_digest_` covers all entries before this place
 };
 
 }  // namespace dht::replica

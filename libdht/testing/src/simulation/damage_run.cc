@@ -10,6 +10,7 @@
 
 #include <fmt/format.h>
 
+#include "difference_run.h"
 #include "log_watch.h"
 #include "network_faults.h"
 #include "observer.h"
@@ -232,6 +233,7 @@ class DamageRun {
 
 SimulationReport simulate_damage(const SimulationOptions& options) {
   if (options.seed % 3 == 1) return simulate_replacement(options);
+  if (options.seed % 6 == 2) return simulate_difference(options);
   Dice dice(options.seed);
   RoomPlan plan = draw_room_plan(dice, options.nodes);
   Setting& setting = plan.setting;

@@ -41,7 +41,7 @@ bool ReadGrants::read(PartitionId partition, PartitionSlot& slot, std::string_vi
 
 std::optional<ForwardCause> ReadGrants::try_read(PartitionId partition, PartitionSlot& slot, std::string_view key,
                                                  std::optional<Entry>& entry) {
-  if (!reads_here_) return ForwardCause::no_grant;
+  if (!reads_here_.load(std::memory_order_relaxed)) return ForwardCause::no_grant;
   if (std::exchange(slot.rounds_to_ask, kRoundsAfterRead) == 0) {
     wanted_.add(partition);
     ask_soon(partition);
@@ -136,7 +136,7 @@ void ReadGrants::on_reply(const Peer& backup, const Frame& frame) {
 }
 
 void ReadGrants::grant(const Peer& backup, wire::GrantMessage ask) {
-  if (!parts_.is_enabled) return;
+  if (!gives_grants_) return;
   const Instant now = table_.now();
   const Instant until = parts_.membership.reserve_lease(now, now + longest_grant());
   if (until <= now) return;
@@ -184,6 +184,11 @@ std::optional<Instant> ReadGrants::advance_recalls(PartitionSlot& slot, ReplicaA
 }
 
 // At both.
+
+void ReadGrants::set_suspended(bool is_suspended) {
+  gives_grants_ = parts_.is_enabled && !is_suspended;
+  reads_here_ = gives_grants_ && !evicts_;
+}
 
 std::optional<wire::GrantMessage> ReadGrants::decode(const Frame& frame) const {
   std::optional<wire::GrantMessage> message = wire::decode_grant_message(frame.payload);

@@ -38,6 +38,9 @@ class ReadGrants {
   /// Sends the recalls of the slot's replica, and goes on if they have expired. Call it under the slot's lock.
   void recall(PartitionSlot& slot, ReplicaActions& effects);
 
+  /// While suspended, this node neither gives grants nor reads under those that it has.
+  void set_suspended(bool is_suspended);
+
   // These ignore frames of other types.
   /// Returns false if the frame is malformed.
   bool on_request(const LinkInfo& from, const Frame& frame);
@@ -59,7 +62,9 @@ class ReadGrants {
 
   PartitionTable& table_;
   const Parts parts_;
-  const bool reads_here_ = parts_.is_enabled && table_.map()->settings.when_full != WhenFull::evict;
+  const bool evicts_ = table_.map()->settings.when_full == WhenFull::evict;
+  std::atomic<bool> gives_grants_ = parts_.is_enabled;
+  std::atomic<bool> reads_here_ = parts_.is_enabled && !evicts_;
   PartitionSet wanted_{table_.size()};     ///< the slots with `rounds_to_ask`
   PartitionSet urgent_{table_.size()};     ///< these should not wait for the next round
   PartitionSet recalling_{table_.size()};  ///< the primaries with a recall
