@@ -70,8 +70,7 @@ bool recount_partition(Database& database, OpenBatch& batches, StoredPartitionId
   // Signed, because the erase of an orphan takes a count below zero.
   if (static_cast<std::int64_t>(recount.statistics.entries - record.statistics.entries) > 0) {
     database.damage().note(
-        fmt::format("partition {} may have deleted entries, which an unfinished copy has left. Replace the directory",
-                    name.partition));
+        fmt::format("partition {} may have deleted entries, which an unfinished copy has left", name.partition));
   }
   record.statistics = recount.statistics;
   OpenBatch::Place place;
