@@ -151,6 +151,16 @@ class Lock(LockTest):
         self.dht(node, "lock", "long", "--hold=100ms", "--ttl=1h", "--", "sleep", "0.2")
         self.dht(node, "get", "long", code=1)
 
+    def test_a_write_that_is_applied_after_the_tool_has_given_up_does_not_hold_the_lock(self):
+        nodes = self.cluster(2, "--lease=15000")
+        self.dht(nodes[0], "put", KEY, "to find the primary")
+        primary, backup = sorted(nodes, key=lambda node: not node.get("/db"))
+        self.dht(primary, "del", KEY)
+        backup.process.send_signal(signal.SIGSTOP)
+        self.dht(primary, "lock", KEY, "--timeout=0.1", "--ttl=2", "--hold=1h", "--", "true", code=UNAVAILABLE)
+        backup.process.send_signal(signal.SIGCONT)
+        self.assertEqual(self.dht(primary, "-q", "lock", KEY, "--timeout=60", "--", "echo", "ran"), b"ran\n")
+
     def test_hold_lets_a_job_run_through_an_outage(self):
         node = self.node()
         holder, job = self.hold(node, WAITER, "--hold=1h", "--ttl=3")

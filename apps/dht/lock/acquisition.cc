@@ -41,8 +41,20 @@ std::string describe_holder(const NodeAnswer& entry) {
                        fmt::format("The key has an entry without a TTL, which is not a lock. {}", kAdvice));
   }
   if (is_lock_value(entry.body))
-    return fmt::format("The lock is held by \"{}\".", shortened(printable(entry.body), 80));
+    return fmt::format("The lock is held by \"{}\", for {} s unless it is renewed or released.",
+                       shortened(printable(entry.body), 80), entry.ttl);
   return fmt::format("The key has data or a lock of another program, which expires in {} s.", entry.ttl);
+}
+
+/// A write may be applied after dht has given up. With the TTL of --hold it would keep all hosts from the job, so that
+/// TTL is sent only to a cluster that has just answered.
+bool take_lock(EntryLock& lock, const Invocation& call, InterruptNotice& notice) {
+  const auto write = [&](double ttl_s) {
+    notice.set(fmt::format("{} The lock may stay for up to {} s.", kNotStarted, ttl_s));
+    return lock.write(ttl_s);
+  };
+  if (!write(call.lock_ttl_s)) return false;
+  return call.lock_hold_s <= call.lock_ttl_s || write(call.lock_hold_s);
 }
 
 }  // namespace
@@ -50,7 +62,6 @@ std::string describe_holder(const NodeAnswer& entry) {
 double acquire_lock(std::optional<EntryLock>& lock, const Invocation& call) {
   constexpr double kNever = std::numeric_limits<double>::infinity();
   InterruptNotice notice(kNotStarted);
-  const double ttl_s = std::max(call.lock_ttl_s, call.lock_hold_s);
   const double give_up_s = uptime_s() + call.server.timeout_s.value_or(kNever);
   // `--timeout 0` skips the job because another host runs it, which an outage does not show.
   const bool has_time_limit = call.server.timeout_s.value_or(0) > 0;
@@ -59,9 +70,8 @@ double acquire_lock(std::optional<EntryLock>& lock, const Invocation& call) {
   for (bool has_told = call.quiet;;) {
     try {
       if (!lock) lock.emplace(call);
-      notice.set(fmt::format("{} The lock may stay for up to {} s.", kNotStarted, ttl_s));
       const double sent_s = uptime_s();
-      if (lock->write(ttl_s)) {
+      if (take_lock(*lock, call, notice)) {
         if (uptime_s() < sent_s + kSlowestWrite * call.lock_ttl_s) return sent_s;
         throw CommandError(ExitCode::unavailable, "The cluster answers too slowly for this --ttl.");
       }
@@ -76,11 +86,13 @@ double acquire_lock(std::optional<EntryLock>& lock, const Invocation& call) {
       if (!std::exchange(has_told, true)) print_notice(taken + " Waiting.");
       lock->await_change(std::clamp(left_s, 0.01, kLongestLockWaitS));
     } catch (const CommandError& error) {
-      outage_since_s = std::min(outage_since_s, uptime_s());
+      const bool is_new_outage = outage_since_s == kNever;
+      if (is_new_outage) outage_since_s = uptime_s();
       const bool is_over = uptime_s() >= (has_time_limit ? give_up_s : outage_since_s + outage_patience_s);
       // If no node has answered yet, --server is probably wrong.
       const bool may_retry = error.is_temporary() && (lock || call.lock_hold_s > 0);
       if (!may_retry || is_over) throw;
+      if (is_new_outage && !call.quiet) print_notice(fmt::format("{} Retrying.", error.what()));
       std::this_thread::sleep_for(kPollInterval);
     }
   }

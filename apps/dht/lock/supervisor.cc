@@ -54,9 +54,9 @@ void continue_stopped_descendants() {
   }
 }
 
-class Supervisor {
+class LockSupervisor {
  public:
-  explicit Supervisor(SupervisorSetup setup) : setup_(std::move(setup)), supervision_(setup_.times) {}
+  explicit LockSupervisor(SupervisorSetup setup) : setup_(std::move(setup)), supervision_(setup_.times) {}
 
   void run() {
     start_command();
@@ -137,6 +137,7 @@ class Supervisor {
         continue_stopped_descendants();
         break;
       case Supervision::Step::kill:
+        if (!has_command_ended_) ::kill(command_, SIGKILL);  // `hidepid` may hide it in /proc
         kill_children();
         signal_descendants(SIGKILL);
         break;
@@ -208,7 +209,7 @@ void run_supervisor(SupervisorSetup setup) noexcept {
   sigfillset(&all);
   ::pthread_sigmask(SIG_SETMASK, &all, nullptr);
   try {
-    Supervisor(std::move(setup)).run();
+    LockSupervisor(std::move(setup)).run();
   } catch (const std::exception& error) {
     print_notice(fmt::format("dht: The supervisor of the command has failed: {}", error.what()));
   }
