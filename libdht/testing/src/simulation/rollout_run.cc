@@ -24,7 +24,7 @@ namespace {
 
 using namespace std::chrono_literals;
 
-constexpr Duration kStep = 100ms;
+constexpr Duration kRolloutStep = 100ms;
 constexpr Duration kLease = 1s;
 constexpr Duration kLongestCache = 30s;
 constexpr Duration kRolloutPatience = 180s;
@@ -131,13 +131,13 @@ class RolloutRun {
       for (; pods_ < wanted; ++pods_)
         start(pods_);
       await("the workers are not ready", [this] { return ready().size() == pods_; });
-      run_for(dice_.any_scale(kStep, 15s));
+      run_for(dice_.any_scale(kRolloutStep, 15s));
     }
   }
 
   void replace(std::size_t pod) {
     stop(pod);
-    run_for(dice_.any_scale(kStep, 5s));
+    run_for(dice_.any_scale(kRolloutStep, 5s));
     if (!findings_.empty()) return;
     start(pod);
     await(fmt::format("node{} is not ready", pod), [&] { return cluster_.node(pod).is_ready(); });
@@ -168,7 +168,7 @@ class RolloutRun {
       if (pending.is_done() && pending.status()) pending = ask();
       return pending.is_done();
     });
-    run_for(kStep);  // a server answers the last requests of other members
+    run_for(kRolloutStep);  // a server answers the last requests of other members
     cluster_.stop(pod);
     withdraw(pod);
   }
@@ -201,7 +201,8 @@ class RolloutRun {
       stops.emplace(pod, cluster_.step_aside(pod));
       cluster_.run_for(dice_.any_scale(1ms, 1s));
     }
-    for (const Instant end = cluster_.timeline().now() + 40s; !stops.empty() && findings_.empty(); run_for(kStep)) {
+    for (const Instant end = cluster_.timeline().now() + 40s; !stops.empty() && findings_.empty();
+         run_for(kRolloutStep)) {
       for (const std::size_t pod : running()) {
         PendingStatus& pending = stops.at(pod);
         if (cluster_.node(pod).status().holds_lease && (!pending.is_done() || pending.status())) {
@@ -302,9 +303,9 @@ class RolloutRun {
   // Time.
 
   void run_for(Duration time) {
-    for (; time > Duration{0} && findings_.empty(); time -= kStep) {
+    for (; time > Duration{0} && findings_.empty(); time -= kRolloutStep) {
       if (home_) send_request();
-      cluster_.run_for(kStep);
+      cluster_.run_for(kRolloutStep);
       findings_.add("one cluster", owners_.look_at(cluster_));
       for (const std::size_t pod : ready()) {
         if (home_ && cluster_.node(pod).map()->table() != home_)
@@ -314,9 +315,9 @@ class RolloutRun {
   }
 
   bool await(std::string_view otherwise, Function<bool()> is_done) {
-    for (Duration left = kRolloutPatience; left > Duration{0} && findings_.empty(); left -= kStep) {
+    for (Duration left = kRolloutPatience; left > Duration{0} && findings_.empty(); left -= kRolloutStep) {
       if (is_done()) return true;
-      run_for(kStep);
+      run_for(kRolloutStep);
     }
     findings_.add({Ending::stall, "progress", std::string(otherwise), {}});
     return false;
