@@ -18,7 +18,8 @@
 namespace dht::rocks {
 
 /// Returns the database's partitions. A damaged directory is left as it is. If the check ends early, or if RocksDB
-/// takes no writes now, a later start continues it. The corrections may then still be in `batches`.
+/// takes no writes now, a later start continues it, or after damage repeats it. The corrections may then still be in
+/// `batches`.
 PartitionRecords check_counts(Database& database, OpenBatch& batches, const LogSink& log);
 
 }  // namespace dht::rocks

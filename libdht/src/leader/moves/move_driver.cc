@@ -76,7 +76,7 @@ MoveDriver::PartitionStatus MoveDriver::look_at(PartitionId p, const PartitionRe
   PartitionStatus at{.partition = p, .record = map.partitions[p], .target = &plan_.target()[p], .report = report};
   at.has_stopped = report != nullptr && report->stopped;
   at.is_served = is_alive(map, at.record.primary, inputs);
-  if (has_replaceable_outlier(p, map, inputs)) return at;
+  if (has_replaceable_outlier(p, map, inputs)) return at;  // no learner stays, because it copies wrong entries
   for (const LearnerRecord& learner : at.record.learners) {
     const bool is_lost = report != nullptr && contains(report->lost, learner);
     const bool is_level = report != nullptr && contains(report->level, learner);

@@ -270,7 +270,8 @@ CopyPlacement TargetLayout::placement_of(PartitionId p, const ClusterMap& map, c
 }
 
 /// Gives the role of a primary that is an outlier to another planned member, or else to a present holder. So no plan
-/// returns a partition to the member that has had to hand it over.
+/// returns a partition to the member that has had to hand it over. `spare_primaries` has spread most of these roles,
+/// but it knows neither the holders outside the plan, nor what `fit` changes.
 PartitionHolders TargetLayout::with_sound_primary(PartitionHolders holders, const PartitionRecord& record) const {
   if (!outliers_.contains(holders.primary)) return holders;
   std::vector<NodeId> sound = everybody({record.primary, record.backups});

@@ -28,7 +28,7 @@ std::optional<bool> differs_from_primary(const PartitionSlot& slot) {
 
 }  // namespace
 
-void KnownDifferences::note_comparison(const Comparison& result, const ClusterMap& map) {
+void KnownDifferences::note_comparison(const ComparisonResult& result, const ClusterMap& map) {
   const auto has_ended = [&](const auto& known) {
     const auto [peer, partition] = known.first;
     // A member that is down was not compared, and may return with its copy.
