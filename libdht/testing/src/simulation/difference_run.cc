@@ -105,6 +105,9 @@ class DifferenceRun {
     const ScrubRequest request = cluster_.node(dice_.pick(members_)).verify();
     await("the scrub", [&](const NodeStatus& status) { return status.scrub.completed >= request; });
     use_for(kLease * 3);
+    // The member may have lost a partition in its restart, and the scrub compares no old copies.
+    const ClusterMapPtr map = any_status().map;
+    std::erase_if(keys_, [&](const auto& item) { return !map->partitions[item.first].is_held_by(culprit_id_); });
     trace_.line("the difference is known");
     known_since_ = now();
   }
@@ -276,6 +279,7 @@ class DifferenceRun {
     join(culprit_);
     await_health();
     await("an empty list of faults", [](const NodeStatus& status) { return status.copy_faults.empty(); });
+    if (keys_.empty()) return;
     const std::uint64_t before = cluster_.backup_reads();
     await("a read at a backup", [&](const NodeStatus&) { return cluster_.backup_reads() > before; });
   }
