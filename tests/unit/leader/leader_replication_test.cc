@@ -207,6 +207,19 @@ TEST_CASE("a backup that is down is removed only when its living primary reports
   CHECK(bench.partition(p).primary_term == 1);
 }
 
+TEST_CASE("a primary that no longer hears the leader cannot give a living backup up") {
+  Replicated bench(copied_map(3));
+  const PartitionId p = bench.first_of(kB);
+  const std::vector<NodeId> backups = bench.partition(p).backups;
+  bench.deaf.push_back(2);
+  bench.pass(milliseconds(1500));
+  REQUIRE(bench.state(2) == NodeState::active);
+  bench.report_of(p).lost_backups = backups;
+  bench.heartbeat(2);
+  bench.choose_all();
+  CHECK(bench.partition(p).backups == backups);
+}
+
 TEST_CASE("a backup that is down stays in the map while its primary is down, too") {
   Replicated bench(copied_map(3));
   const PartitionId p = bench.first_of(kB);

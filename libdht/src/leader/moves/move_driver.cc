@@ -234,10 +234,12 @@ NodeId MoveDriver::successor_of(const PartitionStatus& at, const MoveInputs& inp
 
 void MoveDriver::take_out_lost(const PartitionStatus& at, const MoveInputs& inputs, MapChange& change) {
   if (at.report == nullptr) return;
+  // A primary that does not hear the leader is alive only until its lease ends, and then its backups must take over.
+  const bool is_primary_deaf = !inputs.grants.is_heard(at.record.primary, inputs.now);
   for (const NodeId backup : at.report->lost_backups) {
     if (!at.record.has_backup(backup)) continue;
     const bool lives = is_alive(change.map(), backup, inputs);
-    if (lives && inputs.exclusions.protects(backup, at.record.primary, inputs.now)) continue;
+    if (lives && (is_primary_deaf || inputs.exclusions.protects(backup, at.record.primary, inputs.now))) continue;
     change.remove_backup(at.partition, backup);
     is_only_rebalancing_ = false;
   }
