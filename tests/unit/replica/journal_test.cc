@@ -194,20 +194,20 @@ TEST_CASE("journal: within the budget for feeds, a partition keeps more than its
 
 TEST_CASE("journal: the memory of a burst of changes returns, although later changes remain") {
   Bench bench;
-  const std::int64_t before = testing::live_bytes();
+  const std::int64_t before = dht::testing::live_bytes();
   for (int i = 0; i < 5000; ++i)
     bench.write("a/1");
   bench.journal.advance({.revision = 5, .cluster_ms = 3000});
   const ChangeStamp last = bench.write("a/2").mark.stamp;
   bench.write("a/3");
   bench.journal.drop_before(2000, false);
-  CHECK(testing::live_bytes() - before < 4096);
+  CHECK(dht::testing::live_bytes() - before < 4096);
   CHECK(keys_after(bench.journal, last) == "a/3 ");
 }
 
 TEST_CASE("journal: the memory of the feeds that have left a group returns") {
   Bench bench;
-  const std::int64_t before = testing::live_bytes();
+  const std::int64_t before = dht::testing::live_bytes();
   {
     wire::GroupPoll joining{.group = 1, .added = {{"a/"}}};
     for (int i = 0; i < 1000; ++i)
@@ -224,7 +224,7 @@ TEST_CASE("journal: the memory of the feeds that have left a group returns") {
   bench.journal.close_idle_feeds(kStart + 1h);
   bench.journal.take_unsent_feeds();
   CHECK(bench.journal.has_feeds());
-  CHECK(testing::live_bytes() - before < 1024);
+  CHECK(dht::testing::live_bytes() - before < 1024);
 }
 
 TEST_CASE("journal: a delta names only the feeds that were opened or closed") {

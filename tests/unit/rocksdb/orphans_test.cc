@@ -133,21 +133,21 @@ TEST_CASE_FIXTURE(OrphansTrial, "orphans: those of an earlier release without a 
 }
 
 TEST_CASE_FIXTURE(OrphansTrial, "orphans: only the first start after an earlier release reads all entries") {
-  constexpr std::uint64_t kAllBytes = 8 * 100 * 1000;
+  constexpr std::uint64_t kFilledBytes = 8 * 100 * 1000;
   open();
   fill(8);
   close_like_earlier_release();
-  CHECK(bytes_read_by_opening() > kAllBytes);
+  CHECK(bytes_read_by_opening() > kFilledBytes);
   CHECK(storage().damage() == "");
   CHECK(has_logged("recounting the entries before the start"));
   lines.clear();
   crash(true);
-  CHECK(bytes_read_by_opening() < kAllBytes / 2);
+  CHECK(bytes_read_by_opening() < kFilledBytes / 2);
   CHECK(lines.empty());
 }
 
 TEST_CASE_FIXTURE(OrphansTrial, "orphans: an interrupted check continues at its partition") {
-  constexpr std::uint64_t kAllBytes = 8 * 100 * 1000;
+  constexpr std::uint64_t kFilledBytes = 8 * 100 * 1000;
   open();
   fill(7);
   const std::set<std::filesystem::path> earlier = table_files(path());
@@ -167,7 +167,7 @@ TEST_CASE_FIXTURE(OrphansTrial, "orphans: an interrupted check continues at its 
   // What remains is what a killed process leaves.
   REQUIRE(std::filesystem::remove(path() / "damaged"));
   REQUIRE(std::filesystem::remove(path() / "recount"));
-  CHECK(bytes_read_by_opening() < kAllBytes);
+  CHECK(bytes_read_by_opening() < kFilledBytes);
   CHECK(storage().damage().find("partition 7") != std::string::npos);
 }
 
