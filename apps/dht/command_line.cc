@@ -117,6 +117,11 @@ std::string check_lock_ttl(const std::string& text) {
   return seconds >= 1 && seconds <= 86'400 ? check_seconds(text) : "give a time from 1s to 24h";
 }
 
+std::string check_lock_hold(const std::string& text) {
+  constexpr double kTenYearsS = 10 * 365.25 * 86'400;
+  return std::strtod(text.c_str(), nullptr) <= kTenYearsS ? check_seconds(text) : "give a time of at most ten years";
+}
+
 std::string check_time(const std::string& text) {
   return text == "0" || dht::parse_duration(text, {}) ? ""
                                                       : fmt::format("'{}' is no time with a unit, such as 50ms", text);
@@ -323,7 +328,7 @@ void ToolParser::add_lock_command() {
   option(
       "--hold", call_.lock_hold_s, "SECONDS",
       "Keep the lock for at least this time after taking it, even if the\ncommand ends, fails or crashes (default: 0)")
-      ->check(check_seconds);
+      ->check(check_lock_hold);
   option("--linger", call_.lock_linger_s, "SECONDS",
          "How long to wait for processes that outlive the command, before\ndht ends them and fails (default: 60)")
       ->check(check_seconds);

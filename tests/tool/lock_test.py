@@ -150,6 +150,7 @@ class Lock(LockTest):
             self.assertTrue(3000 < self.json(node, "get", key)["ttl"] < 3600)
         self.dht(node, "lock", "long", "--hold=100ms", "--ttl=1h", "--", "sleep", "0.2")
         self.dht(node, "get", "long", code=1)
+        self.dht(node, "lock", "endless", "--hold=1e10", "--", "true", code=2, says="ten years")
 
     def test_a_write_that_is_applied_after_the_tool_has_given_up_does_not_hold_the_lock(self):
         nodes = self.cluster(2, "--lease=15000")
