@@ -1,4 +1,5 @@
 // Full copies that are staged in table files and ingested: their cost, their fallbacks, and crashes at each step.
+#include <atomic>
 #include <cerrno>
 #include <system_error>
 
@@ -123,7 +124,11 @@ TEST_CASE("ingestion: a crash at any step leaves the whole copy, or an incomplet
     bool is_acknowledged = false;
     for (std::uint64_t steps = 0; !is_acknowledged; ++steps) {
       INFO(fmt::format("variant {}, after {} steps", variant, steps));
+      std::atomic<bool> has_orphans = false;
       IngestionTrial trial;
+      trial.options.log = [&](LogLevel /*level*/, std::string_view line) {
+        if (line.find("unfinished copies") != std::string_view::npos) has_orphans = true;
+      };
       trial.open();
       if (variant == 2) trial.files().fail(FaultFileSystem::Action::link, "", rocksdb::IOStatus::NoSpace());
       CopySource source(90, chosen_seed());
@@ -132,6 +137,7 @@ TEST_CASE("ingestion: a crash at any step leaves the whole copy, or an incomplet
       trial.crash(variant != 0);
       CHECK(trial.open().damage() == "");
       CHECK(count_staged_files(trial) == 0);
+      CHECK_FALSE(has_orphans);  // only a disk that loses synced writes leaves them
       const auto copy = trial.partition();
       if (is_acknowledged || copy->state() == "complete") source.check(*copy);
       REQUIRE_FALSE(drop(*copy));
@@ -235,16 +241,22 @@ TEST_CASE_FIXTURE(IngestionTrial, "ingestion: a failed write or sync of the file
   CHECK(put(*partition(1), "k", "v"));
 }
 
-TEST_CASE_FIXTURE(IngestionTrial, "ingestion: after a failed sync of the MANIFEST the directory opens") {
-  open();
-  REQUIRE_FALSE(put(*partition(1), "k", "v"));
-  files().fail(FaultFileSystem::Action::sync, manifest().filename(), rocksdb::IOStatus::IOError("injected"));
-  CHECK(CopySource(50).send_rest(*partition()));
-  close();
-  files().fail_nothing();
-  REQUIRE_FALSE(try_open());
-  CHECK(scrub(storage()) == "");
-  CHECK(get(*partition(1), "k").entry);
+TEST_CASE("ingestion: after a failed sync of the MANIFEST the directory opens") {
+  bool has_struck = true;
+  for (std::uint64_t calls = 0; has_struck; ++calls) {
+    CAPTURE(calls);
+    IngestionTrial trial;
+    trial.open();
+    REQUIRE_FALSE(put(*trial.partition(1), "k", "v"));
+    trial.files().strike({.name_part = "MANIFEST", .calls_before = calls, .error = rocksdb::IOStatus::IOError("x")});
+    static_cast<void>(CopySource(50).send_rest(*trial.partition()));
+    has_struck = trial.files().has_struck();
+    trial.close();
+    trial.files().fail_nothing();
+    REQUIRE_FALSE(trial.try_open());
+    CHECK(scrub(trial.storage()) == "");
+    CHECK(get(*trial.partition(1), "k").entry);
+  }
 }
 
 TEST_CASE("ingestion: no failed read of the staged file loses entries") {
