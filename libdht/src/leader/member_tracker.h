@@ -157,6 +157,10 @@ class MemberTracker {
   /// The members with a copy that differs from two equal ones, by the last reports of all members. An outlier keeps its
   /// copies. But it is a primary only where no other member can be, so that neither clients nor new copies get them.
   const std::set<NodeId>& outliers() const noexcept { return outliers_; }
+  /// True if `backup` is an outlier, and `primary` is not.
+  bool is_worse(NodeId backup, NodeId primary) const {
+    return outliers_.contains(backup) && !outliers_.contains(primary);
+  }
   /// True if a member reports that `node` has followed another chain of maps.
   bool is_forked(NodeId node) const;
   /// The number of entries of all members except `node`.

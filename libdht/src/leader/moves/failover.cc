@@ -3,8 +3,11 @@
 #include <algorithm>
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <tuple>
 #include <vector>
+
+#include "leader/moves/absence.h"
 
 namespace dht::cluster {
 namespace {
@@ -25,6 +28,18 @@ std::vector<Sealed> survivors(const PartitionRecord& record, const std::vector<S
   return found;
 }
 
+/// An outlier that is ahead of a sound copy can neither be its backup, nor should it be the primary. Its further
+/// changes were not acknowledged, unless the sound copy may have lost writes.
+void drop_outliers_ahead(PartitionId partition, const MemberTracker& members, std::vector<Sealed>& left) {
+  std::optional<Sealed> best;
+  for (const Sealed& one : left) {
+    if (members.outliers().contains(one.backup) || members.of(one.backup).find(partition)->uncompared) continue;
+    if (!best || one.at > best->at) best = one;
+  }
+  if (!best) return;
+  std::erase_if(left, [&](const Sealed& one) { return members.outliers().contains(one.backup) && one.at > best->at; });
+}
+
 }  // namespace
 
 void remove_backups_without_copy(const LeaderContext& context, MapChange& change) {
@@ -39,7 +54,7 @@ void remove_backups_without_copy(const LeaderContext& context, MapChange& change
   }
 }
 
-void fail_over(const LeaderContext& context, MapChange& change) {
+void fail_over(const LeaderContext& context, Duration patience, MapChange& change) {
   const auto sealed = context.members.sealed_backups(*context.map);
   std::map<NodeId, std::int64_t> loads;
   if (sealed.empty()) return;
@@ -49,8 +64,13 @@ void fail_over(const LeaderContext& context, MapChange& change) {
     const PartitionRecord record = change.map().partitions[partition];
     const bool was_down = is_down(*context.map, record.primary);
     if (!was_down || !is_down(change.map(), record.primary) || record != context.map->partitions[partition]) continue;
-    const std::vector<Sealed> left = survivors(record, spoken, change.map(), context);
+    std::vector<Sealed> left = survivors(record, spoken, change.map(), context);
+    drop_outliers_ahead(partition, context.members, left);
     if (left.empty()) continue;
+    const auto is_worse = [&](const Sealed& one) { return context.members.is_worse(one.backup, record.primary); };
+    const bool may_return = context.map->is_durable(record.primary) &&
+                            !is_overdue(record.primary, *context.map, context.members, context.now, patience);
+    if (may_return && std::ranges::all_of(left, is_worse)) continue;
     // One uncompared copy is not enough; see suspect_partitions.h.
     if (left.size() == 1 && context.members.of(left.front().backup).find(partition)->uncompared) continue;
     // Of the backups with the greatest position, take one that is no outlier, and then the primary of the fewest

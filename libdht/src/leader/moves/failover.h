@@ -7,6 +7,9 @@
 // cannot take over. If no backup is alive, the partition is unserved until a node with a copy returns or an operator
 // accepts the loss.
 //
+// An outlier (`MemberTracker::outliers`) takes over only if no other backup can, and only after the patience with a
+// durable primary. The others would return as old copies, and their catch-up could overwrite their right entries.
+//
 // Thread rule: pure functions.
 #pragma once
 
@@ -20,7 +23,7 @@ namespace dht::cluster {
 void remove_backups_without_copy(const LeaderContext& context, MapChange& change);
 
 /// Chooses a new primary for each partition whose primary is down and whose living backups have all reported.
-void fail_over(const LeaderContext& context, MapChange& change);
+void fail_over(const LeaderContext& context, Duration patience, MapChange& change);
 
 /// Gives each partition whose primary has lost changes in a restart to the living backup that has them. Such a primary
 /// has not opened in its term and never will, so it need not be stopped. All holders stay.

@@ -166,7 +166,7 @@ void MoveDriver::finish_stopped(const PartitionStatus& at, const MoveInputs& inp
   NodeId to = at.target->primary;
   const NodeId successor = successor_of(at, inputs, change.map());
   const auto can_take = [&](NodeId node) {
-    return node != at.record.primary && at.is_level(node) &&
+    return node != at.record.primary && at.is_level(node) && !inputs.keeps_from(at.record.primary, node) &&
            (node == successor || is_target(change.map(), node, inputs));
   };
   if (!can_take(to) && successor) to = successor;
@@ -219,12 +219,13 @@ NodeId MoveDriver::successor_of(const PartitionStatus& at, const MoveInputs& inp
   if (at.record.has_backup(planned) && is_target(map, planned, inputs) && !inputs.is_outlier(planned)) return planned;
   if (const NodeId backup = sound_backup(at.partition, map, inputs)) return backup;
   for (const NodeId backup : at.record.backups) {
-    if (is_target(map, backup, inputs)) return backup;
+    if (is_target(map, backup, inputs) && !inputs.keeps_from(at.record.primary, backup)) return backup;
   }
   // A member that is damaged elsewhere, is slow, or is leaving, is the last choice.
   const bool has_hole = inputs.members.of(at.record.primary).has_hole(at.partition);
   for (const NodeId backup : at.record.backups) {
     const TrackedMember& member = inputs.members.of(backup);
+    if (inputs.keeps_from(at.record.primary, backup)) continue;
     const bool is_better = (member.sheds_copies() && inputs.is_stepping_aside(at.record.primary)) ||
                            (has_hole && !member.has_hole(at.partition) && !member.returned_at);
     if (is_better && is_alive(map, backup, inputs) && !inputs.is_stepping_aside(backup)) return backup;
@@ -325,7 +326,7 @@ void MoveDriver::order(const ClusterMap& chosen, const ClusterMap* proposal, con
                                                 is_target(chosen, target.primary, inputs) &&
                                                 is_complete(record, target) && have_answered(p, inputs) &&
                                                 !(awaits_weights_ && is_target(chosen, record.primary, inputs)));
-    if (!is_ready) continue;
+    if (!is_ready || (inputs.keeps_from(record.primary, target.primary) && !successor_of(at, inputs, chosen))) continue;
     last_orders_[p] = {record.epoch, inputs.now};
     due[record.primary].push_back({p, record.epoch});
   }

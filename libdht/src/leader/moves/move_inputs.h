@@ -32,6 +32,10 @@ struct MoveInputs {
   /// True if any backup should take the place of this primary, whatever the plan says.
   bool must_hand_over(NodeId node) const { return is_stepping_aside(node) || members.of(node).sheds_copies(); }
   bool is_outlier(NodeId node) const { return members.outliers().contains(node); }
+  /// A primary that will return keeps its partition from an outlier, whose catch-ups would overwrite right entries.
+  bool keeps_from(NodeId primary, NodeId node) const {
+    return is_stepping_aside(primary) && members.is_worse(node, primary);
+  }
 };
 
 template <typename T>

@@ -15,9 +15,10 @@ constexpr Duration kLongest = std::chrono::seconds(30);
 constexpr Duration kForLearners = std::chrono::seconds(5);
 
 /// True if `node` is the primary and a node in `fit` can take over: a backup or, with `awaits_learners`, a learner.
-bool can_hand_over(const PartitionRecord& record, NodeId node, const std::set<NodeId>& fit, bool awaits_learners) {
+bool can_hand_over(const PartitionRecord& record, NodeId node, const std::set<NodeId>& fit, bool awaits_learners,
+                   const MemberTracker& members) {
   if (record.primary != node) return false;
-  const auto is_fit = [&](NodeId other) { return fit.contains(other); };
+  const auto is_fit = [&](NodeId other) { return fit.contains(other) && !members.is_worse(other, node); };
   return std::any_of(record.backups.begin(), record.backups.end(), is_fit) ||
          (awaits_learners && std::any_of(record.learners.begin(), record.learners.end(),
                                          [&](const LearnerRecord& learner) { return is_fit(learner.node); }));
@@ -37,7 +38,8 @@ bool do_copies_advance(NodeId node, const std::set<NodeId>& fit, const LeaderCon
   std::set<NodeId> senders;
   std::size_t needed_for = 0;
   for (const PartitionRecord& record : context.map->partitions) {
-    if (!can_hand_over(record, node, fit, true) && !awaits_minimum(record, node, fit, *context.map)) continue;
+    if (!can_hand_over(record, node, fit, true, context.members) && !awaits_minimum(record, node, fit, *context.map))
+      continue;
     ++needed_for;
     senders.insert(record.primary);
   }
@@ -69,7 +71,7 @@ void answer_ready_to_stop(const LeaderContext& context) {
   for (const NodeId node : asking) {
     const bool awaits_learners = do_copies_advance(node, fit, context);
     const auto is_to_go = [&](const PartitionRecord& record) {
-      return can_hand_over(record, node, fit, awaits_learners) ||
+      return can_hand_over(record, node, fit, awaits_learners, context.members) ||
              (awaits_learners && awaits_minimum(record, node, fit, *context.map));
     };
     if (std::any_of(context.map->partitions.begin(), context.map->partitions.end(), is_to_go)) continue;

@@ -116,7 +116,7 @@ class DifferenceRun {
     const std::size_t victim = dice_.percent(30) ? culprit_ : dice_.pick(members_);
     const Duration duration = dice_.any_scale(kLease / 10, kLease * 8);
     failed_.clear();
-    switch (dice_.below(7)) {
+    switch (dice_.below(8)) {
       case 0:
         return restart({victim}, duration);
       case 1:
@@ -129,6 +129,8 @@ class DifferenceRun {
         return join(cluster_.add_node());
       case 5:
         return leave(victim);
+      case 6:
+        return drain_several(duration);
       default:
         if (has_writes_) cluster_.node(victim).verify();
     }
@@ -157,6 +159,35 @@ class DifferenceRun {
     trace_.line("node{} drains", victim);
     finish(cluster_.step_aside(victim));
     restart({victim}, downtime);
+  }
+
+  /// The wrong copy may be the only one that runs, so clients may read it. But no other copy may inherit its values.
+  void drain_several(Duration downtime) {
+    std::vector<std::size_t> victims = members_;
+    if (dice_.percent(50)) std::erase_if(victims, [this](std::size_t) { return dice_.percent(50); });
+    known_since_.reset();
+    std::vector<std::pair<std::size_t, PendingStatus>> drains;
+    for (const std::size_t victim : victims) {
+      trace_.line("node{} drains", victim);
+      drains.emplace_back(victim, cluster_.step_aside(victim));
+      use_for(dice_.any_scale(kLease / 100, kLease / 2));
+      for (const auto& [member, request] : drains) {
+        if (request.is_done() && cluster_.is_running(member)) cluster_.stop(member);
+      }
+    }
+    use_for(kLease / 4);
+    for (const std::size_t victim : victims) {
+      if (cluster_.is_running(victim)) cluster_.stop(victim);
+    }
+    use_for(downtime);
+    for (const std::size_t victim : victims) {
+      trace_.line("node{} starts", victim);
+      cluster_.restart(victim);
+      use_for(dice_.any_scale(kLease / 100, kLease * 2));
+    }
+    await_health();
+    use_for(kLease);
+    known_since_ = now();
   }
 
   void join(std::size_t place) {
@@ -192,8 +223,8 @@ class DifferenceRun {
     const auto holds_for = [&](std::size_t member) { return condition(cluster_.node(member).status()); };
     for (int steps = 0; findings_.empty() && !std::ranges::all_of(members_, holds_for); ++steps) {
       if (steps == kMostLeases * 4)
-        findings_.add(
-            {Ending::stall, "differences block nothing", fmt::format("the wait for {} is in vain", what), {}});
+        findings_.add({Ending::stall, "differences block nothing", fmt::format("the wait for {} is in vain", what),
+                       to_string(*any_status().map)});
       use_for(kLease / 4);
     }
   }

@@ -96,7 +96,8 @@
 //   no false notice      `possible_loss` stays empty
 //
 // In a sixth of the damage runs one of three copies has wrong values with right checksums, and a scrub has found that.
-// Members then restart, pause, drain, join and leave, one fault at a time, and in the end the disk is replaced:
+// Members then restart, pause, drain, join and leave, one fault at a time, or several stop together. In the end the
+// disk is replaced:
 //
 //   no wrong value             no read and no new copy gets one, except for a lease after the wrong copy had to take
 //   over a difference stays listed  the status names the member as long as it has a wrong copy differences block
