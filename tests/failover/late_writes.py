@@ -3,6 +3,7 @@
 Usage: late_writes.py DHTD COUNTING_CLIENT [OPTION...]
 """
 import contextlib
+import os
 import signal
 import subprocess
 import sys
@@ -31,12 +32,18 @@ REQUESTS = {
 }
 
 
+def pause(node):
+    """Waits for the stop, because a request that the node begins before it has not waited in a socket."""
+    node.process.send_signal(signal.SIGSTOP)
+    os.waitid(os.P_PID, node.process.pid, os.WSTOPPED)
+
+
 def check_pause(servers, paused, other, least_s, hangs_up):
     requests = {f"{name}-{least_s}-{number}": make for name, make in REQUESTS.items() for number in range(KEYS)}
     with contextlib.ExitStack() as stack:
         accepted = {key: stack.enter_context(paused.http()) for key in list(requests)[::2]}
         require(paused.is_ready(), "the node does not serve")
-        paused.process.send_signal(signal.SIGSTOP)
+        pause(paused)
         end = time.monotonic() + least_s
         for key, make in requests.items():
             connection = accepted.get(key) or stack.enter_context(paused.http())
@@ -61,7 +68,7 @@ def check_retransmission(servers, paused, other, sentinel_port):
         subscriber.call("SUBSCRIBE", "news")
         sentinel = stack.enter_context(Connection(sentinel_port))
         require(sentinel.call("PING") == "PONG", "the Sentinel does not answer")
-        paused.process.send_signal(signal.SIGSTOP)
+        pause(paused)
         connections |= {f"{name}-queued": stack.enter_context(paused.http()) for name in REQUESTS}
         reader = stack.enter_context(paused.redis())
         reader.send(encode("ECHO", "waited"))
