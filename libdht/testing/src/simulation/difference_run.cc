@@ -15,10 +15,9 @@
 
 #include <fmt/format.h>
 
-#include <dht/partitioner.h>
-
 #include "dice.h"
 #include "findings.h"
+#include "key_partitions.h"
 #include "trace.h"
 
 namespace dht::testing::simulation {
@@ -27,7 +26,10 @@ namespace {
 class DifferenceRun {
  public:
   explicit DifferenceRun(const SimulationOptions& options)
-      : dice_(options.seed * 7 + 3), cluster_(draw_cluster(options)), trace_(options.trace, cluster_.timeline()) {}
+      : dice_(options.seed * 7 + 3),
+        partitions_(options.partitioner),
+        cluster_(draw_cluster(options)),
+        trace_(options.trace, cluster_.timeline()) {}
 
   SimulationReport run() {
     for (std::size_t i = 0; i < cluster_.size(); ++i)
@@ -61,10 +63,12 @@ class DifferenceRun {
     drawn.node.lease = kLease;
     drawn.node.min_copies = dice_.percent(50) ? 2 : 1;
     drawn.sync_delay_max = std::chrono::milliseconds(dice_.below(5));
-    drawn.on_new_process = [sink = options.trace](const NewProcess& process) -> std::shared_ptr<void> {
+    drawn.partitioner = options.partitioner;
+    drawn.on_new_process = [this, sink = options.trace, of_user = options.on_new_process](const NewProcess& process) {
       process.options.log = [place = process.node, trace = Trace(sink, process.scheduler.timeline())](
                                 LogLevel, std::string_view line) { trace.line("log of node{}: {}", place, line); };
-      return nullptr;
+      const auto kept = of_user ? of_user(process) : nullptr;
+      return std::make_shared<std::vector<std::shared_ptr<void>>>(std::vector{kept, partitions_.learn_from(process)});
     };
     return drawn;
   }
@@ -80,7 +84,7 @@ class DifferenceRun {
     const std::size_t wanted = dice_.percent(30) ? 1 : map->partitions.size();
     for (int i = 0; keys_.size() < wanted && i < 1000; ++i) {
       const std::string key = fmt::format("{{{}}}", i);
-      const PartitionId partition = HashSlotPartitioner().partition_of(key, map->settings.partitions);
+      const PartitionId partition = partitions_.of(key);
       if (map->partitions[partition].is_held_by(culprit_id_) && keys_.emplace(partition, key).second)
         cluster_.table(0).put(key, std::string(kRight));
     }
@@ -329,6 +333,7 @@ class DifferenceRun {
   ClusterMapPtr culprit_map_;
   std::size_t reads_ = 0;
   std::string traced_;
+  KeyPartitions partitions_;
   Cluster cluster_;
   const Trace trace_;
 };
