@@ -372,8 +372,8 @@ TEST_CASE("the scrub names the copy that differs from two equal ones, be it a pr
   site.node(2).verify();
   site.run_for(5s);
   const auto faults = site.node(2).status().copy_faults;
-  CHECK(faults.size() == 4);
-  CHECK(std::ranges::count(faults, site.node(0).id(), &CopyFault::outlier) == 4);
+  CHECK(faults.size() == 2);  // one for each other member
+  CHECK(std::ranges::count(faults, site.node(0).id(), &CopyFault::outlier) == 2);
   CHECK(site.warning(copies_differ).node == site.node(0).id());
 }
 
