@@ -82,10 +82,10 @@ def unfounded_cases(doc):
 
 
 def old_releases(root: pathlib.Path) -> set[str]:
-    """The minor releases in the changelog, such as "0.2", except that of meson.build."""
+    """The minor releases in the changelog, such as "0.2", before that of meson.build."""
     released = re.findall(r"(?m)^## (\d+\.\d+)\.\d", (root / "CHANGELOG.md").read_text(encoding="utf-8"))
     current = re.findall(r"\bversion *: *'(\d+\.\d+)\.", (root / "meson.build").read_text(encoding="utf-8"))[0]
-    return set(released) - {current}
+    return set(released[released.index(current) + 1:]) - {current}
 
 
 def releases_named(page: pathlib.Path) -> set[str]:
