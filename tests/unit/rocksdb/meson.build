@@ -42,5 +42,5 @@ if dht_rocksdb_dep.found()
   test('storage_crashes', unit_rocksdb, args: ['--no-skip', '--test-case=crash property: a short run'],
        suite: ['integration', 'threads'], timeout: 300)
   test('storage_crashes_long', unit_rocksdb,
-       args: ['--no-skip', '--test-case=crash property: a long run', '--rand-seed=time'], suite: 'long', timeout: 1800)
+       args: ['--no-skip', '--test-case=crash property: a long run'], suite: 'long', timeout: 1800)
 endif

@@ -36,6 +36,20 @@ TEST_CASE("scrub: each flipped bit of a table file is found, except in the foote
   CHECK(is_whole());
 }
 
+TEST_CASE("a table file that cannot be opened, below a file with a dropped partition, does not abort the process") {
+  Trial trial;
+  trial.open();
+  REQUIRE_FALSE(put(*trial.partition(1), "dropped", "v"));
+  REQUIRE(trial.rocks().Flush({}).ok());
+  const std::filesystem::path older = trial.largest(".sst");
+  REQUIRE_FALSE(drop(*trial.partition(1)));
+  REQUIRE(trial.rocks().Flush({}).ok());
+  trial.close();
+  std::filesystem::resize_file(older, 100);
+  const auto refusal = trial.try_open();
+  CHECK((refusal ? refusal->code == Errc::corrupt : !trial.storage().damage().empty()));
+}
+
 TEST_CASE("scrub: damage behind the caches is named, and is remembered after a crash") {
   Trial trial;
   const auto files = fill_tables(trial);

@@ -39,6 +39,7 @@ rocksdb::Status visit_confirmed(rocksdb::DB& database, const rocksdb::ReadOption
   rocksdb::ReadOptions with_dropped = options;
   with_dropped.ignore_range_deletions = true;
   const auto at = seek(database, with_dropped, begin);
+  if (!at->Valid()) return at->status();  // see `scan_range`
   const auto witness = seek(database, options, begin);
   for (; at->Valid(); at->Next()) {
     while (witness->Valid() && witness->key().compare(at->key()) < 0)
@@ -69,6 +70,12 @@ rocksdb::Status scan_range(rocksdb::DB& database, std::string_view begin, std::s
 #if DHT_ROCKSDB_BEFORE(8, 7)
   if (dropped == DroppedKeys::hide) return visit_confirmed(database, options, begin, visit);
   options.ignore_range_deletions = true;
+#elif DHT_ROCKSDB_BEFORE(9, 5)
+  // An ordinary iterator frees memory twice if it cannot open a file of level 0. So another one opens the files first.
+  rocksdb::ReadOptions with_dropped = options;
+  with_dropped.ignore_range_deletions = true;
+  const auto opener = seek(database, with_dropped, begin);
+  if (!opener->Valid()) return opener->status();
 #endif
   return visit_all(database, options, begin, visit);
 }
@@ -78,6 +85,7 @@ void scan_beside_file(rocksdb::DB& database, std::uint64_t file_number, std::str
   const rocksdb::Slice upper(end);
   rocksdb::ReadOptions options;
   options.iterate_upper_bound = &upper;
+  options.ignore_range_deletions = true;  // see `scan_range`; the lookup hides dropped keys
   const rocksdb::Range range(begin, end);
   rocksdb::TablePropertiesCollection tables;
   database.GetPropertiesOfTablesInRange(database.DefaultColumnFamily(), &range, 1, &tables);
