@@ -19,6 +19,7 @@ dht_client_protocol_sources = files(
   'src/map/partitioner.cc',
   'src/pubsub/frames.cc',
   'src/pubsub/inbox.cc',
+  'src/pubsub/prefixed_broker.cc',
   'src/pubsub/subscription.cc',
   'src/wire/changes.cc',
   'src/wire/client.cc',

@@ -5,12 +5,13 @@
 //
 // Listings and watches have the keys without the prefix. The inner table's limit and hash slots apply to the whole key.
 // So keys with the same {tag} still share a slot, and a prefix with a tag puts all keys into one slot. Channels
-// get no prefix.
+// get the prefix, too, except that of a RedisDatabase, because all databases share their channels.
 //
 // Thread rule: as for the inner table, which must outlive this object. Operations in flight do not refer to this
 // object.
 #pragma once
 
+#include <memory>
 #include <span>
 #include <string>
 #include <string_view>
@@ -36,6 +37,7 @@ class PrefixedTable final : public TableDecorator {
                           TransactionHandler handler) override;
   OperationId do_list(TableCursor from, const ListOptions& options, TablePageHandler handler) override;
   OperationId do_read_changes(const ChangeQuery& query, ChangePageHandler handler) override;
+  std::shared_ptr<pubsub::Broker> do_broker() override;
   /// Drops the hint, because its keys lack the prefix.
   void do_expect(std::span<const std::string_view> /*keys*/) override {}
 

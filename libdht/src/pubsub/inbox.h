@@ -46,6 +46,12 @@ class Effects {
   std::vector<Function<void()>> calls_;
 };
 
+/// How many bytes at the beginning of names the subscriber does not see; see PrefixedBroker.
+struct HiddenBytes {
+  std::size_t of_channel = 0;
+  std::size_t of_pattern = 0;
+};
+
 class Inbox : public std::enable_shared_from_this<Inbox> {
  public:
   /// `wake` is called on any thread when an empty inbox gets a message, and when the inbox is closed. It is
@@ -69,11 +75,19 @@ class Inbox : public std::enable_shared_from_this<Inbox> {
   /// Counts a message that several inboxes share only in part.
   std::size_t memory_bytes() const noexcept { return memory_bytes_.load(std::memory_order_relaxed); }
 
+  /// Call this only before the inbox can get messages.
+  void hide(HiddenBytes more) noexcept {
+    hidden_.of_channel += more.of_channel;
+    hidden_.of_pattern += more.of_pattern;
+  }
+  HiddenBytes hidden() const noexcept { return hidden_; }
+
  private:
   void wake(Effects& effects);
 
   const std::size_t max_bytes_;
   const std::function<void()> wake_;
+  HiddenBytes hidden_;
   std::atomic<std::size_t> memory_bytes_ = 0;  ///< changes only under the lock
 
   mutable base::Mutex mutex_;

@@ -30,9 +30,9 @@ std::vector<Topic> topics_in(const SubscriptionOptions& options) {
   return topics;
 }
 
-ChannelMessage copy_of(const pubsub::Delivery& delivery) {
-  return {delivery.message->channel, delivery.message->payload,
-          delivery.pattern ? std::optional(*delivery.pattern) : std::nullopt};
+ChannelMessage copy_of(const pubsub::Delivery& delivery, pubsub::HiddenBytes hidden) {
+  return {delivery.message->channel.substr(hidden.of_channel), delivery.message->payload,
+          delivery.pattern ? std::optional(delivery.pattern->substr(hidden.of_pattern)) : std::nullopt};
 }
 
 [[noreturn]] void throw_subscription_error(const base::TableUser* user, std::error_code error) {
@@ -77,7 +77,7 @@ class Subscription::Impl final : public base::TableUser {
     const std::lock_guard lock(mutex_);
     if (!handler_) return;
     if (const std::optional<pubsub::Delivery> delivery = inbox_->take())
-      return effects.call(std::move(handler_), std::error_code(), copy_of(*delivery));
+      return effects.call(std::move(handler_), std::error_code(), copy_of(*delivery, inbox_->hidden()));
     if (const std::error_code error = inbox_->closing_error())
       effects.call(std::move(handler_), error, ChannelMessage());
   }
@@ -202,7 +202,7 @@ std::optional<ChannelMessage> Subscription::next(std::chrono::milliseconds time)
 std::optional<ChannelMessage> Subscription::try_next() {
   const std::optional<pubsub::Delivery> delivery =
       impl_ && !impl_->is_inherited() ? impl_->inbox().take() : std::nullopt;
-  return delivery ? std::optional(copy_of(*delivery)) : std::nullopt;
+  return delivery ? std::optional(copy_of(*delivery, impl_->inbox().hidden())) : std::nullopt;
 }
 
 void Subscription::cancel() {
