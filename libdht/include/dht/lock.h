@@ -7,8 +7,7 @@
 // which must refuse a token below the highest that it has seen. For writes to the table itself, use `guard()`. Waiters
 // get the lock in no particular order.
 //
-// The lock is held only while the object exists, so give it a name. `if (Lock::try_acquire(...)) work();` works without
-// the lock, and no compiler warns of that.
+// The lock is held only while the object exists, so give it a name.
 //
 // Thread rule: `token` and `is_held` may be called from any thread. Acquiring blocks, as the calls of Table do. See
 // dht/async.h for coroutines. A lock whose table is destroyed is lost.
@@ -22,6 +21,7 @@
 #include <string>
 #include <string_view>
 #include <system_error>
+#include <utility>
 
 #include <dht/table.h>
 
@@ -43,6 +43,8 @@ struct LockOptions {
   std::stop_token stop{};
 };
 
+class LockAttempt;
+
 class Lock {
  public:
   using RequestHandler = Function<void(std::error_code, std::optional<Lock>)>;
@@ -55,7 +57,7 @@ class Lock {
   [[nodiscard]] Lock(Table& table, std::string_view key, LockOptions options = {});
   /// Returns nullopt if another holder has the lock. Throws for errors of the table. Both ways to acquire throw
   /// Errc::wrong_type if the key has an entry without a TTL, which is not a lock.
-  [[nodiscard]] static std::optional<Lock> try_acquire(Table& table, std::string_view key, LockOptions options = {});
+  [[nodiscard]] static LockAttempt try_acquire(Table& table, std::string_view key, LockOptions options = {});
   /// `try_acquire` with a handler. `stop` acts like `options.stop`. The destructor of this lock does not block.
   static void request(Table& table, std::string_view key, LockOptions options, std::stop_token stop,
                       RequestHandler handler);
@@ -87,6 +89,19 @@ class Lock {
 
   std::shared_ptr<Holder> holder_;  ///< shared with handlers; null after a move
   Version token_ = 0;
+};
+
+/// The result of `Lock::try_acquire`. It cannot be tested without a name, because `if (Lock::try_acquire(...)) work();`
+/// would release the lock before the work.
+class LockAttempt : public std::optional<Lock> {
+ public:
+  explicit LockAttempt(std::optional<Lock> lock = {}) noexcept : std::optional<Lock>(std::move(lock)) {}
+  using std::optional<Lock>::operator=;
+
+  bool has_value() const& noexcept { return std::optional<Lock>::has_value(); }
+  bool has_value() const&& = delete;
+  explicit operator bool() const& noexcept { return has_value(); }
+  explicit operator bool() const&& = delete;
 };
 
 }  // namespace dht

@@ -7,8 +7,8 @@
 // Table, because it is not linearizable. It shows each transaction whole. After an error it tries again by itself. If
 // its watch is reset, it keeps the old entries until it has all new ones, and then reports the differences.
 //
-// Thread rule: all methods may be called from any thread. If the table is destroyed, the mirror keeps its entries, and
-// has the status Errc::stopped. In a forked child its reads throw.
+// Thread rule: all methods may be called from any thread. If the table is destroyed, the mirror has ended for good:
+// it has the status Errc::stopped, and its reads throw std::system_error. So do they in a forked child.
 #pragma once
 
 #include <chrono>
@@ -42,7 +42,7 @@ class Mirror {
   /// Gets a put or an erase, after the mirror has applied it. A difference after a reset has the cause `listing`.
   using ChangeHandler = std::function<void(const WatchEvent&)>;
 
-  /// Is empty, and has the status Errc::stopped, like an object that was moved from.
+  /// Has ended for good, like an object that was moved from.
   Mirror() noexcept = default;
   /// Blocks until the mirror has all entries. Throws std::system_error with an error of Watch, or Errc::too_large.
   Mirror(Table& table, std::string prefix, MirrorOptions options = {});
@@ -82,6 +82,7 @@ class Mirror {
  private:
   class Impl;
 
+  const Impl& impl() const;
   Status await_sync();
 
   std::shared_ptr<Impl> impl_;  ///< shared with handlers; null after a move

@@ -300,7 +300,7 @@ Lock::Lock(Table& table, std::string_view key, LockOptions options) {
   *this = *std::move(lock);
 }
 
-std::optional<Lock> Lock::try_acquire(Table& table, std::string_view key, LockOptions options) {
+LockAttempt Lock::try_acquire(Table& table, std::string_view key, LockOptions options) {
   if (!is_lock_ttl(options.ttl)) {
     throw std::invalid_argument(fmt::format("a lock's TTL cannot be {} ms; it must be from {} ms to a year",
                                             options.ttl.count(), kShortestLockTtl.count()));
@@ -314,7 +314,7 @@ std::optional<Lock> Lock::try_acquire(Table& table, std::string_view key, LockOp
   if (is_late) overdue.request_stop();
   std::error_code error = Errc::not_applied;
   std::optional<Lock> lock = awaited.completion().is_done() ? awaited.take(error, is_late) : std::nullopt;
-  if (!error) return lock;
+  if (!error) return LockAttempt(std::move(lock));
   if (holder->table() == nullptr) throw std::system_error(Errc::stopped, holder->explain(error));
   if (error == Errc::stopped && table.is_private_copy())
     throw std::system_error(error, "a node that has left its cluster cannot take the cluster's locks");

@@ -161,6 +161,7 @@ class Mirror::Impl final : public base::TableUser, public std::enable_shared_fro
   template <typename Read>
   auto with_entries(Read read) const {
     if (is_inherited()) throw std::system_error(Errc::stopped, base::kInheritedText);
+    if (table() == nullptr) throw std::system_error(Errc::stopped, explain(Errc::stopped));
     const std::shared_lock lock(data_mutex_);
     return read(entries_.entries());
   }
@@ -179,7 +180,7 @@ class Mirror::Impl final : public base::TableUser, public std::enable_shared_fro
   }
 
   void on_change(ChangeHandler handler) {
-    if (is_inherited()) return;
+    if (is_inherited() || table() == nullptr) return;
     const std::lock_guard lock(mutex_);
     on_change_ = std::make_shared<ChangeHandler>(std::move(handler));
     const auto present = with_entries([](const Entries& entries) {
@@ -368,17 +369,20 @@ Mirror& Mirror::operator=(Mirror&& other) noexcept {
   return *this;
 }
 
+const Mirror::Impl& Mirror::impl() const {
+  if (!impl_) throw std::system_error(Errc::stopped, status().message);
+  return *impl_;
+}
+
 std::optional<Entry> Mirror::get(std::string_view key) const {
-  if (!impl_) return std::nullopt;
-  return impl_->with_entries([key](const Entries& entries) {
+  return impl().with_entries([key](const Entries& entries) {
     const auto found = entries.find(key);
     return found == entries.end() ? std::nullopt : std::optional(found->second);
   });
 }
 
 Mirror::Entries Mirror::entries(std::string_view prefix) const {
-  if (!impl_) return {};
-  return impl_->with_entries([prefix](const Entries& entries) {
+  return impl().with_entries([prefix](const Entries& entries) {
     const auto first = entries.lower_bound(prefix);
     return Entries(first, std::find_if(first, entries.end(),
                                        [prefix](const auto& item) { return !item.first.starts_with(prefix); }));
@@ -386,8 +390,7 @@ Mirror::Entries Mirror::entries(std::string_view prefix) const {
 }
 
 std::size_t Mirror::size() const {
-  if (!impl_) return 0;
-  return impl_->with_entries([](const Entries& entries) { return entries.size(); });
+  return impl().with_entries([](const Entries& entries) { return entries.size(); });
 }
 
 void Mirror::on_change(ChangeHandler handler) {
