@@ -30,7 +30,7 @@ void SnapshotReader::try_cut(PageHandler handler) {
     if (error && ++attempts_ >= kMostCutAttempts && attempts_ * kPauseBetweenCuts >= watch_.options().deadline) {
       return handler(
           {error, fmt::format("The members could not be stopped at one instant, in {} attempts. All partitions "
-                              "must be served, and all members must answer within 45 ms. Try again later.",
+                              "must be served, and all members must answer within half a second. Try again later.",
                               attempts_)},
           {});
     }

@@ -1,12 +1,17 @@
 #include "node/session/partition_hold.h"
 
+#include <algorithm>
 #include <utility>
 
 namespace dht::node {
 
 void PartitionHold::handle(const request::Hold& request, Handler handler) {
   if (request.releases) {
-    if (!end_timer_ || request.id != id_) return handler(Errc::not_applied, {});
+    if (request.id != id_) return handler(Errc::not_applied, {});
+    if (!end_timer_) {
+      next_length_ = std::clamp<Duration>(2 * (strand_.now() - began_), kUsualHold, kLongestHold);
+      return handler(Errc::not_applied, {});
+    }
     handler({}, confirm());
     return end();
   }
@@ -14,7 +19,8 @@ void PartitionHold::handle(const request::Hold& request, Handler handler) {
   id_ = request.id;
   waiting_ = std::move(handler);
   table_.set_held(true);
-  end_timer_ = strand_.call_later(kLongestHold, [this] { end(); });
+  began_ = strand_.now();
+  end_timer_ = strand_.call_later(std::exchange(next_length_, kUsualHold), [this] { end(); });
   answer_when_still();
 }
 

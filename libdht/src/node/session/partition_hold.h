@@ -16,7 +16,9 @@
 namespace dht::node {
 
 /// A hold ends by itself after this time, so that no client waits for more than 100 ms.
-inline constexpr std::chrono::milliseconds kLongestHold{90};
+inline constexpr std::chrono::milliseconds kUsualHold{90};
+/// Over slow links the release comes too late. The next hold may then last twice as long as that took, up to this time.
+inline constexpr std::chrono::milliseconds kLongestHold{1000};
 
 class PartitionHold {
  public:
@@ -45,6 +47,8 @@ class PartitionHold {
   ExpirySweep& expiry_;
   Scheduler& strand_;
   std::uint64_t id_ = 0;
+  Instant began_{};
+  Duration next_length_ = kUsualHold;
   Handler waiting_;
   std::vector<Standstill> still_;
   std::unique_ptr<Scheduler::Timer> end_timer_;  ///< set during a hold

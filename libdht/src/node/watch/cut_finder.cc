@@ -10,7 +10,7 @@ namespace dht::node {
 namespace {
 
 /// By then the nodes have ended their holds anyway.
-constexpr Duration kHoldDeadline = 2 * kLongestHold;
+constexpr Duration kHoldDeadline = kLongestHold;
 
 class CutFinder final : public std::enable_shared_from_this<CutFinder> {
  public:
@@ -51,10 +51,12 @@ class CutFinder final : public std::enable_shared_from_this<CutFinder> {
     }
   }
 
-  /// After a failure the other nodes are released at once.
+  /// After an early failure the other nodes are released at once. A late release would make their next holds longer,
+  /// which is of no use beside a member that does not answer.
   void on_held(std::error_code error, const Stamps& /*none*/) {
     if (has_failed_) return;
     has_failed_ = static_cast<bool>(error);
+    if (has_failed_ && parts_.strand.now() - began_ >= kUsualHold) return finish(Errc::not_applied);
     if (has_failed_ || ++held_ == nodes_.size()) ask_all(true, &CutFinder::on_released);
   }
 
@@ -78,6 +80,7 @@ class CutFinder final : public std::enable_shared_from_this<CutFinder> {
   const OperationId call_;
   const std::shared_ptr<CutHandler> handler_;
   const std::uint64_t id_ = parts_.strand.random();
+  const Instant began_ = parts_.strand.now();
   ClusterMapPtr map_;
   std::set<NodeId> nodes_;
   std::size_t held_ = 0;
