@@ -138,8 +138,22 @@ void write_format(const std::string& directory, std::uint32_t format) {
   sync_directory(directory);
 }
 
-/// The mode of the directory protects the entries, because RocksDB's files are readable for all. New parents get the
-/// usual mode, and an existing directory keeps its mode.
+/// The mode of the directory protects the entries, because RocksDB's files are readable for all. The group keeps its
+/// rights, because Kubernetes gives a volume to a process by its group. A directory of another owner keeps its mode, so
+/// its files are closed instead.
+void close_to_others(const std::string& directory, const std::vector<std::string>& names) {
+  const auto close = [](const fs::path& path) {
+    std::error_code error;
+    if ((fs::status(path, error).permissions() & fs::perms::others_all) != fs::perms::none)
+      fs::permissions(path, fs::perms::others_all, fs::perm_options::remove, error);
+    return !error;
+  };
+  if (close(directory)) return;
+  for (const std::string& name : names)
+    close(fs::path(directory) / name);
+}
+
+/// New parents get the usual mode.
 void create_for_owner(const std::string& directory) {
   fs::path path = directory;
   while (path.has_relative_path() && (!path.has_filename() || path.filename() == "."))
@@ -240,6 +254,7 @@ DirectoryState prepare_directory(const std::string& directory) {
   if (::access(directory.c_str(), R_OK | W_OK | X_OK) != 0) throw cannot_use(directory, errno);
   if (std::ranges::count(names, kFormatFile) != 0) {
     check_format(directory, names);
+    close_to_others(directory, names);
     return state_of(directory, names);
   }
   if (!counts_as_empty(names)) {
@@ -249,6 +264,7 @@ DirectoryState prepare_directory(const std::string& directory) {
                                 directory),
                     damage_of_format(directory, names));
   }
+  close_to_others(directory, names);
   sync_parents(directory);
   write_format(directory, kFormat);
   return DirectoryState::founded;
