@@ -39,7 +39,9 @@ namespace dht {
 struct ClientOptions {
   /// Some members of the cluster, or a load balancer in front of it: a list as for `parse_peer_list`.
   std::string servers = "localhost:" + std::to_string(kDefaultPort);
-  std::string token{};  ///< from `dhtd make-token`; empty if the servers have no tokens
+  /// From `dhtd make-token`; empty if the servers have no tokens. Beyond loopback a token needs `tls`, or "http://"
+  /// in `servers`.
+  std::string token{};
   /// If this is set, all connections use TLS: see `make_client_tls_context` in dht/gnutls.h. A server with
   /// "https://" needs it.
   std::shared_ptr<const TlsContext> tls{};

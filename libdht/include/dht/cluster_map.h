@@ -39,8 +39,10 @@ struct ClusterSettings {
 
   bool operator==(const ClusterSettings&) const = default;
 };
-/// The default of `NodeOptions::replicas`. With two copies one crash loses no data.
-inline constexpr std::uint32_t kDefaultReplicas = 2;
+/// The default of `NodeOptions::replicas`. With three copies, a disk may be lost while another member restarts.
+inline constexpr std::uint32_t kDefaultReplicas = 3;
+/// The default for a cluster that evicts. A cache may lose entries anyway, and a third copy would cost it room.
+inline constexpr std::uint32_t kDefaultCacheReplicas = 2;
 inline constexpr std::uint32_t kMostReplicas = 7;
 inline constexpr std::uint32_t kShortestLeaseMs = 10;
 inline constexpr std::uint32_t kLongestLeaseMs = 60'000;
@@ -116,6 +118,8 @@ inline constexpr std::uint16_t kBaseProtocol = 2;
 inline constexpr std::uint16_t kWatchProtocol = 3;
 /// The version that a minimum of copies, and a change of their number, need.
 inline constexpr std::uint16_t kCopiesProtocol = 4;
+/// The `least_protocol` of a new cluster, unless its founder has `NodeOptions::keep_protocol`.
+inline constexpr std::uint16_t kFirstProtocol = kCopiesProtocol;
 
 /// The settings that `Node::set_copies` changes. Other values than the defaults need kCopiesProtocol.
 struct CopySettings {

@@ -18,6 +18,7 @@ inline constexpr std::uint64_t kDefaultWatchHistoryBytes = std::uint64_t{64} << 
 inline constexpr std::uint64_t kDefaultWriteRecordBytes = std::uint64_t{16} << 20;
 inline constexpr std::chrono::seconds kDefaultReturnPatience{20};
 inline constexpr std::chrono::seconds kDefaultReadyTimeout{30};
+inline constexpr std::chrono::milliseconds kDefaultGreetingWait{250};
 inline constexpr std::chrono::seconds kDefaultScrubInterval = std::chrono::weeks(1);
 inline constexpr std::uint64_t kDefaultScrubBytesPerS = std::uint64_t{8} << 20;
 

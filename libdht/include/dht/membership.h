@@ -147,6 +147,13 @@ struct NodeReport {
 
 struct MembershipView;
 
+/// What a join does if the node and the cluster have different values for one key.
+enum class JoinConflicts : std::uint8_t {
+  refuse,        ///< the join fails with Errc::conflict, before an entry is copied
+  cluster_wins,  ///< for a join that nobody has asked for
+  newer_wins,
+};
+
 /// How a joining node copies its entries.
 struct JoinCopyOptions {
   /// True: `finish_copy` also removes entries of the target cluster that are marked as copies of this node's cluster.
@@ -154,6 +161,7 @@ struct JoinCopyOptions {
   /// How far the time of the target cluster is ahead of the time of this node's cluster. The entries' ends are
   /// converted by this difference.
   std::chrono::milliseconds time_ahead{0};
+  JoinConflicts conflicts = JoinConflicts::refuse;
 };
 
 /// The node implements this interface. The membership calls it on the node's scheduler.
@@ -324,6 +332,8 @@ struct MembershipView {
   bool compares_copies = false;
   /// Uncompared copies of this node that have no second holder, and of which no member has a newer old copy.
   std::vector<RetainedCopy> confirmed_copies{};
+  /// True if this node belongs into another cluster than its present one. It serves no client then; see `outage`.
+  bool is_misplaced = false;
 };
 
 /// What a membership has when its node is made. Unless it `is_static`, a restarted node serves a stored partition only
@@ -335,6 +345,9 @@ struct MembershipOrigin {
   /// The map never changes, has no backups, and is the same at each start. The node then does what
   /// `make_static_membership` describes, and ignores `is_restored`.
   bool is_static = false;
+  bool keeps_table = false;  ///< with `has_left`: a server has left by `GET /dht/leave`
+  /// True for a new node without seed addresses. It may be a restarted member, which its cluster is about to greet.
+  bool may_be_greeted = false;
 };
 
 /// The argument of `Node::set_copies`. An empty field keeps the cluster's value.
@@ -353,6 +366,8 @@ enum class JoinGoal : std::uint8_t {
   /// Like `all_peers`, but a node that is not alone in its cluster does not move to a smaller cluster. It expects that
   /// the members of the smaller cluster join its own. Until then the join fails with Errc::conflict.
   all_peers_patiently,
+  /// Like `one_peer`, even if this node and the cluster have different values for a key. The older value is lost.
+  one_peer_by_force,
 };
 
 /// The time of a cluster, by which its entries expire. The members' times differ only by the delay of messages,

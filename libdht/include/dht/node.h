@@ -1,16 +1,16 @@
 // Node: a member of a cluster, and a Table with all entries of that cluster.
 //
 // By default a new node is a cluster of one. `join` merges its entries into another cluster. `leave` hands its
-// partitions over to the other members, and the node is a cluster of one again. Every node accepts every request, and
-// sends it directly to the partition's primary.
+// partitions over to the other members, and the node then refuses operations until it joins again. Every member accepts
+// every request, and sends it directly to the partition's primary.
 //
 // A program can pass its own scheduler, transport, storage, partitioner and membership (`NodeParts`). The node makes
 // the missing parts itself. The passed parts must outlive the node, except a storage that the node owns.
 //
-// Thread rule: all methods may be called from any thread. The destructor fails the operations under way with
-// Errc::stopped (outcome_unknown for a write that may have been done), joins the node's own threads and returns
-// promptly, unless `NodeOptions::leave_on_destruction` is set. Do not destroy the node inside one of its handlers.
-// Destroy the node before the program's own io_context. The io_context need not run at that time.
+// Thread rule: all methods may be called from any thread. The destructor hands the node's partitions over (see
+// `NodeOptions::leave_on_destruction`), fails the operations under way with Errc::stopped (outcome_unknown for a write
+// that may have been done), and joins the node's own threads. Do not destroy the node inside one of its handlers.
+// Destroy the node before the program's own io_context.
 #pragma once
 
 #include <chrono>
@@ -45,6 +45,7 @@ namespace dht {
 namespace detail {
 struct Inspection;
 class OutcomeFinder;
+class OwnTable;
 class PlacementService;
 }  // namespace detail
 
@@ -86,7 +87,7 @@ struct NodeOptions {
   /// cluster's value for an empty option. It is refused if one of its values differs from the cluster's. Of these only
   /// `replicas` can change (`Node::set_copies`); each value that the cluster has had is then accepted.
   std::optional<std::uint32_t> partitions{};  ///< default 1024
-  std::optional<std::uint32_t> replicas{};    ///< copies of each entry, the primary's included; default 2
+  std::optional<std::uint32_t> replicas{};    ///< copies, the primary's included; default 3, or 2 with eviction
   /// What members do near their `max_memory_bytes`; default WhenFull::refuse. WhenFull::evict needs entries in memory:
   /// a node with durable storage cannot ask for it.
   std::optional<WhenFull> when_full{};
@@ -129,28 +130,31 @@ struct NodeOptions {
   /// The rate at which this node sends copies of partitions to other nodes, whatever its load. Zero: the rate follows
   /// the load. Copies then run at full speed, and slow down as clients keep this node busy, unless a copy is missing.
   std::uint64_t move_bytes_per_s = 0;
-  /// True: the destructor first does `leave_for_good`, and waits for up to `leave_timeout`. An injected scheduler must
-  /// still run on another thread. False: the other members see the node's end as a crash.
-  bool leave_on_destruction = false;
+  /// True: the destructor first does `leave_for_good`, or `step_aside` with durable storage, and waits for up to
+  /// `leave_timeout`. It does not wait if no member can take over, or if an injected scheduler does not run on another
+  /// thread. False: the other members see the node's end as a crash.
+  bool leave_on_destruction = true;
   std::chrono::milliseconds leave_timeout{30000};
   /// If the stored membership has this zone, the node keeps it and ignores `zone`. So a corrected spelling moves no
   /// data.
   std::string former_zone{};
   /// True: `lease` counts only if this node founds a cluster. Any other cluster's lease is accepted.
   bool adopts_cluster_lease = false;
-  /// True: while this node is a member, the cluster does not raise its protocol version. See `Node::raise_protocol`.
+  /// True: while this node is a member, the cluster does not raise its protocol version, and a cluster that this node
+  /// founds begins with the oldest one. See `Node::raise_protocol`.
   bool keep_protocol = false;
   /// The memory for the recent changes of watched prefixes, from which a watch resumes. The buffers for this node's own
   /// watchers take another quarter of it. If `max_memory_bytes` is set, this limit is at most a tenth of it.
   std::uint64_t watch_history_bytes = kDefaultWatchHistoryBytes;
   /// A partition with fewer copies is not served, so an acknowledged write is lost only if this many members lose
-  /// their data. Default 1; any other value must be less than `replicas`, whose default is then one more, and excludes
-  /// `keep_protocol` and a storage that does not sync. Set and checked like `replicas`.
+  /// their data. Default 1; any other value must be less than `replicas`, whose default is at least one more, and
+  /// excludes `keep_protocol` and a storage that does not sync. Set and checked like `replicas`.
   std::optional<std::uint32_t> min_copies{};
   /// True: after this node has left its cluster, or was forgotten, it is not ready and its operations fail with
   /// Errc::no_cluster, until it is in a cluster with another node again. With durable storage this outlasts a restart.
   /// After a `leave` such a node keeps no entries, unless its former cluster may lack them, as after a force-removal.
-  bool refuse_after_leave = false;
+  /// False: the node serves a copy of the entries for which it was the primary, which its former cluster never sees.
+  bool refuse_after_leave = true;
   /// Up to 16 prefixes whose keys this node indexes in memory. A listing or watch under one of them then reads no other
   /// entries. For prefixes with few keys beside many others; the results are the same without it.
   std::vector<std::string> index_prefixes{};
@@ -179,6 +183,9 @@ struct NodeOptions {
   /// True: this node may answer a `get` from its backup copy, which is still linearizable. False: it neither does that,
   /// nor lets the backups of its own partitions do it.
   bool read_at_backups = true;
+  /// For a new node without `join`, unless its port is 0: how long its first operations wait. If the node is a
+  /// restarted member, its cluster greets it in this time, and it joins before it serves.
+  std::chrono::milliseconds greeting_wait = kDefaultGreetingWait;
 };
 
 /// The storage that a program passes to a node. A smart pointer makes the node the owner. With a plain pointer the
@@ -294,13 +301,14 @@ class Node final : public Table {
   /// Joins the cluster of the first peer that answers, or the cluster that `goal` selects. `peers` is a list as for
   /// `parse_peer_list`. The join succeeds when this node is a full member, the partitions are spread evenly again, and
   /// all living members know this. If the same join is under way already, this call waits for its result. Errors:
-  /// invalid_argument (the list), unreachable, conflict (another join or a leave is under way, or the name is taken),
-  /// incompatible (settings or clock), stopped, not_applied (the join was interrupted). The message tells whether this
-  /// node still serves its own table or is already a member.
+  /// invalid_argument (the list), unreachable, conflict (another join or a leave is under way, the name is taken,
+  /// or the cluster has another value for one of this node's keys), incompatible (settings or clock), stopped,
+  /// not_applied (the join was interrupted). The message tells whether this node still serves its own table or is
+  /// already a member.
   void join(std::string_view peers, StatusHandler handler) { join(peers, JoinGoal::one_peer, std::move(handler)); }
   void join(std::string_view peers, JoinGoal goal, StatusHandler handler);
-  /// Hands this node's partitions over to the other members. The node is then a cluster of one, with a copy of the
-  /// entries for which it was the primary, unless `NodeOptions::refuse_after_leave` is set. If the node is already a
+  /// Hands this node's partitions over to the other members. The node then refuses operations until it joins again;
+  /// see `NodeOptions::refuse_after_leave`. If the node is already a
   /// cluster of one, `leave` succeeds immediately, and keeps all entries.
   /// Errors: conflict (a join or `step_aside` is under way), not_applied (there is no leader, or the leave was
   /// interrupted), outcome_unknown (the leader has not answered, so the node may still leave), stopped.
@@ -321,19 +329,19 @@ class Node final : public Table {
   /// message that says how many partitions are not served without this node. If the cluster needs this node in place
   /// of an excluded member, the node waits up to 45 s for that member. See also `NodeOptions::stop_waits_for_members`.
   void step_aside(StatusHandler handler);
-  /// Removes members that are down. Use this only if an operator accepts the loss of their data. `names` is one name,
-  /// or several names with commas. If only these members held a partition, it continues with the newest copy that
-  /// another member has kept, or begins empty. The call succeeds when all living members know the result. The message
-  /// tells how many partitions were concerned. Errors: invalid_argument (no member has that name), conflict (a member
-  /// is not down, has just returned or has the warning `forked_member`, or another member that is down may have newer
-  /// copies), not_applied (there is no leader), outcome_unknown (the leader has not answered, and may still remove the
-  /// members), stopped.
+  /// Removes members that are down and will not return. `names` is one name, or several names with commas. The call
+  /// succeeds when all living members know the result. Errors: invalid_argument (no member has that name), conflict (a
+  /// member is not down, has just returned, has the last current copy of a partition or the warning `forked_member`, or
+  /// another member that is down may have newer copies), not_applied (there is no leader), outcome_unknown (the leader
+  /// has not answered, and may still remove the members), stopped.
   void forget(std::string_view names, StatusHandler handler);
-  /// Like `forget`, but also removes a member with the warning `forked_member`.
+  /// Like `forget`, but accepts the loss of data. If only these members held a partition, it continues with the newest
+  /// copy that another member has kept, or begins empty. The message tells how many partitions were concerned.
   void force_forget(std::string_view names, StatusHandler handler);
   /// Makes this node the only voter. Use this only if an operator knows that a majority of the voters will never
   /// return. The cluster gets a new id. The other members enter the recovered cluster by themselves, with their copies,
-  /// even if they return later. Errors: conflict (this node or another member holds a lease, which proves that a
+  /// even if they return later. A node that has left, or waits for its former cluster, then serves as a cluster of its
+  /// own. Errors: conflict (this node or another member holds a lease, which proves that a
   /// majority is alive; or a join or leave is under way), stopped.
   void recover(StatusHandler handler);
   /// Makes the cluster use the protocol version that watches need. From then on no member can go back to release 0.2.0.
@@ -348,7 +356,8 @@ class Node final : public Table {
   void set_copies(CopyCounts counts, StatusHandler handler);
   /// Finds the stamps at which all partitions stood at one instant, for a consistent export: the table then had exactly
   /// the changes up to these stamps (`WatchEvent::position`). The operations of all members wait meanwhile, for 100 ms
-  /// at most. Errors: not_applied (try again after a pause), incompatible (no watch has begun yet), stopped.
+  /// at most. After a failure over slow links, the next call may take up to 1 s. Errors: not_applied (try again after a
+  /// pause), incompatible (no watch has begun yet), stopped.
   void find_cut(CutHandler handler);
   /// Asks all running members for a pass of the scrub, and returns at once. A member is done when its
   /// `ScrubStatus::completed` (see `fetch_statistics`) has reached the result. `NodeStatus::copy_faults` has the
@@ -356,7 +365,7 @@ class Node final : public Table {
   ScrubRequest verify();
   /// Blocking forms. If they fail, they throw std::system_error with the message. Inside a handler they fail with
   /// would_deadlock.
-  void join(std::string_view peers);
+  void join(std::string_view peers, JoinGoal goal = JoinGoal::one_peer);
   void leave();
   void set_copies(CopyCounts counts);
 
@@ -385,9 +394,8 @@ class Node final : public Table {
                   Function<void(std::error_code)> handler);
   /// False if the node was started with `NodeOptions::join` and has no cluster yet.
   bool has_cluster() const noexcept;
-  /// True while this node is alone because it has left its cluster, or was forgotten. Its entries are then a copy that
-  /// the cluster does not see. False again when the node joins a cluster or another node joins it, and in a new Node
-  /// without `NodeOptions::refuse_after_leave`.
+  /// True while this node is alone because it has left its cluster, or was forgotten. False again when the node
+  /// joins a cluster, another node joins it, or after `recover`.
   bool has_left() const noexcept;
   /// True if a new Node can use the same storage, after `NodeOptions::on_failure` was called.
   /// A storage that replaces damaged files (`ReplacementStatus`) must first be destroyed and opened again.
@@ -404,6 +412,7 @@ class Node final : public Table {
 
  private:
   class Impl;
+  friend class detail::OwnTable;
 
   OperationId do_get(std::string_view key, const ReadOptions& options, GetHandler handler) override;
   OperationId do_write(const WriteRequest& request, const WriteOptions& options, WriteHandler handler) override;

@@ -73,6 +73,8 @@ bool is_valid_name(std::string_view name) noexcept;
 /// Parses "host:port" or "[ipv6]:port", with a port from 1 to 65535, also as a URL: "http://host:port/". The scheme has
 /// no meaning here. Returns nullopt for any other text.
 std::optional<Address> parse_address(std::string_view text);
+/// True if the text itself shows that a connection to `host` stays on this machine. Resolves no name.
+bool is_loopback_host(std::string_view host);
 
 /// A peer in a list of peers. `name` is empty if the list has only the peer's address.
 struct NamedAddress {

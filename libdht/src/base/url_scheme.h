@@ -14,4 +14,9 @@ inline bool has_https_scheme(std::string_view addresses) {
   return to_lower(addresses).find("https://") != std::string::npos;
 }
 
+/// The same for "http://", by which a user chooses plain text.
+inline bool has_http_scheme(std::string_view addresses) {
+  return to_lower(addresses).find("http://") != std::string::npos;
+}
+
 }  // namespace dht::base

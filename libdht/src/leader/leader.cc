@@ -111,7 +111,7 @@ void Leader::on_goodbye(Ticket ticket, const wire::Call& call, Instant now, Lead
 
 void Leader::on_forget(Ticket ticket, const wire::Call& call, Instant now, LeaderActions& effects) {
   const LeaderContext at = begin_call(CallKind::forget, ticket, call.node.id, now, effects);
-  forgets_.ask(call.node.id, call.name, call.wall_ms, at);
+  forgets_.ask(call, at);
   advance(now, effects);
 }
 

@@ -25,8 +25,9 @@ inline std::optional<std::string> why_impossible(std::uint32_t replicas, std::ui
 }
 
 /// The number of copies of a new cluster whose options name none.
-constexpr std::uint32_t default_replicas(std::uint32_t minimum) noexcept {
-  return std::clamp(minimum + 1, kDefaultReplicas, kMostReplicas);
+constexpr std::uint32_t default_replicas(std::uint32_t minimum, WhenFull when_full = WhenFull::refuse) noexcept {
+  const std::uint32_t least = when_full == WhenFull::evict ? kDefaultCacheReplicas : kDefaultReplicas;
+  return std::clamp(minimum + 1, least, kMostReplicas);
 }
 
 inline std::size_t count_short_partitions(const ClusterMap& map) {
@@ -49,7 +50,7 @@ inline bool has_had_minimum(const ClusterMap& map) noexcept {
 inline void set_first_minimum(ClusterMap& map, std::uint32_t minimum) noexcept {
   if (minimum == 1) return;
   map.copies = {.minimum = minimum, .wanted_minimum = minimum};
-  map.least_protocol = kCopiesProtocol;
+  map.least_protocol = std::max(map.least_protocol, kCopiesProtocol);
 }
 
 /// True if `node` keeps its copy when `map` removes it from the partition. Below the minimum the copy may be the last

@@ -6,6 +6,7 @@
 #pragma once
 
 #include <algorithm>
+#include <functional>
 #include <memory>
 #include <mutex>
 #include <string>
@@ -15,6 +16,8 @@
 #include <dht/membership.h>
 
 #include "membership/bootstrap/cluster_search.h"
+#include "membership/bootstrap/homecoming.h"
+#include "membership/bootstrap/restart_greeter.h"
 #include "membership/drivers/change_requests.h"
 #include "membership/drivers/heartbeats.h"
 #include "membership/drivers/leader_driver.h"
@@ -47,9 +50,12 @@ class ClusterMembership final : public Membership {
 
   ClusterMapPtr map() const override { return member_.map(); }
   MembershipOrigin origin() const override {
+    const std::optional<StoredMembership>& past = member_.options().past;
     return {.has_cluster = !view().search,
             .is_restored = member_.has_past(),
-            .has_left = member_.has_past() && member_.options().past->has_left};
+            .has_left = past && past->has_left,
+            .keeps_table = past && past->has_left && past->keeps_table,
+            .may_be_greeted = Homecoming::is_possible(member_.options())};
   }
   MembershipView view() const override {
     MembershipView view = member_.view();
@@ -122,6 +128,7 @@ class ClusterMembership final : public Membership {
   }
   void on_broken(const Peer& peer, ConnectionId connection, std::error_code reason) override {
     search_.on_broken(peer);
+    greeter_.on_broken(peer);
     member_.calls().on_broken(connection, reason);
   }
 
@@ -131,7 +138,7 @@ class ClusterMembership final : public Membership {
     MemberRequest kind = MemberRequest::change;
     std::vector<NamedAddress> peers{};
     JoinGoal goal = JoinGoal::one_peer;
-    ClusterId found_table{};  ///< set for a join that the ClusterSearch asks for
+    ClusterId found_table{};  ///< set for a join that no user has asked for
     bool checks_room = false;
     bool is_for_good = false;
     ClusterMapPtr base{};  ///< set for a recovery that the RollCall asks for
@@ -147,6 +154,8 @@ class ClusterMembership final : public Membership {
 
   void on_strand(Function<void()> task) { member_.scheduler().post(std::move(task)); }
   MembershipParts parts() { return {member_, voter_, leader_, leader_calls_, heartbeats_, lifecycle_}; }
+  /// For a node that has left.
+  bool serves_old_copy() { return !member_.options().refuses_after_leave || member_.store().keeps_table(); }
   bool has_ended() const noexcept { return lifecycle_.is_in(MemberState::ended); }
 
   /// Passes `event` to the Lifecycle, and executes the actions. These may cause further events.
@@ -171,6 +180,9 @@ class ClusterMembership final : public Membership {
   void on_elected(const ClusterMapPtr& map, Duration wait);
   void on_forgotten();
   void go_alone(const std::string& reason);
+  void join_by_itself(const Address& peer, ClusterId table, StatusHandler done);
+  /// Makes a node that is alone, and refuses its clients, a cluster of its own.
+  void settle_alone(StatusHandler done);
 
   /// Like `request`, for a request of the user.
   void take(Request asked, StatusHandler handler) {
@@ -211,6 +223,8 @@ class ClusterMembership final : public Membership {
   DirectoryCheck check_;
   RejoinProcedure rejoin_{parts()};
   ClusterSearch search_;
+  Homecoming homecoming_{parts(), std::bind_front(&ClusterMembership::join_by_itself, this)};
+  RestartGreeter greeter_{parts()};
   RollCall roll_call_;
   PossibleLoss possible_loss_{member_};
   DirectoryReplacement replacement_{member_, search_.peers(),

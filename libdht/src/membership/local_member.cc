@@ -135,9 +135,20 @@ MembershipView LocalMember::view() const {
   return view_;
 }
 
-void LocalMember::set_view(MembershipView view) {
+void LocalMember::set_view(MembershipView view, bool is_awaited) {
+  view.is_misplaced = is_misplaced();
+  view.outage = misplaced_;
+  auto tell = [view](MembershipCallbacks& node) { node.on_view(view); };
+  is_awaited ? data_.apply(std::move(tell)) : data_.notify(std::move(tell));
   std::lock_guard lock(mutex_);
   view_ = std::move(view);
+}
+
+void LocalMember::set_misplaced(std::string reason) {
+  if (reason == misplaced_) return;
+  misplaced_ = std::move(reason);
+  if (is_misplaced()) log(LogLevel::warning, misplaced_);
+  set_view(view());
 }
 
 void LocalMember::stop() {

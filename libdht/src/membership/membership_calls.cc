@@ -5,6 +5,7 @@
 #include <fmt/format.h>
 
 #include "leader/refusal.h"
+#include "map/node_roles.h"
 #include "membership/cluster_membership_impl.h"
 
 namespace dht::cluster {
@@ -42,6 +43,7 @@ void ClusterMembership::answer_call(const LinkInfo& from, wire::Call call, Leade
   if (call.kind == hello) {
     if (call.wants_call_back && !rejected) return call_back(from, std::move(call), std::move(answer));
     if (call.seeds_digest != 0 && !rejected) search_.on_member_calls(call);
+    if (!call.missed_name.empty() && !rejected) homecoming_.on_greeted(call);
     if (call.replacement_obstacle && !rejected && leader_.holds_lease() && !search_.is_seeking() &&
         !member_.store().has_left())
       return leader_.on_call(std::move(call), std::move(answer));
@@ -128,6 +130,8 @@ wire::Answer ClusterMembership::greet(const wire::Call& hello) {
   greeting.boot = member_.boot();
   greeting.is_padded = hello.is_padded;
   if (hello.wants_no_map) {
+    greeting.has_seeds = !member_.options().join.empty();
+    greeting.is_stopping = lifecycle_.is_in(MemberState::stopping);
     greeting.try_later = member_.loops().is_behind();  // see LinkProbes
     return greeting;
   }
@@ -145,13 +149,16 @@ wire::Answer ClusterMembership::greet(const wire::Call& hello) {
   greeting.remembered = member_.identity().rollbacks.remembered(hello.node.id);
   greeting.recovers = lifecycle_.is_in(MemberState::recovering) || roll_call_.announces_recovery();
   greeting.try_later = lifecycle_.is_in(MemberState::joining);
-  greeting.holds_lease = heartbeats_.holds_lease();
+  // No node should join a cluster of one that is about to end.
+  const bool is_passing = member_.is_misplaced() && is_alone(*greeting.map, member_.id());
+  greeting.holds_lease = heartbeats_.holds_lease() && !is_passing;
+  greeting.age = age_of(member_.origin(), member_.scheduler().now(), search_.seeds_digest());
   greeting.has_left = member_.store().has_left();
   if (!greeting.has_left) {
     greeting.has_entries = heartbeats_.cluster_has_entries();
     greeting.use = heartbeats_.table_use();
   } else {
-    greeting.serves_old_copy = heartbeats_.cluster_has_entries() && !member_.options().refuses_after_leave;
+    greeting.serves_old_copy = heartbeats_.cluster_has_entries() && serves_old_copy();
   }
   // Send this voter's accepted map, too: a forced recovery needs it, and perhaps no other node has it.
   const ClusterMapPtr& accepted = voter_.accepted_map();

@@ -3,6 +3,7 @@
 #include <string>
 #include <string_view>
 #include <system_error>
+#include <utility>
 
 #include <dht/error.h>
 
@@ -52,6 +53,7 @@ void visit_membership(wire::FieldVisitor visit, StoredMembership& all, EncodedMa
       {9, all.founding},
       {10, all.time_ahead_of_wall, wire::kAlways},
       {11, all.has_left},
+      {12, all.keeps_table},
   });
   if (visit.is_reading() && accepted_is_map) all.voter.map = all.map;
 }
@@ -126,6 +128,10 @@ void MembershipStore::keep_map(const ClusterMapPtr& map) {
   all_.map = map;
   if (all_.has_left && count_members(*map) > 1) all_.has_left = false;
   note_change();
+}
+
+void MembershipStore::forget_leave() {
+  if (std::exchange(all_.has_left, false)) note_change();
 }
 
 void MembershipStore::keep_time(std::chrono::milliseconds ahead_of_wall) {

@@ -35,7 +35,8 @@ struct StoredMembership {
   std::optional<agreement::FoundingVoterState> founding{};
   /// How far the cluster's time was ahead of the node's wall clock.
   std::chrono::milliseconds time_ahead_of_wall{0};
-  bool has_left = false;  ///< see `MembershipOrigin::has_left`
+  bool has_left = false;     ///< see `MembershipOrigin::has_left`
+  bool keeps_table = false;  ///< the same
 };
 
 /// The highest `least_protocol` of the stored maps, of which one may not be chosen yet.
@@ -78,6 +79,8 @@ class MembershipStore {
   void keep(StoredMembership all);
   /// Stores a newer map of the cluster. Ignores maps of other clusters.
   void keep_map(const ClusterMapPtr& map);
+  /// Makes the cluster of a node that has left an ordinary one.
+  void forget_leave();
   void keep_voter(const agreement::AcceptorState& voter);
   /// Stores the difference, if it differs from the stored one by more than a second.
   void keep_time(std::chrono::milliseconds ahead_of_wall);
@@ -87,6 +90,7 @@ class MembershipStore {
   void stop() { record_.stop(); }
   /// See `MembershipOrigin::has_left`, but also for this process, and without durable storage.
   bool has_left() const noexcept { return all_.has_left; }
+  bool keeps_table() const noexcept { return all_.has_left && all_.keeps_table; }
 
  private:
   void note_change();

@@ -26,6 +26,8 @@ dht_membership_sources = files(
   'bootstrap/cluster_search.cc',
   'bootstrap/cluster_watch.cc',
   'bootstrap/found_peers.cc',
+  'bootstrap/homecoming.cc',
+  'bootstrap/restart_greeter.cc',
   'drivers/change_requests.cc',
   'drivers/heartbeats.cc',
   'drivers/leader_calls.cc',

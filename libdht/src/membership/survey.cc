@@ -73,7 +73,7 @@ void Survey::send(const Address& address, const Address& counted_as, wire::Call 
                     handler = std::move(handler)](std::error_code error, wire::Answer answer) mutable {
     if (round != round_ || error == Errc::stopped) return;
     greeted_.erase(entry);
-    handler({address, asked_at, error, std::move(answer)});
+    handler({address, asked_at, error, std::move(answer), member_.scheduler().now()});
     finish_if_done();
   };
   member_.calls().call(Peer{.address = address}, std::move(hello), timeout, std::move(on_answer));

@@ -115,6 +115,12 @@ bool is_valid_name(std::string_view name) noexcept {
   return std::none_of(name.begin(), name.end(), [](char c) { return is_control(c) || c == ','; });
 }
 
+bool is_loopback_host(std::string_view host) {
+  const bool is_ipv4 = host.find_first_not_of("0123456789.") == std::string_view::npos;
+  return (is_ipv4 && host.starts_with("127.")) || host == "::1" || host == "[::1]" ||
+         base::to_lower(host) == "localhost";
+}
+
 std::optional<Address> parse_address(std::string_view text) {
   std::optional<ParsedAddress> parsed = parse_trailing_address(without_url_parts(text));
   if (!parsed || !parsed->before.empty()) return std::nullopt;

@@ -10,6 +10,8 @@ dht_node_sources = files(
   'node_impl.cc',
   'node_operations.cc',
   'node_status.cc',
+  'own_table.cc',
+  'runtime/departure.cc',
   'runtime/memory_limit.cc',
   'parts/checked_storage.cc',
   'parts/discovering_transport.cc',

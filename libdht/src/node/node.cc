@@ -1,21 +1,17 @@
 #include <algorithm>
 #include <chrono>
-#include <future>
 #include <memory>
 #include <optional>
 #include <string>
 #include <system_error>
-#include <thread>
 #include <utility>
-
-#include <fmt/format.h>
 
 #include <dht/node.h>
 
 #include "base/handler_scope.h"
-#include "map/node_roles.h"
 #include "model/transaction_run.h"
 #include "node/node_impl.h"
+#include "node/runtime/departure.h"
 #include "node/runtime/readiness.h"
 #include "table/blocking_call.h"
 #include "table/time_budget.h"
@@ -25,56 +21,6 @@ namespace {
 
 /// Fails an operation in a forked child.
 void refuse_in_child(StatusHandler handler) { handler({Errc::stopped, base::kInheritedText}); }
-
-/// An attempt fails, for example, while the node joins or the leader changes.
-constexpr std::chrono::milliseconds kPauseBetweenLeaves{100};
-
-/// Returns nullopt if the handler that `start` gets is not called within `time`.
-template <typename Start>
-std::optional<Status> await_status(std::chrono::milliseconds time, Start start) {
-  std::promise<Status> promise;
-  std::future<Status> result = promise.get_future();
-  const auto kept = std::make_shared<std::promise<Status>>(std::move(promise));  // a dropped task must not break it
-  start([kept](Status status) { kept->set_value(std::move(status)); });
-  if (result.wait_for(time) != std::future_status::ready) return std::nullopt;
-  return result.get();
-}
-
-/// Returns why the node is still a member, or an empty text.
-std::string leave_within(Node& node, std::chrono::milliseconds timeout) {
-  const base::TimeBudget budget(nullptr, timeout);
-  const auto ping = [&](StatusHandler done) {
-    node.time_source()->post([done = std::move(done)]() mutable { done({}); });
-  };
-  // A live scheduler answers within a lease, or the node is marked down anyway.
-  const std::chrono::milliseconds lease(std::max(node.map()->settings.lease_ms, 1000U));
-  if (!await_status(std::min(timeout, 2 * lease), ping)) return "its scheduler does not run any more";
-  std::string failure = fmt::format("the hand-over took over {} ms (NodeOptions::leave_timeout)", timeout.count());
-  while (!budget.is_spent()) {
-    const auto result = await_status(budget.left(), [&](StatusHandler done) { node.leave_for_good(std::move(done)); });
-    if (!result) break;
-    if (!result->code) return {};
-    failure = result->message;
-    std::this_thread::sleep_for(std::min(kPauseBetweenLeaves, budget.left()));
-  }
-  return failure;
-}
-
-/// What the destructor of a Node does while the node is a member beside others.
-/// Leaves the cluster if `options` ask for it. Logs a warning if the node still holds partitions afterwards.
-/// `may_block` is false on a thread of the node's scheduler.
-void leave_or_warn(Node& node, const NodeOptions& options, bool may_block) {
-  std::string advice = "Set NodeOptions::leave_on_destruction, or use dht::Client if this program need not hold data";
-  if (options.leave_on_destruction) {
-    const std::string failure =
-        may_block ? leave_within(node, options.leave_timeout) : "it is destroyed on a thread of its own scheduler";
-    if (failure.empty()) return;
-    advice = "It could not leave: " + failure;
-  }
-  if (!options.log || !cluster::holds_any_partition(*node.map(), node.id())) return;
-  options.log(LogLevel::warning,
-              "this node ends while it holds partitions, so the other members see a crash. " + advice);
-}
 
 }  // namespace
 
@@ -89,7 +35,11 @@ Node::~Node() {
     base::abandon(impl_);
     return;
   }
-  if (impl_->is_needed()) leave_or_warn(*this, impl_->options(), may_block());
+  if (impl_->is_needed()) {
+    node::depart(
+        *this, impl_->options(),
+        {.is_durable = impl_->is_durable(), .has_own_threads = impl_->has_own_threads(), .may_block = may_block()});
+  }
   impl_->stop();
   detach_users();
 }
@@ -133,7 +83,7 @@ void Node::force_forget(std::string_view names, StatusHandler handler) {
 
 void Node::recover(StatusHandler handler) {
   if (impl_->is_inherited()) return refuse_in_child(std::move(handler));
-  impl_->membership().recover(std::move(handler));
+  impl_->recover(std::move(handler));
 }
 
 void Node::raise_protocol(StatusHandler handler) {
@@ -169,8 +119,8 @@ void wait_for(bool may_block, Start start) {
 
 }  // namespace
 
-void Node::join(std::string_view peers) {
-  wait_for(may_block(), [&](StatusHandler handler) { join(peers, std::move(handler)); });
+void Node::join(std::string_view peers, JoinGoal goal) {
+  wait_for(may_block(), [&](StatusHandler handler) { join(peers, goal, std::move(handler)); });
 }
 
 void Node::leave() {
@@ -260,7 +210,7 @@ OperationId Node::do_write(const WriteRequest& request, const WriteOptions& opti
 OperationId Node::do_transact(std::span<const TransactionStep> steps, const TransactionOptions& options,
                               TransactionHandler handler) {
   if (impl_->is_inherited()) return base::refuse(Errc::stopped, std::move(handler));
-  return impl_->transact(steps, options, std::move(handler));
+  return impl_->transact(steps, options, std::move(handler), node::Scope::cluster);
 }
 
 OperationId Node::do_list(TableCursor from, const ListOptions& options, TablePageHandler handler) {
@@ -289,6 +239,7 @@ std::string Node::do_explain(std::error_code error) const {
   if (impl_->is_inherited()) return base::kInheritedText;
   if ((error == Errc::not_applied || error == Errc::outcome_unknown) && impl_->is_stalled())
     return base::kStalledLoopText;
+  if (error == Errc::not_applied && impl_->is_misplaced()) return status().outage;
   if (error == std::errc::timed_out && !is_ready()) return node::why_not_ready(status());
   if (error == Errc::not_applied && impl_->map()->copies.minimum > 1) return node::describe_shortage(status());
   if (error != Errc::no_cluster) return {};

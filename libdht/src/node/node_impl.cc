@@ -50,6 +50,11 @@ void check_minimum(const NodeOptions& options, const ClusterMap& map) {
                   minimum));
 }
 
+/// False if the system chooses the port, so that no cluster can know it.
+bool has_known_address(const NodeOptions& options) {
+  return !options.advertise.empty() || !options.listen.ends_with(":0");
+}
+
 std::shared_ptr<RequestMemory> make_request_memory(const NodeOptions& options) {
   const std::uint64_t most = options.max_memory_bytes == 0 ? UINT64_MAX : options.max_memory_bytes / 10;
   return std::make_shared<RequestMemory>(std::min(options.max_request_bytes, most));
@@ -58,7 +63,8 @@ std::shared_ptr<RequestMemory> make_request_memory(const NodeOptions& options) {
 }  // namespace
 
 Node::Impl::Impl(NodeOptions options, NodeParts given)
-    : own_(options, given),
+    : has_own_threads_(given.scheduler == nullptr),
+      own_(options, given),
       checked_(own_.parts(given), options),
       parts_(checked_.parts()),
       address_(own_.advertised(options)),
@@ -89,6 +95,8 @@ Node::Impl::Impl(NodeOptions options, NodeParts given)
     if (const SessionPtr session = current()) session->table().close_replicas();
     throw;
   }
+  inspection_.keeps_table = membership_->origin().keeps_table;
+  if (membership_->origin().may_be_greeted && has_known_address(options_)) begin_listening();
   update_broker();
   parts_.transport->start({id_, map->cluster, address_}, *this);
   membership_->start(*this);
@@ -99,6 +107,35 @@ Node::Impl::Impl(NodeOptions options, NodeParts given)
   });
   own_.start();
   placement_.attach({parts_.scheduler, std::bind_front(&Impl::placed_table, this)});
+}
+
+void Node::Impl::begin_listening() {
+  if (options_.greeting_wait <= std::chrono::milliseconds::zero()) return;
+  standing_.set_listening(true);
+  current()->table().pause();
+  strand_.post([this] {
+    listening_timer_ = strand_.call_later(options_.greeting_wait, [this] {
+      listening_timer_.reset();
+      end_listening_if_due();
+    });
+  });
+}
+
+/// A join that is copying ends the pause by itself.
+void Node::Impl::end_listening_if_due() {
+  if (!standing_.is_listening() || standing_.is_misplaced() || copy_) return;
+  const bool has_waited = strand_.now() - started_ >= options_.greeting_wait && !listening_timer_;
+  if (!has_waited && map()->nodes.size() == 1) return;
+  standing_.set_listening(false);
+  current()->resume();
+  placement_.wake();
+}
+
+void Node::Impl::on_entered() {
+  standing_.on_entered();
+  standing_.set_listening(false);
+  inspection_.keeps_table = false;
+  announce_map();
 }
 
 void Node::Impl::open_table(const ClusterMapPtr& map) {
@@ -134,6 +171,7 @@ std::unique_ptr<Membership> Node::Impl::make_membership() {
   cluster::MemberOptions options =
       node::member_options(options_, id_, address_, *parts_.storage, *parts_.partitioner, past_);
   options.data_lanes = &data_lanes_;
+  options.keeps_table = &inspection_.keeps_table;
   if (own_control_) {
     options.data_strand = &strand_;
     options.watched_loops = parts_.watched_loops;
@@ -253,6 +291,13 @@ void Node::Impl::step_aside(StatusHandler handler) {
   });
 }
 
+void Node::Impl::recover(StatusHandler handler) {
+  membership_->recover([this, handler = std::move(handler)](Status status) mutable {
+    if (!status && has_left()) on_entered();
+    handler(std::move(status));
+  });
+}
+
 void Node::Impl::raise_protocol(StatusHandler handler) {
   if (map()->least_protocol >= kWatchProtocol) return handler({});
   membership_->raise_protocol(std::move(handler));
@@ -263,7 +308,10 @@ void Node::Impl::on_map(ClusterMapPtr map) {
   if (map->is_or_was(session->cluster())) {
     if (map->leader != session->map()->leader) ++metrics_.leader_changes;
     session->follower().adopt(map);
+    const bool had_left = has_left();
     standing_.on_map(*map);
+    if (had_left && !has_left()) inspection_.keeps_table = false;
+    end_listening_if_due();
     announce_map();
     watches_.on_map(*map);
   }
@@ -331,17 +379,17 @@ void Node::Impl::switch_to(ClusterMapPtr map) {
     own = replace_session(std::exchange(joining_, nullptr));
     if (former_ && former_->cluster() == current()->cluster()) earlier = std::exchange(former_, nullptr);
   }
-  standing_.on_entered();
-  announce_map();
+  on_entered();
   own->retire();
   if (earlier) earlier->retire();
   membership_->report_within(Duration::zero());  // the leader gives this node partitions only after this report
 }
 
 void Node::Impl::abandon_join(Function<void()> done) {
-  current()->resume();
+  if (!standing_.is_listening()) current()->resume();
   copy_->undo([this, done = std::move(done)]() mutable {
     copy_.reset();
+    end_listening_if_due();
     SessionPtr given_up;
     {
       std::lock_guard lock(sessions_mutex_);
@@ -357,7 +405,7 @@ void Node::Impl::abandon_join(Function<void()> done) {
 }
 
 void Node::Impl::on_requested_leave() {
-  if (!options_.refuse_after_leave) return;
+  if (!options_.refuse_after_leave || inspection_.keeps_table) return;
   if (!current()->retained().try_forgo_private_copy() && options_.log) {
     options_.log(LogLevel::warning,
                  "this node keeps a copy of its entries, because its former cluster may lack some: a member has failed "
@@ -405,8 +453,7 @@ void Node::Impl::enter(ClusterMapPtr map) {
     unused = replace_session(session);
   }
   session->follower().begin_empty_table();
-  standing_.on_entered();
-  announce_map();
+  on_entered();
   unused->retire();
   wake_housekeeping();
 }

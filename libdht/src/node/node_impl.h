@@ -58,13 +58,14 @@ class Node::Impl final : public detail::OutcomeFinder,
   NodeId id() const noexcept { return id_; }
   const Address& address() const noexcept { return address_; }
 
-  OperationId get(std::string_view key, const ReadOptions& options, GetHandler& handler);
-  OperationId write(const WriteRequest& request, const WriteOptions& options, WriteHandler& handler);
+  OperationId get(std::string_view key, const ReadOptions& options, GetHandler& handler, node::Scope scope = {});
+  OperationId write(const WriteRequest& request, const WriteOptions& options, WriteHandler& handler,
+                    node::Scope scope = {});
   OperationId transact(std::span<const TransactionStep> steps, const TransactionOptions& options,
-                       TransactionHandler handler);
+                       TransactionHandler handler, node::Scope scope);
   OperationId find_outcome(const request::FindOutcome& question, std::chrono::milliseconds deadline,
                            request::Handler<request::FindOutcome> handler) override;
-  OperationId list(TableCursor from, const ListOptions& options, TablePageHandler handler);
+  OperationId list(TableCursor from, const ListOptions& options, TablePageHandler handler, node::Scope scope = {});
   OperationId read_changes(const ChangeQuery& query, ChangePageHandler handler);
   void find_cut(CutHandler handler) { node::find_cut(watch_parts_, std::move(handler)); }
   std::shared_ptr<pubsub::Broker> broker() const noexcept { return broker_; }
@@ -78,6 +79,7 @@ class Node::Impl final : public detail::OutcomeFinder,
   void join(std::string_view peers, JoinGoal goal, StatusHandler handler);
   void leave_for_good(StatusHandler handler);
   void step_aside(StatusHandler handler);
+  void recover(StatusHandler handler);
   void raise_protocol(StatusHandler handler);
   void set_copies(CopyCounts counts, StatusHandler handler);
   ScrubRequest verify() { return takes_clients() ? scrubber_.request() : 0; }
@@ -97,7 +99,10 @@ class Node::Impl final : public detail::OutcomeFinder,
   Scheduler& scheduler() noexcept { return strand_; }
   bool has_cluster() const noexcept { return standing_.has_cluster(); }
   bool has_left() const noexcept { return standing_.has_left(); }
-  bool takes_clients() const noexcept { return has_cluster() && !(options_.refuse_after_leave && has_left()); }
+  bool is_misplaced() const noexcept { return standing_.is_misplaced(); }
+  bool takes_clients() const noexcept { return standing_.takes_clients(); }
+  bool is_durable() const noexcept { return parts_.storage->is_durable(); }
+  bool has_own_threads() const noexcept { return has_own_threads_; }
   const NodeMetrics& metrics() const noexcept { return metrics_; }
 
  private:
@@ -166,7 +171,7 @@ class Node::Impl final : public detail::OutcomeFinder,
   }
   /// The most requests that one pass over the partitions may have in flight.
   std::size_t widest_window() const noexcept { return options_.max_requests_in_flight / 8 + 1; }
-  std::error_code check_node(std::error_code own = {}) const;
+  std::error_code check_node(std::error_code own = {}, node::Scope scope = {}) const;
   std::error_code check_key(std::string_view key) const;
   std::error_code check_transaction(std::span<const TransactionStep> steps) const;
   bool start_admitted(OperationId id, node::Admission::Ticket ticket, Instant waited_since);
@@ -177,17 +182,24 @@ class Node::Impl final : public detail::OutcomeFinder,
   void evict();
   void run_grants();
   void found_kept(StatusHandler done);
+  void on_entered();
+  /// Lets the first operations wait; see `NodeOptions::greeting_wait`.
+  void begin_listening();
+  void end_listening_if_due();
   /// Called when the storage has failed. Stops serving, as after a crash. Reports `sentence`, which names the cause.
   void on_storage_failed(const std::string& sentence);
   void fail_all(std::string_view sentence);
   void forget_former();
   /// On the strand, after a change of the map or of `view_`.
-  void update_broker() { broker_->set_view(takes_clients() ? map() : nullptr, view_.excluded); }
+  void update_broker() {
+    broker_->set_view(takes_clients() && !standing_.is_misplaced() ? map() : nullptr, view_.excluded);
+  }
   void announce_map() {
     update_broker();
     placement_.wake();
   }
 
+  const bool has_own_threads_;
   node::DefaultParts own_;  ///< parts that were not injected
   node::CheckedParts checked_;
   const NodeParts parts_;  ///< all parts, own or injected
@@ -218,7 +230,9 @@ class Node::Impl final : public detail::OutcomeFinder,
   const node::WatchParts watch_parts_{id_, strand_, operations_, *membership_, [this] { return current(); }};
   node::WatchService watches_{watch_parts_, watch_budgets()};
   node::EditFallback edit_fallback_{{strand_, operations_, options_.max_value_bytes,
-                                     std::bind_front(&Impl::transact, this),
+                                     [this](auto steps, const auto& options, TransactionHandler handler) {
+                                       return transact(steps, options, std::move(handler), node::Scope::own_table);
+                                     },
                                      std::bind_front(&Impl::route_in_current_session, this)}};
   const std::shared_ptr<pubsub::ClusterBroker> broker_ =
       std::make_shared<pubsub::ClusterBroker>(pubsub::ClusterBroker::Parts{
@@ -237,6 +251,7 @@ class Node::Impl final : public detail::OutcomeFinder,
                             [this]() -> node::ReadGrants& { return current()->grants(); }}};
   std::unique_ptr<node::JoinUpload> copy_;
   std::unique_ptr<node::FoundingCopy> founding_copy_;
+  std::unique_ptr<Scheduler::Timer> listening_timer_;  ///< null when the time is over
   std::unique_ptr<Scheduler::Timer> house_timer_;
   std::unique_ptr<Scheduler::Timer> eviction_timer_;
   std::unique_ptr<Scheduler::Timer> grants_timer_;

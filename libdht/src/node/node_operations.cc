@@ -71,10 +71,11 @@ class TakeoverWait final : public std::enable_shared_from_this<TakeoverWait> {
 
 // Each check returns the reason to refuse a new request, or no error.
 
-/// The state of the node counts before `own`, the fault of the request.
-std::error_code Node::Impl::check_node(std::error_code own) const {
+/// The state of the node counts before `own`, the fault of the request. Call this after the load of the session:
+/// otherwise a leave between the two would lead the request into the node's private copy.
+std::error_code Node::Impl::check_node(std::error_code own, node::Scope scope) const {
   if (has_failed()) return Errc::stopped;
-  if (!takes_clients()) return Errc::no_cluster;
+  if (!takes_clients() && !(scope == node::Scope::own_table && inspection_.keeps_table)) return Errc::no_cluster;
   if (operations_.has_at_least(options_.max_requests_in_flight)) return Errc::overloaded;
   return own;
 }
@@ -85,17 +86,18 @@ std::error_code Node::Impl::check_key(std::string_view key) const {
   return error || !partitioner || partitioner->places(key, current()->table().size()) ? error : Errc::invalid_argument;
 }
 
-OperationId Node::Impl::get(std::string_view key, const ReadOptions& options, GetHandler& handler) {
+OperationId Node::Impl::get(std::string_view key, const ReadOptions& options, GetHandler& handler, node::Scope scope) {
   return current()->requests().submit(request::Get{key, options.changed_from}, options.deadline, handler,
-                                      check_node(check_key(key)));
+                                      check_node(check_key(key), scope));
 }
 
-OperationId Node::Impl::write(const WriteRequest& request, const WriteOptions& options, WriteHandler& handler) {
-  std::error_code error = check_node(check_key(request.key));
+OperationId Node::Impl::write(const WriteRequest& request, const WriteOptions& options, WriteHandler& handler,
+                              node::Scope scope) {
+  std::error_code error = check_key(request.key);
   if (!error && request.value.size() > options_.max_value_bytes) error = Errc::too_large;
   if (!error && !options.ttl.is_valid()) error = Errc::invalid_argument;
   return current()->requests().submit(request::Write{request, options.precondition, options.ttl, options.attempt},
-                                      options.deadline, handler, error);
+                                      options.deadline, handler, check_node(error, scope));
 }
 
 std::error_code Node::Impl::check_transaction(std::span<const TransactionStep> steps) const {
@@ -112,19 +114,20 @@ std::error_code Node::Impl::check_transaction(std::span<const TransactionStep> s
 }
 
 OperationId Node::Impl::transact(std::span<const TransactionStep> steps, const TransactionOptions& options,
-                                 TransactionHandler handler) {
-  const std::error_code error = check_node(check_transaction(steps));
-  return current()->requests().submit(request::Transact{steps, {}, options.attempt}, options.deadline, handler, error);
+                                 TransactionHandler handler, node::Scope scope) {
+  return current()->requests().submit(request::Transact{steps, {}, options.attempt}, options.deadline, handler,
+                                      check_node(check_transaction(steps), scope));
 }
 
 OperationId Node::Impl::find_outcome(const request::FindOutcome& question, std::chrono::milliseconds deadline,
                                      request::Handler<request::FindOutcome> handler) {
   const base::HandlerScope scope;
+  const SessionPtr session = current();
   if (const std::error_code error = check_node(check_key(question.key))) return base::refuse(error, std::move(handler));
   const OperationId id = operations_.next_id();
   // No limit counts the questions of a client that has gone, so they must not wait for as long as it likes.
   const Instant end = strand_.now() + std::min<Duration>(deadline, 2 * replica::kRecordRetention);
-  current()->requests().begin(node::make_operation(question, std::move(handler), id, end));
+  session->requests().begin(node::make_operation(question, std::move(handler), id, end));
   return id;
 }
 
@@ -147,13 +150,14 @@ bool Node::Impl::start_admitted(OperationId id, node::Admission::Ticket ticket, 
   return is_under_way && !is_late;
 }
 
-OperationId Node::Impl::list(TableCursor from, const ListOptions& options, TablePageHandler handler) {
+OperationId Node::Impl::list(TableCursor from, const ListOptions& options, TablePageHandler handler,
+                             node::Scope scope) {
   const bool must_defer = base::HandlerScope::must_defer_answer();
-  const base::HandlerScope scope;
+  const base::HandlerScope in_handler;
   const SessionPtr session = current();
   auto listing =
       node::Listing::begin(*session->map(), from, options, session->table().only_partition_of(options.prefix));
-  std::error_code error = check_node();
+  std::error_code error = check_node({}, scope);
   if (!error && (!listing || options.prefix.size() > options_.max_key_bytes)) error = Errc::invalid_argument;
   if (error || listing->is_empty()) {
     auto refuse = [handler = std::move(handler), error](std::error_code) mutable { handler(error, {}); };
@@ -236,6 +240,11 @@ void Node::Impl::on_view(const MembershipView& view) {
     if (symptom.kind == Symptom::Kind::excluded) view_.excluded.insert(symptom.node);
   }
   is_excluded_ = view_.excluded.contains(id_);
+  if (view.is_misplaced != standing_.is_misplaced()) {
+    standing_.set_misplaced(view.is_misplaced);
+    end_listening_if_due();
+    placement_.wake();
+  }
   update_broker();
   watches_.set_common_protocol(view.common_protocol);
   // Until the repair, no failover brings these keys into the reach of an excluded member.

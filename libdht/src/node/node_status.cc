@@ -32,19 +32,20 @@ void add_own_damage(std::string damage, NodeStatus& status) {
 }
 
 constexpr const char* kHasLeft =
-    "This node has left its cluster, and refuses clients (--refuse-after-leave). Send requests to a member, or let "
-    "this node join again.";
+    "This node has left its cluster, and refuses clients. Send requests to a member, or let this node join again "
+    "('dht join'). To make it a new cluster instead, run 'dht recover' here.";
+constexpr const char* kKeepsTable = " Only the routes under /db work, with a copy that the cluster does not see.";
 
 }  // namespace
 
 bool Node::Impl::is_ready(const ClusterMap& map) const {
   const NodeRecord* self = map.find(id_);
-  return takes_clients() && !is_excluded_ && !lacks_members(map) && self != nullptr &&
+  return takes_clients() && !standing_.is_misplaced() && !is_excluded_ && !lacks_members(map) && self != nullptr &&
          self->state == NodeState::active && membership_->may_serve(parts_.scheduler->now());
 }
 
 void Node::Impl::set_copies(CopyCounts counts, StatusHandler handler) {
-  if (!has_cluster() || takes_clients()) return membership_->set_copies(counts, std::move(handler));
+  if (!has_left() || takes_clients()) return membership_->set_copies(counts, std::move(handler));
   operations_.post(strand_, [handler = std::move(handler)](std::error_code) mutable {
     handler({Errc::no_cluster, kHasLeft});
   });
@@ -143,7 +144,8 @@ NodeStatus Node::Impl::status() const {
   if (status.outage.empty() && is_informed && lacks_members(map)) status.outage = describe_lack_of_members(map);
   if (status.outage.empty() && map.find(id_) == nullptr)
     status.outage = "This node is no longer a member, and is completing its leave. Ask a member for the status.";
-  if (!takes_clients()) status.outage = kHasLeft;
+  if (has_left() && !takes_clients() && !view.is_misplaced)
+    status.outage = std::string(kHasLeft) + (inspection_.keeps_table ? kKeepsTable : "");
   status.possible_loss = view.possible_loss;
   return status;
 }

@@ -14,6 +14,10 @@ namespace {
 /// cluster comes back.
 ClusterId mark_of_joiner(ClusterId from) noexcept { return ClusterId{~from.value}; }
 
+bool came_from(const StoredEntry& entry, ClusterId from) noexcept {
+  return from && (entry.copy_of == from || entry.copy_of == mark_of_joiner(from));
+}
+
 bool is_sound_change(const StorageChange& change) noexcept {
   const bool versioned = change.kind == StorageChange::Kind::erase || change.version != 0;
   return !change.key.empty() && versioned && change.version < base::HybridClock::kLimit;
@@ -59,6 +63,12 @@ std::optional<std::string_view> MergeResolver::next_key() const noexcept {
 
 void MergeResolver::decide(std::optional<StoredEntry> stored, const base::ImplausibleVersions& wrong) {
   DHT_ASSERT(next_ < batch_.changes.size());
+  if (stored && batch_.mode != wire::MergeMode::newer_wins && is_next_put() && !came_from(*stored, batch_.from)) {
+    // The entry keeps its version, too, because it may be a lock.
+    const wire::Change& change = batch_.changes[next_++];
+    if (!change.copy_of && change.value != stored->value.view()) ++doubts_.dropped;
+    return;
+  }
   std::optional<ExistingEntry> existing;
   if (stored) existing = {stored->version, stored->copy_of};
   const MergeVerdict verdict = judge(batch_.changes[next_], existing, batch_.from, wrong);

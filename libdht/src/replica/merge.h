@@ -1,8 +1,9 @@
 // MergeResolver: decides which entries of a joining node take effect in a partition. See wire::MergeBatch.
 //
-// For each key the newer entry wins. But a version too far in the future comes from a wrong clock, and does not tell
-// when the entry was written. So this entry loses, unless the other entry's version is also from a wrong clock. If the
-// winner has the lower version, it gets a new version above both, because the versions of a key must always grow.
+// In a forced join, the newer entry of each key wins. But a version too far in the future comes from a wrong clock, and
+// does not tell when the entry was written. So this entry loses, unless the other entry's version is also from a wrong
+// clock. If the winner has the lower version, it gets a new version above both, because the versions of a key must
+// always grow.
 //
 // Thread rule: pure functions and plain values.
 #pragma once
@@ -46,18 +47,19 @@ bool is_sound(const wire::Changes& changes) noexcept;
 /// Like the function above, but also false if the batch names a key twice.
 bool is_sound(const wire::MergeBatch& batch);
 
-/// The number of conflicts between a joining node's entry and the cluster's entry in which a version came from a wrong
-/// clock.
-struct ClockSkewConflicts {
-  std::uint64_t kept = 0;      ///< the cluster's entry was kept
-  std::uint64_t replaced = 0;  ///< the joining node's entry replaced it
+/// Counts the conflicts between a joining node's entries and the cluster's that no user has decided.
+struct MergeConflicts {
+  std::uint64_t kept = 0;      ///< a version came from a wrong clock, and the cluster's entry was kept
+  std::uint64_t replaced = 0;  ///< the same, but the joining node's entry replaced it
+  std::uint64_t dropped = 0;   ///< the joining node had another value, which may not replace the cluster's
 
-  ClockSkewConflicts& operator+=(const ClockSkewConflicts& more) noexcept {
+  MergeConflicts& operator+=(const MergeConflicts& more) noexcept {
     kept += more.kept;
     replaced += more.replaced;
+    dropped += more.dropped;
     return *this;
   }
-  bool operator==(const ClockSkewConflicts&) const = default;
+  bool operator==(const MergeConflicts&) const = default;
 };
 
 /// Decides one batch, change by change.
@@ -74,8 +76,7 @@ class MergeResolver {
   void decide(std::optional<StoredEntry> stored, const base::ImplausibleVersions& wrong);
   /// The changes to apply. They refer to the bytes of this object. A put with version zero needs a new version.
   std::vector<StorageChange> effective() const;
-  /// The uncertain decisions: how many kept the partition's entry, and how many replaced it.
-  ClockSkewConflicts doubts() const noexcept { return doubts_; }
+  MergeConflicts doubts() const noexcept { return doubts_; }
 
  private:
   struct Effect {
@@ -87,7 +88,7 @@ class MergeResolver {
   wire::MergeBatch batch_;
   std::size_t next_ = 0;
   std::vector<Effect> effects_;
-  ClockSkewConflicts doubts_;
+  MergeConflicts doubts_;
 };
 
 }  // namespace dht::replica

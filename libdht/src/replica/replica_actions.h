@@ -106,7 +106,7 @@ struct ReplicaActions {
   bool learner_is_level = false;           ///< a learner has become level: tell the leader soon
   bool has_read_chunk = false;             ///< a read that `give_chunk` has granted is over
   bool has_dropped_backup_ahead = false;   ///< the map has removed a backup that has changes which this primary lacks
-  ClockSkewConflicts doubts{};
+  MergeConflicts doubts{};
   std::size_t expired = 0;  ///< numbers of entries
   std::size_t evicted = 0;
   std::uint64_t grown_bytes = 0;  ///< what a client's write has added, in a cluster that evicts

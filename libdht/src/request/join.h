@@ -11,6 +11,10 @@ struct Merge {
   static constexpr Traits kTraits{MessageType::merge, MessageType::done_reply, Traits::Origin::join};
   using Result = std::monostate;
 
+  /// The mode travels in the two highest bits of the number. A primary that does not know them refuses the batch with
+  /// Errc::invalid_argument, and changes nothing.
+  static constexpr unsigned kModeShift = 62;
+
   wire::MergeBatch batch{};
 
   static Facts facts() { return {Effect::idempotent}; }
@@ -18,7 +22,7 @@ struct Merge {
   void put(auto& out) const {
     out.put(batch.joiner.value);
     out.put(batch.from.value);
-    out.put(batch.number);
+    out.put(batch.number | static_cast<std::uint64_t>(batch.mode) << kModeShift);
     out.put(static_cast<std::uint32_t>(batch.changes.size()));
     for (const wire::Change& change : batch.changes)
       wire::put(out, wire::view_of(change));
@@ -26,6 +30,9 @@ struct Merge {
   }
   static Merge read(FixedReader& in) {
     wire::MergeBatch batch{{in.get<std::uint64_t>()}, {in.get<std::uint64_t>()}, in.get<std::uint64_t>()};
+    batch.mode = static_cast<wire::MergeMode>(batch.number >> kModeShift);
+    batch.number &= (std::uint64_t{1} << kModeShift) - 1;
+    if (batch.mode > wire::MergeMode::check) in.fail();
     batch.changes.resize(wire::get_change_count(in));
     for (wire::Change& change : batch.changes)
       change = wire::owned(wire::get_change(in));

@@ -73,6 +73,10 @@ static void visit_fields(FieldVisitor visit, StaticList& list) {
   visit({{1, list.digest, kAlways}, {2, list.has_served, kAlways}, {3, list.has_entries, kAlways}});
 }
 
+static void visit_fields(FieldVisitor visit, ClusterAge& age) {
+  visit({{1, age.least_ms, kAlways}, {2, age.is_exact}, {3, age.seeds_digest}});
+}
+
 static void visit_fields(FieldVisitor visit, Call& call) {
   visit({
       {1, call.id, kAlways},
@@ -113,6 +117,9 @@ static void visit_fields(FieldVisitor visit, Call& call) {
       {36, call.wants_call_back},
       {37, call.seeds_digest},
       {38, call.is_returning},
+      {39, call.keeps_last_copies},
+      {40, call.missed_name},
+      {41, call.table},
   });
 }
 
@@ -169,6 +176,9 @@ static void visit_fields(FieldVisitor visit, Answer& answer) {
       {50, answer.confirmed_copies},
       {51, answer.may_replace},
       {52, answer.knows_map},
+      {53, answer.age},
+      {54, answer.has_seeds},
+      {55, answer.is_stopping},
   });
 }
 

@@ -41,7 +41,7 @@ enum class CallKind : std::uint8_t {
   /// Asks a node who it is. A guest may make only this call, `join`, and calls to a node without a cluster. Answer: map
   /// or seeker, who, boot, claims, remembered, holds_lease, has_entries, use, has_left, recovers. `try_later` is true
   /// while the node joins another cluster. `reply` is set if the node has accepted a newer map. With `wants_no_map` the
-  /// answer has only who and boot.
+  /// answer has only who, boot, has_seeds and is_stopping.
   hello = 1,
   /// Asks to join the cluster. Call: node, from, requested, wall_ms. Answer: drop_copies, and map, which lists the
   /// caller as joining.
@@ -79,6 +79,13 @@ inline constexpr CallKind kLastCallKind = CallKind::statistics;
 
 /// More than any usual MTU, so that a padded message needs packets of the full size.
 inline constexpr std::size_t kPaddingBytes = std::size_t{16} * 1024;
+
+/// See membership/cluster_origin.h.
+struct ClusterAge {
+  std::uint64_t least_ms = 0;
+  bool is_exact = false;
+  std::uint64_t seeds_digest = 0;  ///< zero unless the node's seed addresses have led it into this cluster
+};
 
 struct Call {
   std::uint64_t id = 0;  ///< the caller's number for this call; the answer repeats it
@@ -119,7 +126,11 @@ struct Call {
   bool wants_call_back = false;
   /// For `hello`: the caller has a cluster, and the called address is among its seeds. Identifies the list of seeds.
   std::uint64_t seeds_digest = 0;
-  bool is_returning = false;  ///< for `heartbeat`: the caller was restarted, and has been marked down ever since
+  bool is_returning = false;       ///< for `heartbeat`: the caller was restarted, and has been marked down ever since
+  bool keeps_last_copies = false;  ///< for `forget`: refuse it if only these members hold a partition
+  /// For `hello`: the caller's cluster had a member with this name at the called address, whose process has ended.
+  std::string missed_name{};
+  ClusterId table{};  ///< with `missed_name`: `ClusterMap::table` of the caller's cluster
 };
 
 struct Answer {
@@ -182,7 +193,10 @@ struct Answer {
   bool compares_copies = false;  ///< for `heartbeat`: see MembershipView
   std::vector<RetainedCopy> confirmed_copies{};  ///< the same
   std::optional<bool> may_replace{};             ///< see `Call::replacement_obstacle`
-  bool knows_map = false;  ///< for `hello`: the answering process has had the caller's map, or only later ones
+  bool knows_map = false;           ///< for `hello`: the answering process has had the caller's map, or only later ones
+  std::optional<ClusterAge> age{};  ///< for `hello`
+  bool has_seeds = false;           ///< for `hello`: after a restart, the answering node finds its cluster by itself
+  bool is_stopping = false;         ///< for `hello`: the answering process is about to end
 };
 
 std::string encode(const Call& call);

@@ -112,6 +112,13 @@ struct StreamAck {
   bool operator==(const StreamAck&) const = default;
 };
 
+/// What a primary does with a put whose key has another value, which is no copy from the joining node's cluster.
+enum class MergeMode : std::uint8_t {
+  newer_wins,
+  cluster_wins,
+  check,  ///< applies nothing, and fails with Errc::conflict if there is such a put; the batch has no number
+};
+
 /// Entries that a joining node brings into one partition of the cluster.
 /// - A put takes effect if the key is absent, has an older version, or is an unchanged copy of an entry of `from`.
 /// - An erase comes from a client of the joining node, during the join. It takes effect if the entry has exactly the
@@ -123,6 +130,7 @@ struct MergeBatch {
   std::uint64_t number = 0;       ///< 1, 2, ... for each partition; a batch that is sent twice takes effect once
   std::vector<Change> changes{};  ///< at most one for each key
   Revision by = 0;  ///< revision of the joining node's newest map of the cluster; in this map it is still joining
+  MergeMode mode = MergeMode::newer_wins;
 
   bool operator==(const MergeBatch&) const = default;
 };

@@ -22,11 +22,6 @@ Answer refusal_of(const wire::SettingConflict& conflict, std::string_view node) 
                                                  conflict.of_cluster(), conflict.cure));
 }
 
-/// True for an address that other machines cannot connect to.
-bool is_loopback(const Address& address) noexcept {
-  return address.host == "localhost" || address.host == "::1" || address.host.starts_with("127.");
-}
-
 }  // namespace
 
 std::optional<Answer> judge_call(const wire::Call& join, std::uint64_t wall_ms, const ClusterMap& map,
@@ -55,7 +50,7 @@ std::optional<Answer> judge_call(const wire::Call& join, std::uint64_t wall_ms, 
 
 std::optional<Answer> judge_address(const NodeRecord& newcomer, NodeId found) {
   if (found == newcomer.id) return std::nullopt;
-  const bool is_final = found || is_loopback(newcomer.address);
+  const bool is_final = found || is_loopback_host(newcomer.address.host);
   const std::string reason = fmt::format(
       "the other nodes cannot connect to {} at {}, the address that it advertises: {}. Start {} with --advertise "
       "HOST:PORT, an address at which they reach it{}",

@@ -39,6 +39,13 @@ Answer not_down(const ClusterMap& map, std::string_view name) {
           name));
 }
 
+std::string why_force_is_needed(std::string_view names, std::size_t partitions) {
+  return fmt::format(
+      "nothing was changed: the last current copy of {} partitions is on {}. If that data still exists, start its node "
+      "again. To accept its loss, repeat the request with force=true (dht: --force; C++: force_forget)",
+      partitions, names);
+}
+
 /// Returns the active members that can take over a partition, each with the number of partitions of which it is
 /// primary.
 std::map<NodeId, std::size_t> loads(const LeaderContext& context, const std::set<NodeId>& ineligible,
@@ -90,8 +97,13 @@ void ForgetRequests::ForgetRequest::find_orphans(const ClusterMap& map) {
   orphans = std::move(found);
 }
 
-void ForgetRequests::ask(NodeId caller, std::string_view names, std::uint64_t wall_ms, const LeaderContext& context) {
-  ForgetRequest forget{.list = std::string(names), .wall_ms = wall_ms, .asked_at = context.map->revision};
+void ForgetRequests::ask(const wire::Call& call, const LeaderContext& context) {
+  const NodeId caller = call.node.id;
+  const std::string& names = call.name;
+  ForgetRequest forget{.list = names,
+                       .wall_ms = call.wall_ms,
+                       .asked_at = context.map->revision,
+                       .keeps_last_copies = call.keeps_last_copies};
   for (const std::string& name : base::split_at_commas(names)) {
     const std::vector<NodeId> down = find_down(*context.map, name);
     forget.nodes.insert(forget.nodes.end(), down.begin(), down.end());
@@ -130,6 +142,9 @@ void ForgetRequests::judge(const LeaderContext& context) {
                                "nothing was changed: no running member has the current copy of {} partitions. Members "
                                "that are also down may have it: {}. Start {}, or forget all together: {},{}",
                                alone, missing, missing, forget.list, missing);
+    if (alone == 0 || !forget.keeps_last_copies) continue;
+    forget.is_due = false;
+    if (forget.refusal.empty()) forget.refusal = why_force_is_needed(forget.list, alone);
   }
 }
 

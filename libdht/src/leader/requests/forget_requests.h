@@ -1,8 +1,8 @@
 // ForgetRequests: operators' requests to remove members that are down and will not return.
 //
-// If only forgotten members hold a partition, it goes on with the newest old copy of another member, or begins empty if
-// there is none. So all other members that can have old copies must first report them. If one of them is down, the
-// leader refuses the request, because that member may have a newer copy.
+// If only forgotten members hold a partition, the request needs force. The partition then goes on with the newest old
+// copy of another member, or begins empty if there is none. So all other members that can have old copies must first
+// report them. If one of them is down, the leader refuses the request, because that member may have a newer copy.
 //
 // Thread rule: none of its own; use one object from one thread at a time.
 #pragma once
@@ -17,14 +17,14 @@
 
 #include "leader/leader_context.h"
 #include "map/map_change.h"
+#include "wire/control.h"
 
 namespace dht::cluster {
 
 class ForgetRequests {
  public:
-  /// Adds the request of node `caller` to forget the members in `names`, a list separated by commas. The call is in
-  /// `WaitingCalls` already, and may be answered immediately. `wall_ms` is the caller's wall clock.
-  void ask(NodeId caller, std::string_view names, std::uint64_t wall_ms, const LeaderContext& context);
+  /// The call is in `WaitingCalls` already, and may be answered immediately.
+  void ask(const wire::Call& call, const LeaderContext& context);
 
   /// Decides which requests can be carried out now. The functions below use the result.
   void judge(const LeaderContext& context);
@@ -44,6 +44,7 @@ class ForgetRequests {
     std::uint64_t wall_ms = 0;
     /// Reports that were made with an older map may list other copies than the members have.
     Revision asked_at = 0;
+    bool keeps_last_copies = false;
     bool is_due = false;
     std::string refusal{};                 ///< why the request cannot be carried out; empty if it can
     std::optional<Revision> removed_at{};  ///< the first map revision without these members

@@ -193,8 +193,11 @@ void ClusterSearch::resolve(const Address& name) {
 
 void ClusterSearch::on_greeted(const Greeting& greeting) {
   const Address& address = greeting.address;
-  const std::optional<FoundPeer> peer =
-      greeting.error ? std::nullopt : to_found_peer(greeting.answer, greeting.asked_at);
+  std::optional<FoundPeer> peer = greeting.error ? std::nullopt : to_found_peer(greeting.answer, greeting.asked_at);
+  if (const std::optional<wire::ClusterAge>& age = greeting.answer.age; peer && age) {
+    peer->origin = origin_from(age, greeting.answered_at);
+    peer->origin.is_from_seeds = age->seeds_digest == peers_.digest();
+  }
   if (!peer) {
     peers_.on_silence(address, greeting.fault());
   } else if (peer->has_left && is_seeking()) {

@@ -55,6 +55,8 @@ class ClusterSearch {
   /// Shows `state` and `details` in the view. Logs them when `state` changes, and every 30 s.
   void publish(const std::string& state, const std::string& details);
   const FoundPeers& peers() const noexcept { return peers_; }
+  /// Zero if this node has no seeds.
+  std::uint64_t seeds_digest() const { return member_.options().join.empty() ? 0 : peers_.digest(); }
   const ClusterWatch& cluster_watch() const noexcept { return watch_; }
   ClusterWatch& cluster_watch() noexcept { return watch_; }
   Bootstrap& bootstrap() noexcept { return bootstrap_; }

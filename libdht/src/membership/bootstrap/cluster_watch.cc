@@ -20,10 +20,15 @@ bool is_restarted_alone(const OwnCluster& own) {
 }
 
 bool yields_to(const FoundPeer& peer, const OwnCluster& own) {
-  if (own.use != TableUse::unused) return false;
   // Nobody follows a node that has left, so such a node must finish its move, whatever the sizes are.
   if (own.has_left) return own.is_moving;
-  return peer.use == TableUse::used || is_preferred(*peer.map, *own.map);
+  return own.use == TableUse::unused && (peer.use == TableUse::used || is_preferred(*peer.map, *own.map));
+}
+
+/// An unused cluster does not count as the older one, because it joins the other.
+bool is_younger(const OwnCluster& own, const FoundPeer& peer) {
+  const bool are_comparable = own.origin.is_exact && own.origin.is_from_seeds && peer.origin.is_from_seeds;
+  return are_comparable && peer.use != TableUse::unused && peer.origin.founded_by < own.origin.founded_by;
 }
 
 /// For this long after a restart, a durable node that is alone joins another cluster with its entries.
@@ -40,7 +45,10 @@ ClusterVerdict judge_cluster(const OwnCluster& own, const FoundPeer& peer, const
   if (peer.map->table() == own.map->table()) return ClusterVerdict::split_brain;
   const bool is_former = former.contains(peer.node);
   const bool may_follow = !is_recovered(*own.map, own.self) && !is_former && !peer.has_left;
-  if (may_follow && (is_restarted_alone(own) || yields_to(peer, own))) return ClusterVerdict::join;
+  if (may_follow && yields_to(peer, own)) return ClusterVerdict::join;
+  if (may_follow && is_restarted_alone(own)) return ClusterVerdict::yield;
+  if (!is_recovered(*own.map, own.self) && is_younger(own, peer))
+    return std::ranges::any_of(own.map->nodes, &NodeRecord::is_durable) ? ClusterVerdict::stop : ClusterVerdict::yield;
   // A node that has left is a second cluster only if it serves entries. Release 0.5.0 does not tell that it has left.
   const bool is_lone = is_alone(*peer.map, peer.node);
   const bool has_left = peer.has_left || (is_former && is_lone);
@@ -62,12 +70,14 @@ std::optional<FoundMember> ClusterWatch::consider(const FoundPeers& peers) {
 void ClusterWatch::reset() {
   end_split_brain();
   warn_of_other_origin({}, {});
+  // `stop` also calls this for a node without seeds, whose Homecoming decides.
+  if (!member_.options().join.empty()) member_.set_misplaced({});
 }
 
 void ClusterWatch::add_to(MembershipView& view) const {
   const std::lock_guard lock(mutex_);
   view.other_cluster = other_cluster_;
-  view.outage = outage_;
+  if (!outage_.empty()) view.outage = outage_;
 }
 
 void ClusterWatch::look_for_split_brain(const FoundPeers& peers, bool holds_lease) {
@@ -113,27 +123,42 @@ ClusterVerdict ClusterWatch::judge(const FoundPeer& peer) const {
                        .use = parts_.heartbeats.table_use(),
                        .has_left = member_.store().has_left(),
                        .is_moving = is_moving_,
-                       .restarted_with = is_restarted ? member_.options().past->map : nullptr};
+                       .restarted_with = is_restarted ? member_.options().past->map : nullptr,
+                       .origin = member_.origin()};
   return judge_cluster(own, peer, member_.former_members());
 }
 
 std::optional<FoundMember> ClusterWatch::look_for_other_origin(const FoundPeers& peers) {
   sees_others_move_ = false;
   std::string warning;
+  std::string misplaced;
   Instant seen_at{};
   for (const FoundMember& other : peers.members()) {
     const ClusterVerdict verdict = judge(*other.second);
     if (verdict == ClusterVerdict::ignore || verdict == ClusterVerdict::split_brain) continue;
-    if (verdict == ClusterVerdict::join) {
+    if (verdict == ClusterVerdict::yield) member_.set_misplaced(describe_older(other, /*is_joining=*/true));
+    if (verdict == ClusterVerdict::join || verdict == ClusterVerdict::yield) {
       is_moving_ = true;
       return other;
     }
+    if (verdict == ClusterVerdict::stop && misplaced.empty()) misplaced = describe_older(other, /*is_joining=*/false);
     if (verdict == ClusterVerdict::ask_others) sees_others_move_ = true;
     warning = describe_other_origin(other, verdict == ClusterVerdict::report_leaver);
     seen_at = other.second->asked_at;
   }
+  member_.set_misplaced(std::move(misplaced));
   warn_of_other_origin(warning, seen_at);
   return std::nullopt;
+}
+
+std::string ClusterWatch::describe_older(const FoundMember& older, bool is_joining) const {
+  const auto& [address, peer] = older;
+  return fmt::format(
+      "This node refuses requests, because its seed addresses belong to the older cluster {} at {}. {}",
+      to_string(peer->map->cluster), to_string(address),
+      is_joining ? "It joins that cluster now. Where both have a key, the older cluster's value stays."
+                 : "All entries are kept. Either stop all nodes of that cluster, or let each node of this one join it "
+                   "('dht join').");
 }
 
 std::string ClusterWatch::describe_other_origin(const FoundMember& other, bool is_leaver) const {
@@ -152,7 +177,7 @@ std::string ClusterWatch::describe_other_origin(const FoundMember& other, bool i
   }
   return fmt::format(
       "{} Choose the cluster that goes on, usually the larger one.{} Send POST /dht/join to each node of the other "
-      "cluster, with a member's address as the body. Of two values of a key, the newer one is kept.",
+      "cluster, with a member's address as the body. If a key has two values, force=true keeps the newer one.",
       found, is_recovered(*own, member_.id()) ? kKeepRecovered : "");
 }
 

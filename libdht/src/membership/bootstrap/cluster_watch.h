@@ -4,9 +4,12 @@
 //   neither knows which one is right. This node refuses requests while it sees the other cluster. It keeps its lease,
 //   so that the other side sees the split brain, too.
 // - If the origins differ and this node's cluster was never used (see KnownUse), the node joins the other one.
-//   Otherwise an operator decides, because a join keeps only one of two values of a key, and brings deleted keys back.
-//   An operator also decides for a durable node after a forced recovery, and for a node that has left.
-// - A node never follows a former member, or a node that has left.
+// - If the same seed addresses have led nodes into both clusters, the younger one stops serving. In memory its nodes
+//   join the older one, whose values stay. With data directories an operator decides, because the younger cluster may
+//   have been restored from a backup file on purpose.
+// - In all other cases an operator decides, because a join keeps only one of two values of a key, and brings deleted
+//   keys back. That includes a durable node after a forced recovery, and a node that has left.
+// - A node never follows a node that has left, or a former member that a user has moved into another cluster.
 //
 // Thread rule: the membership's strand; `refuses_requests`, `resumed_at` and `add_to` from any thread.
 #pragma once
@@ -33,12 +36,15 @@ struct OwnCluster {
   bool has_left = false;
   bool is_moving = false;          ///< it has decided to join another cluster, and may have left its own for that
   ClusterMapPtr restarted_with{};  ///< the stored map, during the first minute after a restart; or null
+  ClusterOrigin origin{};
 };
 
 enum class ClusterVerdict {
   ignore,
   split_brain,    ///< the peer serves another cluster of the same origin
   join,           ///< this node joins the peer's cluster
+  yield,          ///< the same, and it refuses clients meanwhile, because its entries may differ
+  stop,           ///< this node refuses clients, and an operator must choose one of the two clusters
   report,         ///< an operator must choose one of the two clusters
   report_leaver,  ///< the peer has left a cluster, and serves an old copy
   ask_others,     ///< like `report`, but the answer of another node of that cluster may allow a join
@@ -80,6 +86,7 @@ class ClusterWatch {
   void end_split_brain();
   std::optional<FoundMember> look_for_other_origin(const FoundPeers& peers);
   ClusterVerdict judge(const FoundPeer& peer) const;
+  std::string describe_older(const FoundMember& older, bool is_joining) const;
   std::string describe_other_origin(const FoundMember& other, bool is_leaver) const;
   void warn_of_other_origin(const std::string& warning, Instant seen_at);
 

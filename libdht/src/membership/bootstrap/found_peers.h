@@ -28,6 +28,7 @@
 #include <dht/scheduler.h>
 #include <dht/types.h>
 
+#include "membership/cluster_origin.h"
 #include "wire/control.h"
 
 namespace dht::cluster {
@@ -45,6 +46,7 @@ struct FoundPeer {
   bool has_left = false;               ///< true if the peer is alone, because it has left its cluster
   TableUse use = TableUse::unknown;
   Instant asked_at{};
+  ClusterOrigin origin{};  ///< `is_from_seeds` only if the peer has the same seeds as this node
 };
 
 /// A node that has a cluster, and the address at which it answers. Valid until the next answer.

@@ -18,6 +18,9 @@ struct RaiseProtocol {};
 struct ForgetMembers {
   std::string names{};
   bool is_forced = false;
+  bool have_ended = false;  ///< they had their entries in memory, and their processes are known to be gone
+
+  bool operator==(const ForgetMembers&) const = default;
 };
 using ClusterChange = std::variant<RaiseProtocol, ForgetMembers, CopyCounts>;
 

@@ -367,9 +367,7 @@ void Heartbeats::update_view(const wire::Answer& answer) {
   symptoms_.add_to(view);
   // An exclusion must be in force before the next renewal.
   const bool may_exclude = std::exchange(has_told_symptoms_, !view.symptoms.empty()) || !view.symptoms.empty();
-  auto tell = [view](MembershipCallbacks& node) { node.on_view(view); };
-  may_exclude ? member_.data().apply(std::move(tell)) : member_.data().notify(std::move(tell));
-  member_.set_view(std::move(view));
+  member_.set_view(std::move(view), /*is_awaited=*/may_exclude);
 }
 
 void Heartbeats::drop_lease() {

@@ -31,6 +31,8 @@ JoinProcedure::JoinProcedure(MembershipParts parts)
 
 Task<Status> JoinProcedure::run(std::vector<NamedAddress> peers, JoinGoal goal, ClusterId only_table) {
   running_ = Running{.goal = goal, .only_table = only_table};
+  if (only_table) running_->conflicts = JoinConflicts::cluster_wins;
+  if (goal == JoinGoal::one_peer_by_force) running_ = Running{.conflicts = JoinConflicts::newer_wins};
   Status status = co_await repeat_attempts(std::move(peers));
   running_.reset();
   co_return status;
@@ -103,7 +105,8 @@ Task<JoinProcedure::Outcome> JoinProcedure::attempt(FoundCluster found) {
                fmt::format("the cluster did not make this node a full member ({})", activated.message)};
     co_return co_await roll_back(failure);
   }
-  co_await become_member(activated.map);
+  found.origin.is_from_seeds = static_cast<bool>(running_->only_table);
+  co_await become_member(activated.map, found.origin);
 
   const wire::Answer settled = co_await ask_leader(member_.map(), wire::CallKind::settle);
   if (settled.error) {
@@ -223,7 +226,7 @@ Task<wire::Answer> JoinProcedure::ask_to_join(const ClusterMap& target, const Ow
 }
 
 Task<JoinProcedure::Outcome> JoinProcedure::leave_first() {
-  if (running_->only_table && parts_.heartbeats.table_use() != TableUse::unused)
+  if (running_->only_table && !member_.is_misplaced() && parts_.heartbeats.table_use() != TableUse::unused)
     co_return Status{Errc::conflict, fmt::format("this node's cluster may be in use by now. {}", kept())};
   const Status status = co_await leave_.leave();
   if (status) co_return Status{status.code, "the node could not leave its present cluster first: " + status.message};
@@ -232,7 +235,8 @@ Task<JoinProcedure::Outcome> JoinProcedure::leave_first() {
 }
 
 Task<Status> JoinProcedure::copy_entries(bool drop_copies) {
-  const JoinCopyOptions options{.drop_copies = drop_copies, .time_ahead = member_.clock().target_time_ahead()};
+  const JoinCopyOptions options{
+      .drop_copies = drop_copies, .time_ahead = member_.clock().target_time_ahead(), .conflicts = running_->conflicts};
   const auto copy = [target = member_.target(), options](MembershipCallbacks& node, StatusHandler done) {
     node.copy_into(target, options, [&node, done = std::move(done)](Status status) mutable {
       status ? done(std::move(status)) : node.finish_copy(std::move(done));
@@ -245,7 +249,7 @@ Task<wire::Answer> JoinProcedure::ask_leader(ClusterMapPtr map, wire::CallKind k
   return parts_.leader_calls.ask(std::move(map), member_.make_call(kind), member_.options().step_timeout);
 }
 
-Task<> JoinProcedure::become_member(ClusterMapPtr map) {
+Task<> JoinProcedure::become_member(ClusterMapPtr map, ClusterOrigin origin) {
   leader_.stop_leading();
   // `switch_to` drops the node's own table, so the new membership must be on disk first.
   const StoredMembership as{member_.id(), map, agreement::newcomer_to(*map)};
@@ -254,6 +258,8 @@ Task<> JoinProcedure::become_member(ClusterMapPtr map) {
   enter_cluster(parts_, map, as.voter);
   member_.set_target(nullptr);  // only now, because the clock continues from that of the target
   member_.data().apply([map](MembershipCallbacks& node) { node.switch_to(map); });
+  member_.set_origin(origin);
+  member_.set_misplaced({});
   co_await member_.data().applied();
 }
 
@@ -268,8 +274,9 @@ Task<Status> JoinProcedure::roll_back(Status status) {
   const auto undo = [](MembershipCallbacks& node, auto done) { node.abandon_join(std::move(done)); };
   co_await member_.data().run(undo);
   member_.set_target(nullptr);
-  status.message =
-      fmt::format("{}. {} Entries that were already copied into the other cluster stay there.", status.message, kept());
+  status.message = fmt::format("{}. {}", status.message, kept());
+  if (status.code != Errc::conflict && status.code != Errc::incompatible)
+    status.message += " Entries that were already copied into the other cluster stay there.";
   co_return status;
 }
 

@@ -35,6 +35,7 @@ FoundCluster find_cluster(const std::vector<Greeting>& greetings, const ClusterM
       result.cluster = map;
       result.peer = greeting.answer.who;
       result.is_busy = greeting.answer.try_later;
+      result.origin = origin_from(greeting.answer.age, greeting.answered_at);
     }
   }
   return result;

@@ -37,16 +37,30 @@ JoinUpload::~JoinUpload() { own_.join_source().note_written_keys(false); }
 
 void JoinUpload::start(StatusHandler ready) {
   handler_ = std::move(ready);
-  // Read the versions first, then note written keys. In the other order, a key written in between would look old to the
-  // scan. If a client then erased this key, the target would keep it.
+  // Written keys are noted from the beginning, because the check may miss them. Read the versions first, then note
+  // written keys. In the other order, a key written in between would look old to the scan. If a client then erased this
+  // key, the target would keep it.
   for (PartitionId source = 0; source < sources_.size(); ++source)
     sources_[source].at_beginning = own_.join_source().last_version(source);
   own_.join_source().note_written_keys(true);
+  options_.conflicts == JoinConflicts::refuse ? scan_on() : begin_copy();
+}
+
+void JoinUpload::begin_copy() {
+  phase_ = Phase::scanning;
+  next_source_ = 0;
   scan_on();
 }
 
+/// A write during the join counts as a write to the cluster, so it replaces an older value.
+wire::MergeMode JoinUpload::mode_of(const Batch& batch) const noexcept {
+  if (phase_ == Phase::checking) return wire::MergeMode::check;
+  const bool may_replace = !batch.from_scan || options_.conflicts == JoinConflicts::newer_wins;
+  return may_replace ? wire::MergeMode::newer_wins : wire::MergeMode::cluster_wins;
+}
+
 void JoinUpload::scan_on() {
-  if (phase_ != Phase::scanning || scan_under_way_ || bytes_under_way_ >= kWindowBytes) return;
+  if (!is_scanning() || scan_under_way_ || bytes_under_way_ >= kWindowBytes) return;
   if (next_source_ == sources_.size()) return next_step();
   const PartitionId source = next_source_;
   if (cursor_ == 0) sources_[source].at_start = own_.join_source().last_version(source);
@@ -60,19 +74,22 @@ void JoinUpload::scan_on() {
 
 void JoinUpload::on_scanned(PartitionId source, std::error_code error, ScanChunk chunk) {
   scan_under_way_ = false;
-  if (phase_ != Phase::scanning) return;
+  if (!is_scanning()) return;
   if (error) return fail(error);
+  const bool is_check = phase_ == Phase::checking;
   cursor_ = chunk.next;
   if (cursor_ == kScanEnd) {
     cursor_ = 0;
     ++next_source_;
-    sources_[source].scanned = true;
+    sources_[source].scanned = !is_check;
   }
   std::map<PartitionId, Batch> batches;
   for (ScannedEntry& scanned : chunk.entries) {
     if (target_.map()->is_or_was(scanned.entry.copy_of)) continue;
     if (own_.join_source().has_second_mark(scanned.key, scanned.entry.version, target_.cluster())) continue;
-    if (scanned.entry.version > sources_[source].at_beginning) sent_writes_[scanned.key] = scanned.entry.version;
+    if (is_check && scanned.entry.copy_of) continue;  // a copy never conflicts
+    if (!is_check && scanned.entry.version > sources_[source].at_beginning)
+      sent_writes_[scanned.key] = scanned.entry.version;
     Batch& batch = batches[target_.table().partition_of(scanned.key)];
     batch.source = source;
     batch.from_scan = true;
@@ -84,7 +101,7 @@ void JoinUpload::on_scanned(PartitionId source, std::error_code error, ScanChunk
                              .copy_of = scanned.entry.copy_of,
                              .expires_at_ms = in_target_time(scanned.entry.expires_at_ms)});
   }
-  sources_[source].unacknowledged += batches.size();
+  if (!is_check) sources_[source].unacknowledged += batches.size();
   for (auto& [target, batch] : batches)
     add(target, std::move(batch));
   scan_on();
@@ -99,6 +116,8 @@ std::uint64_t JoinUpload::in_target_time(std::uint64_t expires_at_ms) const noex
 void JoinUpload::next_step() {
   if (batches_under_way_ > 0 || reads_under_way_ > 0 || drops_under_way_ > 0) return;
   switch (phase_) {
+    case Phase::checking:
+      return begin_copy();
     case Phase::scanning:
       phase_ = Phase::rounds;
       [[fallthrough]];
@@ -182,11 +201,14 @@ void JoinUpload::add(PartitionId target, Batch batch) {
 
 void JoinUpload::send_next(PartitionId target) {
   Target& state = targets_[target];
+  const wire::MergeMode mode = mode_of(state.waiting.front());
+  state.is_checking = mode == wire::MergeMode::check;
   request::Merge merge{{.joiner = attempt_,
                         .from = own_.cluster(),
-                        .number = ++state.number,
+                        .number = state.is_checking ? 0 : ++state.number,
                         .changes = state.waiting.front().changes,
-                        .by = target_.map()->revision}};
+                        .by = target_.map()->revision,
+                        .mode = mode}};
   submit(std::move(merge), target, [this, target](std::error_code error) { on_batch_done(target, error); });
 }
 
@@ -210,7 +232,7 @@ bool JoinUpload::waits_for_room(PartitionId target) {
   if (refused_.size() > 1) return true;
   room_timer_ = scheduler_.call_later(lease / 4, [this] {
     for (const PartitionId refused : std::exchange(refused_, {})) {
-      --targets_[refused].number;
+      if (!targets_[refused].is_checking) --targets_[refused].number;
       if (phase_ != Phase::done) send_next(refused);
     }
   });
@@ -226,10 +248,10 @@ void JoinUpload::on_batch_done(PartitionId target, std::error_code error) {
   state.waiting.pop_front();
   --batches_under_way_;
   bytes_under_way_ -= batch.bytes;
-  note_acknowledged(batch);
+  if (!state.is_checking) note_acknowledged(batch);
   if (phase_ == Phase::done) return;
   if (!state.waiting.empty()) send_next(target);
-  if (phase_ == Phase::scanning) {
+  if (is_scanning()) {
     scan_on();
   } else {
     next_step();
@@ -310,6 +332,17 @@ void JoinUpload::mark_scanned(PartitionId source, const StorageScanResult& scann
 void JoinUpload::fail(std::error_code error) {
   if (phase_ == Phase::done) return;
   phase_ = Phase::done;
+  if (error == Errc::conflict) {
+    return end({error,
+                "this node and the cluster have different values for at least one key. Delete the wrong entries, or "
+                "start this node empty. To keep the newer value of each key, repeat the request with force=true (dht: "
+                "--force; C++: JoinGoal::one_peer_by_force)"});
+  }
+  if (error == Errc::invalid_argument && options_.conflicts != JoinConflicts::newer_wins) {
+    return end({Errc::incompatible,
+                "a member of release 0.7.0 cannot compare this node's entries with its own. Upgrade all members. To "
+                "keep the newer value of each key, repeat the request with force=true (dht: --force)"});
+  }
   if (error == Errc::out_of_memory) {
     return end({error,
                 "the cluster has no room for all entries of this node, and may now refuse puts. Give its full members "

@@ -1,6 +1,8 @@
 // JoinUpload: copies the entries of a node's own table into the cluster that it joins.
 // See "Joining: copy, pause, switch" in internals/membership.md.
 //
+// Unless conflicts are allowed, a first scan only lets the target compare the entries with its own.
+//
 // Entries go in numbered batches to the primaries of the target cluster, one batch at a time for each partition. The
 // target applies each number only once, so a batch can be sent again if its outcome is unknown. During the copy,
 // clients still use this node's table. The keys that they write are copied again, in rounds, until few keys are left.
@@ -57,6 +59,7 @@ class JoinUpload {
   struct Target {
     std::uint64_t number = 0;
     std::deque<Batch> waiting{};  ///< the first batch is in flight
+    bool is_checking = false;     ///< that batch is only compared
   };
   struct Acknowledged {
     std::string key;
@@ -74,8 +77,11 @@ class JoinUpload {
     /// True if every entry up to version `at_start` has been acknowledged.
     bool is_complete() const noexcept { return scanned && unacknowledged == 0; }
   };
-  enum class Phase { scanning, rounds, finishing, dropping, done };
+  enum class Phase { checking, scanning, rounds, finishing, dropping, done };
 
+  void begin_copy();
+  bool is_scanning() const noexcept { return phase_ == Phase::checking || phase_ == Phase::scanning; }
+  wire::MergeMode mode_of(const Batch& batch) const noexcept;
   void scan_on();
   void on_scanned(PartitionId source, std::error_code error, ScanChunk chunk);
   void begin_round();
@@ -104,7 +110,7 @@ class JoinUpload {
   const JoinCopyOptions options_;
   const Duration step_timeout_;
 
-  Phase phase_ = Phase::scanning;
+  Phase phase_ = Phase::checking;
   bool scan_under_way_ = false;
   PartitionId next_source_ = 0;
   ScanCursor cursor_ = 0;

@@ -104,7 +104,7 @@ void ClusterSession::after_unlock(ReplicaActions& effects) {
     done.handler(done.error);
   for (auto& scan : effects.scans)
     scan.handler(std::move(scan.scanned));
-  if (effects.doubts != replica::ClockSkewConflicts{}) {
+  if (effects.doubts != replica::MergeConflicts{}) {
     const base::Lock lock(mutex_);
     doubts_ += effects.doubts;
   }
@@ -219,13 +219,20 @@ std::set<NodeId> ClusterSession::unresponsive_peers(Instant now) {
 }
 
 void ClusterSession::log_merge_doubts() {
-  replica::ClockSkewConflicts doubts;
+  replica::MergeConflicts doubts;
   {
     const base::Lock lock(mutex_);
-    if (doubts_ == replica::ClockSkewConflicts{} || std::exchange(last_doubts_, doubts_) != doubts_) return;
+    if (doubts_ == replica::MergeConflicts{} || std::exchange(last_doubts_, doubts_) != doubts_) return;
     doubts = std::exchange(doubts_, {});
     last_doubts_ = {};
   }
+  if (doubts.dropped != 0) {
+    log_(LogLevel::warning,
+         fmt::format("a joining node had other values for {} keys of which this node is the primary. "
+                     "The cluster's values stay, and the others are dropped",
+                     doubts.dropped));
+  }
+  if (doubts.kept + doubts.replaced == 0) return;
   log_(LogLevel::warning,
        fmt::format(
            "a join found values from a wrong clock, so it is not known which of two values is the newer one. For {} "

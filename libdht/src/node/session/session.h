@@ -175,8 +175,8 @@ class ClusterSession final : private EffectRunner {
   std::unique_ptr<Scheduler::Timer> drain_timer_;
 
   base::Mutex mutex_;
-  replica::ClockSkewConflicts doubts_ DHT_GUARDED_BY(mutex_);  ///< not logged yet
-  replica::ClockSkewConflicts last_doubts_;                    ///< `doubts_` at the last call of `log_merge_doubts`
+  replica::MergeConflicts doubts_ DHT_GUARDED_BY(mutex_);  ///< not logged yet
+  replica::MergeConflicts last_doubts_;                    ///< `doubts_` at the last call of `log_merge_doubts`
 };
 
 }  // namespace dht::node

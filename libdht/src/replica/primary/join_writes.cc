@@ -32,7 +32,9 @@ void JoinWrites::start_merge(MergeJob job, ReplicaActions& effects) {
   const wire::MergeBatch& batch = job.decision.batch();
   const auto mark = copy_.merges.find(batch.joiner);
   const std::uint64_t reached = mark == copy_.merges.end() ? 0 : mark->second.number;
-  if (batch.number != 0 && batch.number <= reached) {
+  if (batch.mode == wire::MergeMode::check && is_sound(batch)) {
+    decide_merge(std::move(job), effects);
+  } else if (batch.number != 0 && batch.number <= reached) {
     sequencer_.answer_join(std::move(job.handler), effects);  // a repeated batch
   } else if (batch.number != reached + 1 || !is_sound(batch)) {
     effects.done.push_back({std::move(job.handler), Errc::invalid_argument});
@@ -55,7 +57,9 @@ void JoinWrites::decide_merge(MergeJob job, ReplicaActions& effects) {
     if (read->error) return effects.done.push_back({std::move(job.handler), Errc::not_applied});
     decide_entry(job, std::move(read->entry), effects);
   }
-  apply_merge(std::move(job), effects);
+  if (job.decision.batch().mode != wire::MergeMode::check) return apply_merge(std::move(job), effects);
+  const std::error_code verdict = job.decision.doubts().dropped != 0 ? Errc::conflict : std::error_code();
+  effects.done.push_back({std::move(job.handler), verdict});
 }
 
 /// For a put, an entry that has expired counts as absent, so that it does not win against the joining node's entry. For

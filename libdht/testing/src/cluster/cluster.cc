@@ -169,13 +169,15 @@ std::size_t Cluster::add_node(NodeOptions options) {
       options_.durable ? std::make_unique<SimulatedDisk>(options_.seed * 1000 + i, options_.disk_storage) : nullptr;
   members_.push_back(
       std::make_unique<Member>(timeline_, options_.seed * 1000 + i, std::move(options), address, std::move(disk)));
-  launch(i);
+  launch(i, /*is_restart=*/false);
   return i;
 }
 
-void Cluster::launch(std::size_t i) {
+void Cluster::launch(std::size_t i, bool is_restart) {
   auto process = std::make_unique<Process>(*this, seeds_(), address(i), member(i).disk());
-  process->start(i, member(i).options(), options_.partitioner, options_.on_new_process);
+  NodeOptions options = member(i).options();
+  if (!is_restart) options.greeting_wait = {};  // no cluster knows the address yet
+  process->start(i, std::move(options), options_.partitioner, options_.on_new_process);
   member(i).set_process(std::move(process));
 }
 

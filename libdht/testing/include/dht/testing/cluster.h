@@ -174,7 +174,7 @@ class Cluster {
   class Process;
 
   Member& member(std::size_t i) const;
-  void launch(std::size_t i);
+  void launch(std::size_t i, bool is_restart = true);
   PendingStatus begin(std::size_t i, Function<void(Node&, StatusHandler)> start);
   Status wait_for(const PendingStatus& pending);
 
