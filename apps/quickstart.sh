@@ -100,8 +100,8 @@ find_port() {
 start_node() {
   name=$1
   find_port
-  echo "\$ dhtd --name $name --host localhost --port $port --query-plus blank"
-  nohup "$dhtd" --name "$name" --host localhost --port "$port" --query-plus blank </dev/null >"$state/$name.log" 2>&1 &
+  echo "\$ dhtd --name $name --host localhost --port $port"
+  nohup "$dhtd" --name "$name" --host localhost --port "$port" </dev/null >"$state/$name.log" 2>&1 &
   pid=$!
   echo "$pid" >"$state/$name.pid"
   echo "localhost:$port" >"$state/$name.address"

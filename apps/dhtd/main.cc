@@ -8,6 +8,7 @@
 
 #include <fcntl.h>
 #include <sys/resource.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <dht/server.h>
@@ -89,7 +90,7 @@ int main(int argc, char** argv) {
   const std::string first = arguments.empty() ? "" : arguments.front();
   if (first.starts_with("make-") || first == "add-host" || first == "remove-host" || first == "renew-certificates")
     return dht::run_make_command(arguments);
-  const auto parsed = dht::parse_command_line(argc, argv);
+  auto parsed = dht::parse_command_line(argc, argv);
   std::fputs((parsed.manual ? dhtd::man_page("dhtd", *parsed.manual, {}, "dht(1)") + "\n" : parsed.out).c_str(),
              stdout);
   if (parsed.exit_code != 0 && dhtd::logs_to_journal()) std::fputs("<3>", stderr);
@@ -101,6 +102,8 @@ int main(int argc, char** argv) {
 #endif
   dhtd::ignore_signals();
   raise_descriptor_limit();
+  umask(umask(0) | S_IRWXO);  // for a data directory of another owner, whose mode stays
+  if (parsed.options->max_memory_bytes == 0) parsed.options->max_memory_bytes = parsed.fitting_memory_bytes;
 #ifdef DHTD_WITH_JEMALLOC
   if (parsed.options->max_memory_bytes != 0) dhtd::return_memory_soon();
 #endif

@@ -20,7 +20,7 @@ namespace dht {
 /// The views are valid only during the handler's call.
 struct HttpRequest {
   std::string_view path;  ///< percent-decoded
-  /// The text after the `?`, still percent-encoded. With `ServerOptions::query_plus_is_blank`, each `+` is `%20` here.
+  /// The text after the `?`, still percent-encoded. Each `+` is `%20` here, unless `--query-plus` is `plus`.
   std::string_view query;
   std::string_view body;  ///< at most `ServerOptions::max_value_bytes`
   /// Like `Server::table`, with the role and the prefix of the client's token. Use it only in

@@ -38,7 +38,8 @@ struct ServerOptions {
   bool insecure = false;
   std::string tokens_file{};  ///< this path and the paths below are empty if not given
   std::string cluster_secret_file{};
-  std::optional<TlsMode> tls{};  ///< none: required if there is a certificate, otherwise off
+  /// None: required if there is a certificate. Otherwise off, which must be chosen for tokens beyond loopback.
+  std::optional<TlsMode> tls{};
   std::string tls_certificate_file{};
   std::string tls_key_file{};
   std::string tls_authority_file{};
@@ -86,7 +87,7 @@ struct ServerOptions {
   bool keep_protocol = false;             ///< a flag, as are the next settings
   std::uint64_t watch_history_bytes = kDefaultWatchHistoryBytes;
   std::optional<std::uint32_t> min_copies{};
-  bool refuse_after_leave = false;
+  bool refuse_after_leave = false;  ///< true: not even `GET /dht/leave` makes the node a table of its own
   std::vector<std::string> index_prefixes{};
   unsigned read_threads = 0;  ///< zero: twice `threads`, and at least kDefaultReadThreads
   bool logs_slow_keys = false;
@@ -100,9 +101,10 @@ struct ServerOptions {
   std::uint64_t scrub_bytes_per_s = kDefaultScrubBytesPerS;          ///< --scrub-rate
   SeedDiscovery discover_seeds{};                                    ///< for the names of `join`; it has no flag
   std::optional<std::uint16_t> sentinel_port{};
-  std::string advertise_sentinel{};     ///< empty: the host that Sentinel names for this node, and `sentinel_port`
-  bool full_collection_is_oom = false;  ///< --full-collection-error oom
-  bool query_plus_is_blank = false;     ///< --query-plus blank
+  std::string advertise_sentinel{};    ///< empty: the host that Sentinel names for this node, and `sentinel_port`
+  bool full_collection_is_oom = true;  ///< false: --full-collection-error err
+  /// --query-plus. None: a + is a blank, but is refused in the prefix of a deletion.
+  std::optional<bool> query_plus_is_blank{};
   bool replace_damaged = false;
   std::uint64_t max_disk_bytes = 0;      ///< zero: the whole disk
   std::uint64_t write_buffer_bytes = 0;  ///< zero: 32 MiB
@@ -141,6 +143,9 @@ struct ParsedCommandLine {
   LogLevel log_level = LogLevel::info;  ///< for the program's log
   LogFormat log_format = LogFormat::text;
   std::optional<CommandLineHelp> manual{};  ///< set for --man, so that the program can print another form than `out`
+  /// The `max_memory_bytes` with which a server in memory fits into the process's limits, if it is alone there. Zero
+  /// with --data-dir or --max-memory.
+  std::uint64_t fitting_memory_bytes = 0;
 };
 
 /// Reads the flags of dhtd, then the variables DHTD_*, then the file of --config. The first source of a setting wins.

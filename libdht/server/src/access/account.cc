@@ -180,6 +180,12 @@ Account& Account::prefixed(Database database) {
   return made->account;
 }
 
+Account& Account::in_own_table(dht::Table& table) {
+  std::call_once(has_own_table_,
+                 [&] { own_table_.reset(new Account(table, audit_, token_, reason_, {}, is_revoked_)); });
+  return *own_table_;
+}
+
 std::unique_ptr<dht::Table> Account::make_all_databases_table() {
   return std::make_unique<AllDatabasesTable>(*this, inner());
 }

@@ -43,6 +43,8 @@ class Account final : private dht::TableDecorator {
   dht::Table& table(Database database) { return in(database).table(); }
   /// This account as one whose `table()` is that database.
   Account& in(Database database) { return database.has_prefix() ? prefixed(database) : *this; }
+  /// This account as one whose `table()` is that of a node that has left. `table` must be the same in each call.
+  Account& in_own_table(dht::Table& table);
   /// Returns an AllDatabasesTable, which must not outlive this object.
   std::unique_ptr<dht::Table> make_all_databases_table();
   /// Like `table`, but --audit-prefix does not apply. For a flush, which has audit lines of its own.
@@ -89,6 +91,8 @@ class Account final : private dht::TableDecorator {
   const std::shared_ptr<std::atomic<bool>> is_revoked_;
   std::array<std::once_flag, Database::kCount> has_database_;
   std::array<std::unique_ptr<InDatabase>, Database::kCount> databases_;
+  std::once_flag has_own_table_;
+  std::unique_ptr<Account> own_table_;
 };
 
 }  // namespace dhtd::access

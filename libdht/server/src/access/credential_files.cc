@@ -1,6 +1,7 @@
 #include "access/credential_files.h"
 
 #include <algorithm>
+#include <filesystem>
 #include <functional>
 #include <stdexcept>
 #include <utility>
@@ -11,14 +12,21 @@
 #include "access/secret_file.h"
 
 namespace dhtd {
+namespace {
 
-CredentialFiles::CredentialFiles(const dht::ServerOptions& options, const dht::LogSink& log) : log_(log) {
+/// A script or an editor may be in the middle of writing the file.
+constexpr std::chrono::seconds kRevocationDelay{5};
+
+}  // namespace
+
+CredentialFiles::CredentialFiles(const dht::ServerOptions& options, const dht::LogSink& log)
+    : log_(log), tokens_file_(options.tokens_file) {
   const auto watch = [&](const char* what, std::vector<std::string> paths, auto apply) {
     std::erase(paths, "");
     if (!paths.empty()) files_.emplace_back(what, std::move(paths), std::bind_front(apply, this), log);
   };
   watch("tokens", {options.tokens_file}, &CredentialFiles::apply_tokens);
-  if (!files_.empty()) files_.back().delay_empty_file(std::chrono::seconds(5), kPollInterval);
+  if (!files_.empty()) files_.back().delay_empty_file(kRevocationDelay, kPollInterval);
   watch("cluster secret", {options.cluster_secret_file}, &CredentialFiles::apply_secrets);
   if (options.tls != dht::TlsMode::off) {
     watch("certificate", {options.tls_certificate_file, options.tls_key_file, options.tls_authority_file},
@@ -51,6 +59,38 @@ void CredentialFiles::watch_tokens(access::AccessControl& control) {
 void CredentialFiles::poll() {
   std::ranges::for_each(files_, &WatchedFiles::poll);
   has_refused_file_ = std::ranges::any_of(files_, &WatchedFiles::is_refused);
+  if (!tokens_file_.empty() && files_.front().is_refused()) return revoke_missing_tokens();
+  missing_for_.clear();
+}
+
+/// A malformed line must not keep alive a token that was removed from another one.
+void CredentialFiles::revoke_missing_tokens() {
+  std::map<std::string, access::Token> remaining;
+  try {
+    const std::string text = std::filesystem::exists(tokens_file_) ? read_small_file(tokens_file_) : "";
+    for (const access::Token& token : access::find_remaining(tokens_, text))
+      remaining.emplace(token.sha256, token);
+  } catch (const std::exception&) {
+    return;  // a file that cannot be read may still have all tokens
+  }
+  std::vector<access::Token> valid;
+  for (const access::Token& token : tokens_) {
+    const auto found = remaining.find(token.sha256);
+    std::chrono::milliseconds& missing_for = missing_for_[token.sha256];
+    const bool is_unchanged = found != remaining.end() && found->second == token;
+    missing_for = is_unchanged ? std::chrono::milliseconds::zero() : missing_for + kPollInterval;
+    if (missing_for < kRevocationDelay) {
+      valid.push_back(token);
+    } else if (found != remaining.end()) {
+      valid.push_back(found->second);
+    }
+  }
+  if (valid == tokens_) return;
+  log_(dht::LogLevel::warning, std::string(dht::kAuditLinePrefix) + "although " + tokens_file_ +
+                                   " cannot be used as a whole: " + access::describe_changes(tokens_, valid));
+  tokens_ = std::move(valid);
+  if (control_ != nullptr) control_->set_tokens(tokens_);
+  files_.front().forget_applied();
 }
 
 std::string CredentialFiles::apply_tokens(const std::vector<std::string>& texts) {

@@ -7,6 +7,7 @@
 #include <atomic>
 #include <chrono>
 #include <list>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -50,11 +51,15 @@ class CredentialFiles {
 
  private:
   std::string apply_tokens(const std::vector<std::string>& texts);
+  void revoke_missing_tokens();
   std::string apply_secrets(const std::vector<std::string>& texts);
   std::string apply_certificate(const std::vector<std::string>& texts);
 
   const dht::LogSink log_;
+  const std::string tokens_file_;
   std::vector<access::Token> tokens_;
+  /// While the file is refused: for how long it has lacked a token with its present rights, by the token's hash.
+  std::map<std::string, std::chrono::milliseconds> missing_for_;
   access::AccessControl* control_ = nullptr;
   std::shared_ptr<dht::HmacSecret> secret_;
   std::shared_ptr<dht::ReplaceableTlsContext> tls_;

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 #include <iterator>
+#include <map>
 #include <set>
 #include <sstream>
 #include <stdexcept>
@@ -55,6 +56,19 @@ Token to_token(std::vector<std::string> words) {
   return token;
 }
 
+/// The words of each line that is neither empty nor a comment, by the number of the line.
+std::map<int, std::vector<std::string>> lines_of(const std::string& text) {
+  std::map<int, std::vector<std::string>> words_by_line;
+  std::istringstream lines(text);
+  std::string line;
+  for (int number = 1; std::getline(lines, line); ++number) {
+    std::istringstream stream(line);
+    std::vector<std::string> words(std::istream_iterator<std::string>(stream), {});
+    if (!words.empty() && !words.front().starts_with('#')) words_by_line[number] = std::move(words);
+  }
+  return words_by_line;
+}
+
 bool has_quoted_prefix(const Token& token) {
   constexpr auto kQuotes = std::to_array<std::string_view>({"\"", "'", "`", "“", "”", "„", "‘", "«"});
   return std::ranges::any_of(kQuotes, [&token](std::string_view quote) { return token.prefix.starts_with(quote); });
@@ -67,12 +81,7 @@ std::string_view to_string(Role role) noexcept { return kRoleNames[static_cast<s
 std::vector<Token> parse_tokens(std::string_view text) {
   std::vector<Token> tokens;
   std::set<std::string> hashes;
-  std::istringstream lines(dht::decode_text(text));
-  std::string line;
-  for (int number = 1; std::getline(lines, line); ++number) {
-    std::istringstream stream(line);
-    const std::vector<std::string> words(std::istream_iterator<std::string>(stream), {});
-    if (words.empty() || words.front().starts_with('#')) continue;
+  for (const auto& [number, words] : lines_of(dht::decode_text(text))) {
     try {
       tokens.push_back(to_token(words));
       if (!hashes.insert(tokens.back().sha256).second)
@@ -82,6 +91,29 @@ std::vector<Token> parse_tokens(std::string_view text) {
     }
   }
   return tokens;
+}
+
+std::vector<Token> find_remaining(const std::vector<Token>& before, std::string_view text) {
+  std::unordered_map<std::string, Token> well_formed;
+  std::string malformed;
+  for (const auto& [number, words] : lines_of(dht::decode_text(text))) {
+    try {
+      const Token token = to_token(words);
+      well_formed.emplace(token.sha256, token);
+    } catch (const std::invalid_argument&) {
+      for (auto word = words.begin(); word != words.end() && !word->starts_with('#'); ++word)
+        malformed += dht::base::to_lower(*word) + ' ';
+    }
+  }
+  std::vector<Token> remaining;
+  for (const Token& token : before) {
+    if (const auto found = well_formed.find(token.sha256); found != well_formed.end()) {
+      remaining.push_back(found->second);
+    } else if (malformed.find(token.sha256) != std::string::npos) {
+      remaining.push_back(token);
+    }
+  }
+  return remaining;
 }
 
 std::string describe_changes(const std::vector<Token>& before, const std::vector<Token>& after) {

@@ -41,6 +41,9 @@ struct Token {
 /// Throws std::invalid_argument with the number of the first malformed line. The error quotes nothing, because the line
 /// may contain a token by mistake.
 std::vector<Token> parse_tokens(std::string_view text);
+/// For a file that `parse_tokens` refuses: the tokens of `before` whose hash still stands in a line that is no comment.
+/// If that line is well-formed, the token has the rights that it gives.
+std::vector<Token> find_remaining(const std::vector<Token>& before, std::string_view text);
 /// For the audit line, such as `added "shop" (write), removed "old" (read)`. Has no hash.
 std::string describe_changes(const std::vector<Token>& before, const std::vector<Token>& after);
 /// Returns a warning about the first token whose prefix begins with a quote, or an empty text. Such a prefix is valid,

@@ -37,6 +37,8 @@ class WatchedFiles {
   void poll();
   /// True while the files cannot be read or applied. The former contents stay in use.
   bool is_refused() const noexcept { return !refusal_.empty(); }
+  /// Call this if the former contents are no longer in use as a whole. They are applied again if they come back.
+  void forget_applied() noexcept { applied_.clear(); }
 
  private:
   std::vector<std::string> read_all() const;

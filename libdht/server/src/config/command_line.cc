@@ -1,6 +1,5 @@
 #include <algorithm>
 #include <cstdlib>
-#include <filesystem>
 #include <map>
 #include <sstream>
 #include <stdexcept>
@@ -21,6 +20,7 @@
 
 #include "access/credential_files.h"
 #include "base/split.h"
+#include "config/container_limits.h"
 #include "config/flag_checks.h"
 #include "config/help_texts.h"
 #include "config/option_checks.h"
@@ -36,8 +36,6 @@ namespace {
 // Reads the credentials, but opens no port and no data directory. Throws if the node could not start or join.
 void check_start(const dht::ServerOptions& options, const dht::LogSink& log) {
   const CredentialFiles credentials(completed(options), log);
-  if (std::error_code unknown; std::filesystem::is_directory(options.member_file, unknown))
-    log(dht::LogLevel::warning, "--member-file names a directory, so it has no effect");
   const doctor::PeerTls tls{credentials.peer_security().tls, options.join, options.expect};
   if (!tls.context || options.join.empty()) return;
   const std::string host = dht::parse_address(options.advertise).value_or(dht::Address{options.host}).host;
@@ -201,8 +199,9 @@ void CommandLineParser::add_cluster() {
   add("--replicas", options_.replicas, "N",
       "Copies of each entry, each on another member: 1 to 7. After the bootstrap,\n"
       "'dht set-copies' changes it\n"
-      "(default: that of the joined cluster, else {}, or --min-copies + 1)",
-      dht::kDefaultReplicas)
+      "(default: that of the joined cluster, else {}, or {} with --when-full\n"
+      "evict, and at least --min-copies + 1)",
+      dht::kDefaultReplicas, dht::kDefaultCacheReplicas)
       ->check(check_replicas);
   add("--min-copies", options_.min_copies, "N",
       "Serve no key that has fewer copies: 1, or less than --replicas. After the\n"
@@ -210,8 +209,8 @@ void CommandLineParser::add_cluster() {
       "(default: 1, or the setting of the joined cluster)")
       ->check(check_replicas);
   app_.add_flag("--refuse-after-leave", options_.refuse_after_leave,
-                "After this node has left its cluster, refuse clients until it joins again.\n"
-                "An orderly leave then keeps no entries");
+                "Refuse clients after GET /dht/leave, as after any other leave, and keep no\n"
+                "entries (default: the node is then a table of its own under /db)");
   add("--lease", lease_ms_, "MS",
       "Milliseconds without contact until a member refuses requests and is\n"
       "marked down: 10 to 60000, fixed at bootstrap\n"
@@ -221,7 +220,7 @@ void CommandLineParser::add_cluster() {
   app_.add_flag("--keep-protocol", options_.keep_protocol,
                 "Keep the option of going back to an older release: while this node is a\n"
                 "member, refuse the cluster's first watch, consistent export or\n"
-                "change of the copies");
+                "change of the copies. A new cluster begins with the oldest protocol");
   add_seconds("--stop-timeout", options_.stop_timeout,
               "Time limit for the hand-over after SIGTERM (default: none while it makes\n"
               "progress, and 60 s without progress)")
@@ -262,7 +261,7 @@ void CommandLineParser::add_security() {
       "--tls", options_.tls, "MODE",
       {{"off", dht::TlsMode::off}, {"optional", dht::TlsMode::optional}, {"required", dht::TlsMode::required}},
       "off, optional or required: for clients and nodes, on all ports\n(default: required with --tls-certificate, "
-      "otherwise off)");
+      "otherwise off. With --tokens\nbeyond loopback, off must be given)");
   add("--tls-certificate", options_.tls_certificate_file, "FILE",
       "This node's certificate chain, as PEM. It must be valid for the host of\n"
       "--advertise, and for this node's host in --join")
@@ -284,8 +283,8 @@ void CommandLineParser::add_http() {
       ->check(check_hosts)
       ->join(',');
   add_choice("--query-plus", options_.query_plus_is_blank, "MODE", {{"plus", false}, {"blank", true}},
-             "What + means in the query of a URL: plus or blank. Most HTTP libraries\n"
-             "send a blank as +. Give all nodes the same (default: plus)");
+             "What + means in the query of a URL: plus or blank. Give all nodes the same\n"
+             "(default: blank, but it is refused in the prefix of a deletion)");
   add_seconds("--idle-timeout", options_.idle_timeout, "Time until an idle HTTP connection is closed (default: {})",
               options_.idle_timeout / kSecond)
       ->check(check_seconds);
@@ -322,16 +321,16 @@ void CommandLineParser::add_redis() {
   add_choice(
       "--full-collection-error", options_.full_collection_is_oom, "WORD", {{"err", false}, {"oom", true}},
       "First word of the Redis error for a full hash, set or sorted set: err or\noom. phpredis throws only for oom. "
-      "Give it to all nodes (default: err)");
+      "Give it to all nodes (default: oom)");
 }
 
 void CommandLineParser::add_storage() {
   begin_group("Storage on disk");
   add("--data-dir", options_.data_dir, "DIR",
       "Store entries in this directory, so that they survive a restart. It is\n"
-      "created if it is missing. An eighth of the disk, at most four write\n"
-      "buffers, is reserved in case the disk fills up (default: in memory\n"
-      "only)")
+      "created if it is missing. In --config, a relative path begins at that\n"
+      "file. An eighth of the disk, at most four write buffers, is reserved in\n"
+      "case the disk fills up (default: in memory only)")
       ->check([](const std::string& text) { return text.empty() ? "the name of the directory is empty" : ""; });
   add_choice("--sync", options_.sync_answers, "WHEN", {{"always", true}, {"none", false}},
              "always: acknowledge a write after fsync. none: do not wait; the last\n"
@@ -388,7 +387,8 @@ void CommandLineParser::add_limits() {
   add("--max-memory", options_.max_memory_bytes, "BYTES",
       "Memory for entries on this node. Near the limit\n"
       "--when-full applies; a tenth is reserved for repair and rebalancing.\n"
-      "Not with --data-dir (default: 0, no limit)");
+      "Not with --data-dir. 0: no limit (default: what fits into the memory of\n"
+      "the control group, ulimit -d or -v, or the machine)");
   add("--max-request-memory", options_.max_request_memory_bytes, "BYTES",
       "Memory for requests and responses in flight. Beyond a connection's fair\n"
       "share, large ones are refused with 503 (default: {}M or a tenth of\n"
@@ -472,22 +472,24 @@ dht::ParsedCommandLine CommandLineParser::parse(std::vector<std::string> argumen
   app_.parse(std::move(arguments));
   OptionSources sources;
   take_environment(app_, environment, sources, values_);
-  warn_of_misspelled_variables(app_, variables, values_);
   if (!config_.empty()) options_.former_zone = take_config_file(app_, config_, sources, values_);
+  refuse_misspelled_variables(app_, variables, environment);
   std::vector<std::string> warnings = values_.take_warnings();
   dht::ServerOptions options = options_;
   if (batching_delay_us_) options.max_batching_delay = std::chrono::microseconds(*batching_delay_us_);
   if (lease_ms_) options.lease = std::chrono::milliseconds(*lease_ms_);
   options.adopts_cluster_lease = values_.was_lease_octal();
   options.slow = parse_time(slow_);
+  if (options.data_dir.empty() && options.sync_answers && !app_.get_option("--sync")->empty()) {
+    throw std::invalid_argument(source_of("--sync", sources) +
+                                " always needs --data-dir: without it, this node keeps its entries only in memory");
+  }
   for (const char* option : {"--sync", "--cache", "--read-threads", "--return-patience", "--scrub-interval",
                              "--max-disk", "--write-buffer", "--replace-damaged"}) {
     if (!options.data_dir.empty() || app_.get_option(option)->empty()) continue;
     warnings.push_back(source_of(option, sources) +
                        " has no effect without --data-dir: this node keeps its entries in memory");
   }
-  if (options.flush_needs_operate && options.tokens_file.empty())
-    warnings.push_back(source_of("--flush-role", sources) + " has no effect without --tokens: every client may flush");
   if (options.logs_slow_keys && !options.slow)
     warnings.push_back(source_of("--log-slow-keys", sources) + " has no effect without --slow");
   for (const std::string& option : values_.https_options()) {
@@ -505,10 +507,13 @@ dht::ParsedCommandLine CommandLineParser::parse(std::vector<std::string> argumen
       checked.err += fmt::format("Warning: {}.\n", dht::escape_controls(warning));
     return checked;
   }
+  const bool needs_limit = options.data_dir.empty() && app_.get_option("--max-memory")->empty();
+  const std::uint64_t fitting = needs_limit ? fitting_memory_bytes(completed(options), usable_memory_bytes()) : 0;
   return {.options = std::move(options),
           .warnings = std::move(warnings),
           .log_level = log_level_,
-          .log_format = log_format_};
+          .log_format = log_format_,
+          .fitting_memory_bytes = fitting};
 } catch (const CLI::ExtrasError& error) {
   return usage_error(error.what() + suggest_flag(app_));
 } catch (const CLI::ParseError& error) {

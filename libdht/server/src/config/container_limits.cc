@@ -8,6 +8,8 @@
 
 #include <fmt/format.h>
 #include <sched.h>
+#include <sys/resource.h>
+#include <unistd.h>
 
 #include <dht/node.h>
 #include <dht/units.h>
@@ -120,6 +122,19 @@ MemoryNeed memory_need(const dht::ServerOptions& options) {
   for (const MemoryNeed::Part& part : need.parts)
     need.total_bytes += part.bytes;
   return need;
+}
+
+std::uint64_t usable_memory_bytes() {
+  const auto pages = static_cast<std::uint64_t>(::sysconf(_SC_PHYS_PAGES));
+  std::uint64_t bytes = pages * static_cast<std::uint64_t>(::sysconf(_SC_PAGESIZE));
+  for (const auto resource : {RLIMIT_DATA, RLIMIT_AS}) {
+    if (rlimit limit{}; ::getrlimit(resource, &limit) == 0) bytes = std::min<std::uint64_t>(bytes, limit.rlim_cur);
+  }
+  return std::min(bytes, read_container_limits().memory_bytes.value_or(bytes));
+}
+
+std::uint64_t fitting_memory_bytes(const dht::ServerOptions& options, std::uint64_t limit_bytes) {
+  return std::max(fitting_mib(options, limit_bytes) * kMebibyte, limit_bytes / 8);
 }
 
 std::string warning_for_memory_limit(const dht::ServerOptions& options, const ContainerLimits& limits) {

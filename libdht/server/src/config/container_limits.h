@@ -41,6 +41,12 @@ struct MemoryNeed {
 /// Sums all memory budgets of a node. Entries in memory without a limit count as zero. `options` must be `completed`.
 MemoryNeed memory_need(const dht::ServerOptions& options);
 
+/// The least of the control groups' limit, the process's own limits (ulimit -d and -v), and the machine's RAM.
+std::uint64_t usable_memory_bytes();
+
+/// The `--max-memory` with which a node in memory fits into `limit_bytes`, or else a small part of them.
+std::uint64_t fitting_memory_bytes(const dht::ServerOptions& options, std::uint64_t limit_bytes);
+
 /// Returns a warning if the node may need more memory than the limit, or an empty text. `options` must be `completed`.
 std::string warning_for_memory_limit(const dht::ServerOptions& options, const ContainerLimits& limits);
 

@@ -30,6 +30,12 @@ void check_security(const dht::ServerOptions& options, std::vector<std::string>&
         "--join with --tokens needs --cluster-secret-file, or a client without a token could pose as a node; dhtd "
         "make-secret FILE writes such a file");
   }
+  if (has_tokens && !options.tls && options.tls_certificate_file.empty() && !dht::is_loopback_host(options.host)) {
+    throw std::invalid_argument(
+        fmt::format("tokens would travel to {} in plain text. Give this node --tls-certificate and --tls-key (dhtd "
+                    "make-certificate DIR). If the network is private, or a proxy ends TLS, give it --tls off",
+                    options.host));
+  }
   if (has_tokens && has_secret && options.insecure)
     warnings.push_back("--insecure has no effect with --tokens and --cluster-secret-file: both are checked");
   const bool names_tls_file =
@@ -103,6 +109,8 @@ void check_member_file(const dht::ServerOptions& options, const std::string& opt
   };
   if (full(options.member_file).starts_with(full(options.data_dir)))
     throw std::invalid_argument(option + " must be outside of --data-dir, because it must outlast that disk");
+  if (std::error_code unknown; std::filesystem::is_directory(options.member_file, unknown))
+    throw std::invalid_argument(option + " names a directory, so it would protect nothing. Name a file in it");
 }
 
 void check_ranges(const dht::ServerOptions& options) {
@@ -207,15 +215,14 @@ std::vector<std::string> check_together(const dht::ServerOptions& options, const
                     "out",
                     called("--when-full"), called("--data-dir")));
   }
+  if (options.flush_needs_operate && options.tokens_file.empty())
+    throw std::invalid_argument(called("--flush-role") +
+                                " operate needs --tokens: without them every client may flush");
   check_min_copies(options, sources);
   check_wildcard_host(options, sources);
   std::vector<std::string> warnings;
   warn_of_blank_in_prefix(called("--audit-prefix"), options.audit_prefixes, warnings);
   warn_of_blank_in_prefix(called("--index-prefix"), options.index_prefixes, warnings);
-  if (options.when_full == dht::WhenFull::evict && options.max_memory_bytes == 0) {
-    warnings.push_back(called("--when-full") +
-                       " has no effect on this node's memory without --max-memory: the node has no limit");
-  }
   if (!options.advertise_redis_cluster.empty() && !options.redis_cluster_port)
     throw std::invalid_argument(called("--advertise-redis-cluster") + " needs the option --redis-cluster-port");
   const std::optional<dht::Address> advertised = dht::parse_address(options.advertise);

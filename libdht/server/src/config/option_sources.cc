@@ -52,6 +52,29 @@ bool is_service_link(std::string_view variable, std::string_view value) {
   return value.starts_with("tcp://") || value.starts_with("udp://") || value.starts_with("sctp://");
 }
 
+/// True for the further variables of such a service, and of one called dhtd-redis, such as
+/// DHTD_REDIS_PORT_6379_TCP_ADDR.
+bool describes_service(std::string_view variable) {
+  constexpr std::string_view kParts[] = {"_SERVICE_HOST", "_SERVICE_PORT", "_TCP_", "_UDP_", "_SCTP_", "_ENV_"};
+  return std::ranges::any_of(kParts, [&](auto part) { return variable.find(part) != std::string_view::npos; });
+}
+
+/// A relative data directory begins at the file of options, so that the working directory cannot select an empty one.
+std::string data_dir_in(const std::filesystem::path& config, const std::string& value, const std::string& place) {
+  namespace fs = std::filesystem;
+  std::error_code unreadable;
+  const bool is_relative = !value.empty() && !value.starts_with('/') && value != "~" && !value.starts_with("~/");
+  const bool is_stream = config.string().starts_with("/dev/") || !fs::is_regular_file(config, unreadable);
+  if (!is_relative || is_stream) return value;
+  const fs::path directory = config.parent_path() / value;
+  const auto has_data = [&](const fs::path& path) { return fs::exists(path / "format", unreadable); };
+  if (has_data(directory) || !has_data(value)) return directory;
+  throw std::runtime_error(fmt::format(
+      "{}: a relative data-dir begins at this file, but the node's data is in {}, and not in {}. Nothing was "
+      "changed. Write the full path",
+      place, fs::absolute(value).lexically_normal().string(), fs::absolute(directory).lexically_normal().string()));
+}
+
 /// Sets an option that is not on the command line. Error messages name `source` instead of the option.
 void set(CLI::Option& option, const std::string& value, const std::string& source, OptionSources& sources) {
   sources[option.get_name()] = source;
@@ -140,13 +163,17 @@ void take_environment(CLI::App& options, const dht::Environment& environment, Op
   }
 }
 
-void warn_of_misspelled_variables(CLI::App& options, std::span<const std::string> variables, OptionValues& values) {
+void refuse_misspelled_variables(CLI::App& options, std::span<const std::string> variables,
+                                 const dht::Environment& environment) {
   constexpr std::string_view kPrefix = "DHTD_";
-  for (const std::string_view variable : variables) {
+  for (const std::string& variable : variables) {
     if (!http::equal_ignoring_case(variable.substr(0, kPrefix.size()), kPrefix)) continue;
+    const std::string value = environment(variable).value_or("");
+    if (value.empty() || is_service_link(variable, value) || describes_service(variable)) continue;
     const CLI::Option* const meant = find_similar(options.get_options(takes_value), variable.substr(kPrefix.size()));
-    if (meant != nullptr && variable != variable_of(*meant))
-      values.warn(fmt::format("ignored {}: there is no such option. Did you mean {}?", variable, variable_of(*meant)));
+    if (meant == nullptr || !meant->empty() || variable == variable_of(*meant)) continue;
+    throw std::runtime_error(fmt::format("{}: there is no such option. Did you mean {}? Correct the name, or unset it",
+                                         variable, variable_of(*meant)));
   }
 }
 
@@ -171,7 +198,8 @@ std::string take_config_file(CLI::App& options, const std::string& path, OptionS
                                            meant ? ". Did you mean '" + meant->get_lnames().front() + "'?" : ""));
     }
     if (!option->empty()) continue;
-    const std::string value = value_in(line, value_name_of(*option), place, values);
+    std::string value = value_in(line, value_name_of(*option), place, values);
+    if (line.name == "data-dir") value = data_dir_in(path, value, place);
     if (line.name == "zone")
       former_zone = value == line.rest_of_line      ? ""
                     : value != line.with_odd_blanks ? line.with_odd_blanks

@@ -20,8 +20,10 @@ namespace dhtd {
 void take_environment(CLI::App& options, const dht::Environment& environment, OptionSources& sources,
                       OptionValues& values);
 
-/// Warns of each variable whose name is nearly that of an option, such as DHTD_MAXMEMORY.
-void warn_of_misspelled_variables(CLI::App& options, std::span<const std::string> variables, OptionValues& values);
+/// Throws std::runtime_error for a variable whose name is nearly that of an option which is not set, such as
+/// DHTD_MAXMEMORY. Call it after all sources are taken, because a script may pass its own variable on as the option.
+void refuse_misspelled_variables(CLI::App& options, std::span<const std::string> variables,
+                                 const dht::Environment& environment);
 
 /// Returns a question that names the flag which an unexpected argument may mean, or an empty text.
 std::string suggest_flag(CLI::App& options);

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <vector>
 
+#include "doctor/fault_tolerance.h"
+
 namespace dhtd::doctor {
 namespace {
 
@@ -10,8 +12,7 @@ bool is_degraded(const dht::NodeStatus& status) {
   const auto is_missing = [](const dht::MemberStatus& member) { return !member.lease && !member.is_dispensable; };
   return !status.ready || std::ranges::any_of(status.members, is_missing) || !status.symptoms.empty() ||
          !status.copy_faults.empty() || status.unserved + status.under_replicated > 0 ||
-         (status.map && status.members.size() < status.map->replicas() &&
-          status.map->replicas() > dht::kDefaultReplicas);
+         (status.map && status.members.size() < status.map->replicas() && asks_for_tolerance(*status.map));
 }
 
 std::string reported_loss(const dht::ClusterMap& map, const MemberFacts& facts) {

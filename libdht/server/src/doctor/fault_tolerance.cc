@@ -74,7 +74,7 @@ std::optional<FaultTolerance> fault_tolerance(const dht::NodeStatus& status) {
   left.by_minimum = left.by_copies - std::min<std::size_t>(left.by_copies, map.copies.minimum - 1);
   left.members = std::min(left.by_voters, left.by_minimum);
   // Whoever starts a single node with the defaults has asked for no second copy.
-  const bool wants_tolerance = map.replicas() > (map.nodes.size() == 1 ? dht::kDefaultReplicas : 1);
+  const bool wants_tolerance = map.nodes.size() == 1 ? asks_for_tolerance(map) : map.replicas() > 1;
   left.is_exhausted = wants_tolerance && (left.members == 0 || (has_zones && left.zones == 0));
   left.message = wants_tolerance ? describe_tolerance(left, has_zones)
                                  : "The cluster survives no failure, because each entry has one copy.";

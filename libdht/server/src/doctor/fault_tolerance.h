@@ -24,4 +24,9 @@ struct FaultTolerance {
 /// Nullopt if the node has no lease, and so does not know which members are alive.
 std::optional<FaultTolerance> fault_tolerance(const dht::NodeStatus& status);
 
+/// True if the settings of the copies go beyond the defaults, which also serve one or two nodes.
+inline bool asks_for_tolerance(const dht::ClusterMap& map) {
+  return map.replicas() > dht::kDefaultReplicas || map.copies.wanted_minimum > 1;
+}
+
 }  // namespace dhtd::doctor

@@ -35,8 +35,7 @@ constexpr MemberRule kMemberRules[] = {
      "Writes are acknowledged before they are on the disk of {}, so a power cut can lose them. Restart without "
      "--sync none."},
     {"serves_after_leave", [](const MemberFacts& facts) { return !facts.refuses_after_leave; },
-     "If removed from the cluster, {} would accept writes that the cluster never gets. Restart with "
-     "--refuse-after-leave."},
+     "If removed from the cluster, {} would accept writes that the cluster never gets. Upgrade to 0.8.0."},
     {"no_tokens", [](const MemberFacts& facts) { return facts.tokens_digest.empty(); },
      "Clients of {} need no access token, so each of them can delete all entries and remove members. Restart with "
      "--tokens and --cluster-secret-file."},
@@ -47,7 +46,8 @@ constexpr MemberRule kMemberRules[] = {
      "A changed file of credentials is refused by {}, so the old content stays in use, and a restart may fail. Correct "
      "the file that the log names."},
     {"no_seeds", [](const MemberFacts& facts) { return facts.lacks_seeds; },
-     "After a restart without data, {} would serve an empty table alone. Restart with the members in --join."},
+     "After a late restart without data, or one at another address, {} would serve an empty table alone. Restart with "
+     "the members in --join."},
     {"low_memory_limit", [](const MemberFacts& facts) { return facts.lacks_memory; },
      "The memory limit of {} is below the budgets, so the system may kill the process. Raise the limit, or lower the "
      "budgets that the log names at the start."},

@@ -31,6 +31,7 @@ class HostedSession final : public listener::ProtocolSession, public ResponseSin
       if (rest.empty()) break;
       batch_.handle();
       host_.enter();
+      run_deferred();
       if (!host_.has_time()) break;
     }
     return bytes.size() - rest.size();
@@ -38,7 +39,10 @@ class HostedSession final : public listener::ProtocolSession, public ResponseSin
   bool wants_input() const noexcept override { return session_.wants_input(); }
   std::size_t incomplete_bytes() const noexcept override { return session_.incomplete_bytes(); }
   std::size_t held_bytes() const noexcept override { return session_.held_bytes(); }
-  void resume() override { session_.release_handled_request(); }
+  void resume() override {
+    run_deferred();
+    session_.release_handled_request();
+  }
   std::string_view output() const noexcept override { return session_.output(); }
   void output_written(std::size_t bytes) override {
     session_.output_written(bytes, session_.is_streaming() ? sink() : nullptr);
@@ -103,6 +107,13 @@ class HostedSession final : public listener::ProtocolSession, public ResponseSin
   void on_handled(RequestTag tag, const Request& request) override { session_.on_handled(tag, request); }
 
  private:
+  void run_deferred() {
+    if (!session_.has_deferred()) return;
+    batch_.handle();  // it may be full
+    if (session_.release_deferred(sink(), batch_)) batch_.handle();
+    host_.enter();
+  }
+
   std::shared_ptr<ResponseSink> sink() { return {host_.shared_from_this(), this}; }
 
   /// Calls `answer` on the connection's thread, unless the connection is closed by then.

@@ -85,7 +85,7 @@ HttpSession::HttpSession(const Limits& limits, access::Login& login, activity::C
       expected_answer_(limits.max_value_bytes) {}
 
 bool HttpSession::wants_input() const noexcept {
-  if (closing_ || upgraded_ || waits_for_answer_) return false;
+  if (closing_ || upgraded_ || waits_for_answer_ || deferred_tag_) return false;
   if ((in_flight() != 0 || !output().empty()) && !memory_.is_fair(held_bytes())) return false;
   return limits_.allow_request(in_flight(), output().size() + waiting_bytes_, expected_answer_.bytes());
 }
@@ -136,8 +136,34 @@ bool HttpSession::take_head(bool is_complete, const std::shared_ptr<ResponseSink
   if (!is_authenticated && !kind.is_upgrade) ending_ = true;
   admitted_bytes_ = 0;
   const RequestTag tag = give_ticket(request, kind);
-  open_.back().is_refusable && !memory_.may_begin_read() ? refuse_read(tag) : batch.add(request, sink, tag);
+  if (open_.back().is_refusable && !memory_.may_begin_read()) {
+    refuse_read(tag);
+  } else if (in_flight() > 1 && must_wait()) {
+    deferred_ = std::make_unique<KeptRequest>(request);
+    deferred_tag_ = tag;
+  } else {
+    batch.add(request, sink, tag);
+  }
   return may_go_on_after(request);
+}
+
+bool HttpSession::must_wait() const noexcept {
+  const std::size_t newest = in_flight() - 1;
+  for (std::size_t earlier = 0; earlier < newest; ++earlier) {
+    if (open_[newest].footprint.must_follow(open_[earlier].footprint)) return true;
+  }
+  return false;
+}
+
+bool HttpSession::release_deferred(const std::shared_ptr<ResponseSink>& sink, RequestBatch& batch) {
+  if (!deferred_tag_ || must_wait()) return false;
+  batch.add(deferred_->get(), sink, *std::exchange(deferred_tag_, std::nullopt));
+  return true;
+}
+
+void HttpSession::refuse_deferred(const HttpFailure& failure) {
+  if (const std::optional<RequestTag> tag = std::exchange(deferred_tag_, std::nullopt))
+    respond(*tag, {failure.status, ContentType::json, 0, kTryAgainSoon, to_json(failure)});
 }
 
 /// Handles the outcomes of the parser without a complete head.
@@ -152,7 +178,8 @@ void HttpSession::conclude(Parser::Outcome outcome) {
 RequestTag HttpSession::give_ticket(const Request& request, const RequestKind& kind) {
   open_.push_back({.ticket = meter_.begin(kind.operation),
                    .bytes = listener::kBytesPerRequest + request.path.size() + request.body.size(),
-                   .is_refusable = kind.is_for_clients && request.method == Method::get});
+                   .is_refusable = kind.is_for_clients && request.method == Method::get,
+                   .footprint = kind.footprint});
   open_bytes_ += open_.back().bytes;
   last_operation_ = kind.operation;
   client_.count_request(meter_.label_of(kind.operation).name);
@@ -206,11 +233,15 @@ void HttpSession::stop_taking_requests() {
   stopped_ = true;
   for (PendingAnswer& waiting : waiting_)
     waiting.unwanted = nullptr;
+  refuse_deferred({503, "stopped", "The request was not carried out: this node is stopping."});
   end_requests({503, "stopped",
                 "The request was not carried out: this node is stopping, and a part of the request was missing."});
 }
 
 void HttpSession::end_after_stall() {
+  refuse_deferred({503, "not_applied",
+                   "The request was not applied: this node stood still while the request waited for an earlier one. "
+                   "Send it again on a new connection."});
   end_requests({503, "not_applied",
                 "The request was not applied: this node stood still while a part of the request was missing. Send the "
                 "request again on a new connection."});

@@ -1,6 +1,9 @@
 // HttpSession: the HTTP side of one connection, without the socket. It parses requests and adds them to a batch. The
 // handlers may answer in any order; the session sends the answers in the order of the requests.
 //
+// A request that must follow an unanswered one (footprint.h) is deferred until that one is answered. No input is taken
+// meanwhile.
+//
 // The answer to the oldest unanswered request is written directly into the output. Answers to later requests wait for
 // their turn. The owner sends the output to the client, many answers in one write.
 //
@@ -19,6 +22,7 @@
 #include <cstdint>
 #include <deque>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -28,6 +32,7 @@
 #include "access/login.h"
 #include "base/ring_queue.h"
 #include "http/date_line.h"
+#include "http/kept_request.h"
 #include "http/limits.h"
 #include "http/parser.h"
 #include "http/request.h"
@@ -70,6 +75,9 @@ class HttpSession {
   /// rest again once the batch is handled and `wants_input()` is true. The caller must handle the batch before it
   /// passes other bytes to this session. `sink` must pass the answers on to this session.
   std::size_t take(std::string_view bytes, const std::shared_ptr<ResponseSink>& sink, RequestBatch& batch);
+  /// Adds the deferred request to `batch` if its turn has come. The caller must then handle the batch at once.
+  bool release_deferred(const std::shared_ptr<ResponseSink>& sink, RequestBatch& batch);
+  bool has_deferred() const noexcept { return deferred_tag_.has_value(); }
   /// Call this when the client has closed its side. Requests under way are still answered. An incomplete request gets
   /// an error.
   void end_of_input();
@@ -108,7 +116,10 @@ class HttpSession {
   bool has_waiting_request() const noexcept;
 
   /// See Parser::release_request.
-  void release_handled_request() noexcept { parser_.release_request(); }
+  void release_handled_request() noexcept {
+    parser_.release_request();
+    if (!deferred_tag_) deferred_.reset();
+  }
   /// See ProtocolSession.
   std::size_t incomplete_bytes() const noexcept { return parser_.incomplete_bytes(); }
   std::size_t held_bytes() const noexcept {
@@ -154,6 +165,7 @@ class HttpSession {
     unsigned status = 200;
     activity::KeptText path{};  ///< if the request may turn out to be slow
     access::Database database{};
+    Footprint footprint{};
   };
 
   /// An answer that waits until all earlier requests are answered.
@@ -168,6 +180,9 @@ class HttpSession {
   /// Takes no more requests. An incomplete request gets this error.
   void end_requests(const HttpFailure& incomplete_request_error);
   bool take_head(bool is_complete, const std::shared_ptr<ResponseSink>& sink, RequestBatch& batch);
+  /// True if the newest request must wait for an earlier one.
+  bool must_wait() const noexcept;
+  void refuse_deferred(const HttpFailure& failure);
   RequestTag give_ticket(const Request& request, const RequestKind& kind);
   bool accept_answer(RequestTag tag, unsigned status, std::size_t bytes);
   void refuse_read(RequestTag tag);
@@ -199,8 +214,10 @@ class HttpSession {
   std::uint64_t first_unanswered_ = 0;
   dht::base::RingQueue<OpenRequest> open_;  ///< open_[i] is request number first_unanswered_ + i
   std::size_t open_bytes_ = 0;
-  std::size_t admitted_bytes_ = 0;     ///< the memory granted to the incomplete request
-  std::deque<PendingAnswer> waiting_;  ///< waiting_[i] is for request number first_unanswered_ + i
+  std::unique_ptr<KeptRequest> deferred_;   ///< the newest request, until it is handled
+  std::optional<RequestTag> deferred_tag_;  ///< set while it waits for its turn
+  std::size_t admitted_bytes_ = 0;          ///< the memory granted to the incomplete request
+  std::deque<PendingAnswer> waiting_;       ///< waiting_[i] is for request number first_unanswered_ + i
   std::size_t waiting_bytes_ = 0;
   listener::AnswerSizeEstimate expected_answer_;
 

@@ -44,7 +44,7 @@ dht::NodeOptions to_node_options(const dht::ServerOptions& options) {
   node.partitions = options.partitions;
   node.replicas = options.replicas;
   node.min_copies = options.min_copies;
-  node.refuse_after_leave = options.refuse_after_leave;
+  node.leave_on_destruction = false;  // the StopSequence does that
   node.forward_after_last_leave = true;
   node.stop_waits_for_members = options.stop_waits_for_members;
   node.balance_bytes = options.balance_bytes;

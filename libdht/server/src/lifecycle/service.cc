@@ -63,6 +63,7 @@ Service::Service(const dht::ServerOptions& options, const dht::ServerParts& part
                  dht::detail::PlacementService& placement)
     : log_(options.log),
       options_(options),
+      has_random_port_(options.port == 0 && options.advertise.empty()),
       limits_(to_limits(options)),
       budget_(descriptor_budget(options, parts.storage ? parts.storage->is_durable() : !options.data_dir.empty())),
       request_memory_(std::make_shared<dht::RequestMemory>(options.max_request_memory_bytes,
@@ -108,9 +109,8 @@ Service::Service(const dht::ServerOptions& options, const dht::ServerParts& part
   admin->set_partitioner(parts.partitioner);
   admin_ = std::move(admin);
   table_ = std::make_unique<ClosableTable>(*node_, *admin_, state_);
-  program_table_ =
-      std::make_unique<ClosableTable>(*node_, *admin_, state_, std::bind_front(&dht::Node::has_left, node_.get()));
-  program_routes_.emplace(parts.routes, *program_table_, audit_, log_);
+  closable_own_table_.emplace(own_table_.emplace(*node_), *admin_, state_);
+  program_routes_.emplace(parts.routes, *table_, audit_, log_);
   ProgramRoutes* const added = parts.routes.empty() ? nullptr : &*program_routes_;
   if (added != nullptr)
     limits_.takes_value = [added](std::string_view path, http::Method method) {
@@ -135,8 +135,8 @@ Service::Service(const dht::ServerOptions& options, const dht::ServerParts& part
                   .before_database_write = [this] { redis_->database_marker.note_write(*table_, steady_now()); },
                   .flush_needs_operate = options.flush_needs_operate,
                   .query_plus_is_blank = options.query_plus_is_blank,
-                  .log = log_,
-                  .doctor = &*doctor_});
+                  .doctor = &*doctor_,
+                  .own_table = own_table_parts()});
   redis_.emplace(redis_parts());
   redis_->accounts = &*access_;
   if (script_threads_) redis_->lua = &script_router_.emplace(*redis_, *script_threads_, node_->inspection().queries);
@@ -240,6 +240,12 @@ std::vector<listener::ListenerPort> Service::open_ports() {
   if (options_.sentinel_port) add(*options_.sentinel_port, redis::View::sentinel, "Sentinel clients");
   if (options_.redis_cluster_port) add(*options_.redis_cluster_port, redis::View::cluster, "clients of Redis Cluster");
   return ports;
+}
+
+OwnTableParts Service::own_table_parts() {
+  OwnTableParts parts{.table = &*closable_own_table_, .is_open = &node_->inspection().keeps_table};
+  if (!options_.refuse_after_leave) parts.leave = std::bind_front(&dht::detail::OwnTable::leave, &*own_table_);
+  return parts;
 }
 
 redis::RedisParts Service::redis_parts() {
@@ -371,6 +377,7 @@ dht::NodeStorage Service::open_storage(const dht::ServerParts& parts) {
 
 dht::NodeOptions Service::node_options() {
   dht::NodeOptions node = to_node_options(options_);
+  if (has_random_port_) node.greeting_wait = {};
   // The node's last warning is about NodeOptions, and the stop sequence has said more exactly what is left behind.
   node.log = [this](dht::LogLevel level, std::string_view line) {
     if (!is_ending_) log_(level, line);
@@ -414,7 +421,6 @@ std::optional<dht::Status> Service::run() {
 void Service::begin_stop() {
   scheduler_->post([this] {
     if (state_ != ServiceState::serving) return;
-    table_->note_cluster();
     redis_->sentinel.announce_stop();
     if (sentinel_port_) sentinel_port_->begin_stop();
     if (script_router_) script_router_->begin_stop();

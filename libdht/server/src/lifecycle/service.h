@@ -39,6 +39,7 @@
 #include "metrics/collection_fill.h"
 #include "net/own_loop.h"
 #include "net/own_threads.h"
+#include "node/own_table.h"
 #include "redis/scripts/script_router.h"
 #include "redis/service.h"
 #include "redis/topology/sentinel_port.h"
@@ -69,7 +70,7 @@ class Service {
   /// Replaces each port 0 by the port that the system has chosen, so that clients find the next Service.
   void keep_ports_in(dht::ServerOptions& options) const;
   const dht::Node& node() const noexcept { return *node_; }
-  dht::Table& table() noexcept { return *program_table_; }
+  dht::Table& table() noexcept { return *table_; }
 
  private:
   std::vector<asio::io_context*> loops();
@@ -77,6 +78,7 @@ class Service {
   listener::ListeningSockets bind(std::uint16_t& port);
   dht::NodeStorage open_storage(const dht::ServerParts& parts);
   dht::NodeOptions node_options();
+  OwnTableParts own_table_parts();
   redis::RedisParts redis_parts();
   void open_reports();
   void give_back_scripts();
@@ -90,6 +92,7 @@ class Service {
 
   const dht::LogSink log_;
   dht::ServerOptions options_;  ///< with the real ports, once they are open
+  const bool has_random_port_;
   const std::chrono::system_clock::time_point started_ = std::chrono::system_clock::now();
   http::Limits limits_;
   const DescriptorBudget budget_;
@@ -131,7 +134,8 @@ class Service {
   std::optional<redis::SentinelPort> sentinel_port_;
   std::unique_ptr<ClosableTable> table_;
   std::optional<redis::ScriptRouter> script_router_;
-  std::unique_ptr<ClosableTable> program_table_;
+  std::optional<dht::detail::OwnTable> own_table_;
+  std::optional<ClosableTable> closable_own_table_;
   std::unique_ptr<NodeClusterAdmin> admin_;
   std::unique_ptr<dht::TcpTransport> transport_;
   dht::NodeStorage storage_;

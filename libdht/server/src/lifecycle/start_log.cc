@@ -6,10 +6,13 @@
 
 #include <fmt/format.h>
 
+#include <dht/units.h>
+
 #include "admin/cluster_admin.h"
 #include "base/url_scheme.h"
 #include "config/container_limits.h"
 #include "config/option_checks.h"
+#include "node/runtime/option_rules.h"
 
 namespace dhtd {
 namespace {
@@ -30,7 +33,11 @@ std::string_view warning_for_public_address(const dht::ServerOptions& options) {
 std::string describe_storage(const dht::ServerOptions& options, const dht::ServerParts& parts) {
   if (parts.storage)
     return fmt::format("in the program's storage, which is {}durable", parts.storage->is_durable() ? "" : "not ");
-  if (options.data_dir.empty()) return "only in memory (option --data-dir)";
+  if (options.data_dir.empty() && options.max_memory_bytes == 0) return "only in memory (option --data-dir)";
+  if (options.data_dir.empty()) {
+    return fmt::format("only in memory (option --data-dir), up to {} (option --max-memory)",
+                       dht::format_byte_size(options.max_memory_bytes));
+  }
   std::error_code error;
   const std::string path = std::filesystem::absolute(options.data_dir, error).lexically_normal().string();
   return fmt::format("in {}{}", error ? options.data_dir : path, options.sync_answers ? "" : ", without syncs");
@@ -40,8 +47,9 @@ std::string describe_copy_counts(const dht::ServerOptions& options, const dht::N
   if (const dht::ClusterMapPtr map = node.map(); node.has_cluster())
     return fmt::format("{}, minimum {}", map->replicas(), map->copies.wanted_minimum);
   const std::uint32_t minimum = options.min_copies.value_or(1);
+  const dht::WhenFull when_full = options.when_full.value_or(dht::WhenFull::refuse);
   return fmt::format("{}, minimum {}, unless this node joins a cluster with other numbers",
-                     options.replicas.value_or(std::max(dht::kDefaultReplicas, minimum + 1)), minimum);
+                     options.replicas.value_or(dht::cluster::default_replicas(minimum, when_full)), minimum);
 }
 
 }  // namespace
@@ -71,6 +79,8 @@ void log_start(const dht::ServerOptions& options, const dht::ServerParts& parts,
   if (const std::string warning = warning_for_memory_limit(options, read_container_limits());
       !parts.storage && !warning.empty())
     options.log(dht::LogLevel::warning, warning);
+  if (options.when_full == dht::WhenFull::evict && options.max_memory_bytes == 0)
+    options.log(dht::LogLevel::warning, "--when-full has no effect on this node, because its memory has no limit");
   const bool public_address = std::any_of(bound.endpoints.begin(), bound.endpoints.end(),
                                           [](const auto& endpoint) { return !endpoint.address().is_loopback(); });
   if (const std::string_view warning = warning_for_public_address(options); public_address && !warning.empty()) {

@@ -79,7 +79,7 @@ struct RedisParts {
   const listener::ConnectionLimits& limits;
   bool exec_needs_one_slot = false;  ///< true: EXEC refuses keys of several hash slots
   bool flush_needs_operate = false;
-  bool full_collection_is_oom = false;
+  bool full_collection_is_oom = true;
   std::uint16_t cluster_port = 0;  ///< zero if the node has no cluster view
   std::function<dht::Instant()> now;
   std::function<std::int64_t()> wall_us;  ///< since 1970

@@ -29,6 +29,10 @@ namespace {
 
 constexpr std::string_view kUiFolder = "/ui/";
 
+/// Older releases read a plus sign, so the request could delete other keys than its sender has meant.
+constexpr const char* kAmbiguousPlus =
+    "The request was not carried out: a + in 'prefix' is ambiguous. Write %20 for a blank, and %2B for a plus sign.";
+
 // The page holds a token and shows untrusted text. So the browser must run only this node's scripts, connect only to
 // this node, and turn no string into markup. The browser does not run a stored value as a script, because values are
 // sent with another Content-Type and with nosniff.
@@ -109,7 +113,8 @@ http::RequestKind HttpRouter::classify(const http::Request& request) const {
           .is_denied = is_denied(route, request),
           .is_upgrade = route.operation == HttpOperation::peer && asks_for_upgrade(request, dht::kPeerUpgrade) &&
                         parts_.state != ServiceState::left,
-          .route = &route};
+          .route = &route,
+          .footprint = route.footprint_of(request)};
 }
 
 void HttpRouter::handle(const http::Request& request, http::Responder responder) {
@@ -135,10 +140,12 @@ void HttpRouter::handle(const http::Request& request, http::Responder responder)
   if (is_health_check) return answer_health_check(parts_.admin, parts_.state, route, request, std::move(responder));
   if (asks_for_methods) return send_methods(responder, route.methods);
   if (!request.query.empty() && request.query.find('+') != std::string_view::npos) {
-    if (parts_.query_plus_is_blank) return handle_with_blanks(request, std::move(responder));
-    warn_of_first_plus(request);
+    if (!parts_.query_plus_is_blank && route.operation_of(request) == HttpOperation::erase_prefix)
+      return responder.fail({400, "bad_request", kAmbiguousPlus});
+    if (parts_.query_plus_is_blank.value_or(true)) return handle_with_blanks(request, std::move(responder));
   }
   if (route.is_of_program) return parts_.program_routes->handle(route, request, std::move(responder));
+  if (route.is_simple()) return serve_simple(route, request, std::move(responder));
   if (!request.query.empty() && request.path == "/kv/" && http::query_value(request.query, "key"))
     return handle_with_key_in_query(request, std::move(responder));
   if (!request.query.empty() && route.takes_database() && request.query.find("db=") != std::string_view::npos)
@@ -162,23 +169,23 @@ void HttpRouter::handle_with_key_in_query(http::Request request, http::Responder
   handle(request, std::move(responder));
 }
 
-/// The line does not quote the query, because keys can be secrets.
-void HttpRouter::warn_of_first_plus(const http::Request& request) {
-  const Route& route = *request.route;
-  // The built-in routes that are open to everybody read no query, so they must not use up the one line.
-  if (route.role == access::Role::nobody && !route.is_of_program) return;
-  if (has_warned_of_plus_.exchange(true, std::memory_order_relaxed)) return;
-  parts_.log(dht::LogLevel::warning,
-             "a + in the query of a request to " + std::string(route.path) + " by " + request.client_name() +
-                 " was read as a plus sign, but most HTTP libraries send + for a blank. Start all nodes with "
-                 "--query-plus=blank, or send %20 for a blank and %2B for a plus sign. Further such requests are not "
-                 "logged");
+/// A read of `/db` ignores unknown parameters, such as those against caches, but none that would select other data.
+void HttpRouter::serve_simple(const Route& route, const http::Request& request, http::Responder&& responder) {
+  for (std::string_view rest = request.query; !rest.empty();) {
+    const std::string_view name = http::take_query_item(rest).name;
+    if (name != "db" && name != "field" && name != "fields" && name != "member" && name != "members") continue;
+    return responder.fail(
+        {400, "bad_request", fmt::format("The request was not carried out: only /kv takes the parameter '{}'.", name)});
+  }
+  const OwnTableParts& own = parts_.own_table;
+  if (own.is_open == nullptr || !*own.is_open) return serve(route.operation, request, std::move(responder));
+  http::Request in_own_table = request;
+  in_own_table.account = &request.account->in_own_table(*own.table);
+  serve(route.operation, in_own_table, std::move(responder));
 }
 
 /// Takes the parameter `db` out of the query, so that the handlers need not know it.
 void HttpRouter::serve_in_database(const Route& route, http::Request request, http::Responder responder) {
-  // These paths have always ignored unknown parameters, and their callers may rely on that.
-  if (request.path.starts_with("/db/")) return serve(route.operation, request, std::move(responder));
   ParameterReader reader(request.query);
   const auto number = reader.integer("db", 0, access::Database::kCount - 1);
   if (reader.failure()) return responder.fail(*reader.failure());

@@ -4,14 +4,12 @@
 // Thread rule: called from many threads at once.
 #pragma once
 
-#include <atomic>
 #include <chrono>
 #include <functional>
+#include <optional>
 #include <span>
 #include <string>
 #include <utility>
-
-#include <dht/log.h>
 
 #include "access/audit_log.h"
 #include "activity/reporter.h"
@@ -41,9 +39,9 @@ struct RouterParts {
   ProgramRoutes* program_routes = nullptr;
   std::function<void()> before_database_write = [] {};  ///< for a database other than 0
   bool flush_needs_operate = false;
-  bool query_plus_is_blank = false;
-  dht::LogSink log = [](dht::LogLevel, std::string_view) {};
+  std::optional<bool> query_plus_is_blank{};
   doctor::Doctor* doctor = nullptr;
+  OwnTableParts own_table{};
 };
 
 class HttpRouter final : public http::RequestHandler {
@@ -59,14 +57,13 @@ class HttpRouter final : public http::RequestHandler {
   void deny(const Route& route, const http::Request& request, http::Responder& responder);
   void handle_with_blanks(http::Request request, http::Responder responder);
   void handle_with_key_in_query(http::Request request, http::Responder responder);
-  void warn_of_first_plus(const http::Request& request);
+  void serve_simple(const Route& route, const http::Request& request, http::Responder&& responder);
   void serve_in_database(const Route& route, http::Request request, http::Responder responder);
   void serve(HttpOperation operation, const http::Request& request, http::Responder&& responder);
 
   const RouterParts parts_;
   EntryHandler entry_{parts_.admin, parts_.limits, parts_.audit};
-  ClusterHandler cluster_{parts_.admin, parts_.state, parts_.audit, parts_.doctor};
-  std::atomic<bool> has_warned_of_plus_ = false;
+  ClusterHandler cluster_{parts_.admin, parts_.state, parts_.audit, parts_.doctor, parts_.own_table};
 };
 
 }  // namespace dhtd

@@ -42,9 +42,10 @@ std::optional<std::string> ParameterReader::text(std::string_view name) {
   return std::nullopt;
 }
 
-bool ParameterReader::flag(std::string_view name) {
+bool ParameterReader::flag(std::string_view name, bool by_default) {
   const auto value = text(name);
-  if (!value || http::equal_ignoring_case(*value, "false")) return false;
+  if (!value) return by_default;
+  if (http::equal_ignoring_case(*value, "false")) return false;
   if (!value->empty() && !http::equal_ignoring_case(*value, "true")) {
     refuse(
         fmt::format("'{}' is a switch. Write '{}' without a value, and not '{}={}'.", name, name, name, shown(*value)));

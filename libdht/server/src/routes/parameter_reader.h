@@ -27,7 +27,7 @@ class ParameterReader {
 
   std::optional<std::string> text(std::string_view name);
   /// A flag needs no value: `name`, `name=true` or `name=false`.
-  bool flag(std::string_view name);
+  bool flag(std::string_view name, bool by_default = false);
   /// A time above zero.
   std::optional<std::chrono::milliseconds> seconds(std::string_view name, std::chrono::milliseconds longest);
   std::optional<std::int64_t> integer(std::string_view name, std::int64_t least, std::int64_t most);

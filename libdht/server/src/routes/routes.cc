@@ -1,5 +1,8 @@
 #include "routes/routes.h"
 
+#include <functional>
+#include <string>
+
 #include <dht/peer_protocol.h>
 
 #include "http/target.h"
@@ -115,6 +118,18 @@ const Route& find_route(std::string_view path) noexcept {
     if (route.matches(path)) return route;
   }
   return kNoRoute;
+}
+
+http::Footprint Route::footprint_of(const http::Request& request) const {
+  http::Footprint footprint{.changes = methods.may_change(request.method)};
+  const bool may_wait = has_key() && !request.query.empty();
+  footprint.is_endless =
+      operation == HttpOperation::watch || (may_wait && operation_of(request) == HttpOperation::wait);
+  if (!has_key() || request.path.size() == path.size()) return footprint;
+  const std::string_view encoded = request.path.substr(path.size());
+  std::string space;
+  footprint.key_hash = std::hash<std::string_view>{}(http::percent_decode(encoded, space).value_or(encoded)) | 1U;
+  return footprint;
 }
 
 HttpOperation Route::operation_of(const http::Request& request) const noexcept {

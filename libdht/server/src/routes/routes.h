@@ -8,6 +8,7 @@
 #include <string_view>
 
 #include "access/token.h"
+#include "http/footprint.h"
 #include "metrics/request_metrics.h"
 #include "routes/path_methods.h"
 
@@ -72,6 +73,10 @@ struct Route {
   }
   /// False for the routes of operators and other members.
   bool is_for_clients() const noexcept { return operation <= HttpOperation::root; }
+  /// True for `/db` and `/db/KEY`.
+  bool is_simple() const noexcept {
+    return !is_of_program && (operation == HttpOperation::list_own || (has_key() && path[1] == 'd'));
+  }
   bool takes_database() const noexcept {
     using enum HttpOperation;
     return !is_of_program &&
@@ -83,6 +88,7 @@ struct Route {
     return has_key() && methods.may_change(method) ? access::Role::write : role;
   }
   HttpOperation operation_of(const http::Request& request) const noexcept;
+  http::Footprint footprint_of(const http::Request& request) const;
 };
 
 std::span<const Route> all_routes() noexcept;

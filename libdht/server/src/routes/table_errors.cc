@@ -14,7 +14,7 @@ http::HttpFailure describe_table_error(std::error_code error, const ClusterAdmin
     return {503, "not_applied", "The request was not carried out and may be sent again: no primary took it in time."};
   }
   if (error == dht::Errc::no_cluster) {
-    if (admin.has_left()) return {503, "no_cluster", why_refused(admin)};
+    if (admin.has_cluster()) return {503, "no_cluster", why_refused(admin)};
     return {503, "no_cluster",
             "The request was not carried out: this node has no cluster yet. " + why_no_cluster(admin)};
   }

@@ -31,14 +31,9 @@ host = {listen_host}
 join = {seeds}
 expect = {count}
 
-# A write is acknowledged only when it is on at least two disks, and one node may be down. A cluster that starts with
-# this minimum can also take snapshots at once, so each backup file is of one instant.
+# Each entry has three copies. A write is acknowledged only when it is on at least two disks, and one node may be down.
 data-dir = ./data
-replicas = 3
 min-copies = 2
-
-# A node that was removed from the cluster would otherwise accept writes that the cluster never gets.
-refuse-after-leave = true
 
 # A node with a damaged file gets new copies from the others by itself.
 replace-damaged = true
@@ -46,13 +41,6 @@ replace-damaged = true
 # A member writes this file, which must not be on the data disk. Hosts that boot without their data disks then wait,
 # and do not bootstrap an empty cluster.
 member-file = ./member
-
-# Read + in the query of a URL as a blank, because requests, fetch and curl send a blank that way.
-# Clients must send a real plus sign as %2B.
-query-plus = blank
-
-# phpredis would otherwise hide the error of a full hash, set or sorted set from its caller.
-full-collection-error = oom
 
 # The node reads these files again when they change, without a restart.
 tokens = ./tokens

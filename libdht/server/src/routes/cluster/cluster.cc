@@ -1,6 +1,7 @@
 #include "routes/cluster/cluster.h"
 
 #include <iterator>
+#include <optional>
 #include <string>
 #include <utility>
 
@@ -123,6 +124,7 @@ const char* const kRecoverUsage =
 const char* const kFoundedAlone =
     "This node had no cluster, and has founded a new one alone. It is empty, and the other nodes that look for a "
     "cluster join it.";
+const char* const kSettledAlone = "This node is a cluster of its own now, with the entries that it has.";
 const char* const kRecovered =
     "This node decides alone now. The other members that run follow it within seconds, with their copies: see 'dht "
     "status'. When all of them are ready, remove the members that are lost for good: 'dht forget NAME NAME', or POST "
@@ -140,8 +142,20 @@ const char* const kRaised =
     "The cluster uses protocol version 3 or later: it has watches and consistent exports, and no member can go back to "
     "release 0.2.0.";
 
-bool has_force(const http::Request& request) {
-  return http::equal_ignoring_case(http::query_value(request.query, "force").value_or(""), "true");
+/// Reads the parameters of a join, a leave or a recovery. Returns `force`, or answers with a failure.
+std::optional<bool> read_force(const http::Request& request, dht::NodeId self, Responder& responder) {
+  ParameterReader reader(request.query);
+  const bool is_forced = reader.flag("force");
+  const std::optional<std::string> meant = reader.text("node-id");
+  reader.refuse_others();
+  if (reader.failure()) {
+    responder.fail(*reader.failure());
+  } else if (meant && meant != to_string(self)) {
+    responder.fail({409, "conflict", kOtherNode});
+  } else {
+    return is_forced;
+  }
+  return std::nullopt;
 }
 
 http::HttpFailure describe_forget_error(const dht::Status& status) {
@@ -167,11 +181,6 @@ bool asks_for_upgrade(const http::Request& request, std::string_view protocol) n
 }
 
 void ClusterHandler::handle(HttpOperation operation, const http::Request& request, Responder responder) {
-  const bool concerns_this_node =
-      operation == HttpOperation::join || operation == HttpOperation::leave || operation == HttpOperation::recover;
-  if (const auto meant = http::query_value(request.query, "node-id");
-      concerns_this_node && meant && meant != to_string(admin_.id()))
-    return responder.fail({409, "conflict", kOtherNode});
   switch (operation) {
     case HttpOperation::peers:
       return peers(std::move(responder));
@@ -194,8 +203,7 @@ void ClusterHandler::handle(HttpOperation operation, const http::Request& reques
     case HttpOperation::recover:
       return recover(request, std::move(responder));
     case HttpOperation::raise_protocol:
-      return admin_.raise_protocol(
-          audited("raise-protocol", request, answer_with(std::move(responder), kRaised, describe_cluster_error)));
+      return raise_protocol(request, std::move(responder));
     case HttpOperation::set_copies:
       return set_copies(request, std::move(responder));
     case HttpOperation::verify:
@@ -237,7 +245,17 @@ void ClusterHandler::take_client(const http::Request& request, Responder respond
   responder.upgrade(dht::wire::kClientUpgradeResponse);
 }
 
+void ClusterHandler::raise_protocol(const http::Request& request, Responder responder) {
+  ParameterReader reader(request.query);
+  reader.refuse_others();
+  if (reader.failure()) return responder.fail(*reader.failure());
+  admin_.raise_protocol(
+      audited("raise-protocol", request, answer_with(std::move(responder), kRaised, describe_cluster_error)));
+}
+
 void ClusterHandler::join(const http::Request& request, Responder responder) {
+  const std::optional<bool> is_forced = read_force(request, admin_.id(), responder);
+  if (!is_forced) return;
   auto answer = [responder = std::move(responder)](dht::Status status) mutable {
     if (!status) return responder.send({});
     auto failure = describe_cluster_error(status);
@@ -246,24 +264,30 @@ void ClusterHandler::join(const http::Request& request, Responder responder) {
     }
     send_failure(responder, failure);
   };
-  admin_.join(request.body, dht::JoinGoal::one_peer, audited("join", request, std::move(answer)));
+  admin_.join(request.body, *is_forced ? dht::JoinGoal::one_peer_by_force : dht::JoinGoal::one_peer,
+              audited(*is_forced ? "join (forced)" : "join", request, std::move(answer)));
 }
 
 void ClusterHandler::leave(const http::Request& request, Responder responder) {
+  const std::optional<bool> is_forced = read_force(request, admin_.id(), responder);
+  if (!is_forced) return;
   auto answer = [responder = std::move(responder)](dht::Status status) mutable {
     if (!status) return responder.send({});
     if (status.code == dht::Errc::out_of_memory) status.message += kForcedLeaveHint;
     send_failure(responder, describe_cluster_error(status));
   };
-  // For compatibility, this route ignores unknown and malformed parameters.
-  if (has_force(request)) return admin_.leave(audited("leave (forced)", request, std::move(answer)));
-  admin_.leave_if_it_fits(audited("leave", request, std::move(answer)));
+  dht::StatusHandler done = audited(*is_forced ? "leave (forced)" : "leave", request, std::move(answer));
+  if (request.method == Method::get && own_table_.leave) return own_table_.leave(*is_forced, std::move(done));
+  *is_forced ? admin_.leave(std::move(done)) : admin_.leave_if_it_fits(std::move(done));
 }
 
 void ClusterHandler::forget(const http::Request& request, Responder responder) {
-  const auto name = http::query_value(request.query, "name");
+  ParameterReader reader(request.query);
+  const auto name = reader.text("name");
+  const bool is_forced = reader.flag("force");
+  reader.refuse_others();
   if (!name || name->empty()) return responder.fail({400, "bad_request", kForgetUsage});
-  const bool is_forced = has_force(request);
+  if (reader.failure()) return responder.fail(*reader.failure());
   dht::StatusHandler answer = audited(
       fmt::format("forget \"{}\"{}", name->substr(0, dht::kMaxNameBytes), is_forced ? " (forced)" : ""), request,
       answer_with(std::move(responder), fmt::format("Removed \"{}\": ", *name), describe_forget_error));
@@ -271,11 +295,12 @@ void ClusterHandler::forget(const http::Request& request, Responder responder) {
 }
 
 void ClusterHandler::recover(const http::Request& request, Responder responder) {
-  if (!has_force(request)) return responder.fail({400, "bad_request", kRecoverUsage});
-  const bool founds = admin_.status().search.has_value();
-  admin_.recover(
-      audited("recover", request,
-              answer_with(std::move(responder), founds ? kFoundedAlone : kRecovered, describe_cluster_error)));
+  const std::optional<bool> is_forced = read_force(request, admin_.id(), responder);
+  if (!is_forced) return;
+  if (!*is_forced) return responder.fail({400, "bad_request", kRecoverUsage});
+  const dht::NodeStatus status = admin_.status();
+  const char* const done = status.search ? kFoundedAlone : status.members.size() == 1 ? kSettledAlone : kRecovered;
+  admin_.recover(audited("recover", request, answer_with(std::move(responder), done, describe_cluster_error)));
 }
 
 void ClusterHandler::set_copies(const http::Request& request, Responder responder) {

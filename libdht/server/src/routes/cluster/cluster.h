@@ -3,6 +3,8 @@
 // Thread rule: called from many threads at once; keeps no state of its own.
 #pragma once
 
+#include <atomic>
+#include <functional>
 #include <string_view>
 
 #include "admin/cluster_admin.h"
@@ -16,12 +18,19 @@ namespace dhtd {
 /// True if the request asks to change the connection to `protocol`.
 bool asks_for_upgrade(const http::Request& request, std::string_view protocol) noexcept;
 
+/// For `GET /dht/leave`, after which the node is a table of its own under `/db`; see dht::detail::OwnTable.
+struct OwnTableParts {
+  dht::Table* table = nullptr;
+  const std::atomic<bool>* is_open = nullptr;
+  std::function<void(bool is_forced, dht::StatusHandler)> leave{};  ///< empty with --refuse-after-leave
+};
+
 class ClusterHandler {
  public:
   /// All arguments must outlive the handler. `doctor` may be null.
-  ClusterHandler(ClusterAdmin& admin, const SharedServiceState& state, access::AuditLog& audit,
-                 doctor::Doctor* doctor) noexcept
-      : admin_(admin), state_(state), audit_(audit), doctor_(doctor) {}
+  ClusterHandler(ClusterAdmin& admin, const SharedServiceState& state, access::AuditLog& audit, doctor::Doctor* doctor,
+                 const OwnTableParts& own_table) noexcept
+      : admin_(admin), state_(state), audit_(audit), doctor_(doctor), own_table_(own_table) {}
 
   /// `operation` must be that of a route below /dht/.
   void handle(HttpOperation operation, const http::Request& request, http::Responder responder);
@@ -38,6 +47,7 @@ class ClusterHandler {
   void leave(const http::Request& request, http::Responder responder);
   void forget(const http::Request& request, http::Responder responder);
   void recover(const http::Request& request, http::Responder responder);
+  void raise_protocol(const http::Request& request, http::Responder responder);
   void set_copies(const http::Request& request, http::Responder responder);
   void verify(const http::Request& request, http::Responder responder);
   static void take_client(const http::Request& request, http::Responder responder);
@@ -47,6 +57,7 @@ class ClusterHandler {
   const SharedServiceState& state_;
   access::AuditLog& audit_;
   doctor::Doctor* const doctor_;
+  const OwnTableParts& own_table_;
 };
 
 }  // namespace dhtd

@@ -52,10 +52,11 @@ std::optional<http::HttpFailure> read_parameters(const http::Request& request, b
     if (keeps_ttl) parameters.ttl = dht::Ttl::keep();
   }
   if (request.method == Method::post) parameters.add = reader.integer("add", Integer::min(), Integer::max());
-  if (!is_strict) return reader.failure();
+  if (!is_strict && http::is_read(request.method)) return reader.failure();
   // A request with one of these comes here only as fields=false, but the message for a misspelt one names them.
-  for (const std::string_view name : {"field", "member", "fields", "members"})
-    reader.text(name);
+  for (const std::string_view name : {"field", "member", "fields", "members"}) {
+    if (is_strict) reader.text(name);
+  }
   reader.refuse_others();
   return reader.failure();
 }

@@ -39,7 +39,8 @@ class ExportScope {
       : account_(*request.account), prefix_(read_prefix(reader, limits)) {
     // If the token limits the keys, the header must say so.
     if (account_.token().prefix.starts_with(prefix_)) prefix_ = account_.token().prefix;
-    if (reader.flag("all_databases") && !prefix_.empty()) all_databases_ = account_.make_all_databases_table();
+    const bool covers_all = reader.flag("all_databases", /*by_default=*/true);
+    if (covers_all && !prefix_.empty()) all_databases_ = account_.make_all_databases_table();
     reader.refuse_others();
   }
 

@@ -161,9 +161,6 @@ std::string read_prefix_to_delete(ParameterReader& reader, const http::Limits& l
   std::string prefix = read_prefix(reader, limits);
   reader.refuse_others();
   if (prefix.empty()) reader.refuse("'prefix' is missing or empty. To empty a database, use Redis' FLUSHDB.");
-  // With --query-plus=blank, no + arrives here.
-  if (request.query.find('+') != std::string_view::npos)
-    reader.refuse("a + in 'prefix' is ambiguous. Write %20 for a blank, and %2B for a plus sign.");
   if (!request.database.value_or(access::Database()).has_prefix() && access::Database::is_reserved(prefix))
     reader.refuse("'prefix' begins like the stored keys of the databases 1 to 15. Select a database with 'db'.");
   if (request.field(http::Field::if_match) || request.field(http::Field::if_none_match))
