@@ -51,27 +51,10 @@ std::string scope_of(const Json& header) {
   return fmt::format("prefix {} in {}", prefix, header.contains("all_databases") ? "all databases" : "database 0");
 }
 
-/// Reads only the first and the last line, because there may be many large backups.
-std::optional<BackupFile> read_ends(const fs::path& path) {
-  constexpr std::streamoff kHeaderBytes = 512 * 1024;
-  constexpr std::streamoff kTrailerBytes = 128;
-  std::ifstream in(path, std::ios::binary | std::ios::ate);
-  const std::streamoff size = std::max<std::streamoff>(in.tellg(), 0);
-  const auto read = [&in](std::streamoff from, std::streamoff bytes) {
-    std::string text(static_cast<std::size_t>(bytes), '\0');
-    in.seekg(from).read(text.data(), bytes);
-    return text;
-  };
-  const std::string begin = read(0, std::min(size, kHeaderBytes));
-  const std::string end = read(size - std::min(size, kTrailerBytes), std::min(size, kTrailerBytes));
-  const Json header = parse_json(begin.substr(0, begin.find('\n')));
-  const Json trailer = parse_json(end.substr(std::min(end.rfind("{\"count\":"), end.size())));
-  if (!header.contains("dht_export") || !header.contains("cluster") || !header.at("cluster").is_string() ||
-      !trailer.contains("count") || !trailer.at("count").is_number_unsigned())
-    return std::nullopt;
-  const std::string cluster = header.at("cluster");
-  if (!path.stem().string().ends_with('-' + cluster)) return std::nullopt;
-  return BackupFile{path, cluster, scope_of(header), trailer.at("count")};
+/// A backup has the id of its cluster in its name.
+std::optional<BackupFile> read_backup(const fs::path& path) {
+  std::optional<BackupFile> backup = read_ends(path);
+  return backup && path.stem().string().ends_with('-' + backup->cluster) ? backup : std::nullopt;
 }
 
 std::string name_up_to_cluster(std::int64_t time_ms) {
@@ -96,6 +79,26 @@ std::vector<fs::path> files_in(const fs::path& directory) {
 
 }  // namespace
 
+std::optional<BackupFile> read_ends(const fs::path& path) {
+  constexpr std::streamoff kHeaderBytes = 512 * 1024;
+  constexpr std::streamoff kTrailerBytes = 128;
+  std::ifstream in(path, std::ios::binary | std::ios::ate);
+  const std::streamoff size = std::max<std::streamoff>(in.tellg(), 0);
+  const auto read = [&in](std::streamoff from, std::streamoff bytes) {
+    std::string text(static_cast<std::size_t>(bytes), '\0');
+    in.seekg(from).read(text.data(), bytes);
+    return text;
+  };
+  const std::string begin = read(0, std::min(size, kHeaderBytes));
+  const std::string end = read(size - std::min(size, kTrailerBytes), std::min(size, kTrailerBytes));
+  const Json header = parse_json(begin.substr(0, begin.find('\n')));
+  const Json trailer = parse_json(end.substr(std::min(end.rfind("{\"count\":"), end.size())));
+  if (!header.contains("dht_export") || !header.contains("cluster") || !header.at("cluster").is_string() ||
+      !trailer.contains("count") || !trailer.at("count").is_number_unsigned())
+    return std::nullopt;
+  return BackupFile{path, header.at("cluster"), scope_of(header), trailer.at("count")};
+}
+
 bool BackupFile::is_dated_ahead() const {
   constexpr std::int64_t kHourMs = 3'600'000;
   return path.filename().string() > name_up_to_cluster(wall_ms() + kHourMs);
@@ -107,7 +110,7 @@ BackupListing list_backups(const fs::path& directory) {
     if (!has_name(path, "*") || has_name(path, kPartialSuffix)) continue;
     if (!has_name(path, "") || !is_plain_file(path)) {
       if (listing.newest_skipped.empty()) listing.newest_skipped = path;
-    } else if (std::optional<BackupFile> backup = read_ends(path)) {
+    } else if (std::optional<BackupFile> backup = read_backup(path)) {
       listing.backups.push_back(*std::move(backup));
     } else {
       listing.damaged.push_back(path);

@@ -6,6 +6,7 @@
 
 #include <cstdint>
 #include <filesystem>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -31,6 +32,9 @@ struct BackupListing {
   /// The newest link with the name of a backup, or file with a further suffix such as .gz. May be empty.
   std::filesystem::path newest_skipped{};
 };
+
+/// Reads only the first and the last line of an export with any name. Nullopt if the file is no complete export.
+std::optional<BackupFile> read_ends(const std::filesystem::path& path);
 
 /// Needs no lock and no right to write.
 BackupListing list_backups(const std::filesystem::path& directory);

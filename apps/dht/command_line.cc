@@ -52,6 +52,7 @@ void parse_server_list(ServerOptions& server) {
     const std::string typed = in_lower_case(without_leading_blanks(address));
     const bool uses_tls =
         typed.starts_with("https://") || (!typed.starts_with("http://") && !server.tls_authority_file.empty());
+    if (typed.starts_with("http://")) server.is_plain_chosen = true;
     std::string node = address_and_path(address, uses_tls);
     if (std::exchange(server.uses_tls, uses_tls) != uses_tls && !server.nodes.empty())
       throw CommandError(ExitCode::bad_usage, "Only some nodes of --server would use TLS. Give all the same scheme.");
@@ -190,7 +191,7 @@ class ToolParser {
   }
   /// `words` are the possible values, with | between them. An enumeration must have the same order.
   template <typename Value>
-  void choice(const char* name, Value& value, const char* words, const char* description) {
+  CLI::Option* choice(const char* name, Value& value, const char* words, const char* description) {
     const std::vector<std::string> all = split_at('|', words);
     const auto set = [&value, all](const std::string& word) {
       if constexpr (std::is_enum_v<Value>) {
@@ -199,7 +200,7 @@ class ToolParser {
         value = word;
       }
     };
-    with_type(last_->add_option_function<std::string>(name, set, description), words)
+    return with_type(last_->add_option_function<std::string>(name, set, description), words)
         ->transform(CLI::IsMember(all, CLI::ignore_case).description(""));
   }
   void order(const char* description) { choice("--sort", call_.order, "requests|bytes|cpu", description); }
@@ -208,6 +209,15 @@ class ToolParser {
   }
   CLI::Option* add_least_members(const char* description = "Also wait until the cluster has at least N members") {
     return option("--members", call_.least_members, "N", description)->check(up_to(100'000));
+  }
+  void add_rule(const char* description) {
+    choice("--if", call_.rule, "newer|absent|always", description)->each([this](const std::string&) {
+      call_.is_rule_chosen = true;
+    });
+  }
+  void add_plain() {
+    flag("--plain", call_.is_plain,
+         "Read each entry at its own moment, so that transactions may be torn.\nThe role read is enough");
   }
   void json(const char* description) { flag("--json", call_.json, description); }
 
@@ -256,7 +266,7 @@ void ToolParser::add_common_options() {
   default_from("DHT_TLS_AUTHORITY", server.tls_authority_file);
   option("-s,--server", server.address, "HOST:PORT",
          "The node to ask, or several nodes of one cluster, with commas between\nthem; or a URL, such as "
-         "https://HOST/PATH\n"
+         "https://HOST/PATH. Beyond loopback, a token needs TLS\nor http://\n"
          "(default: $DHT_SERVER, or localhost:9876)");
   option("--token-file", server.token_file, "FILE", "Read the token from this file (default: the token in $DHT_TOKEN)");
   option("--tls-authority", server.tls_authority_file, "FILE",
@@ -279,7 +289,7 @@ void ToolParser::add_entry_commands() {
 
   command("put", run_put, "Store a value");
   key();
-  option("VALUE", call_.value, "", "The value (default: all bytes of the standard input)");
+  option("VALUE", call_.value, "", "The value (default: all bytes of the standard input, unless it is empty)");
   option("--ttl", call_.ttl, "SECONDS", "The entry expires after this time (default: never)");
   flag("--keep-ttl", call_.keep_ttl, "Keep the entry's expiry")->excludes("--ttl");
   add_if_version();
@@ -397,23 +407,25 @@ void ToolParser::add_health_commands() {
 
 void ToolParser::add_cluster_commands() {
   command("join", run_join, "Let the node at --server join the cluster of PEER",
-          "The node's entries are merged into that cluster. The join continues if dht is interrupted.");
+          "The node's entries are merged into that cluster, unless a key has two values. The join continues if dht is "
+          "interrupted.");
   option("PEER", call_.peer, "", "HOST:PORT of any member of the cluster")->required()->check(check_address);
-  flag("--force", call_.force, "Also if the node must first leave a cluster with other members");
+  flag("--force", call_.force,
+       "Also if the node must first leave a cluster with other members. If it is alone:\nalso if a key has two values, "
+       "of which the older one is lost");
 
   command("leave", run_leave, "Let members hand their data over and leave",
           "Several members leave together, so that none gets the copies of another. A member's process keeps running, "
-          "as a cluster of its own: see dhtd's --refuse-after-leave. The leave "
-          "continues if dht is interrupted.");
+          "and refuses clients. The leave continues if dht is interrupted.");
   // In a list CLI11 reads [] as no name, which would mean the node at --server.
   option("NAME", call_.name, "", "The member (default: the node at --server)");
   option("OTHERS", call_.names, "", "The names of further members");
   flag("--force", call_.force, "Also if the other members have no room for all copies");
 
   command("forget", run_forget, "Force-remove members that will never return",
-          "Entries that have no other copy are lost. The command returns when the missing copies are restored.");
+          "The command returns when the missing copies are restored.");
   option("NAME", call_.names, "", "The members")->required()->check(check_not_empty);
-  flag("--force", call_.force, "Also if a member has another history, and so may have writes that the cluster lacks");
+  flag("--force", call_.force, "Also if a member has the last copy of entries, or another history. Its data is lost");
 
   command("recover", run_recover, "Go on without a lost majority, from the node at --server",
           "If the missing voters still run, there are two clusters afterwards. Read recovery.md in the manual first.");
@@ -509,25 +521,30 @@ void ToolParser::add_plan_commands() {
 }
 
 void ToolParser::add_file_commands() {
-  command("export", run_export, "Write all entries to a file",
-          "Without --consistent each entry is read at its own moment. Only a complete export replaces the file.");
+  command(
+      "export", run_export, "Write all entries to a file",
+      "The file has the entries of one instant. That needs the role observe, and room for the entries twice. Only a "
+      "complete export replaces the file.");
   option("FILE", call_.file, "", "The file, or - for the standard output")->required()->check(check_not_empty);
-  option("--prefix", call_.prefix, "TEXT", "Only keys of database 0 that begin with this text");
-  flag("--consistent", call_.is_consistent,
-       "Write the entries as they are at one instant. Needs the role observe,\nand room for the entries in $TMPDIR");
+  option("--prefix", call_.prefix, "TEXT", "Only keys that begin with this text, in all databases");
+  add_plain();
+  flag("--consistent", call_.is_consistent, "Raise the protocol version of an old cluster, if one instant needs that")
+      ->excludes("--plain");
   flag("--salvage", call_.is_salvage,
        "Write only what the damaged member at --server can still read of the\npartitions of which it is the primary")
       ->excludes("--consistent");
-  flag("--force", call_.force, "Also replace an export of another cluster, or with --salvage any export");
+  flag("--force", call_.force,
+       "Also replace an export of another cluster, or of twice the entries,\nor with --salvage any export");
 
   command("backup", run_backup, "Add a dated export to a directory, and delete the oldest ones",
-          "The file has the entries of one instant, and is verified and synced. Without the role observe, or on "
-          "protocol version 2, it is a plain export. Only backups of the same cluster and prefix are deleted, and only "
+          "The file has the entries of one instant, and is verified and synced. That needs the role "
+          "observe. Only backups of the same cluster and prefix are deleted, and only "
           "after a success. The command prints the name of the new file.");
   option("DIR", call_.file, "", "The directory; it is created if it is missing")->required()->check(check_not_empty);
   option("--keep", call_.keep, "N", "Keep this many backups, with the new one (default: all)")->check(up_to(1'000'000));
-  option("--prefix", call_.prefix, "TEXT", "Only keys of database 0 that begin with this text");
-  flag("--all-databases", call_.all_databases, "Apply --prefix, or the token's prefix, to all databases");
+  option("--prefix", call_.prefix, "TEXT", "Only keys that begin with this text");
+  last_->add_flag("--all-databases", "Apply --prefix, or the token's prefix, to all databases (the default)");
+  add_plain();
   add_least_members("Wait up to --timeout for at least N members, up or down");
   flag("--allow-fewer", call_.allows_fewer_members,
        "With only a majority of --members: write the file, delete nothing,\nand exit with 8")
@@ -541,8 +558,7 @@ void ToolParser::add_file_commands() {
           "clusters or prefixes, the command lists the files and exits with 5. It deletes nothing, and prints each key "
           "that keeps another value than the file has. It may be interrupted and repeated.");
   option("DIR", call_.file, "", "The directory of dht backup, or one of its files")->required()->check(check_not_empty);
-  choice("--if", call_.restore_rule, "newer|absent|always",
-         "When to write an entry, as for dht import (default: absent)");
+  add_rule("When to write an entry, as for dht import");
   option("--prefix", call_.prefix, "TEXT", "Only keys that begin with this text")->check(check_not_empty);
   database("Only the entries of this database (default: all)");
   add_least_members("Wait up to --timeout for at least N members, up or down");
@@ -555,18 +571,19 @@ void ToolParser::add_file_commands() {
       "or the output of 'consul kv export' or 'etcdctl get -w json'.\n"
       "The whole file is checked first. An import deletes nothing, and may be interrupted and repeated.");
   option("FILE", call_.file, "", "The file, or - for the standard input")->required()->check(check_not_empty);
-  choice("--if", call_.rule, "newer|absent|always",
-         "When to write an entry. absent: if the key has no entry. newer: also\nif the file's entry was written later "
-         "than the cluster's\n(default: newer)");
+  add_rule(
+      "When to write an entry. absent: if the key has no entry. newer: also\nif the file's entry was written later "
+      "than the cluster's\n(default: as absent, but fail if a key keeps another value)");
   choice("--format", call_.reading, "entries|object|etcd|consul",
          "How to read JSON. entries: objects with a plain key and value, also inside\nanother object. etcd: the same, "
          "both in base64. consul: the value in base64.\n"
          "object: each name of one object is a key (default: as the file looks)");
   option("--prefix", call_.prefix, "TEXT", "Only keys that begin with this text");
-  database("Only the entries of this database (default: 0 with --prefix, else all)");
+  database("Only the entries of this database (default: all)");
   flag("--check", call_.only_check, "Only check the file; needs no cluster");
   flag("--dry-run", call_.is_dry_run, "Print the keys that would be created or overwritten, and change nothing")
       ->excludes("--check");
+  flag("--partial", call_.is_partial, "Also take a filtered export, or a listing that has further pages");
   flag("--no-checksum", call_.no_checksum, "Also take an export that lacks its last line, or that was changed");
   flag("--restart-ttl", call_.restart_ttl,
        "Give each entry the TTL that it had left at the export\n"
@@ -584,6 +601,7 @@ void ToolParser::finish_server_options() {
                        "Nothing was changed: this command concerns the node at --server, so name only one.");
   }
   call_.peer_has_https = in_lower_case(call_.peer).starts_with("https://");
+  call_.peer_has_http = in_lower_case(call_.peer).starts_with("http://");
   if (!call_.peer.empty()) call_.peer = to_string(*dht::parse_address(call_.peer));
   server.token = read_token(server.token_file);
 }

@@ -157,7 +157,8 @@ void EntryImporter::compare(const JsonLine& entry, const JsonLine& present) {
 
 void EntryImporter::skip(const JsonLine& entry, const JsonLine& present) {
   ++counts_.skipped;
-  const std::optional<std::string> key = present.value == entry.value ? std::nullopt : shown_key(entry);
+  const bool is_same = present.value == entry.value && present.ttl_s.has_value() == entry.ttl_s.has_value();
+  const std::optional<std::string> key = is_same ? std::nullopt : shown_key(entry);
   if (!key) return;
   if (counts_.different++ < kMostKeysInSummary) counts_.first_different.push_back("'" + shortened(*key, 100) + "'");
   if (call_.lists_differences) list_key("differs", entry);

@@ -128,22 +128,34 @@ void check_answer(Check check) {
 }
 
 std::string export_query(const Invocation& call) {
-  return "?prefix=" + percent_encode(call.prefix) + (call.all_databases ? "&all_databases" : "") +
-         (call.is_salvage ? "&salvage" : "");
+  return "?prefix=" + percent_encode(call.prefix) + "&all_databases" + (call.is_salvage ? "&salvage" : "");
+}
+
+constexpr std::string_view kPlainChoice = "For a file whose keys are from different moments, add --plain.";
+
+/// A snapshot would raise the protocol, which ends the option of a downgrade.
+void check_protocol(const Invocation& call, const ClusterStatus& status) {
+  if (call.is_consistent || status.members().empty() || status.json().value("protocol", 2) >= 3) return;
+  throw CommandError(ExitCode::refused, fmt::format("A file of one instant needs protocol version 3, and the cluster "
+                                                    "uses 2. Run 'dht raise-protocol' once. {}",
+                                                    kPlainChoice));
 }
 
 void download_snapshot(HttpClient& client, const Invocation& call, std::function<void(std::string_view)> take) try {
   client.send({.method = "POST", .target = "/dht/snapshot" + export_query(call), .take_body = std::move(take)});
 } catch (const CommandError& error) {
+  if (error.code() == ExitCode::bad_file || error.http_status() == 401) throw;
   // The request changes no entry.
-  if (error.code() == ExitCode::outcome_unknown) throw CommandError(ExitCode::unavailable, error.what());
-  throw;
+  const ExitCode code = error.code() == ExitCode::outcome_unknown ? ExitCode::unavailable : error.code();
+  const bool was_asked = error.http_status() != 0;
+  throw CommandError(code, was_asked ? fmt::format("{} {}", error.what(), kPlainChoice) : error.what(),
+                     error.http_status());
 }
 
 }  // namespace
 
 void download_export(HttpClient& client, const Invocation& call, const ClusterStatus& status, EntryFile& reader,
-                     ReplacingFile& file, const std::string& spool_directory) try {
+                     ReplacingFile& file, const std::string& spool_directory) {
   const std::uint64_t expected = call.prefix.empty() && !call.is_salvage ? status.entries() : 0;
   ProgressBar bar("Exporting", "entries", call.quiet || (call.file == "-" && ::isatty(STDOUT_FILENO) == 1));
   const auto take = [&](std::string_view piece) {
@@ -151,7 +163,8 @@ void download_export(HttpClient& client, const Invocation& call, const ClusterSt
     file.write(piece);
     bar.show(reader.report().entries, expected);
   };
-  if (call.is_consistent) {
+  if (!call.is_plain && !call.is_salvage) {
+    check_protocol(call, status);
     SnapshotSpool spool(spool_directory);
     download_snapshot(client, call, [&](std::string_view piece) {
       spool.feed(piece);
@@ -165,10 +178,6 @@ void download_export(HttpClient& client, const Invocation& call, const ClusterSt
   if (!reader.report().is_verified) throw CommandError(ExitCode::unavailable, "The answer is no complete export.");
   if (call.is_salvage && !reader.report().is_salvage)
     throw CommandError(ExitCode::refused, "The node has ignored --salvage.");
-} catch (const CommandError& error) {
-  if (!call.all_databases || error.http_status() != 400) throw;
-  throw CommandError(error.code(),
-                     fmt::format("{} --all-databases needs dhtd 0.5.0 or later at --server.", error.what()));
 }
 
 }  // namespace dht_tool

@@ -92,7 +92,7 @@ Selected selection_of(const Invocation& call, std::string_view key) {
   key.remove_prefix(database.prefix_bytes());
   if (!key.starts_with(call.prefix) || (!database.has_prefix() && dht::RedisDatabase::is_reserved(key)))
     return Selected::no;
-  return call.all_databases || database.number() == call.database ? Selected::yes : Selected::in_other_database;
+  return !call.database || database.number() == call.database ? Selected::yes : Selected::in_other_database;
 }
 
 /// The notices are printed even with --quiet, because the user may rely on a check that was not made.
@@ -147,6 +147,12 @@ CheckedFile check_file(const Invocation& call, File& file, File* copy) {
   } catch (const CommandError& error) {
     throw CommandError(error.code(), fmt::format("{} Nothing was imported.", error.what()));
   }
+  if (const std::string& gap = reader.report().gap; !gap.empty() && !call.is_partial && !call.no_checksum) {
+    throw CommandError(ExitCode::bad_file,
+                       fmt::format("Cannot use {}: {}. To import the entries that it has, run 'dht import' with "
+                                   "--partial. Nothing was imported.",
+                                   file.name(), gap));
+  }
   print_report(file.name(), reader.report());
   if (const std::uint64_t others = counts[Selected::in_other_database]; others > 0 && !call.prefix.empty())
     print_notice(fmt::format("Left out {} with this prefix in other databases (see --db).",
@@ -178,8 +184,7 @@ ImportCounts write_entries(const Invocation& call, File& file, const CheckedFile
   if (!call.is_dry_run) notice.set("Some entries may be written, and they stay. Repeat the command for the rest.");
   ImportPipeline pipeline(call, cluster);
   // A token with a prefix reaches the other databases only by their numbers.
-  const bool names_databases =
-      call.database || checked.report.has_all_databases || (call.all_databases && !call.prefix.empty());
+  const bool names_databases = call.database || checked.report.has_all_databases || !call.prefix.empty();
   const auto take = [&](JsonLine entry) {
     if (selection_of(call, entry.key) != Selected::yes) return;
     const dht::RedisDatabase database = dht::RedisDatabase::of(entry.key);
@@ -225,8 +230,17 @@ void print_counts(const ImportCounts& counts, bool is_dry_run, bool only_if_abse
     print_notice(fmt::format("Left out {}: ended since the export (see --restart-ttl).", counts.ended));
 }
 
-void throw_if_refused(const ImportCounts& counts) {
-  if (counts.refused == 0) return;
+void throw_if_incomplete(const Invocation& call, const ImportCounts& counts) {
+  if (counts.refused == 0 && (counts.different == 0 || call.is_rule_chosen)) return;
+  if (counts.refused == 0) {
+    throw CommandError(
+        ExitCode::refused,
+        fmt::format(
+            "{} another entry than the file, such as {}. These stay, and the missing keys {} written. Choose "
+            "--if always to overwrite them, --if newer to overwrite the older ones, or --if absent to keep them.",
+            counted(counts.different, "key has", "keys have"), counts.first_different.front(),
+            call.is_dry_run ? "would be" : "are"));
+  }
   throw CommandError(ExitCode::refused, fmt::format("The cluster has refused {}. The first is {}",
                                                     counted(counts.refused, "entry", "entries"), counts.first_refusal));
 }

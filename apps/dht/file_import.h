@@ -31,6 +31,7 @@ CheckedFile check_file(const Invocation& call, File& file, File* copy);
 ImportCounts write_entries(const Invocation& call, File& file, const CheckedFile& checked, InterruptNotice& notice);
 
 void print_counts(const ImportCounts& counts, bool is_dry_run, bool only_if_absent, double seconds);
-void throw_if_refused(const ImportCounts& counts);
+/// Throws unless the table has the file's entries, or the user has chosen which values stay.
+void throw_if_incomplete(const Invocation& call, const ImportCounts& counts);
 
 }  // namespace dht_tool

@@ -16,6 +16,7 @@
 #include <fmt/format.h>
 
 #include <dht/entry.h>
+#include <dht/types.h>
 
 #include "stopwatch.h"
 #include "token.h"
@@ -138,6 +139,17 @@ CommandError proxy_failure(const std::string& address, long status, const NodeRe
           cause + " The node may have applied the request, or may still do so. A retry may apply it twice.", status};
 }
 
+/// Throws if the token would leave this machine in plain text, although the user has not chosen that.
+void protect_token(const ServerOptions& server) {
+  if (server.token.empty() || server.uses_tls || server.is_plain_chosen) return;
+  const auto address = dht::parse_address(server.address.substr(0, server.address.find('/')));
+  if (address && dht::is_loopback_host(address->host)) return;
+  throw CommandError(ExitCode::refused,
+                     fmt::format("Nothing was sent to {}, because the token would travel in plain text. For TLS, use "
+                                 "--tls-authority or https://. For plain text, write http:// in --server.",
+                                 server.address));
+}
+
 }  // namespace
 
 HttpClient::HttpClient(ServerOptions server) : server_(std::move(server)), curl_(curl_easy_init(), curl_easy_cleanup) {
@@ -241,6 +253,7 @@ void HttpClient::choose_node() {
 }
 
 NodeAnswer HttpClient::send_once(const NodeRequest& request, bool& has_passed_on, double timeout_s) {
+  protect_token(server_);
   CURL* const curl = curl_.get();
   Transfer transfer{curl, request, std::max(timeout_s, 1.0) + request.wait_s, has_passed_on};
   const std::unique_ptr<curl_slist, decltype(&curl_slist_free_all)> fields(

@@ -18,6 +18,7 @@ struct ServerOptions {
   std::string address = "localhost:" + std::to_string(dht::kDefaultPort);  ///< HOST:PORT[/PATH], without a scheme
   std::vector<std::string> nodes{};  ///< if the user has named several; `address` is then the first
   bool uses_tls = false;
+  bool is_plain_chosen = false;  ///< the user has written http://, so the token may travel in plain text
   std::string tls_authority_file;
   std::string token;
   std::string token_file;  ///< empty if the token is from the environment
@@ -78,6 +79,7 @@ struct Invocation {
   std::optional<double> started_before_s;  ///< since 1970
   std::string peer;                        ///< HOST:PORT, without a scheme
   bool peer_has_https = false;
+  bool peer_has_http = false;
   std::string zone;
   std::uint32_t weight = dht::kDefaultWeight;
   std::optional<std::string> name;
@@ -86,12 +88,13 @@ struct Invocation {
   std::optional<std::uint32_t> min_copies;
 
   std::string file;
-  ImportRule rule = ImportRule::newer;
-  ImportRule restore_rule = ImportRule::absent;
-  bool all_databases = false;      ///< `prefix` applies to each database, and not only to database 0
+  ImportRule rule = ImportRule::absent;
+  bool is_rule_chosen = false;     ///< false: the command fails if a key keeps another value than the file has
+  bool is_partial = false;         ///< the user knows that the file lacks entries
   bool lists_differences = false;  ///< print each key that does not get the file's value
   JsonReading reading = JsonReading::by_look;
-  bool is_consistent = false;
+  bool is_consistent = false;  ///< even if that raises the protocol version
+  bool is_plain = false;
   bool is_salvage = false;
   bool only_check = false;
   bool restart_ttl = false;
@@ -111,6 +114,7 @@ struct Invocation {
   ServerOptions at_peer() const {
     ServerOptions options = server.at(peer);
     options.uses_tls = server.uses_tls || peer_has_https;
+    options.is_plain_chosen = server.is_plain_chosen || peer_has_http;
     return options;
   }
 };

@@ -26,33 +26,8 @@ struct NewBackup {
   std::filesystem::path path;
   std::string summary;
   FileReport report;
-  std::string_view why_plain;  ///< empty if the backup is of one instant
   std::size_t members = 0;
 };
-
-/// Takes a snapshot if it may. Otherwise makes a plain export, and returns the reason.
-std::string_view download_backup(HttpClient& client, Invocation call, const ClusterStatus& status,
-                                 ReplacingFile& file) {
-  const auto download_as = [&](bool is_consistent) {
-    call.is_consistent = is_consistent;
-    EntryFile received("the export from " + call.server.address);
-    download_export(client, call, status, received, file, /*spool_directory=*/call.file);
-  };
-  // A consistent export would raise the protocol, which ends the option of a downgrade.
-  if (status.json().value("protocol", 2) < 3) {
-    download_as(/*is_consistent=*/false);
-    return "the cluster uses protocol version 2. For one instant, run 'dht raise-protocol' once";
-  }
-  try {
-    download_as(/*is_consistent=*/true);
-    return {};
-  } catch (const CommandError& error) {
-    if (error.http_status() != 403) throw;
-  }
-  download_as(/*is_consistent=*/false);
-  return "the token may not take a snapshot. For one instant, use a token with the role observe, once all members run "
-         "0.5.0 or later";
-}
 
 NewBackup write_backup(HttpClient& client, const Invocation& call, const ClusterStatus& status,
                        const BackupDirectory& directory) {
@@ -60,7 +35,8 @@ NewBackup write_backup(HttpClient& client, const Invocation& call, const Cluster
   if (fetch_cluster_id(client) != cluster) throw cluster_changed_error(call.server);
   const std::filesystem::path path = directory.new_path(cluster);
   ReplacingFile file(path);
-  const std::string_view why_plain = download_backup(client, call, status, file);
+  EntryFile received("the export from " + call.server.address);
+  download_export(client, call, status, received, file, /*spool_directory=*/call.file);
   if (fetch_cluster_id(client) != cluster) throw cluster_changed_error(call.server);
   EntryFile stored(path, [](const JsonLine&) {});
   file.read_back([&stored](std::string_view piece) { stored.feed(piece); });
@@ -68,7 +44,7 @@ NewBackup write_backup(HttpClient& client, const Invocation& call, const Cluster
   if (!stored.report().is_verified)
     throw CommandError(ExitCode::bad_file, fmt::format("The disk has not kept all entries of {}.", path.string()));
   file.commit();
-  return {path, stored.summary(), stored.report(), why_plain, status.members().size()};
+  return {path, stored.summary(), stored.report(), status.members().size()};
 }
 
 NewBackup make_backup(Invocation call, const BackupDirectory& directory) {
@@ -87,18 +63,6 @@ NewBackup make_backup(Invocation call, const BackupDirectory& directory) {
     }
     std::this_thread::sleep_for(std::chrono::seconds(1));
   }
-}
-
-/// These notices are printed even with --quiet, because the user may rely on what the backup lacks.
-void print_shortcomings(const NewBackup& backup) {
-  if (!backup.why_plain.empty())
-    print_notice(fmt::format("The backup is a plain export, whose keys are from different moments, because {}.",
-                             backup.why_plain));
-  if (backup.report.lacks_databases())
-    print_notice(
-        "The backup has only database 0. If the prefix has keys in other databases, add --all-databases, and use a new "
-        "directory.");
-  if (backup.report.entries == 0) print_notice("Warning: the backup is empty.");
 }
 
 void write_metrics(const Invocation& call, const BackupFile& backup, bool has_shrunk) {
@@ -190,7 +154,7 @@ void run_backup(const Invocation& call) {
   const NewBackup backup = make_backup(call, directory);
   notice.set(fmt::format("The backup {} is made. Old ones may not be deleted yet.", backup.path.string()));
   if (!call.quiet) print_notice(fmt::format("Backed up {} in {:.1f} s.", backup.summary, time.seconds()));
-  print_shortcomings(backup);
+  if (backup.report.entries == 0) print_notice("Warning: the backup is empty.");
   std::string shrinkage;
   try {
     print_line(backup.path);

@@ -116,6 +116,12 @@ void run_get(const Invocation& call) {
 void run_put(const Invocation& call) {
   if (!call.value && ::isatty(STDIN_FILENO) == 1) print_notice("Type the value, and end it with Ctrl-D.");
   const std::string value = call.value ? *call.value : File::open("-").read_all(dht::kMaxValueBytes);
+  // An option may have been meant as the value, and the command before a pipe may have failed.
+  if (!call.value && value.empty()) {
+    throw CommandError(ExitCode::bad_usage,
+                       "Nothing was changed: there is no VALUE, and the standard input is empty. Write -- before a "
+                       "value that begins with -, or '' for an empty value.");
+  }
   NodeRequest request = entry_request("PUT", call);
   request.body = value;
   HttpClient client(call.server);

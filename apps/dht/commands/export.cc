@@ -4,6 +4,7 @@
 
 #include <fmt/format.h>
 
+#include "backup_directory.h"
 #include "cluster_status.h"
 #include "commands/commands.h"
 #include "export_download.h"
@@ -15,8 +16,8 @@
 namespace dht_tool {
 namespace {
 
-/// A node that has left its cluster is in another cluster, with few entries or none. So are nodes that have lost their
-/// data. Their export must not replace the backup that is needed just then.
+/// Nodes that have lost their data are in another cluster, with few entries or none. Their
+/// export must not replace the backup that is needed just then.
 void protect_old_export(const std::string& path, const ClusterStatus& status, bool is_salvage) {
   std::error_code ignored;
   if (path == "-" || status.members().empty() || !std::filesystem::is_regular_file(path, ignored)) return;
@@ -29,11 +30,21 @@ void protect_old_export(const std::string& path, const ClusterStatus& status, bo
                                                       path));
   }
   if (begin.find(status.json().at("cluster").dump()) != std::string::npos) return;
-  throw CommandError(
-      ExitCode::refused,
-      fmt::format("{} is an export of another cluster. \"{}\" may have left that cluster or lost its data. "
-                  "Export into another file, or add --force.",
-                  path, status.name()));
+  throw CommandError(ExitCode::refused,
+                     fmt::format("{} is an export of another cluster. \"{}\" may have lost its data. "
+                                 "Export into another file, or add --force.",
+                                 path, status.name()));
+}
+
+/// After a wrong flush, or with a prefix, the new export must not replace the only file that has the other entries.
+void protect_larger_export(const std::string& path, std::uint64_t entries) {
+  std::error_code ignored;
+  if (path == "-" || !std::filesystem::is_regular_file(path, ignored)) return;
+  const std::optional<BackupFile> old = read_ends(path);
+  if (!old || old->entries == 0 || old->entries < 2 * entries) return;
+  throw CommandError(ExitCode::refused,
+                     fmt::format("{} has {}, and the new export only {}. Export into another file, or add --force.",
+                                 path, counted(old->entries, "entry", "entries"), entries));
 }
 
 /// The operator removes the damaged member next, so a file from any other member would lose its entries.
@@ -52,7 +63,11 @@ std::string download(const Invocation& call, EntryFile& reader, ReplacingFile& f
   const ClusterStatus status = ClusterStatus::fetch(client);
   if (call.is_salvage) require_damage(status);
   if (!call.force) protect_old_export(call.file, status, call.is_salvage);
-  download_export(client, call, status, reader, file);
+  // Beside the file there is room for the entries, while $TMPDIR may be in memory.
+  const std::filesystem::path partial = file.partial_path();
+  download_export(client, call, status, reader, file,
+                  partial.empty() ? "" : std::filesystem::absolute(partial).parent_path());
+  if (!call.force) protect_larger_export(call.file, reader.report().entries);
   if (call.is_salvage) return fmt::format("\"{}\"", status.name());
   return "a cluster of " + counted(status.members().size(), "member", "members");
 }

@@ -16,11 +16,6 @@ namespace {
 void only_check(const Invocation& call, File& file) {
   const auto [report, summary, selected, longest_key_bytes, largest_value_bytes, newest_version, expiring] =
       check_file(call, file, nullptr);
-  // Scripts check their backups in this way, and a lost line looks like a filter.
-  if (report.is_filtered && !call.no_checksum) {
-    throw CommandError(ExitCode::bad_file,
-                       "The export is not complete. Nothing was imported, but an import would take its entries.");
-  }
   if (longest_key_bytes > dht::kMaxKeyBytes || largest_value_bytes > dht::kMaxValueBytes) {
     throw CommandError(ExitCode::refused,
                        "No cluster takes a key over 64 KiB or a value over 64 MiB, and the file has one. Nothing was "
@@ -49,7 +44,7 @@ void run_import(const Invocation& call) {
   if (!call.quiet)
     print_counts(counts, call.is_dry_run, call.rule == ImportRule::absent || checked.report.lacks_versions,
                  time.seconds());
-  throw_if_refused(counts);
+  throw_if_incomplete(call, counts);
 }
 
 }  // namespace dht_tool

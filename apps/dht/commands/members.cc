@@ -192,8 +192,11 @@ void run_join(const Invocation& call) {
                     name));
   }
   notice.set(fmt::format("The join of \"{}\" continues. 'dht status' shows its progress.", name));
-  await_join_or_leave(post_in_background(client, call, target_for_node("/dht/join", status.json().at("id")), call.peer),
-                      call.server, ProgressBar("Joining", "partitions", call.quiet));
+  std::string target = target_for_node("/dht/join", status.json().at("id"));
+  // A node with other members brings only copies, which must not replace the values of its new cluster.
+  if (call.force && status.members().size() == 1) add_parameter(target, "force", "true");
+  await_join_or_leave(post_in_background(client, call, target, call.peer), call.server,
+                      ProgressBar("Joining", "partitions", call.quiet));
   if (call.quiet) return;
   // PEER may be another name of the node.
   const bool is_own_peer = call.peer == call.server.address || ClusterStatus::fetch(client).members().size() == 1;
@@ -245,12 +248,14 @@ void run_forget(const Invocation& call) {
 void run_recover(const Invocation& call) {
   HttpClient client(call.server);
   const ClusterStatus status = ClusterStatus::fetch(client);
-  if (status.has_majority())
+  const bool is_apart = status.members().size() == 1 && !status.json().value("ready", true);
+  if (status.has_majority() && !is_apart)
     throw CommandError(ExitCode::refused, "Nothing was changed: the cluster has a majority, and needs no recovery.");
   if (!call.force) {
     const char* const effect =
-        status.members().empty()
-            ? "would bootstrap an empty cluster. If the data of all members is lost for good"
+        status.members().empty() ? "would bootstrap an empty cluster. If the data of all members is lost for good"
+        : status.has_majority()
+            ? "would serve as a cluster of its own, without the entries of its former one. If you want that"
             : "would decide alone, and writes that it has missed would be lost. If the missing voters can never run "
               "again";
     throw CommandError(ExitCode::refused,

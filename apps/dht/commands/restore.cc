@@ -109,8 +109,6 @@ void print_restore_plan(const Invocation& call, const CheckedFile& checked, cons
 /// The options of the import that restores the backup.
 Invocation as_import(Invocation call) {
   call.file = choose_backup(call.file);
-  call.rule = call.restore_rule;
-  call.all_databases = !call.database;
   call.lists_differences = true;
   return call;
 }
@@ -137,7 +135,7 @@ void run_restore(const Invocation& call) {
         "A restore needs the role write. If your access token has a prefix, give it as --prefix, so that its keys are "
         "restored in all databases.");
   }
-  throw_if_refused(counts);
+  throw_if_incomplete(options, counts);
 }
 
 }  // namespace dht_tool

@@ -173,14 +173,9 @@ class CsvFormat final : public EntryFormat {
   }
 
   /// Spreadsheets use semicolons where a point separates thousands, commas where it does not, and tabs everywhere.
-  void doubt_point(std::uint64_t line) {
-    if (separator_ == ';')
+  void doubt_point(std::uint64_t line) const {
+    if (separator_ != ',')
       refuse_file("the point in the ttl of line {} may separate thousands. Write whole seconds, or 1500ms", line);
-    if (separator_ == ',' || std::exchange(has_doubted_point_, true)) return;
-    sink_.report.notices.insert(
-        fmt::format("Warning: the point in the ttl of line {} is read as a decimal point. If it separates thousands, "
-                    "remove it in all lines, and import with --if always.",
-                    line));
   }
 
   void take_before_entries(CsvRow row) {
@@ -205,7 +200,6 @@ class CsvFormat final : public EntryFormat {
   std::size_t key_ = 0;
   std::size_t value_ = 0;
   std::optional<std::size_t> ttl_;
-  bool has_doubted_point_ = false;
 };
 
 /// Splits without regard to quotes, which is enough to recognize titles.

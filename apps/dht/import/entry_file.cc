@@ -104,7 +104,9 @@ void EntryFile::take_text(std::string_view text, bool is_last) {
         "around the JSON. If it is CSV, add a title row",
         reading_ == JsonReading::by_look ? "not an export" : "no JSON");
   }
-  if (!is_json && reading_ != JsonReading::by_look) refuse_file("it is no JSON. Leave --format out");
+  const bool is_plain_csv = format_ && reading_ == JsonReading::entries;
+  if (!is_json && reading_ != JsonReading::by_look && !is_plain_csv) refuse_file("it is no JSON. Leave --format out");
+  if (reading_ != JsonReading::by_look) sink_.trust_values();
   if (!format_) {
     refuse_file(
         "it is not an export, and neither JSON nor CSV with a title row. If it is CSV with other titles, rename two of "

@@ -15,14 +15,17 @@
 namespace dht_tool {
 namespace {
 
-void check_ttl(double ttl_s, std::uint64_t line, FileReport& report) {
+void check_ttl(double ttl_s, std::uint64_t line) {
   constexpr double kLikeADateS = 1e9;
   if (ttl_s <= 0)
     refuse_file("line {} has a ttl that is not above 0. Leave it out for an entry that does not expire", line);
-  if (ttl_s > std::chrono::duration<double>(dht::Ttl::kLongest).count())
-    refuse_file("line {} has a ttl of more than 100 years. If it is a date, write the seconds that are left", line);
-  if (ttl_s >= kLikeADateS)
-    report.notices.insert("Warning: a ttl looks like a date, but is read as the seconds that are left: over 30 years.");
+  if (ttl_s >= kLikeADateS) {
+    refuse_file(
+        "line {} has a ttl of more than 30 years. If it is a date, write the seconds that are left. Leave it out for "
+        "an "
+        "entry that does not expire",
+        line);
+  }
 }
 
 }  // namespace
@@ -41,7 +44,7 @@ void EntrySink::add(JsonLine entry, std::uint64_t line) {
   if (entry.key.empty()) refuse_file("line {} has an empty key", line);
   const auto shown_key = [&entry] { return printable(entry.key.substr(0, 100)); };
   if (!entry.value) refuse_file("line {} has no value for the key '{}', or null", line, shown_key());
-  if (entry.ttl_s && !entry.end_ms && entry.version == 0) check_ttl(*entry.ttl_s, line, report);
+  if (entry.ttl_s && !entry.end_ms && entry.version == 0) check_ttl(*entry.ttl_s, line);
   if (entry.version == 0) {
     report.lacks_versions = true;
     // Batches run side by side, so chance would decide which of two values stays.
@@ -50,6 +53,7 @@ void EntrySink::add(JsonLine entry, std::uint64_t line) {
   }
   are_values_base64_ = are_values_base64_ && entry.version == 0 && is_text(dht::decode_base64(*entry.value));
   has_padding_ = has_padding_ || entry.value->ends_with('=');
+  value_bytes_ += entry.value->size();
   ++report.entries;
   if (handler_) handler_(std::move(entry));
 }
@@ -60,11 +64,13 @@ void EntrySink::ignore(std::string_view name) {
     report.notices.insert(fmt::format("'{}' is not imported.", printable(name.substr(0, 100))));
 }
 
-void EntrySink::finish() {
-  if (!are_values_base64_ || !has_padding_) return;
-  report.notices.insert(
-      "Warning: all values look like base64, and are stored so. Import the files of etcd and Consul unedited. In JSON "
-      "with 'key' and 'value', --format consul decodes the values, and --format etcd also the keys.");
+void EntrySink::finish() const {
+  constexpr std::size_t kBeyondChanceBytes = 16;
+  if (!are_values_base64_ || (!has_padding_ && value_bytes_ < kBeyondChanceBytes)) return;
+  refuse_file(
+      "all its values look like base64. To store them as they are, add --format entries, or --format object for one "
+      "JSON object. In JSON with 'key' and 'value', --format consul decodes the values, and --format etcd also the "
+      "keys");
 }
 
 bool is_text(const std::optional<std::string>& bytes) {

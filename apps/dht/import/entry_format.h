@@ -27,7 +27,7 @@ struct FileReport {
   std::string format{};  ///< such as "CSV"
   std::uint64_t entries = 0;
   bool is_verified = false;  ///< the file is an export with the right checksum
-  bool is_filtered = false;  ///< the file is an export with fewer entries than its last line counts
+  std::string gap{};         ///< how the file shows that it lacks entries; empty if it does not
   bool lacks_versions = false;
   // These five are from the header of an export.
   bool is_salvage = false;
@@ -51,7 +51,9 @@ class EntrySink {
   void add(JsonLine entry, std::uint64_t line);
   /// Tells the user that a field or column of this name is not imported.
   void ignore(std::string_view name);
-  void finish();
+  /// Call this if the values are decoded already, or if the user has said that they are plain.
+  void trust_values() noexcept { are_values_base64_ = false; }
+  void finish() const;
 
   FileReport report;
 
@@ -59,6 +61,7 @@ class EntrySink {
   Handler handler_;
   bool are_values_base64_ = true;
   bool has_padding_ = false;
+  std::size_t value_bytes_ = 0;
   std::set<std::pair<std::size_t, std::uint32_t>> key_hashes_;  ///< of the entries without a version
 };
 

@@ -85,12 +85,13 @@ void ExportChecker::take_trailer(simdjson::dom::object trailer) {
   if (report_.is_verified) return;
   const std::string difference =
       fmt::format("it has {}, but its last line counts {}", counted(report_.entries, "entry", "entries"), count);
-  report_.is_filtered = report_.entries < count && !has_right_checksum;
-  if (needs_checksum_ && !report_.is_filtered) {
+  const bool is_filtered = report_.entries < count && !has_right_checksum;
+  if (is_filtered) report_.gap = difference;
+  if (needs_checksum_ && !is_filtered) {
     refuse_file("{}. {}", count == report_.entries ? "its checksum is wrong, so it was changed or damaged" : difference,
                 kWayOn);
   }
-  report_.format = report_.is_filtered ? "a filtered export (" + difference + ")" : "a changed export";
+  report_.format = is_filtered ? "a filtered export (" + difference + ")" : "a changed export";
 }
 
 void ExportChecker::finish(bool is_cut) {

@@ -122,7 +122,11 @@ void JsonEntries::take_field(const std::string& name, std::optional<std::string>
              version >= kLeastVersion) {
     entry.version = version.value_or(0);
   } else if (reading_ == JsonReading::etcd && name == "lease") {
-    sink_.report.notices.insert("Leases are not imported, so their entries do not expire.");
+    if (text == "0") return;
+    refuse_file(
+        "line {} has a lease, but would never expire. Remove such entries, or replace 'lease' by the seconds that are "
+        "left as 'ttl'. To keep them for ever: jq 'del(..|.lease?)' FILE | dht import -",
+        line_);
   } else if (place_ != Place::output_of_etcdctl) {
     sink_.ignore(name);
   }
@@ -139,18 +143,14 @@ std::string JsonEntries::bytes_of(std::string_view name, std::string text) {
     refuse_file("line {} has a key or value that should be base64, but is not{}", line_,
                 is_by_reading ? ". If all keys and values are decoded already, use --format entries" : "");
   }
-  if (is_by_reading && is_guessed_ && !is_text(bytes)) note_doubt();
+  if (is_by_reading && is_guessed_ && !is_text(bytes)) {
+    refuse_file(
+        "line {} has binary data in base64, or text that is decoded already, as by jq. --format {} decodes it, and "
+        "--format entries takes all keys and values as they are",
+        line_, name_of(reading_));
+  }
+  if (name.starts_with("value")) sink_.trust_values();
   return *std::move(bytes);
-}
-
-/// The manual documents what consul and etcdctl write, so these files keep their reading.
-void JsonEntries::note_doubt() {
-  const std::string choice = fmt::format(
-      "binary data in base64, or text that is decoded already, as by jq. --format {} decodes it, and --format entries "
-      "takes all keys and values as they are",
-      name_of(reading_));
-  if (reading_ == JsonReading::etcd && place_ != Place::output_of_etcdctl) refuse_file("line {} has {}", line_, choice);
-  sink_.report.notices.insert(fmt::format("Warning: a key or value is decoded, though it may be either {}.", choice));
 }
 
 }  // namespace dht_tool

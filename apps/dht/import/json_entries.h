@@ -41,7 +41,6 @@ class JsonEntries {
   void begin(JsonObject first, Place place);
   void take_field(const std::string& name, std::optional<std::string> text, JsonLine& entry);
   std::string bytes_of(std::string_view name, std::string text);
-  void note_doubt();
 
   EntrySink& sink_;
   const bool is_guessed_;

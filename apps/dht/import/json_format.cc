@@ -131,13 +131,14 @@ class JsonFormat final : public EntryFormat {
     if (find_field(object, "crc32c") && (export_ || object["count"].get(count) == simdjson::SUCCESS)) {
       if (export_) export_->take_trailer(object);
       if (!export_) sink_.report.format = "an export without its first line";
-      if (!export_ && sink_.report.entries < count) sink_.report.is_filtered = true;
+      if (!export_ && sink_.report.entries < count)
+        sink_.report.gap = fmt::format("it has fewer entries than the {} that its last line counts", count);
       return true;
     }
     const auto next = export_ || object.size() != 1 ? std::nullopt : find_field(object, "next");
     if (!next || (is_first && !next->is_null())) return false;
     sink_.report.format = "a listing of GET /kv";
-    if (!next->is_null()) sink_.report.notices.insert("A listing in the file has further pages.");
+    sink_.report.gap = next->is_null() ? "" : "it is a listing that has further pages";
     return true;
   }
 
@@ -158,24 +159,24 @@ class JsonFormat final : public EntryFormat {
     for (const auto [name, value] : object) {
       const std::string_view literal = literals.at(index++);
       value_line += line_ends_in({std::exchange(counted_to, literal.data()), literal.data()});
-      if (chosen_ == JsonReading::by_look) warn_of_wrapper(name, value, object.size() == 1);
+      if (chosen_ == JsonReading::by_look) refuse_wrapper(name, value, object.size() == 1);
       sink_.add({.key = std::string(name), .value = text_of(value, literal)}, value_line);
     }
   }
 
-  void warn_of_wrapper(std::string_view name, simdjson::dom::element value, bool is_alone) {
+  static void refuse_wrapper(std::string_view name, simdjson::dom::element value, bool is_alone) {
     const std::optional<JsonObject> first = first_entry_in(value);
     if (!first && !(is_alone && (value.is_array() || value.is_object()))) return;
-    if (std::exchange(has_warned_, true)) return;
-    sink_.report.notices.insert(fmt::format(
-        "Warning: '{}' is read as the key of one entry, as with --format object. For the entries inside it, {}.",
+    refuse_file(
+        "'{}' may be the key of one entry, or have the entries inside. For one entry, add --format object. For the "
+        "entries inside, {}",
         printable(name.substr(0, 100)),
-        first ? fmt::format("use --format {}", name_of(reading_by_look(*first))) : "remove the outer object"));
+        first ? fmt::format("use --format {}", name_of(reading_by_look(*first))) : "remove the outer object");
   }
 
   /// Takes the arrays of entries in an object.
   void take_wrapped(JsonObject object, std::string_view text, bool is_of_etcdctl) {
-    if (is_of_etcdctl && find_field(object, "more")) sink_.report.notices.insert("etcd has more keys than the file.");
+    if (is_of_etcdctl && find_field(object, "more")) sink_.report.gap = "etcd has more keys than the file";
     const std::vector<std::string_view> literals = literal_values_of(text);
     std::vector<std::string_view> arrays;
     std::size_t index = 0;
@@ -213,7 +214,6 @@ class JsonFormat final : public EntryFormat {
   simdjson::dom::parser parser_;
   std::optional<ExportChecker> export_;
   bool is_first_ = true;
-  bool has_warned_ = false;
   bool has_ended_ = false;  ///< an object with all entries was read
 };
 
