@@ -1,6 +1,7 @@
 dht_coordination_sources = files(
   'lock.cc',
   'mirror.cc',
+  'prefixed_table.cc',
   'snapshot_reader.cc',
   'watch.cc',
   'watch_state.cc',

@@ -3,9 +3,6 @@
 #include <string_view>
 #include <utility>
 
-#include <dht/prefixed_table.h>
-#include <dht/redis_database.h>
-
 namespace dht::pubsub {
 namespace {
 
@@ -60,16 +57,3 @@ void PrefixedBroker::count(TopicQuery query, std::chrono::milliseconds deadline,
 }
 
 }  // namespace dht::pubsub
-
-namespace dht {
-
-/// Defined here, because the folder `table` knows no broker.
-std::shared_ptr<pubsub::Broker> PrefixedTable::do_broker() {
-  std::shared_ptr<pubsub::Broker> broker = inner().broker();
-  // A key needs one more byte to be in a database.
-  std::string own = prefix_.substr(RedisDatabase::of(prefix_ + '-').prefix_bytes());
-  if (!broker || own.empty()) return broker;
-  return std::make_shared<pubsub::PrefixedBroker>(std::move(broker), std::move(own));
-}
-
-}  // namespace dht

@@ -103,7 +103,6 @@ std::shared_ptr<Connection> Server::accept(Protocol protocol, Connection::Receiv
 }
 
 void Server::begin_stop() {
-  table_.note_cluster();
   script_router_.begin_stop();
   stop_sequence_.begin();
 }

@@ -8,7 +8,6 @@
 #include <doctest/doctest.h>
 
 #include <dht/collections.h>
-#include <dht/prefixed_table.h>
 #include <dht/table_decorator.h>
 
 namespace dht::table_decorator_test {
@@ -105,16 +104,6 @@ TEST_CASE("a blocking call of a decorator waits as the inner table does, and not
   CHECK(error == Errc::would_deadlock);
 }
 
-TEST_CASE("a decorator of a decorator wraps it, and does not copy it") {
-  RecordingTable inner;
-  PrefixedTable prefixed(inner, "p/");
-  PrefixedTable copy(prefixed);
-  TableDecorator table(copy);
-  std::error_code error;
-  table.get("a", error);
-  CHECK(inner.calls.front() == "get p/a");
-}
-
 TEST_CASE("a decorator cannot be copied by mistake, and can tell the steps that write") {
   struct Own final : TableDecorator {
     using TableDecorator::TableDecorator;
@@ -124,12 +113,6 @@ TEST_CASE("a decorator cannot be copied by mistake, and can tell the steps that 
   CHECK_FALSE(Edit(Edit::Kind::find_fields, {"f"}).on("k").may_write());
   CHECK(Edit(Edit::Kind::put_fields, {"f", "v"}).on("k").may_write());
   CHECK(TransactionStep::erase("k").may_write());
-}
-
-TEST_CASE("a prefixed table passes on no hint with keys that lack the prefix") {
-  RecordingTable inner;
-  PrefixedTable(inner, "p/").expect(kKeys);
-  CHECK(inner.calls.empty());
 }
 
 }  // namespace

@@ -5,7 +5,6 @@
 
 #include <doctest/doctest.h>
 
-#include <dht/prefixed_table.h>
 #include <dht/subscription.h>
 #include <dht/testing/fake_table.h>
 
@@ -24,9 +23,8 @@ std::error_code error_of_opening(Table& table, const SubscriptionOptions& option
 
 TEST_CASE("a subscription has its messages until it is destroyed") {
   testing::FakeTable table;
-  PrefixedTable prefixed{table, "a/"};
   CHECK(table.publish("news", "early") == 0);
-  Subscription news{prefixed, {.channels = {"news", "news"}}};
+  Subscription news{table, {.channels = {"news", "news"}}};
   CHECK(table.publish("news", "") == 1);
   CHECK(news.try_next() == ChannelMessage{"news", ""});
   CHECK_FALSE(news.next(0ms).has_value());

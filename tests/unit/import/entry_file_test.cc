@@ -282,9 +282,9 @@ TEST_CASE("a value that has the signature of an archive is read") {
 TEST_CASE("a part of an export is read, but never counts as checked") {
   const Outcome filtered = read(join({kHeader, kSecond, trailer()}));
   CHECK(filtered.error == "");
-  CHECK(filtered.report.is_filtered);
+  CHECK(filtered.report.gap == "it has 1 entry, but its last line counts 2");
   CHECK_FALSE(filtered.report.is_verified);
-  CHECK(read(join({kSecond, trailer()})).report.is_filtered);
+  CHECK(read(join({kSecond, trailer()})).report.gap == "it has fewer entries than the 2 that its last line counts");
   const Outcome cut = read(join({kHeader, kFirst, kSecond.substr(0, 20)}), 7, /*needs_checksum=*/false);
   CHECK(cut.error == "");
   CHECK((cut.entries == Entries{{"a", "1.10"}}));

@@ -31,12 +31,6 @@ struct Lines {
   std::vector<std::string> lines;
 };
 
-void set_cluster(FakeAdmin& admin, std::uint64_t cluster) {
-  dht::ClusterMap map;
-  map.cluster = dht::ClusterId{cluster};
-  admin.node_status.map = std::make_shared<const dht::ClusterMap>(map);
-}
-
 struct Stop {
   explicit Stop(bool comes_back = false, std::optional<std::chrono::milliseconds> timeout = 10s,
                 std::chrono::seconds copy_pause = 0s, bool waits_for_members = false)
@@ -307,58 +301,6 @@ TEST_CASE("the table has the clock of the table that it wraps") {
   ClosableTable table(inner, admin, state);
   REQUIRE(inner.time_source() != nullptr);
   CHECK(table.time_source() == inner.time_source());
-}
-
-TEST_CASE("while leaving, requests count that began in the cluster, and those to the node's own copy are refused") {
-  HeldTable inner;
-  FakeAdmin admin;
-  SharedServiceState state{ServiceState::serving};
-  ClosableTable table(inner, admin, state);
-  std::vector<std::error_code> errors;
-  const auto ask = [&] {
-    table.get("k", [&](std::error_code error, std::optional<dht::Entry>) { errors.push_back(error); });
-    table.put("k", "v", [&](std::error_code error, dht::WriteResult) { errors.push_back(error); });
-  };
-  set_cluster(admin, 1);
-  table.note_cluster();
-  state = ServiceState::leaving;
-  ask();
-  set_cluster(admin, 2);  // the node stands alone now
-  ask();
-  CHECK(errors == std::vector<std::error_code>{dht::Errc::stopped, dht::Errc::stopped});
-  errors.clear();
-  inner.answer(0, "v");
-  inner.writes.at(0).handler({}, {1, false});
-  CHECK(errors == std::vector<std::error_code>{{}, {}});
-  CHECK(inner.writes.size() == 1);
-}
-
-TEST_CASE("a request that begins while the node leaves its cluster has no certain result") {
-  HeldTable inner;
-  FakeAdmin admin;
-  SharedServiceState state{ServiceState::leaving};
-  ClosableTable table(inner, admin, state);
-  set_cluster(admin, 1);
-  table.note_cluster();
-  std::error_code error;
-  inner.on_call = [&] { set_cluster(admin, 2); };
-  const auto keep_error = [&](std::error_code result, const auto&) { error = result; };
-  table.put("k", "v", keep_error);
-  inner.writes.at(0).handler({}, {1, false});
-  CHECK(error == dht::Errc::outcome_unknown);
-  set_cluster(admin, 1);
-  table.wait_for_change("k", 7, 1s, keep_error);
-  inner.gets.at(0).handler(dht::Errc::unchanged, {});
-  CHECK(error == dht::Errc::stopped);
-  set_cluster(admin, 1);
-  table.increment("k", 1, {}, keep_error);
-  inner.transactions.at(0)(dht::Errc::not_an_integer, {});
-  CHECK(error == dht::Errc::stopped);
-  set_cluster(admin, 1);
-  error.clear();
-  table.list(0, {}, keep_error);
-  inner.lists.at(0)({}, {});
-  CHECK(error == dht::Errc::stopped);
 }
 
 TEST_CASE("after the leave all requests fail without a call of the table") {

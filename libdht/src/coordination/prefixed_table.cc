@@ -4,6 +4,9 @@
 #include <vector>
 
 #include <dht/prefixed_table.h>
+#include <dht/redis_database.h>
+
+#include "pubsub/prefixed_broker.h"
 
 namespace dht {
 namespace {
@@ -63,6 +66,14 @@ OperationId PrefixedTable::do_read_changes(const ChangeQuery& query, ChangePageH
     remove_prefixes(page.events, bytes);
     handler(error, std::move(page));
   });
+}
+
+std::shared_ptr<pubsub::Broker> PrefixedTable::do_broker() {
+  std::shared_ptr<pubsub::Broker> broker = inner().broker();
+  // A key needs one more byte to be in a database.
+  std::string own = prefix_.substr(RedisDatabase::of(prefix_ + '-').prefix_bytes());
+  if (!broker || own.empty()) return broker;
+  return std::make_shared<pubsub::PrefixedBroker>(std::move(broker), std::move(own));
 }
 
 }  // namespace dht
