@@ -33,6 +33,8 @@ void name_old_files(std::vector<Warning>& warnings) {
   }
 }
 
+constexpr Duration kLeaderStart = std::chrono::seconds(1);
+
 }  // namespace
 
 // A new node is a cluster of one. Without durable storage it has a lease at once. With durable storage it gets its
@@ -294,6 +296,9 @@ void Heartbeats::on_answer(const ClusterMapPtr& map, Instant asked, std::error_c
   if (!error && answer.map) learn_(answer.map);
   if (!error && is_own) on_own_answer(answer);
   if (!error && !answer.error) return;
+  // A new leader refuses heartbeats until it has read the register, and moves nothing without this node's report.
+  const bool is_leader_new = member_.scheduler().now() - leader_since_ < std::min(member_.lease(), kLeaderStart);
+  if (!error && is_own && is_leader_new) send_within(kLeaderStart / 20);
   // The leader may have changed: ask another member for the newest map.
   const ClusterMapPtr newest = is_own ? member_.map() : member_.target();
   if (!newest || newest->cluster != map->cluster) return;
