@@ -152,7 +152,8 @@ DHT_NEEDS_BUILT_ASIO std::unique_ptr<TcpTransport> make_tcp_transport(std::vecto
                                                                       TcpTransportOptions options);
 
 /// Makes the transport of a Client that runs on the program's own loop. It uses the token and the TLS of `options`.
-/// Throws std::invalid_argument for an impossible token, and for a server with "https://" if there is no TLS.
+/// Throws std::invalid_argument for an impossible token. Without TLS it also throws for a server with "https://",
+/// and for a token beyond loopback unless the server has "http://".
 DHT_NEEDS_BUILT_ASIO std::unique_ptr<Transport> make_client_transport(asio::io_context& loop,
                                                                       const ClientOptions& options);
 

@@ -102,6 +102,8 @@ class LockAttempt : public std::optional<Lock> {
   bool has_value() const&& = delete;
   explicit operator bool() const& noexcept { return has_value(); }
   explicit operator bool() const&& = delete;
+  bool operator==(std::nullopt_t) const& noexcept { return !has_value(); }
+  bool operator==(std::nullopt_t) const&& = delete;
 };
 
 }  // namespace dht

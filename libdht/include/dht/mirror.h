@@ -7,8 +7,10 @@
 // Table, because it is not linearizable. It shows each transaction whole. After an error it tries again by itself. If
 // its watch is reset, it keeps the old entries until it has all new ones, and then reports the differences.
 //
-// Thread rule: all methods may be called from any thread. If the table is destroyed, the mirror has ended for good:
-// it has the status Errc::stopped, and its reads throw std::system_error. So do they in a forked child.
+// Reads throw std::system_error if the mirror has ended: its table is destroyed (Errc::stopped), its access token is
+// refused (access_denied), or its Client finds only another cluster (conflict). So do they in a forked child.
+//
+// Thread rule: all methods may be called from any thread.
 #pragma once
 
 #include <chrono>

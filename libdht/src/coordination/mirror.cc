@@ -163,6 +163,7 @@ class Mirror::Impl final : public base::TableUser, public std::enable_shared_fro
     if (is_inherited()) throw std::system_error(Errc::stopped, base::kInheritedText);
     if (table() == nullptr) throw std::system_error(Errc::stopped, explain(Errc::stopped));
     const std::shared_lock lock(data_mutex_);
+    if (has_ended()) throw std::system_error(status_.code, status_.message);
     return read(entries_.entries());
   }
 
@@ -183,12 +184,12 @@ class Mirror::Impl final : public base::TableUser, public std::enable_shared_fro
     if (is_inherited() || table() == nullptr) return;
     const std::lock_guard lock(mutex_);
     on_change_ = std::make_shared<ChangeHandler>(std::move(handler));
-    const auto present = with_entries([](const Entries& entries) {
-      std::vector<WatchEvent> puts;
-      for (const auto& [key, entry] : entries)
-        puts.push_back({.key = key, .entry = entry, .cause = ChangeCause::listing});
-      return puts;
-    });
+    std::vector<WatchEvent> present;
+    {
+      const std::shared_lock data_lock(data_mutex_);
+      for (const auto& [key, entry] : entries_.entries())
+        present.push_back({.key = key, .entry = entry, .cause = ChangeCause::listing});
+    }
     report(present);
   }
 
@@ -221,6 +222,9 @@ class Mirror::Impl final : public base::TableUser, public std::enable_shared_fro
   }
 
  private:
+  /// No wait cures a revoked token, or a cluster that another one has replaced.
+  bool has_ended() const noexcept { return status_.code == Errc::access_denied || status_.code == Errc::conflict; }
+
   void on_table_end() noexcept override {
     const std::lock_guard lock(mutex_);
     is_stopped_ = true;

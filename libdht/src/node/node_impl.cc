@@ -260,7 +260,7 @@ void Node::Impl::join(std::string_view peers, JoinGoal goal, StatusHandler handl
              : fmt::format("\"{}\" in the list of peers is neither HOST:PORT nor NAME:HOST:PORT", bad_item);
     return handler({Errc::invalid_argument, reason + "; nothing was changed"});
   }
-  own_.warn_of_https(options_, "the list of peers", peers);
+  if (Status refusal = own_.check_scheme("the list of peers", peers)) return handler(std::move(refusal));
   if (node::is_wildcard(address_)) {
     return handler({Errc::invalid_argument,
                     fmt::format("this node listens on {}, which is no address that other nodes can connect to; nothing "

@@ -37,9 +37,11 @@ DefaultParts::DefaultParts(const NodeOptions& options, const NodeParts& given)
     throw std::invalid_argument(
         fmt::format("threads cannot be {}; it must be from 1 to {}", options.threads, kMostThreads));
   }
-  warn_of_https(options, "NodeOptions::listen", options.listen);
-  warn_of_https(options, "NodeOptions::advertise", options.advertise);
-  warn_of_https(options, "NodeOptions::join", options.join);
+  for (const Status& refusal :
+       {check_scheme("NodeOptions::listen", options.listen), check_scheme("NodeOptions::advertise", options.advertise),
+        check_scheme("NodeOptions::join", options.join)}) {
+    if (refusal) throw std::invalid_argument(refusal.message);
+  }
   if (given.scheduler == nullptr || given.transport == nullptr)
     threads_ = std::make_unique<net::OwnThreads>("dht-loop", options.threads);
   if (given.scheduler == nullptr) {
@@ -90,13 +92,12 @@ Address DefaultParts::advertised(const NodeOptions& options) const {
   return parse_listen_address(options.listen);
 }
 
-void DefaultParts::warn_of_https(const NodeOptions& options, std::string_view subject,
-                                 std::string_view addresses) const {
-  if (!is_plaintext_ || !options.log || !base::has_https_scheme(addresses)) return;
-  options.log(LogLevel::warning,
-              fmt::format("{} has an address with https://, but this node has no TLS, so its connections are "
-                          "unencrypted. Set NodeOptions::security.tls, or remove https://",
-                          subject));
+Status DefaultParts::check_scheme(std::string_view subject, std::string_view addresses) const {
+  if (!is_plaintext_ || !base::has_https_scheme(addresses)) return {};
+  return {Errc::invalid_argument,
+          fmt::format("{} has an address with https://, but this node has no TLS; nothing was sent. Set "
+                      "NodeOptions::security.tls, or remove https://",
+                      subject)};
 }
 
 void DefaultParts::start() {

@@ -24,9 +24,9 @@ class DefaultParts {
   NodeParts parts(const NodeParts& given) const;
   /// Returns the address for other nodes: `options.advertise` or, if that is empty, where this node listens.
   Address advertised(const NodeOptions& options) const;
-  /// Logs a warning if one of the addresses has "https://", and the node's own transport has no TLS. `subject` names
+  /// Returns a refusal if one of the addresses has "https://", and the node's own transport has no TLS. `subject` names
   /// the addresses in the message.
-  void warn_of_https(const NodeOptions& options, std::string_view subject, std::string_view addresses) const;
+  Status check_scheme(std::string_view subject, std::string_view addresses) const;
 
   void start();
   void stop();
