@@ -205,6 +205,11 @@ PendingStatus Cluster::forget(std::size_t i, std::string_view name) {
   return begin(i, [name = std::string(name)](Node& node, StatusHandler done) { node.forget(name, std::move(done)); });
 }
 
+PendingStatus Cluster::force_forget(std::size_t i, std::string_view name) {
+  return begin(
+      i, [name = std::string(name)](Node& node, StatusHandler done) { node.force_forget(name, std::move(done)); });
+}
+
 PendingStatus Cluster::set_copies(std::size_t i, CopyCounts counts) {
   return begin(i, [counts](Node& node, StatusHandler handler) { node.set_copies(counts, std::move(handler)); });
 }

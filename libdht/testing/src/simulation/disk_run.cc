@@ -364,7 +364,7 @@ class DiskRun {
         continue;
       trace_.line("the operator follows this: {}", describe(warning, *world_.newest_map()));
       has_operator_acted_ = true;
-      const PendingStatus forget = world_.cluster().forget(other, world_.name(bad_));
+      const PendingStatus forget = world_.cluster().force_forget(other, world_.name(bad_));
       world_.cluster().run_until([&] { return forget.is_done(); });
       if (forget.status() || !disk().replacement().is_unreadable) return;
       world_.stop(bad_);

@@ -27,6 +27,7 @@ class JoinEntries {
             Function<void()> packed);
   /// All entries have arrived: the node has joined, or the join failed after the cluster had acknowledged them.
   void arrive(std::size_t place);
+  bool has_any(std::size_t place) const { return bags_.contains(place) && !bags_.at(place).items.empty(); }
   /// The node ends. Entries that were on their way may still arrive.
   void lose(std::size_t place) { bags_.erase(place); }
 

@@ -37,7 +37,8 @@ class LeaverRun : StagedRun {
   }
 
  private:
-  /// Two or three groups bootstrap a cluster each. If one of these was used, the others must join that one.
+  /// Two or three groups bootstrap a cluster each. If one of these was used, the others must join that one. In memory
+  /// the second may be used, too, and the value of the first must stay.
   void start_side_by_side() {
     const std::size_t groups = std::min(roles_.size(), dice_.between(2, 3));
     Places group_of;
@@ -55,11 +56,20 @@ class LeaverRun : StagedRun {
     if (!values_.empty()) {
       write(0, 0, "first");
       write(0, 0, std::nullopt);
+      if (!is_durable_ && dice_.percent(50)) write_in_both();
       home_ = cluster_.node(0).map()->table();
       run_for(kLongestPause / 10);
     }
     heal();
     await_one_cluster();
+  }
+
+  void write_in_both() {
+    write(0, 0, "of the older cluster");
+    const std::optional<std::string> kept = values_[0];
+    write(1, values_.size() - 1, "of the younger cluster");
+    write(1, 0, "dropped");
+    values_[0] = kept;
   }
 
   // The stages.

@@ -88,6 +88,8 @@ bool Lifecycle::is_hosting(std::size_t place) {
 }
 
 void Lifecycle::pack(std::size_t place, std::size_t host) {
+  // A put might reach the home cluster.
+  if (may_return(place)) return ask_to_join(place, host);
   join_entries_.pack(place, workload_.contested_keys(), deadline_, [this, place, host] {
     // Continue outside of the handler of the last put.
     planned_.after(Duration{0}, [this, place, host, incarnation = world_.incarnation(place)] {
@@ -100,16 +102,15 @@ void Lifecycle::ask_to_join(std::size_t place, std::size_t host) {
   Node& node = world_.cluster().node(place);
   trace_.line("{} joins {}", world_.name(place), world_.name(host));
   workload_.resume_stay(place);
-  node.join(to_string(world_.cluster().address(host)),
+  const JoinGoal goal = join_entries_.has_any(place) ? JoinGoal::one_peer_by_force : JoinGoal::one_peer;
+  node.join(to_string(world_.cluster().address(host)), goal,
             handler(place, "join", [this, place](const Status& status) { on_joined(place, status); }));
 }
 
 void Lifecycle::on_joined(std::size_t place, const Status& status) {
   trace_.line("{} joined: {}", world_.name(place), status ? status.message : "done");
   if (world_.is_at_home(place)) {
-    world_.set_standing(place, Standing::member);
-    workload_.settle_stay(place);
-    join_entries_.arrive(place);
+    settle(place);
   } else if (status) {
     world_.set_standing(place, Standing::alone);
     if (status.message.starts_with(kFailedAtLast)) join_entries_.arrive(place);
@@ -118,6 +119,24 @@ void Lifecycle::on_joined(std::size_t place, const Status& status) {
     trace_.line("{} joined a node that is not at home any more, and ends", world_.name(place));
     stop(place);
   }
+}
+
+void Lifecycle::welcome_back(std::size_t place) {
+  trace_.line("{} has joined by itself", world_.name(place));
+  if (!may_return(place)) recorder_.findings().add("leavers stay alone", world_.name(place) + " has joined unasked");
+  settle(place);
+}
+
+void Lifecycle::settle(std::size_t place) {
+  returning_.erase(place);
+  world_.set_standing(place, Standing::member);
+  workload_.settle_stay(place);
+  join_entries_.arrive(place);
+}
+
+bool Lifecycle::may_return(std::size_t place) const {
+  const auto found = returning_.find(place);
+  return found != returning_.end() && found->second == world_.incarnation(place);
 }
 
 void Lifecycle::leave(std::size_t place, bool for_good) {
@@ -237,9 +256,11 @@ void Lifecycle::note_lost_time(std::size_t place) {
 
 void Lifecycle::restart(std::size_t place) {
   note_lost_time(place);
+  if (!is_durable_ || world_.cluster().disk(place).is_empty()) returning_[place] = world_.incarnation(place);
   world_.restart(place);
   const bool goes_on = is_durable_ && (workload_.take_up_stay(place) || world_.standing(place) == Standing::member);
   if (!goes_on) begin_stay(place);
+  if (may_return(place)) workload_.forgo_erases(place);
 }
 
 void Lifecycle::restart_in_order(std::size_t place, Duration downtime) {

@@ -48,12 +48,14 @@ class Lifecycle {
   bool awaits_orderly_end() const;
   /// A member was given up, and stands alone from now on.
   void cast_out(std::size_t place);
+  /// A restarted node has joined the home cluster by itself.
+  void welcome_back(std::size_t place);
   /// Ends a node outside of the home cluster that another node has joined by mistake. Both would be in the way of later
   /// joins.
   void end_host(std::size_t place);
-  /// Whether the last member has left for good: the home cluster has ended, and nobody can join it.
   /// True if the home cluster was without a member that knew its time.
   bool has_lost_time() const noexcept { return has_lost_time_; }
+  /// Whether the last member has left for good: the home cluster has ended, and nobody can join it.
   bool has_home_ended() const noexcept { return has_home_ended_; }
 
  private:
@@ -69,6 +71,9 @@ class Lifecycle {
   /// Begins a new stay (see Workload): the node stands alone, in another cluster than before.
   void begin_anew(std::size_t place);
   void begin_stay(std::size_t place);
+  void settle(std::size_t place);
+  /// True if the process began without entries at the address of a former one, so that members may greet it.
+  bool may_return(std::size_t place) const;
   void pack_up(std::size_t place);
   void note_lost_time(std::size_t place);
   void ask_to_leave(std::size_t place, bool for_good);
@@ -90,6 +95,7 @@ class Lifecycle {
   JoinEntries join_entries_;
   std::map<std::size_t, std::size_t> hosts_;     ///< by place of the joining node
   std::map<std::size_t, unsigned> going_aside_;  ///< by place: the incarnation that steps aside
+  std::map<std::size_t, unsigned> returning_;    ///< by place: see `may_return`
   /// By place: the incarnation that was guided, and to which host.
   std::map<std::size_t, std::pair<unsigned, std::size_t>> guided_;
   bool has_home_ended_ = false;

@@ -57,7 +57,7 @@ void draw_delays(Setting& setting, Dice& dice) {
 void draw_copies_and_crash(LivenessPlan& plan, Dice& dice) {
   const std::size_t drawn = dice.below(100);
   const bool would_lose_data = ends_process(plan.fault) && !plan.in_memory.empty();
-  plan.setting.node.replicas = drawn < 10 && !would_lose_data ? 1 : drawn < 70 ? 2 : 3;
+  plan.setting.node.replicas = drawn < 10 && !would_lose_data ? 1 : drawn < 50 ? 2 : kDefaultReplicas;
   if (drawn >= 85) plan.setting.first_minimum = 2;
   const bool has_sick_member = plan.fault != FrozenFault::none && plan.fault != FrozenFault::all_disks_slow;
   if (plan.setting.node.replicas == 1U || !has_sick_member || plan.fault == FrozenFault::dead_loop || dice.percent(60))

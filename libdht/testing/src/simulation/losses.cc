@@ -25,6 +25,13 @@ void Losses::give_up(std::string_view name) {
   }
 }
 
+void Losses::remove(std::string_view name) {
+  const ClusterMapPtr map = recorder_.world().newest_map();
+  for (const NodeRecord& node : map->nodes) {
+    if (node.name == name) removed_.insert(node.id);
+  }
+}
+
 void Losses::accept_stale_copies() { recovered_ = word_of_all(); }
 
 /// Includes places without a process: missing members may bring their copies later.
@@ -105,7 +112,7 @@ void Losses::judge_unsynced_loss(const PartitionRecord& before, PartitionId part
 }
 
 bool Losses::has_lost_data(NodeId member) const {
-  return given_up_.contains(member) || !recorder_.world().has_data(member);
+  return given_up_.contains(member) || removed_.contains(member) || !recorder_.world().has_data(member);
 }
 
 bool Losses::may_lose_entries(PartitionId partition) const {

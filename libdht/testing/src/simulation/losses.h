@@ -32,6 +32,8 @@ class Losses {
 
   /// An operator gives up all members called `name` that are down. Several may have had this name, one after the other.
   void give_up(std::string_view name);
+  /// The same without force, so that no last copy may be lost.
+  void remove(std::string_view name);
   /// An operator recovers the home cluster by force. A survivor that does not know the last holder of a partition uses
   /// its own copy.
   void accept_stale_copies();
@@ -73,6 +75,7 @@ class Losses {
   ClusterMapPtr map_;
   std::set<PartitionId> lost_;  ///< partitions that may have lost entries
   std::map<NodeId, GivenUp> given_up_;
+  std::set<NodeId> removed_;
   std::vector<Holders> holders_;                          ///< by partition; empty until the cluster has a minimum
   std::optional<GivenUp> recovered_;                      ///< the last forced recovery
   std::map<std::string, std::set<std::size_t>> repeats_;  ///< by key: indexes of merges from `allow_merges`

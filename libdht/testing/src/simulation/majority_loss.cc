@@ -311,7 +311,7 @@ class MajorityLossRun {
     };
     for (int attempt = 0; attempt < 3 && !names_of_down().empty(); ++attempt) {
       trace_.line("an operator forgets {}", names_of_down());
-      const PendingStatus forget = cluster_.forget(0, names_of_down());
+      const PendingStatus forget = cluster_.force_forget(0, names_of_down());
       await([&] { return forget.is_done(); }, kHealingTime, "a forget is not answered");
     }
   }

@@ -62,7 +62,8 @@ bool MemberClient::end(const Call& call, std::error_code error) {
   // Continue later: the operation may be answered inside the call that began it.
   if (running_ && open_calls_ == 0) next_ = scheduler_.call_later(Duration{1}, [this] { rest(); });
   World& world = recorder_.world();
-  const bool is_elsewhere = call.place != kRemote && world.is_running(call.place) && !world.is_at_home(call.place);
+  const bool is_elsewhere = world.do_leavers_serve() && call.place != kRemote && world.is_running(call.place) &&
+                            !world.is_at_home(call.place);
   if (is_elsewhere && !error) is_spoiled_ = true;
   return !error && !is_elsewhere;
 }

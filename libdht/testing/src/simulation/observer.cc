@@ -113,6 +113,7 @@ void Observer::look() {
   std::vector<Claim> claims;
   std::vector<DownNodes::Holder> holders;
   std::vector<std::size_t> cast_out;
+  std::vector<std::size_t> returned;
   std::vector<std::size_t> hosts;
   std::optional<NodeStatus> leader;
   bool leader_leaves = false;
@@ -121,6 +122,7 @@ void Observer::look() {
     if (!status.map) continue;
     const bool is_at_home = world_.is_home(*status.map);
     if (!is_at_home && world_.standing(place) == Standing::member) cast_out.push_back(place);
+    if (is_at_home && world_.standing(place) == Standing::alone) returned.push_back(place);
     if (!is_at_home && status.map->nodes.size() > 1) hosts.push_back(place);
     look_at(place, status.id, status.map);
     if (checks_grace_) look_at_lock(place, status);
@@ -146,6 +148,8 @@ void Observer::look() {
   crash_limits_.look(world_.timeline().now(), leader ? &*leader : nullptr, leader_leaves);
   for (const std::size_t place : cast_out)
     on_cast_out_(place);
+  for (const std::size_t place : returned)
+    on_return_(place);
   for (const std::size_t place : hosts)
     on_guest_(place);
 }

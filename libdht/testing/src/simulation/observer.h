@@ -33,6 +33,8 @@ class Observer {
   void on_new_map(Function<void(const ClusterMapPtr&)> listener) { on_new_map_ = std::move(listener); }
   /// `listener` gets each member that is not in the home cluster any more.
   void on_cast_out(Function<void(std::size_t)> listener) { on_cast_out_ = std::move(listener); }
+  /// `listener` gets each node that has come into the home cluster unasked.
+  void on_return(Function<void(std::size_t)> listener) { on_return_ = std::move(listener); }
   /// `listener` gets each node that is in a cluster with others, but not in the home cluster.
   void on_guest(Function<void(std::size_t)> listener) { on_guest_ = std::move(listener); }
   /// For a fault that may fork the chain of maps. At the fork, `listener` gets the revision and the observer stops.
@@ -76,6 +78,7 @@ class Observer {
   bool looks_soon_ = false;
   Function<void(const ClusterMapPtr&)> on_new_map_;
   Function<void(std::size_t)> on_cast_out_;
+  Function<void(std::size_t)> on_return_ = [](std::size_t) {};
   Function<void(std::size_t)> on_guest_;
   Function<void(Revision)> on_fork_;
   bool has_forked_ = false;

@@ -90,6 +90,7 @@ void OperationRecorder::close(Open& open, std::error_code error) {
   if (!end_call(open.place, open.ticket)) return;
   const bool has_no_server = error == Errc::unreachable || error == Errc::conflict || error == Errc::no_cluster;
   if (open.place == kRemote && has_no_server) error = Errc::not_applied;
+  if (error == Errc::no_cluster && world_.is_outside(open.place)) error = Errc::not_applied;
   if (open.may_lack_room && error == Errc::out_of_memory) error = Errc::not_applied;
   findings_.add("lawful answers", unlawful(open.operation, error));
   open.operation.outcome = outcome_of(open.operation.kind, error);
@@ -108,8 +109,9 @@ void OperationRecorder::close(Open& open, std::error_code error) {
 /// True if the answer may come from outside of the home cluster: the node was given up while it was paused or had no
 /// lease, and took the operation only after it knew this.
 bool OperationRecorder::is_from_elsewhere(const Open& open) {
-  return open.is_taken_later && open.operation.outcome != Operation::Outcome::not_applied &&
-         world_.is_running(open.place) && !world_.is_at_home(open.place);
+  return world_.do_leavers_serve() && open.is_taken_later &&
+         open.operation.outcome != Operation::Outcome::not_applied && world_.is_running(open.place) &&
+         !world_.is_at_home(open.place);
 }
 
 std::size_t OperationRecorder::under_way(std::size_t place) const {

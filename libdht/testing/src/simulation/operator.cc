@@ -168,20 +168,23 @@ bool Operator::give_up(const std::vector<NodeRecord>& nodes) {
   });
   if (members.empty()) return false;
   const std::size_t place = dice_.pick(members);
+  const bool is_forced = dice_.percent(60);  // otherwise no loss is excused
   std::string names;
   for (const NodeRecord& node : nodes) {
     names += (names.empty() ? "" : ",") + node.name;
-    losses_.give_up(node.name);
+    is_forced ? losses_.give_up(node.name) : losses_.remove(node.name);
     asked_.insert(node.id);
   }
-  trace_.line("{} is given up, says an operator on {}", names, world.name(place));
+  trace_.line("{} is given up{}, says an operator on {}", names, is_forced ? " by force" : "", world.name(place));
   const HandlerCalls::Ticket ticket = recorder_.answers().ask(fmt::format("forget of {}", names));
-  world.cluster().node(place).forget(names, [this, ticket, names, nodes](const Status& status) {
+  auto done = [this, ticket, names, nodes](const Status& status) {
     recorder_.findings().add("answered once", recorder_.answers().answer(ticket));
     trace_.line("{} was given up: {}", names, status ? status.message : "done");
     for (const NodeRecord& node : nodes)
       asked_.erase(node.id);
-  });
+  };
+  Node& asked = world.cluster().node(place);
+  is_forced ? asked.force_forget(names, std::move(done)) : asked.forget(names, std::move(done));
   return true;
 }
 

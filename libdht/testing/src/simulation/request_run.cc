@@ -372,7 +372,7 @@ class RequestRun : StagedRun {
     };
     if (std::ranges::none_of(map->partitions, is_lost)) return;
     const std::string name = map->find(std::exchange(ended_with_copies_, {}))->name;
-    repeat("a forced removal", [&] { return cluster_.forget(host_, name); });
+    repeat("a forced removal", [&] { return cluster_.force_forget(host_, name); });
     acknowledged_.clear();
     change_table();
   }

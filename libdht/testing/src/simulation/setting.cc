@@ -164,7 +164,7 @@ void draw_clients(Setting& setting, Dice& dice) {
 /// There may be more copies than members.
 void draw_replicas(Setting& setting, Dice& dice) {
   const std::size_t drawn = dice.below(100);
-  setting.node.replicas = drawn < 25 ? 1 : drawn < 70 ? 2 : 3;
+  setting.node.replicas = drawn < 20 ? 1 : drawn < 55 ? 2 : kDefaultReplicas;
   if (setting.first_minimum > 1) setting.node.replicas = setting.first_minimum + 1;
 }
 
@@ -229,6 +229,8 @@ Setting draw_setting(Dice& dice, FaultSet allowed, std::size_t nodes, bool has_d
   draw_replicas(setting, dice);
   draw_zones(setting, dice);
   setting.has_old_voters = dice.percent(kOldVotersPercent);
+  // Only a node that serves after its leave can bring entries when it joins again.
+  setting.node.refuse_after_leave = dice.percent(setting.moves ? 40 : 75);
   if (setting.is_large()) scale_up(setting);
   if (has_default_sizes) use_default_sizes(setting);
   if (setting.is_large() || has_default_sizes) calm_down(setting);
@@ -269,6 +271,7 @@ std::string describe(const Setting& setting) {
                       : "",
       std::string(setting.has_two_loops ? ", two loops" : "") + (setting.has_old_voters ? ", old voters" : "") +
           (setting.has_tcp_backoff ? ", growing back-off" : "") +
+          (setting.node.refuse_after_leave ? "" : ", leavers serve") +
           (setting.first_minimum > 1 ? fmt::format(", a minimum of {} copies", setting.first_minimum) : ""),
       faults.empty() ? " none" : faults);
 }

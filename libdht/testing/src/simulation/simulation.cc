@@ -91,6 +91,7 @@ class Run {
       faults_.on_new_map();
     });
     observer_.on_cast_out([this](std::size_t place) { lifecycle_.cast_out(place); });
+    observer_.on_return([this](std::size_t place) { lifecycle_.welcome_back(place); });
     observer_.on_guest([this](std::size_t place) { lifecycle_.end_host(place); });
     observer_.start();
     workload_.start();

@@ -29,7 +29,8 @@ ClusterOptions StagedRun::draw_options(const SimulationOptions& options) {
   NodeOptions node;
   node.partitions = 8;
   node.expect = static_cast<std::uint32_t>(roles_.size());
-  node.refuse_after_leave = dice_.percent(50);
+  node.refuse_after_leave = dice_.percent(75);
+  if (dice_.percent(40)) node.replicas = 2;
   node.join_step_timeout = std::chrono::seconds(5);
   for (std::size_t place = 0; place < roles_.size(); ++place)
     node.join += fmt::format("node{}:9876,", place);

@@ -172,7 +172,7 @@ std::optional<Target> Workload::choose_private(std::size_t place, NodeClient& st
   if (!is_where_it_was(place, stay)) return std::nullopt;
   const std::size_t drawn = dice_.below(2 * kPrivateKeys);
   if (drawn < kPrivateKeys) return Target{.place = place, .key = kept_key(stay, drawn), .may_erase = false};
-  return Target{.place = place, .key = fleeting_key(stay, drawn - kPrivateKeys)};
+  return Target{.place = place, .key = fleeting_key(stay, drawn - kPrivateKeys), .may_erase = stay.may_erase};
 }
 
 bool Workload::is_luggage(std::string_view key) { return key.starts_with("kept-") || key.starts_with("fleeting-"); }

@@ -55,6 +55,8 @@ class Workload {
   bool take_up_stay(std::size_t place);
   /// The join has failed. Returns false if the node is not back in its former cluster: its stay is over.
   bool fail_attempt(std::size_t place);
+  /// For a node that may join by itself, so that nobody learns of its failed attempts.
+  void forgo_erases(std::size_t place) { stays_.at(place).may_erase = false; }
   /// The node has joined: its private keys now belong to the home cluster.
   void settle_stay(std::size_t place);
   void end_stay(std::size_t place);
@@ -73,6 +75,7 @@ class Workload {
     ClusterId outside{};      ///< the node's cluster of one
     bool was_home = false;    ///< the node was in the home cluster, and must stay there
     bool is_settled = false;  ///< its keys belong to the home cluster
+    bool may_erase = true;
     std::unique_ptr<Client> client{};
   };
 

@@ -21,6 +21,7 @@ Duration time_of_one_sync(const Setting& setting, Duration delay) { return setti
 World::World(const Setting& setting, std::uint64_t seed, ProcessHook hook, const SimulationOptions& options)
     : clock_limits_(setting),
       is_durable_(setting.durable),
+      do_leavers_serve_(!setting.node.refuse_after_leave),
       loops_(setting.has_two_loops, seed),
       partitions_(options.partitioner),
       places_(setting.first_members, Place{.standing = Standing::member}),

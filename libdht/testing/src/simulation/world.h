@@ -62,6 +62,10 @@ class World {
   ClusterId cluster_of(std::size_t i) { return cluster_.node(i).map()->cluster; }
   bool is_at_home(std::size_t i) { return is_home(*cluster_.node(i).map()); }
   bool is_home(const ClusterMap& map) const noexcept { return map.is_or_was(home_); }
+  /// True if the process may refuse operations with Errc::no_cluster.
+  bool is_outside(std::size_t i) { return !is_running(i) || !is_at_home(i) || cluster_.node(i).has_left(); }
+  /// True if a node that has left answers from its own table.
+  bool do_leavers_serve() const noexcept { return do_leavers_serve_; }
   /// The home cluster's first id, under which its entries are stored.
   ClusterId home() const noexcept { return home_; }
   /// The id of the node that runs at the place, or ran there last.
@@ -117,6 +121,7 @@ class World {
   Function<void(std::size_t)> on_end_ = [](std::size_t) {};
   const ClockLimits clock_limits_;
   const bool is_durable_;
+  const bool do_leavers_serve_;
   LaggingLoops loops_;
   KeyPartitions partitions_;
   std::vector<Place> places_;  ///< nodes may fail while `cluster_` is made or destroyed

@@ -129,6 +129,7 @@ class Cluster {
   PendingStatus step_aside(std::size_t i);
   /// Asks node `i` to forget the member called `name`, which must be down.
   PendingStatus forget(std::size_t i, std::string_view name);
+  PendingStatus force_forget(std::size_t i, std::string_view name);
   PendingStatus recover(std::size_t i);
   PendingStatus set_copies(std::size_t i, CopyCounts counts);
   /// Runs virtual time until the join or leave is done. Ends the test's process if that takes a virtual hour.
@@ -148,7 +149,7 @@ class Cluster {
   /// fail as soon as time runs.
   void crash(std::size_t i, MemoryNetwork::Crash kind = MemoryNetwork::Crash::process);
   /// Starts a new process with the name and address of node `i`, whose process must have ended. With a disk it is the
-  /// same node again. Without one it is a new node and a cluster of one.
+  /// same node again. Without one it is a new node, which joins again if a member greets it.
   void restart(std::size_t i);
   /// Like `restart`, but at another address.
   void restart_at(std::size_t i, const Address& address);

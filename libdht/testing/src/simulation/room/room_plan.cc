@@ -63,7 +63,7 @@ RoomPlan draw_room_plan(Dice& dice, std::size_t nodes) {
   NodeOptions& node = setting.node;
   node.partitions = dice.percent(70) ? 8 : 16;
   const std::size_t drawn = dice.below(100);
-  node.replicas = drawn < 10 ? 1 : drawn < 70 ? 2 : 3;
+  node.replicas = drawn < 10 ? 1 : drawn < 55 ? 2 : kDefaultReplicas;
   if (drawn >= 85) setting.first_minimum = 2;
   node.max_moves_per_node = dice.percent(50) ? 2 : 64;
   node.max_value_bytes = plan.value_bytes + 100;
