@@ -38,7 +38,7 @@ TEST_CASE("a member that returns is sent what it missed, however long its copies
   constexpr int kMissed = 300;
   const std::string old_value(1000, 'o');
   const std::string new_value(1000, 'n');
-  ClusterOptions options = durable(3);
+  ClusterOptions options = with_two_copies(durable(3));
   options.node.lease = 200ms;
   options.node.max_moves_per_node = 1;
   options.node.move_bytes_per_s = 50'000;
@@ -154,7 +154,7 @@ TEST_CASE("the repair does not wait for a member that returns and leaves at once
 }
 
 TEST_CASE("the private copy of a node that leaves keeps the rate, too") {
-  ClusterOptions options = durable(2);
+  ClusterOptions options = with_serving_leavers(durable(2));
   options.node.move_bytes_per_s = 100'000;
   Cluster cluster(std::move(options));
   put_all(cluster, 0, 2000, std::string(1000, 'v'));
@@ -166,7 +166,7 @@ TEST_CASE("the private copy of a node that leaves keeps the rate, too") {
 }
 
 TEST_CASE("a stop does not wait for the pauses of a private copy") {
-  ClusterOptions options = durable(2);
+  ClusterOptions options = with_serving_leavers(durable(2));
   options.node.move_bytes_per_s = 100'000;
   Cluster cluster(std::move(options));
   put_all(cluster, 0, 2000, std::string(1000, 'v'));
@@ -213,7 +213,7 @@ TEST_CASE("copies go on if their receiver is replaced while most of them wait fo
 TEST_CASE("a member sends a slow receiver little ahead, and even less while it has clients") {
   for (const int clients : {0, 8}) {
     CAPTURE(clients);
-    ClusterOptions options = durable(1);
+    ClusterOptions options = with_two_copies(durable(1));
     options.sync_delay = options.sync_delay_max = 50ms;
     Cluster cluster(std::move(options));
     put_all(cluster, 0, 500, std::string(40'000, 'v'));

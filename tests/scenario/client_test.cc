@@ -220,7 +220,7 @@ TEST_CASE("a client never repeats a write whose reply is lost") {
 }
 
 TEST_CASE("a client takes no answer from a node that has left") {
-  Cluster cluster;
+  Cluster cluster{{.node = {.partitions = 64, .refuse_after_leave = false}}};
   const std::size_t leaver = a_follower(cluster);
   const std::string key = key_at(cluster, leaver);
   const std::string address = to_string(cluster.address(leaver));

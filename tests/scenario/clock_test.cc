@@ -35,6 +35,11 @@ struct WrongClock {
       highest = std::max(highest, cluster.table(node).put("key" + std::to_string(key), value).version);
     return highest;
   }
+  dht::Status join_by_force() {
+    const auto join = cluster.join(alone, "node0:9876", dht::JoinGoal::one_peer_by_force);
+    REQUIRE(cluster.run_until([&] { return join.is_done(); }));
+    return join.status();
+  }
   void check(const std::string& value, Version above) {
     for (std::size_t node = 0; node < cluster.size(); ++node) {
       for (int key = 0; key < kKeys; ++key) {
@@ -61,7 +66,7 @@ TEST_CASE("a value from a node whose clock was ahead does not replace the newer 
     world.set_ahead(world.alone, 0ms);
     world.cluster.run_for(10ms);
     world.put(0, "new");
-    REQUIRE_FALSE(world.cluster.join_and_wait(world.alone, 0));
+    REQUIRE_FALSE(world.join_by_force());
     world.check("new", 0);
     CHECK(world.put(1, "newest") > wrong);
     world.check("newest", 0);
@@ -81,7 +86,7 @@ TEST_CASE("a newcomer's newer value replaces one that the cluster wrote while it
       world.set_ahead(member, 0ms);
     world.cluster.run_for(10ms);
     world.put(world.alone, "new");
-    REQUIRE_FALSE(world.cluster.join_and_wait(world.alone, 0));
+    REQUIRE_FALSE(world.join_by_force());
     world.check("new", 0);
     for (int key = 0; key < WrongClock::kKeys; ++key)
       CHECK(world.cluster.table(world.alone).erase("key" + std::to_string(key)).existed);

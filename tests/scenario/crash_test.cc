@@ -135,7 +135,11 @@ TEST_CASE("when a member is forgotten its entries are lost, and its partitions b
   REQUIRE(cluster.run_until([&] { return is_down(cluster, 0, 3); }, 4s));
   CHECK(wait(cluster, cluster.forget(0, "node9")).code == Errc::invalid_argument);
   CHECK(wait(cluster, cluster.forget(0, "node1")).code == Errc::conflict);
-  REQUIRE_FALSE(wait(cluster, cluster.forget(0, "node3")));
+  const dht::Status refused = wait(cluster, cluster.forget(0, "node3"));
+  CHECK(refused.code == Errc::conflict);
+  CHECK(refused.message.find("last current copy") != std::string::npos);
+  REQUIRE(is_down(cluster, 0, 3));
+  REQUIRE_FALSE(wait(cluster, cluster.force_forget(0, "node3")));
   CHECK(read(cluster, 1, lost) == "nothing");
   CHECK_NOTHROW(cluster.table(1).put(lost, "new"));
   CHECK(read(cluster, 2, lost) == "new");
@@ -147,28 +151,29 @@ TEST_CASE("several members can be forgotten at the same time, and the same one t
   for (const std::size_t crashed : {3u, 4u})
     cluster.crash(crashed);
   REQUIRE(cluster.run_until([&] { return is_down(cluster, 1, 3) && is_down(cluster, 1, 4); }, 4s));
-  const PendingStatus first = cluster.forget(1, "node3");
-  const PendingStatus other = cluster.forget(1, "node4");
-  const PendingStatus again = cluster.forget(1, "node3");
+  const PendingStatus first = cluster.force_forget(1, "node3");
+  const PendingStatus other = cluster.force_forget(1, "node4");
+  const PendingStatus again = cluster.force_forget(1, "node3");
   for (const PendingStatus& forgotten : {first, other, again})
     CHECK_FALSE(wait(cluster, forgotten));
   CHECK(cluster.node(1).status().map->nodes.size() == 3);
   REQUIRE(cluster.run_until([&] { return trouble(cluster, {0, 1, 2}).empty(); }, 10s));
 }
 
-TEST_CASE("a member that is forgotten while it is paused goes on alone with its entries") {
+TEST_CASE("a member that is forgotten while it is paused refuses clients, and brings no old value back") {
   Cluster cluster{{.nodes = 3, .node = kOneCopy}};
   const std::string key = key_of(cluster, 2);
   cluster.table(2).put(key, "v");
   cluster.pause(2);
   REQUIRE(cluster.run_until([&] { return is_down(cluster, 0, 2); }, 4s));
-  REQUIRE_FALSE(wait(cluster, cluster.forget(0, "node2")));
+  REQUIRE_FALSE(wait(cluster, cluster.force_forget(0, "node2")));
   cluster.table(0).put(key, "new");
   cluster.resume(2);
   REQUIRE(cluster.run_until([&] { return cluster.node(2).status().map->nodes.size() == 1; }, 10s));
-  CHECK(read(cluster, 2, key) == "v");
+  std::error_code error;
+  cluster.table(2).get(key, error);
+  CHECK(error == Errc::no_cluster);
   CHECK(read(cluster, 0, key) == "new");
-  // The join does not bring the old value back.
   REQUIRE_FALSE(cluster.join_and_wait(2, 0));
   CHECK(read(cluster, 2, key) == "new");
   CHECK(trouble(cluster, {0, 1, 2}) == "");
@@ -182,7 +187,7 @@ TEST_CASE("a process that restarts under its name can join as soon as the lease 
   cluster.restart(2);
   REQUIRE_FALSE(cluster.join_and_wait(2, 0));
   CHECK(cluster.timeline().now() - began < 2s);
-  CHECK(!wait(cluster, cluster.forget(0, "node2")));
+  CHECK(!wait(cluster, cluster.force_forget(0, "node2")));
   REQUIRE(cluster.run_until([&] { return trouble(cluster, {0, 1, 2}).empty(); }, 10s));
 }
 
@@ -243,7 +248,7 @@ TEST_CASE("after a majority is lost, one survivor is recovered by force and the 
   REQUIRE(cluster.run_until([&] { return cluster.node(3).is_ready() && cluster.node(4).is_ready(); }, 10s));
   for (const std::string& key : kept)
     CHECK(read(cluster, 3, key) == "v");
-  const dht::Status forgotten = wait(cluster, cluster.forget(4, "node0,node1,node2"));
+  const dht::Status forgotten = wait(cluster, cluster.force_forget(4, "node0,node1,node2"));
   REQUIRE_FALSE(forgotten);
   CHECK(forgotten.message.find("begin empty") != std::string::npos);
   REQUIRE(cluster.run_until([&] { return trouble(cluster, {3, 4}).empty(); }, 10s));
@@ -260,7 +265,7 @@ dht::Version version_of_erased(Cluster& cluster, std::size_t node, const std::st
 
 TEST_CASE("versions never decrease when a node goes on alone, even if the clocks were ahead before") {
   constexpr int kKeys = 50;
-  Cluster cluster{{.nodes = 3, .node = {.partitions = 64, .replicas = 2}}};
+  Cluster cluster{{.nodes = 3, .node = {.partitions = 64, .replicas = 2, .refuse_after_leave = false}}};
   for (const std::size_t i : {0u, 1u, 2u})
     cluster.scheduler(i).set_wall_offset(30s);
   std::vector<dht::Version> before;
@@ -274,7 +279,7 @@ TEST_CASE("versions never decrease when a node goes on alone, even if the clocks
     cluster.crash(1);
     cluster.run_for(2s);
     REQUIRE_FALSE(wait(cluster, cluster.recover(2)));
-    REQUIRE_FALSE(wait(cluster, cluster.forget(2, "node0,node1")));
+    REQUIRE_FALSE(wait(cluster, cluster.force_forget(2, "node0,node1")));
     was_primary.assign(kKeys, true);
   }
   SUBCASE("after a leave, for the partitions that it was primary for") {

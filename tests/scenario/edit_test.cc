@@ -24,7 +24,7 @@ using Step = dht::TransactionStep;
 using dht::testing::Cluster;
 
 dht::testing::ClusterOptions with_primaries(bool are_old) {
-  return {.node = {.partitions = 16, .max_value_bytes = 100},
+  return {.node = {.partitions = 16, .max_value_bytes = 100, .keep_protocol = true},
           .on_new_process = old_transport_towards([are_old](const dht::Peer&) { return are_old; })};
 }
 

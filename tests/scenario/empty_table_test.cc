@@ -73,7 +73,9 @@ struct SeededNodes {
 TEST_CASE("members whose table becomes empty do not follow a node that has left with a copy of it") {
   for (const bool is_durable : {false, true}) {
     CAPTURE(is_durable);
-    SeededNodes nodes(3, 1, is_durable);
+    dht::NodeOptions node = SeededNodes::options(3);
+    node.refuse_after_leave = false;
+    SeededNodes nodes(3, {.nodes = 0, .node = node, .durable = is_durable});
     nodes.cluster.run_for(5s);
     scenario::fill(nodes.cluster, 0, "k", 20);
     const dht::ClusterId home = nodes.table_of(0);
@@ -160,7 +162,7 @@ TEST_CASE("an empty cluster stays, and reports the other one, unless all its mem
 }
 
 TEST_CASE("a cluster stays used after all members that saw its entries have left") {
-  SeededNodes nodes(3, 1, false);
+  SeededNodes nodes(3, 1, true);
   nodes.cluster.stop(2);
   nodes.bootstrap_apart();
   nodes.cluster.table(0).put("key", "value");

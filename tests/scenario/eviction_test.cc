@@ -211,9 +211,16 @@ TEST_CASE("a node with a disk cannot ask for eviction") {
 }
 
 TEST_CASE("what members do when they are full is a setting of the cluster") {
-  Cluster cluster({.nodes = 1, .node = {.partitions = 64}});
+  Cluster cluster({.nodes = 1, .node = {.partitions = 64, .replicas = 2}});
   CHECK(cluster.node(0).map()->settings.when_full == WhenFull::refuse);
   const dht::Status refused = cluster.join_and_wait(cluster.add_node(evicting(kEvictionLimit)), 0);
   CHECK(refused.code == Errc::incompatible);
   CHECK_MESSAGE(refused.message.find("--when-full refuse") != std::string::npos, refused.message);
+}
+
+TEST_CASE("a new cluster has three copies, or two if it evicts") {
+  NodeOptions cache = evicting(kEvictionLimit);
+  cache.replicas.reset();
+  CHECK(Cluster({.nodes = 1, .node = cache}).node(0).map()->replicas() == 2);
+  CHECK(Cluster({.nodes = 1}).node(0).map()->replicas() == 3);
 }

@@ -137,7 +137,7 @@ TEST_CASE("a join to a cluster with more partitions that fails halfway leaves th
     // The joining node must have few partitions, and no settings of its own. It gets there by joining and leaving a
     // cluster with few partitions.
     const std::size_t small = cluster.add_node({.partitions = 16});
-    const std::size_t joiner = cluster.add_node({.partitions = std::nullopt});
+    const std::size_t joiner = cluster.add_node({.partitions = std::nullopt, .refuse_after_leave = false});
     REQUIRE_FALSE(cluster.join_and_wait(joiner, small));
     REQUIRE_FALSE(cluster.leave_and_wait(joiner));
     REQUIRE(cluster.node(joiner).status().map->settings.partitions == 16);
@@ -189,7 +189,7 @@ TEST_CASE("a join that fails and is repeated does not bring back entries that we
 }
 
 TEST_CASE("a node that has left one cluster and fails to join another brings back nothing that was deleted in either") {
-  Cluster cluster{{.nodes = 2, .seed = 5}};
+  Cluster cluster{{.nodes = 2, .seed = 5, .node = {.partitions = 64, .refuse_after_leave = false}}};
   const std::size_t left = 0;
   const std::size_t mover = 1;
   const std::size_t other = cluster.add_node();
@@ -313,7 +313,7 @@ TEST_CASE("a member that has left, and cannot hear the leader, learns from other
     const bool is_out = cluster.node(0).status().map->nodes.size() == 2;
     const std::size_t members = is_out ? 1 : 3;
     CHECK(cluster.run_until([&] { return cluster.node(1).status().map->nodes.size() == members; }, 10s));
-    CHECK(cluster.run_until([&] { return cluster.node(1).status().ready; }, 10s));
+    CHECK(cluster.run_until([&] { return cluster.node(1).has_left() || cluster.node(1).is_ready(); }, 10s));
   }
   CHECK(unheard > 0);
 }

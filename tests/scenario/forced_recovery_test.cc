@@ -23,7 +23,7 @@ namespace {
 
 /// Three nodes with two copies of each entry. Only the last one runs. It was recovered by force.
 struct Recovered {
-  explicit Recovered(ClusterOptions options = durable(3)) : cluster(std::move(options)) {
+  explicit Recovered(ClusterOptions options = durable(3)) : cluster(with_two_copies(std::move(options))) {
     put_all(cluster, 0, kKeys, "a");
     for (const std::size_t i : {0U, 1U, 2U})
       cluster.crash(i);
@@ -143,7 +143,7 @@ TEST_CASE("members that come back after a forced recovery bring the entries that
 
 TEST_CASE("a member that is forgotten after a forced recovery goes on alone and brings back no deleted entry") {
   Recovered at;
-  const auto forgotten = at.cluster.forget(2, "node0,node1");
+  const auto forgotten = at.cluster.force_forget(2, "node0,node1");
   REQUIRE(at.cluster.run_until([&] { return forgotten.is_done(); }, 30s));
   CHECK_FALSE(forgotten.status());
   const int kept = found(at.cluster, 2, Recovered::kKeys, "a");
@@ -162,7 +162,7 @@ TEST_CASE("a restarted survivor of a forced recovery does not join a force-remov
     CAPTURE(seed);
     const bool removed_has_seeds = seed % 2 == 0;
     const int kept_keys = seed % 4 < 2 ? 1 : 0;
-    ClusterOptions options = durable(3, seed);
+    ClusterOptions options = with_serving_leavers(durable(3, seed));
     bool is_recovered = false;
     options.on_new_process = [&](const NewProcess& process) {
       if (is_recovered && (process.node == 2 || removed_has_seeds))
@@ -171,7 +171,7 @@ TEST_CASE("a restarted survivor of a forced recovery does not join a force-remov
     };
     Recovered at{std::move(options)};
     is_recovered = true;
-    const auto forgotten = at.cluster.forget(2, "node0,node1");
+    const auto forgotten = at.cluster.force_forget(2, "node0,node1");
     REQUIRE(at.cluster.run_until([&] { return forgotten.is_done(); }, 30s));
     const ClusterId id = at.cluster.node(2).map()->cluster;
     for (int i = 0; i < Recovered::kKeys; ++i)
@@ -213,7 +213,7 @@ TEST_CASE("a partition of a forgotten member goes on with the newest of its old 
   for (const std::size_t backup : backups)
     cluster.restart(backup);
   cluster.run_for(10s);
-  cluster.forget(backups[0], name);
+  cluster.force_forget(backups[0], name);
   cluster.run_for(5s);
   CHECK(found(cluster, backups[0], 1, "newest") == 1);
 }
@@ -254,7 +254,7 @@ TEST_CASE("members with a newer map than the recovered one come back as new memb
   }
   cluster.restart(newcomer);
   REQUIRE(cluster.run_until([&] { return cluster.node(newcomer).map()->nodes.size() == 1; }, 30s));
-  const auto forgotten = cluster.forget(2, "node0,node1");
+  const auto forgotten = cluster.force_forget(2, "node0,node1");
   REQUIRE(cluster.run_until([&] { return forgotten.is_done(); }, 30s));
   CHECK_MESSAGE(!forgotten.status(), forgotten.status().message);
   REQUIRE_FALSE(cluster.join_and_wait(newcomer, 2));

@@ -259,7 +259,7 @@ TEST_CASE("when two of three nodes in memory restart at once, the entries of the
   }
 }
 
-TEST_CASE("of two clusters behind one list the empty one joins the other, but two with entries wait for an operator") {
+TEST_CASE("of two clusters behind one list the younger one joins the other, with its entries") {
   for (const bool both_have_entries : {false, true}) {
     CAPTURE(both_have_entries);
     Founders founders(5, kThree + ",node3:9876");
@@ -280,13 +280,8 @@ TEST_CASE("of two clusters behind one list the empty one joins the other, but tw
     cluster.run_for(3s);
     cluster.network().heal();
     cluster.run_for(40s);
-    CHECK(founders.clusters().size() == (both_have_entries ? 2 : 1));
-    CHECK(cluster.node(0).status().other_cluster.empty() == !both_have_entries);
-    if (both_have_entries) {
-      REQUIRE_FALSE(cluster.join_and_wait(0, 2));
-      REQUIRE_FALSE(cluster.join_and_wait(1, 2));
-      CHECK(scenario::read(cluster, 3, "of2") == "v");
-    }
+    CHECK(cluster.node(0).status().other_cluster.empty());
+    CHECK(scenario::read(cluster, 0, "of2") == (both_have_entries ? "v" : "nothing"));
     CHECK(scenario::read(cluster, 3, "of0") == "v");
     CHECK(founders.clusters().size() == 1);
   }

@@ -141,7 +141,7 @@ TEST_CASE("a link that drops large frames is named as such") {
 }
 
 TEST_CASE("if half of the members would have to go, nobody is excluded") {
-  SickCluster sick(in_memory(4));
+  SickCluster sick(with_two_copies(in_memory(4)));
   sick.cut(1, 2);
   sick.cut(1, 3);
   sick.cut(2, 3);

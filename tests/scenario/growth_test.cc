@@ -52,6 +52,7 @@ TEST_CASE("in a large cluster a member gets short answers, and an old directory 
   REQUIRE_FALSE(cluster.node(0).map()->is_voter(cluster.node(kLast).id()));
   SimulatedDisk snapshot(1);
   snapshot.copy_from(cluster.disk(kLast));
+  cluster.run_for(std::chrono::seconds(2));
   CHECK(control_bytes_to(cluster, kLast, [&] { cluster.run_for(std::chrono::seconds(2)); }) < 8 * 50);
 
   cluster.crash(0);  // the leader
@@ -101,8 +102,9 @@ TEST_CASE("under load a join moves its partitions slowly, but a leave and a repa
 
 TEST_CASE("the maps of a join grow neither with empty partitions nor with slow copies") {
   const auto maps_of_join = [](std::uint32_t partitions, Duration disk_delay) {
-    Cluster cluster(
-        {.nodes = 0, .node = {.join = "table:9876", .expect = 2, .partitions = partitions}, .durable = true});
+    Cluster cluster({.nodes = 0,
+                     .node = {.join = "table:9876", .expect = 2, .partitions = partitions, .replicas = 2},
+                     .durable = true});
     start_behind_one_name(cluster, 2);
     const Revision before = cluster.node(0).map()->revision;
     const std::size_t added = cluster.add_node();

@@ -53,7 +53,7 @@ struct ThreeRoles {
     }
   }
 
-  Cluster cluster{{.node = {.partitions = 16}, .durable = true}};
+  Cluster cluster{{.node = {.partitions = 16, .replicas = 2}, .durable = true}};
   std::size_t primary = 0;
   std::size_t backup = 0;
   std::size_t other = 0;

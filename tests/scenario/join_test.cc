@@ -124,7 +124,7 @@ TEST_CASE("a join merges two tables, and both nodes have all entries") {
   CHECK(scenario::listed_keys(cluster, 0).size() + scenario::listed_keys(cluster, joiner).size() == 400);
 }
 
-TEST_CASE("where both tables have a key, the newer version wins, whichever side it is on") {
+TEST_CASE("in a forced join the newer version wins, whichever side it is on") {
   Cluster cluster{{.nodes = 1}};
   const std::size_t joiner = cluster.add_node();
   cluster.table(0).put("newer here", "old");
@@ -132,7 +132,9 @@ TEST_CASE("where both tables have a key, the newer version wins, whichever side 
   cluster.run_for(10ms);
   cluster.table(joiner).put("newer here", "new");
   cluster.table(0).put("newer there", "new");
-  REQUIRE_FALSE(cluster.join_and_wait(joiner, 0));
+  const auto join = cluster.join(joiner, "node0:9876", dht::JoinGoal::one_peer_by_force);
+  REQUIRE(cluster.run_until([&] { return join.is_done(); }));
+  REQUIRE_FALSE(join.status());
   CHECK(read(cluster, 0, "newer here") == "new");
   CHECK(read(cluster, joiner, "newer there") == "new");
 }

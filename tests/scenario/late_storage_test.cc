@@ -182,7 +182,9 @@ TEST_CASE("a learner that is lost during its copy is replaced, and no entry is l
 TEST_CASE("a node that left keeps its entries, and brings them when it joins again") {
   for (std::uint64_t seed = 1; seed <= kSeeds; ++seed) {
     CAPTURE(seed);
-    Cluster cluster(late(2, seed));
+    ClusterOptions options = late(2, seed);
+    options.node.refuse_after_leave = false;
+    Cluster cluster(std::move(options));
     fill(cluster, 0, "key", 50);
     const std::vector<std::string> held = listed_keys(cluster, 0);
     REQUIRE_FALSE(cluster.leave_and_wait(0));

@@ -35,7 +35,7 @@ std::set<std::string> as_set(const std::vector<std::string>& keys) { return {key
 TEST_CASE("a node that leaves keeps exactly the keys that it had listed, and the others have all keys") {
   for (const std::size_t leaver : {std::size_t{0}, std::size_t{2}}) {
     CAPTURE(leaver);  // node 0 leads
-    Cluster cluster{{.nodes = 4}};
+    Cluster cluster{{.nodes = 4, .node = {.partitions = 64, .refuse_after_leave = false}}};
     fill(cluster, 0, "k", 300);
     const auto listed = as_set(listed_keys(cluster, leaver));
     REQUIRE_FALSE(cluster.leave_and_wait(leaver));
@@ -62,7 +62,7 @@ TEST_CASE("a node that joins again brings what it wrote alone, and no entry that
       CAPTURE(leaver_joins);  // otherwise the node that stayed joins the one that left
       CAPTURE(leaver);
       const std::size_t stayer = 1 - leaver;
-      Cluster cluster{{.nodes = 2}};
+      Cluster cluster{{.nodes = 2, .node = {.partitions = 64, .refuse_after_leave = false}}};
       fill(cluster, 0, "k", 100);
       const auto kept = listed_keys(cluster, leaver);
       REQUIRE(kept.size() > 10);
@@ -71,9 +71,10 @@ TEST_CASE("a node that joins again brings what it wrote alone, and no entry that
       cluster.table(stayer).erase(kept[1]);
       cluster.table(leaver).put("written alone", "w");
       cluster.table(leaver).put(kept[2], "changed alone");
-      const dht::Status joined =
-          leaver_joins ? cluster.join_and_wait(leaver, stayer) : cluster.join_and_wait(stayer, leaver);
-      REQUIRE_FALSE(joined);
+      const std::string host = to_string(cluster.address(leaver_joins ? stayer : leaver));
+      const PendingStatus join = cluster.join(leaver_joins ? leaver : stayer, host, dht::JoinGoal::one_peer_by_force);
+      REQUIRE(cluster.run_until([&] { return join.is_done(); }));
+      REQUIRE_FALSE(join.status());
       for (const std::size_t node : {leaver, stayer}) {
         CHECK(read(cluster, node, kept[0]) == "changed");
         CHECK(read(cluster, node, kept[1]) == "nothing");
@@ -354,7 +355,7 @@ TEST_CASE("if the leader is lost while all other voters are leaving, one of them
       cluster.restart(0);
       cluster.run_for(10s);
     } else {
-      const PendingStatus forgotten = cluster.forget(survivor, "node0");
+      const PendingStatus forgotten = cluster.force_forget(survivor, "node0");
       REQUIRE(cluster.run_until([&] { return forgotten.is_done(); }, 10s));
       REQUIRE_FALSE(forgotten.status());
       fill(cluster, survivor, "k", 50);
@@ -397,7 +398,7 @@ TEST_CASE("a leader that was given up while it wanted to leave stands alone, eve
   REQUIRE_FALSE(left.is_done());
   cluster.network().heal();
   REQUIRE(cluster.run_until([&] { return left.is_done(); }, 10s));
-  CHECK(cluster.run_until([&] { return cluster.node(0).is_ready(); }, 5s));
+  CHECK(cluster.run_until([&] { return cluster.node(0).has_left(); }, 5s));
   CHECK(cluster.node(0).map()->find(cluster.node(0).id()) != nullptr);
 }
 

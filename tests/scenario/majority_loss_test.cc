@@ -27,6 +27,7 @@ struct SeededCluster {
       cluster.add_node({.join = "node0:9876,node1:9876,node2:9876",
                         .expect = expect,
                         .partitions = 8,
+                        .replicas = 2,
                         .log = [this](dht::LogLevel, std::string_view line) { (log += line) += '\n'; }});
     }
     REQUIRE(await_serving(3));

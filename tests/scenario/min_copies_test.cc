@@ -49,7 +49,7 @@ std::ptrdiff_t lost_after_overlapping_absences(std::uint32_t minimum, std::uint6
   REQUIRE(cluster.run_until(
       [&] { return cluster.node(0).is_ready() && cluster.node(1).is_ready() && scenario::is_down(cluster, 0, 2); },
       1min));
-  REQUIRE_FALSE(outcome_of(cluster, cluster.forget(0, "node2")));
+  REQUIRE_FALSE(outcome_of(cluster, cluster.force_forget(0, "node2")));
   REQUIRE(cluster.run_until([&] { return cluster.node(0).status().unserved == 0; }, 5min));
   return writer.count_lost(0);
 }
@@ -118,7 +118,9 @@ struct ShortPartition {
     cluster.crash(primary);
     REQUIRE(cluster.run_until([&] { return scenario::is_down(cluster, bystander, primary); }, 1min));
   }
-  Status forget_primary() { return outcome_of(cluster, cluster.forget(bystander, "node" + std::to_string(primary))); }
+  Status forget_primary() {
+    return outcome_of(cluster, cluster.force_forget(bystander, "node" + std::to_string(primary)));
+  }
 
   std::optional<std::error_code> answer;
   std::set<Address> open;

@@ -103,7 +103,9 @@ TEST_CASE("members in memory keep their copies until durable members have caught
 }
 
 TEST_CASE("a member in memory takes the second copies while a durable member is gone, and gives them back") {
-  Cluster cluster{mixed_options(3, [](std::size_t node) { return node == 2; })};
+  dht::testing::ClusterOptions options = mixed_options(3, [](std::size_t node) { return node == 2; });
+  options.node.replicas = 2;
+  Cluster cluster{std::move(options)};
   fill(cluster, 0, "key", kEntries);
   CHECK(copies_at(cluster, 2) == 0);
   cluster.crash(1);

@@ -57,7 +57,7 @@ TEST_CASE("the remaining time of a leave is right for a skewed table") {
 }
 
 TEST_CASE("a new leader estimates the repair after the crash of the former one") {
-  Cluster cluster{{.nodes = 3, .node = {.partitions = 128, .move_bytes_per_s = 20'000}}};
+  Cluster cluster{{.nodes = 3, .node = {.partitions = 128, .replicas = 2, .move_bytes_per_s = 20'000}}};
   put_all(cluster, 0, 2500, std::string(1000, 'v'));
   cluster.crash(0);
   check_estimate(cluster, 1);

@@ -325,7 +325,9 @@ TEST_CASE("every member knows the metadata of each node, also if a restart chang
 }
 
 TEST_CASE("a kept copy that ends while its node joins again does not end the cluster's entry") {
-  Cluster cluster({.nodes = 2, .node = {.partitions = 16}, .network = {.latency_min = 50ms, .latency_max = 50ms}});
+  Cluster cluster({.nodes = 2,
+                   .node = {.partitions = 16, .refuse_after_leave = false},
+                   .network = {.latency_min = 50ms, .latency_max = 50ms}});
   cluster.run_for(5s);
   const auto ignore = [](std::error_code, dht::WriteResult) {};
   for (int i = 0; i < 200; ++i)

@@ -111,7 +111,7 @@ TEST_CASE("a member that stops in order stays a backup, also of a new primary wi
     stop_in_order(cluster, stopping);
     cluster.run_for(1s);
     for (const PartitionRecord& record : cluster.node(1).map()->partitions)
-      CHECK(record.holders() == 2);
+      CHECK(record.holders() == 3);
   }
 }
 
@@ -129,7 +129,7 @@ TEST_CASE("a member that stops waits at most a lease for a new primary") {
 }
 
 TEST_CASE("step_aside reports the partitions that it has given to a member that fails meanwhile") {
-  Cluster cluster(durable(3));
+  Cluster cluster(with_two_copies(durable(3)));
   put_all(cluster, 0, 200, "a");
   const std::size_t leader = scenario::leader_of(cluster, 0);
   cluster.pause((leader + 1) % 3);

@@ -1,4 +1,4 @@
-// What a node with `refuse_after_leave` keeps of its former cluster.
+// What a node that refuses clients after its leave keeps of its former cluster.
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
@@ -48,7 +48,7 @@ struct RefusingCluster {
     }
     REQUIRE(cluster.run_until([&] { return scenario::is_down(cluster, 0, node); }, 1min));
   }
-  void forget(std::size_t node) { await(cluster.forget(0, "node" + std::to_string(node))); }
+  void forget(std::size_t node) { await(cluster.force_forget(0, "node" + std::to_string(node))); }
   void await_leaving() {
     REQUIRE(
         cluster.run_until([&] { return scenario::state_of(cluster, kLeaver, kLeaver) == NodeState::leaving; }, 1min));
@@ -74,7 +74,8 @@ TEST_CASE("an orderly leave keeps no entries, and a later join brings no erased 
   }
 }
 
-TEST_CASE("a leaver that restarts without the option serves an empty table, which its former cluster may join") {
+TEST_CASE(
+    "a leaver that restarts without refuse_after_leave serves an empty table, which its former cluster may join") {
   RefusingCluster test(2);
   for (std::size_t node = kLeaver; node > 0; --node)
     test.await(test.cluster.leave(node));

@@ -277,7 +277,8 @@ TEST_CASE("subscriptions end with their node, its cluster, or their client's ser
 
 TEST_CASE("pub/sub works among the upgraded members, and does not wait for the others") {
   Cluster cluster{
-      {.on_new_process = old_transport_towards([](const dht::Peer& peer) { return peer.address.host == "node2"; })}};
+      {.node = {.partitions = 64, .keep_protocol = true},
+       .on_new_process = old_transport_towards([](const dht::Peer& peer) { return peer.address.host == "node2"; })}};
   REQUIRE(cluster.address(2).host == "node2");
   Subscription subscription = subscribe(cluster.table(1));
   CHECK(cluster.table(0).publish("news", "hello") == 1);

@@ -147,7 +147,7 @@ TEST_CASE("partitions that have lost all copies are not served until an operator
     CHECK((primary->state == dht::NodeState::down) == (holds(first) && holds(second)));
   }
   for (const std::size_t gone : {first, second}) {
-    auto forgotten = cluster.forget(leader, "node" + std::to_string(gone));
+    auto forgotten = cluster.force_forget(leader, "node" + std::to_string(gone));
     REQUIRE(cluster.run_until([&] { return forgotten.is_done(); }, 1min));
     CHECK_FALSE(forgotten.status());
   }

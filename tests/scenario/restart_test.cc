@@ -147,7 +147,7 @@ TEST_CASE("with one copy of each entry, those of a node are there again when the
 }
 
 TEST_CASE("a node that left is still alone after a restart, with the entries that it kept") {
-  Cluster cluster(durable(3));
+  Cluster cluster(with_serving_leavers(durable(3)));
   put_all(cluster, 0, 60, "a");
   REQUIRE_FALSE(cluster.leave_and_wait(2));
   const int kept = found(cluster, 2, 60, "a");
@@ -194,7 +194,8 @@ TEST_CASE("a node that loses power when its cluster has just removed it is alone
     cluster.restart(0);
     const ClusterMapPtr stored = cluster.node(0).map();
     if (stored->cluster == home && stored->find(leaver) == nullptr) ++let_go_before;
-    REQUIRE(cluster.run_until([&] { return cluster.node(0).is_ready(); }, 10s));
+    REQUIRE(cluster.run_until([&] { return cluster.node(0).has_left(); }, 10s));
+    cluster.run_for(1s);
     CHECK(cluster.node(0).map()->cluster != home);
     CHECK(found(cluster, 1, 20, "a") == 20);
     REQUIRE_FALSE(cluster.join_and_wait(0, 1));
@@ -307,7 +308,7 @@ struct LastCopies {
   }
 
   Status forget(std::string_view names) {
-    const PendingStatus pending = cluster.forget(3, names);
+    const PendingStatus pending = cluster.force_forget(3, names);
     REQUIRE(cluster.run_until([&] { return pending.is_done(); }, 30s));
     return pending.status();
   }

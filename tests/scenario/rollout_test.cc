@@ -169,12 +169,12 @@ TEST_CASE_FIXTURE(Workers, "a seed that has bootstrapped behind a network partit
     cluster.run_for(30s);
     CHECK(cluster.table(0).get("key"));
   }
-  SUBCASE("a used one stays, and both report the other") {
+  SUBCASE("a used one joins the older cluster, with its entries") {
     cluster.table(0).put("other", "value");
     cluster.network().heal();
     cluster.run_for(50s);
-    for (const std::size_t i : {0U, 1U})
-      CHECK(cluster.node(i).status().other_cluster.find("two clusters") != std::string::npos);
+    CHECK(cluster.table(0).get("key"));
+    CHECK(cluster.table(1).get("other"));
   }
 }
 

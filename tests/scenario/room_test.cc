@@ -27,7 +27,7 @@ constexpr std::uint64_t kLimitBytes = 2'000'000;
 constexpr std::size_t kValueBytes = 4000;
 
 NodeOptions limited(std::uint64_t bytes = kLimitBytes) {
-  return {.partitions = 64, .max_value_bytes = kValueBytes, .max_memory_bytes = bytes};
+  return {.partitions = 64, .replicas = 2, .max_value_bytes = kValueBytes, .max_memory_bytes = bytes};
 }
 
 Space space_of(Cluster& cluster, std::size_t node) { return cluster.node(node).status().space; }
@@ -116,6 +116,7 @@ TEST_CASE("a leave that asks for the check is refused before anything moves, unl
   fill_to(cluster, 0, 52);
   CHECK(cluster.node(0).status().warnings.empty());
   REQUIRE_FALSE(leave_if_it_fits(cluster, 3));
+  cluster.stop(3);
   cluster.run_for(2s);
   CHECK(is_whole(cluster));
   const ClusterMapPtr before = cluster.node(0).map();
@@ -199,7 +200,7 @@ TEST_CASE("a node whose entries do not fit fails to join, and keeps them") {
 TEST_CASE("a force-removed member without room keeps all its entries, and serves them when the disk grows") {
   std::array<simulation::FiniteStore, 3> disks;
   disks.fill({.kind = simulation::FiniteStore::Kind::disk});
-  ClusterOptions options = durable(3);
+  ClusterOptions options = with_serving_leavers(durable(3));
   options.node.replicas = 1;
   options.on_new_process = [&](const NewProcess& process) {
     use_finite_store(process, disks.at(process.node), {[](const auto&...) {}, [](const auto&...) {}});
@@ -210,7 +211,7 @@ TEST_CASE("a force-removed member without room keeps all its entries, and serves
   const StorageStatistics own = cluster.node(2).status().statistics;
   cluster.crash(2);
   cluster.run_for(3s);
-  cluster.forget(0, "node2");
+  cluster.force_forget(0, "node2");
   cluster.run_for(3s);
   disks[2].limit_bytes = disks[2].used_bytes();
   cluster.restart(2);
@@ -245,10 +246,11 @@ TEST_CASE("the loss of a zone may not fit although that of each member does") {
 }
 
 TEST_CASE("shares follow the weights, and a new leader keeps them") {
-  Cluster cluster{{.nodes = 4, .on_new_process = [](const NewProcess& process) {
-                     process.options.weight = process.node < 2 ? 300 : 100;
-                     return nullptr;
-                   }}};
+  Cluster cluster{
+      {.nodes = 4, .node = {.partitions = 64, .replicas = 2}, .on_new_process = [](const NewProcess& process) {
+         process.options.weight = process.node < 2 ? 300 : 100;
+         return nullptr;
+       }}};
   for (std::size_t node = 0; node < 4; ++node) {
     CHECK(roles_of(cluster, node).primary == (node < 2 ? 24 : 8));
     CHECK(roles_of(cluster, node).backup == (node < 2 ? 24 : 8));

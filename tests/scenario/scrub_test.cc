@@ -201,7 +201,7 @@ TEST_CASE("of two damaged voters only one may be replaced at a time") {
 }
 
 TEST_CASE("a damaged last copy serves what it can read, until its other holder returns") {
-  Cluster cluster(durable(3));
+  Cluster cluster(with_two_copies(durable(3)));
   const std::string key = flip_on(cluster, 2, 1);
   cluster.table(0).put(key + "neighbour", "right");
   cluster.crash(2);

@@ -82,7 +82,7 @@ TEST_CASE("a higher minimum waits for its copies, also across a change of leader
 }
 
 TEST_CASE("a node starts with each number that its cluster has had, and with no other") {
-  NodeOptions own;
+  NodeOptions own{.replicas = 2};
   ClusterOptions options = durable(3);
   options.on_new_process = [&own](const NewProcess& process) {
     process.options.replicas = own.replicas;
@@ -118,7 +118,7 @@ TEST_CASE("a number that is left out is the leader's, also at a node with an old
 }
 
 TEST_CASE("a change that the cluster cannot make is refused with its cause, and raises no protocol") {
-  ClusterOptions options = durable(3);
+  ClusterOptions options = with_two_copies(durable(3));
   CopyCounts counts{3, 2};
   Errc code = Errc::incompatible;
   std::string cause;
@@ -135,11 +135,12 @@ TEST_CASE("a change that the cluster cannot make is refused with its cause, and 
   Cluster cluster(std::move(options));
   put_all(cluster, 0, 400, std::string(10'000, 'v'));
   cluster.run_for(1s);
+  const std::uint16_t protocol = cluster.node(1).map()->least_protocol;
   const Status refused = set_copies(cluster, counts);
   CHECK(refused.code == code);
   CHECK_MESSAGE(refused.message.find(cause) != std::string::npos, refused.message);
   CHECK_FALSE(set_copies(cluster, {2, 1}));
-  CHECK(cluster.node(1).map()->least_protocol == kBaseProtocol);
+  CHECK(cluster.node(1).map()->least_protocol == protocol);
 }
 
 }  // namespace

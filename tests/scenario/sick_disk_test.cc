@@ -20,7 +20,7 @@ namespace {
 using namespace std::chrono_literals;
 
 TEST_CASE("the last copies of a member whose disk hangs do not hold up its other partitions") {
-  SickCluster sick(durable(5));
+  SickCluster sick(with_two_copies(durable(5)));
   Cluster& cluster = sick.cluster;
   cluster.crash(2);
   sick.time_to_put_all(0);

@@ -64,11 +64,6 @@ std::map<std::string, int> snapshot_of_ring(Cluster& cluster, std::size_t node) 
   return numbers;
 }
 
-void raise_protocol(Cluster& cluster) {
-  dht::Watch(cluster.table(0), {}).next();
-  cluster.run_for(1s);
-}
-
 std::error_code error_of_cut(Cluster& cluster, std::size_t node) {
   std::optional<std::error_code> outcome;
   cluster.node(node).find_cut([&](std::error_code error, const std::vector<dht::ChangeStamp>&) { outcome = error; });
@@ -94,7 +89,6 @@ TEST_CASE("a snapshot has no later write of a client without its earlier ones") 
 
 TEST_CASE("a cut fails if a hold has ended by itself before its release") {
   Cluster cluster;
-  raise_protocol(cluster);
   CHECK_FALSE(error_of_cut(cluster, 0));
   cluster.network().slow_one_way(cluster.address(0), cluster.address(1), 120ms);
   CHECK(error_of_cut(cluster, 0) == dht::Errc::not_applied);
@@ -103,9 +97,16 @@ TEST_CASE("a cut fails if a hold has ended by itself before its release") {
   CHECK_FALSE(error_of_cut(cluster, 0));
 }
 
+TEST_CASE("over slow links the second cut succeeds") {
+  Cluster cluster{{.network = {.latency_min = 50ms, .latency_max = 60ms}}};
+  CHECK(error_of_cut(cluster, 0) == dht::Errc::not_applied);
+  cluster.run_for(1s);
+  CHECK_FALSE(error_of_cut(cluster, 0));
+}
+
 TEST_CASE("clients wait at most 100 ms for a cut whose release never comes") {
   Cluster cluster;
-  raise_protocol(cluster);
+  fill(cluster, 0, "connected", 20);
   std::string key = "key";
   while (!is_primary(cluster, 1, key))
     key += "x";

@@ -195,7 +195,7 @@ TEST_CASE("a partition that begins empty resets its watchers") {
   cluster.run_for(1s);
   cluster.crash(4);
   cluster.run_for(10s);
-  cluster.forget(0, "node4");
+  cluster.force_forget(0, "node4");
   cluster.run_for(30s);
   CHECK(watcher.count(Kind::reset) >= 1);
   CHECK(watcher.contents.size() < 100);

@@ -59,7 +59,7 @@ TEST_CASE("a durable voter is lost for good, and later a zone: no operator is ne
 
 TEST_CASE("the advice tells in advance how much the loss of a large zone would put on a small one") {
   const std::string zones = "aaaabbbbc";
-  ClusterOptions options = in_zones(zones, false);
+  ClusterOptions options = with_two_copies(in_zones(zones, false));
   options.node.partitions = 64;
   Cluster cluster(std::move(options));
   CHECK(zones_of(cluster).advice ==

@@ -22,6 +22,18 @@ inline ClusterOptions durable(std::size_t nodes, std::uint64_t seed = 7) {
           .sync_delay_max = std::chrono::milliseconds(8)};
 }
 
+/// For tests that need a member without a copy of a partition, or a last copy after one failure.
+inline ClusterOptions with_two_copies(ClusterOptions options) {
+  options.node.replicas = 2;
+  return options;
+}
+
+/// For tests of the private copy, which a server keeps after `GET /dht/leave`.
+inline ClusterOptions with_serving_leavers(ClusterOptions options) {
+  options.node.refuse_after_leave = false;
+  return options;
+}
+
 /// Records the messages of nodes that cannot go on.
 struct Failures {
   ClusterOptions watch(ClusterOptions options) {

@@ -1,0 +1,127 @@
+// Two tables with entries meet: in a join, or because workers have formed two clusters.
+#include <chrono>
+#include <cstddef>
+#include <string>
+#include <system_error>
+#include <vector>
+
+#include <doctest/doctest.h>
+
+#include <dht/testing/cluster.h>
+
+#include "support/cluster_checks.h"
+#include "support/durable_cluster.h"
+
+namespace dht::testing::two_tables {
+namespace {
+
+using namespace std::chrono_literals;
+using scenario::read;
+
+Status await(Cluster& cluster, const PendingStatus& pending) {
+  REQUIRE(cluster.run_until([&] { return pending.is_done(); }, 2min));
+  return pending.status();
+}
+
+TEST_CASE("a join with another value for a key changes nothing, unless it is forced") {
+  Cluster cluster;
+  cluster.table(0).put("price", "real");
+  const std::size_t joiner = cluster.add_node();
+  cluster.run_for(1s);
+  cluster.table(joiner).put("price", "trial");
+  put_all(cluster, joiner, 100, "v");
+
+  CHECK(cluster.join_and_wait(joiner, 0).code == Errc::conflict);
+  CHECK(read(cluster, 0, "price") == "real");
+  CHECK(found(cluster, 0, 100, "v") == 0);
+  CHECK(read(cluster, joiner, "price") == "trial");
+
+  REQUIRE_FALSE(await(cluster, cluster.join(joiner, "node0:9876", JoinGoal::one_peer_by_force)));
+  CHECK(read(cluster, 0, "price") == "trial");
+  CHECK(found(cluster, 0, 100, "v") == 100);
+}
+
+TEST_CASE("equal values and disjoint keys merge, and the cluster's entry keeps its version") {
+  Cluster cluster;
+  const Version version = cluster.table(0).put("same", "value").version;
+  const std::size_t joiner = cluster.add_node();
+  cluster.run_for(1s);
+  cluster.table(joiner).put("same", "value");
+  cluster.table(joiner).put("own", "value");
+  REQUIRE_FALSE(cluster.join_and_wait(joiner, 0));
+  CHECK(cluster.table(joiner).get("same")->version == version);
+  CHECK(read(cluster, 0, "own") == "value");
+}
+
+TEST_CASE("what a leaver took along conflicts only if it has written it") {
+  Cluster cluster{{.node = {.partitions = 64, .refuse_after_leave = false}}};
+  put_all(cluster, 0, 100, "old");
+  REQUIRE_FALSE(cluster.leave_and_wait(2));
+  const std::vector<std::string> kept = scenario::listed_keys(cluster, 2);
+  REQUIRE_FALSE(kept.empty());
+  put_all(cluster, 0, 100, "new");
+  SUBCASE("unwritten") { CHECK_FALSE(cluster.join_and_wait(2, 0)); }
+  SUBCASE("written") {
+    cluster.table(2).put(kept.front(), "private");
+    CHECK(cluster.join_and_wait(2, 0).code == Errc::conflict);
+  }
+  CHECK(found(cluster, 0, 100, "new") == 100);
+}
+
+/// Nodes 0 and 1 form the older cluster. Nodes 2 and 3 form another one behind a cut, which then heals.
+struct SplitWorkers {
+  explicit SplitWorkers(bool is_durable)
+      : cluster({.nodes = 0,
+                 .node = {.join = "node0:9876,node1:9876,node2:9876,node3:9876", .expect = 4, .partitions = 16},
+                 .durable = is_durable}) {
+    for (std::size_t node = 0; node < 4; ++node)
+      cluster.add_node();
+    for (const std::size_t older : {0U, 1U}) {
+      for (const std::size_t younger : {2U, 3U})
+        cluster.network().cut(cluster.address(older), cluster.address(younger));
+    }
+    found_cluster(0, "older");
+    found_cluster(2, "younger");
+    cluster.network().heal();
+    cluster.run_for(1min);
+  }
+
+  void found_cluster(std::size_t first, const std::string& name) {
+    REQUIRE_FALSE(await(cluster, cluster.recover(first)));
+    cluster.run_for(20s);
+    REQUIRE(cluster.node(first).map()->nodes.size() == 2);
+    cluster.table(first).put("shared", name);
+    scenario::fill(cluster, first, name, 20);
+  }
+
+  Cluster cluster;
+};
+
+TEST_CASE("the younger of two clusters in memory joins the older one, whose values stay") {
+  SplitWorkers workers(/*is_durable=*/false);
+  CHECK(scenario::trouble(workers.cluster, {0, 1, 2, 3}) == "");
+  CHECK(read(workers.cluster, 3, "shared") == "older");
+  for (int key = 0; key < 20; ++key) {
+    CHECK(read(workers.cluster, 0, "younger" + std::to_string(key)) == "v");
+    CHECK(read(workers.cluster, 3, "older" + std::to_string(key)) == "v");
+  }
+}
+
+TEST_CASE("the younger of two durable clusters refuses clients, and serves again when the older one has ended") {
+  SplitWorkers workers(/*is_durable=*/true);
+  Cluster& cluster = workers.cluster;
+  CHECK(read(cluster, 1, "shared") == "older");
+  for (const std::size_t younger : {2U, 3U}) {
+    std::error_code error;
+    cluster.table(younger).get("shared", error);
+    CHECK(error == Errc::no_cluster);
+    CHECK(cluster.node(younger).status().outage.find("older cluster") != std::string::npos);
+  }
+  cluster.stop(0);
+  cluster.stop(1);
+  cluster.run_for(1min);
+  CHECK(read(cluster, 3, "shared") == "younger");
+}
+
+}  // namespace
+}  // namespace dht::testing::two_tables
