@@ -36,7 +36,7 @@ class AdviceTest(ToolTest):
         node = self.node()
         path = self.directory / "entries"
         path.write_text('{"items":[{"key":"a","value":"1"}]}', encoding="utf-8")
-        self.dht(node, "import", "--check", str(path), says="use --format entries")
+        self.dht(node, "import", "--check", str(path), code=BAD_FILE, says="use --format entries")
         self.dht(node, "import", "--format", "entries", str(path))
         self.assertEqual(self.entries(node), {b"a\t1"})
 

@@ -6,7 +6,7 @@ import shutil
 import unittest
 
 from harness.resp import Connection
-from tool_case import BACKUP_SHRANK, BAD_FILE, NO, NOWHERE, UNAVAILABLE, ToolTest
+from tool_case import BACKUP_SHRANK, BAD_FILE, NO, NOWHERE, REFUSED, UNAVAILABLE, ToolTest
 
 
 class BackupTest(ToolTest):
@@ -22,8 +22,7 @@ class BackupTest(ToolTest):
         node, stranger = self.node(), self.node()
         self.fill(node, 20)
         self.fill(stranger, 20)
-        first = self.backup(node, says="plain export")
-        self.assertEqual(self.json(node, "status")["protocol"], 2)
+        first = self.backup(node)
         self.assertEqual(first.stat().st_mode & 0o777, 0o600)
         others = {self.backup(stranger, says="of another cluster"), self.backup(node, "--prefix=key-1"),
                   pathlib.Path(shutil.copy(first, first.with_name("kept-by-hand.jsonl")))}
@@ -95,11 +94,37 @@ class BackupTest(ToolTest):
     def test_a_backup_of_one_instant_while_a_member_is_down(self):
         a, b, c = self.cluster(3)
         self.fill(a, 500)
-        self.dht(a, "raise-protocol")
         c.kill()
         backup = self.backup(b)
         self.assertEqual(json.loads(backup.read_bytes().splitlines()[-1])["count"], 500)
         self.servers.wait_for_log(b, re.compile("audit: consistent export requested by .* is done"))
+
+    def test_an_old_protocol_is_neither_raised_nor_a_reason_for_a_plain_file(self):
+        node = self.node_at_protocol_2()
+        self.fill(node, 3)
+        file = self.directory / "export"
+        for says in ("dht raise-protocol", "--plain"):
+            self.backup(node, code=REFUSED, says=says)
+            self.dht(node, "export", file, code=REFUSED, says=says)
+        self.assertEqual((self.files(), list(self.directory.glob("export*"))), (set(), []))
+        self.backup(node, "--plain", says="3 entries")
+        self.dht(node, "export", file, "--plain", says="3 entries")
+        self.assertEqual(node.status()["protocol"], 2)
+        self.dht(node, "export", file, "--consistent", says="3 entries")
+        self.assertEqual(node.status()["protocol"], 3)
+        self.backup(node, says="3 entries")
+
+    def test_a_new_cluster_exports_one_instant_and_a_prefix_covers_all_databases(self):
+        node = self.node()
+        self.assertEqual(node.status()["protocol"], 4)
+        for key, database in (("a:1", 0), ("a:2", 5), ("b:1", 5)):
+            self.dht(node, "put", key, "v", f"--db={database}")
+        files = [self.dht(node, "export", "-", "--prefix=a:")]
+        self.servers.wait_for_log(node, re.compile("audit: consistent export requested by .* is done"))
+        files += [self.backup(node, "--prefix=a:").read_bytes(), node.get("/dht/export?prefix=a:"),
+                  self.dht(node, "export", "-", "--prefix=a:", "--plain"),
+                  node.get("/dht/export?prefix=a:&all_databases=false")]
+        self.assertEqual([json.loads(file.splitlines()[-1])["count"] for file in files], [2, 2, 2, 2, 1])
 
     def test_a_dry_run_tells_what_the_import_of_a_part_then_does(self):
         node = self.node()
@@ -116,13 +141,15 @@ class BackupTest(ToolTest):
         def plan(*options, **expected):
             return sorted(self.dht(node, "import", backup, "--dry-run", *options, **expected).decode().splitlines())
 
-        self.assertEqual(plan("--prefix=a:", says="1 entry with this prefix in other databases"), ["create\ta:gone"])
-        self.assertEqual(plan("--prefix=a:", "--if=always", says="create 1, overwrite 1, and write 1 again"),
-                         ["create\ta:gone", "overwrite\ta:changed"])
-        self.assertEqual(plan(), ["create\t[db 2] a:gone", "create\ta:gone", "create\tb:gone"])
+        self.assertEqual(plan("--prefix=a:", "--db=0", "--if=absent", says="1 entry with this prefix in other"),
+                         ["create\ta:gone"])
+        self.assertEqual(plan("--prefix=a:", "--if=always", says="create 2, overwrite 1, and write 1 again"),
+                         ["create\t[db 2] a:gone", "create\ta:gone", "overwrite\ta:changed"])
+        self.assertEqual(plan(code=REFUSED, says="would be written"),
+                         ["create\t[db 2] a:gone", "create\ta:gone", "create\tb:gone"])
         self.assertEqual(self.entries(node), before)
         self.dht(node, "import", backup, "--prefix=c:", code=NO, says="Nothing was imported")
-        self.dht(node, "import", backup, "--prefix=a:", "--if=always")
+        self.dht(node, "import", backup, "--prefix=a:", "--db=0", "--if=always")
         self.assertEqual(self.entries(node), {b"a:gone\t1", b"a:changed\t1", b"a:same\t1"})
 
         fresh = self.node()

@@ -41,7 +41,7 @@ class Cluster(ToolTest):
         self.assertNotIn("move", self.healthy(a))
 
     def test_a_plan_says_what_the_join_and_the_leave_then_move(self):
-        a, b, _ = self.cluster(3)
+        a, b, _ = self.cluster(3, "--replicas=2")
         self.fill(a, 3200, value_bytes=1000)
         self.servers.wait_for("all entries are reported", lambda: sum(m["entries"] for m in a.status()["members"]) == 3200)
         self.healthy(a)
@@ -57,6 +57,7 @@ class Cluster(ToolTest):
             self.servers.wait_for("all entries are reported", lambda: sum(m["entries"] for m in a.status()["members"]) == 3200)
         for name in (b.name, "", "[]"):
             self.dht(a, "leave", name, code=REFUSED, says="No member")
+        self.dht(b, "recover", "--force")
         self.healthy(b)
         self.dht(b, "plan", "leave", code=REFUSED, says="No member would be left")
         self.dht(b, "join", NOWHERE, code=UNAVAILABLE)
@@ -107,7 +108,7 @@ class Cluster(ToolTest):
 
     @unittest.skipUnless(os.environ["HAS_ROCKSDB"], "needs --data-dir")
     def test_forget_ends_when_the_copies_are_made(self):
-        a, b, c = self.cluster(3, "--return-patience=1000", on_disk=True)
+        a, b, c = self.cluster(3, "--replicas=2", "--return-patience=1000", on_disk=True)
         self.servers.wait_for("all report their memory", lambda: all(m["memory_bytes"] for m in a.status()["members"]))
         self.dht(a, "forget", c.name, code=REFUSED)
         c.kill()
@@ -115,6 +116,42 @@ class Cluster(ToolTest):
         self.dht(a, "leave", c.name, code=REFUSED, says="is down")
         self.assertIn("Copying", self.on_terminal(a, "forget", c.name))
         self.assertEqual(len(copies_in(a)), 2 * 64)
+
+    @unittest.skipUnless(os.environ["HAS_ROCKSDB"], "needs --data-dir")
+    def test_only_a_forced_forget_destroys_a_last_copy(self):
+        a, _, c = self.cluster(3, "--replicas=1", on_disk=True)
+        self.fill(a, 100)
+        self.servers.wait_for("three voters", lambda: len(a.status()["voters"]) == 3)
+        entries, lost = self.entries(a), c.get("/db").split()
+        c.kill()
+        self.servers.wait_for("c is down", lambda: "down" in [member["state"] for member in a.status()["members"]])
+        self.dht(a, "forget", c.name, code=REFUSED, says="the last current copy")
+        self.assertEqual(a.request("POST", f"/dht/forget?name={c.name}&force=false").refusal(), (409, "conflict"))
+        self.assertIn(c.name, a.members())
+        self.dht(a, "forget", c.name, "--force")
+        self.assertEqual(self.entries(a), {entry for entry in entries if entry.split()[0] not in lost})
+
+    def test_a_join_with_two_values_for_a_key_needs_force(self):
+        member, joiner = self.node(), self.node()
+        for node, key, value in ((joiner, "older", "joiner"), (member, "older", "member"), (member, "newer", "member"),
+                                 (joiner, "newer", "joiner"), (joiner, "own", "joiner")):
+            self.dht(node, "put", key, value)
+        before = [self.entries(member), self.entries(joiner)]
+        self.assertEqual(joiner.request("POST", "/dht/join", address(member)).refusal(), (409, "conflict"))
+        self.dht(joiner, "join", address(member), code=REFUSED, says="different values")
+        self.healthy(member)
+        self.assertEqual([member.members(), joiner.members()], [[member.name], [joiner.name]])
+        self.assertEqual([self.entries(member), self.entries(joiner)], before)
+        self.dht(joiner, "join", address(member), "--force")
+        self.assertEqual(self.entries(member), {b"older\tmember", b"newer\tjoiner", b"own\tjoiner"})
+
+    def test_tables_without_a_conflict_merge(self):
+        member, joiner = self.node(), self.node()
+        for node in (member, joiner):
+            self.dht(node, "put", "same", "1")
+            self.dht(node, "put", node.name, "2")
+        self.dht(joiner, "join", address(member))
+        self.assertEqual(self.entries(member), {b"same\t1", b"node-0\t2", b"node-1\t2"})
 
     @unittest.skipUnless(os.environ["HAS_ROCKSDB"], "needs --data-dir")
     def test_leave_does_not_guess_which_of_two_members_with_one_name_is_meant(self):

@@ -59,7 +59,7 @@ class CommandLine(ToolTest):
         for line in ("get k", "put k", "del k", "add k", "where k --json", "status --json", "ls",
                      "du", "del --prefix p", "expire k 1",
                      "watch --prefix p", "export --consistent -", "raise-protocol", "set-copies --min 2"):
-            self.dht(f"{HOST}:{server.server_port}", *line.split(), code=REFUSED, says="Check --server", stdin=b"")
+            self.dht(f"{HOST}:{server.server_port}", *line.split(), code=REFUSED, says="Check --server", stdin=b"v")
 
     def test_an_add_says_that_it_has_counted_if_it_cannot_print_the_sum(self):
         with open("/dev/full", "w") as full:

@@ -1,7 +1,6 @@
-"""`dht set-copies`, what the other commands say about the minimum, and --refuse-after-leave."""
+"""`dht set-copies`, the default number of copies, and what the other commands say about the minimum."""
 import unittest
 
-from harness import resp
 from tool_case import BAD_USAGE, REFUSED, UNAVAILABLE, ToolTest
 
 
@@ -10,8 +9,15 @@ class CopiesTest(ToolTest):
     def held_copies(self, node):
         return sum(member["primary"] + member["backup"] for member in node.status()["members"])
 
+    def test_a_new_cluster_has_three_copies_unless_it_evicts(self):
+        self.assertEqual(self.held_copies(self.cluster(3)[0]), 3 * 64)
+        cache = self.node("--when-full=evict", "--max-memory=64M")
+        self.assertEqual([node.status()["replicas"] for node in (cache, self.node(join=cache))], [2, 2])
+
     def test_the_copies_go_up_and_down(self):
-        a, b, _ = self.cluster(3)
+        a = self.node_at_protocol_2("--replicas=2")
+        b, c = self.node(join=a), self.node(join=a)
+        self.servers.wait_until_safe([a, b, c])
         self.fill(a, 500)
         self.dht(a, "set-copies", code=BAD_USAGE, says="--replicas")
         self.dht(a, "set-copies", "--min", "2", code=BAD_USAGE, says="less than the number of copies")
@@ -44,19 +50,6 @@ class CopiesTest(ToolTest):
         self.assertIn(b"\ndhtd_partitions_below_minimum ", a.get("/metrics"))
         self.dht(a, "set-copies", "--min", "1")
         self.assertEqual(self.dht(a, "get", "key"), b"value")
-
-    def test_a_node_that_has_left_refuses_clients_until_it_joins_again(self):
-        a = self.node()
-        b = self.node("--refuse-after-leave", join=a)
-        self.dht(a, "put", "key", "value")
-        self.dht(b, "leave")
-        self.assertFalse(b.is_ready())
-        self.dht(b, "put", "key", "unseen", code=UNAVAILABLE, says="has left its cluster")
-        with resp.Connection(b.redis_port) as redis:
-            self.assertIsInstance(redis.call("GET", "key"), resp.Error)
-            self.assertIsInstance(redis.call("PUBLISH", "channel", "unseen"), resp.Error)
-        self.dht(b, "join", f"127.0.0.1:{a.port}")
-        self.assertEqual(self.dht(b, "get", "key"), b"value")
 
 
 if __name__ == "__main__":

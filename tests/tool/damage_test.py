@@ -89,8 +89,9 @@ class DamageTest(ToolTest):
         victim.stop()
         self.servers.wait_for(f"{victim} is down",
                               lambda: any(member["state"] == "down" for member in other.status()["members"]))
-        self.dht(other, "forget", victim.name)
-        self.dht(other, "import", file, says="The file is partial")
+        self.dht(other, "forget", victim.name, code=REFUSED, says="last current copy")
+        self.dht(other, "forget", victim.name, "--force")
+        self.dht(other, "import", file, "--if=newer", says="The file is partial")
 
 
 class FlippedBits(DamageTest):
@@ -108,7 +109,7 @@ class FlippedBits(DamageTest):
             yield
 
     def test_damage_costs_no_value_and_no_request(self):
-        self.start_cluster()
+        self.start_cluster("--replicas=2")
         self.counters = {}
         for flip in range(int(os.environ.get("DHT_FLIPS", "1"))):
             victim, other = self.nodes[flip % 3], self.nodes[(flip + 1) % 3]
@@ -143,7 +144,6 @@ class LastCopy(DamageTest):
         self.start_cluster("--replicas=1")
         other, _, victim = self.nodes
         self.write_all(other, database=3)
-        self.dht(other, "raise-protocol")
         victim.stop()
         self.start_again(victim, other)
         key = self.damage(victim, "primary", other, is_last_copy=True)
@@ -162,7 +162,7 @@ class LastCopy(DamageTest):
 class OlderCopy(DamageTest):
 
     def test_a_salvage_replaces_the_values_of_an_older_copy(self):
-        self.start_cluster("--return-patience=1000")
+        self.start_cluster("--replicas=2", "--return-patience=1000")
         other, absent, victim = self.nodes
         older = self.values[0]
         absent.stop()

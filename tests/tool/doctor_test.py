@@ -19,12 +19,12 @@ class Doctor(ToolTest):
 
     def test_unsafe_settings_are_named(self):
         a = self.node(name="a")
-        b = self.node("--flush-role=operate", name="b", join=a)
+        b = self.node("--full-collection-error=err", name="b", join=a)
         self.servers.wait_until_safe([a, b])
-        self.assertEqual(self.kinds(a), {"in_memory", "one_copy", "zone_loss", "serves_after_leave", "no_tokens",
-                                         "no_tls", "options_differ", "no_seeds", "no_fault_tolerance"})
-        self.assertIn(b'operate on "b"; write on "a"', self.dht(a, "doctor", code=NO, says="found 9 risks"))
-        for words in ("keeps its data only in memory", "each entry: 2, minimum 1", f"http://{a.address}/ui/"):
+        self.assertEqual(self.kinds(a), {"in_memory", "one_copy", "zone_loss", "no_tokens", "no_tls",
+                                         "options_differ", "no_seeds", "no_fault_tolerance"})
+        self.assertIn(b'err on "b"; oom on "a"', self.dht(a, "doctor", code=NO, says="found 8 risks"))
+        for words in ("keeps its data only in memory", "each entry: 3, minimum 1", f"http://{a.address}/ui/"):
             self.assertIn(words, a.log())
 
     @unittest.skipUnless(os.environ.get("HAS_ROCKSDB"), "needs RocksDB")
@@ -36,8 +36,8 @@ class Doctor(ToolTest):
         nodes = []
         for name in "abc":
             replace_file(self.directory / f"{name}.pem", authority.path.read_text())
-            nodes.append(self.node(*tokens.options, *secret.options, *certificate.options, "--refuse-after-leave",
-                                   f"--tls-authority={self.directory / name}.pem", f"--zone={name}", "--replicas=3",
+            nodes.append(self.node(*tokens.options, *secret.options, *certificate.options,
+                                   f"--tls-authority={self.directory / name}.pem", f"--zone={name}",
                                    name=name, join=nodes[0] if nodes else None, on_disk=True,
                                    access={"token": tokens.admin, "tls": authority.client_context()}))
         a, _, c = nodes

@@ -60,6 +60,16 @@ class Entries(ToolTest):
         self.assertEqual(sorted(self.dht(self.a, "ls", "key-1").split()), [b"key-1", b"key-10", b"key-11"])
         self.assertEqual(self.json(self.a, "ls", "--limit", "1").keys(), {"key", "version"})
 
+    def test_a_value_that_is_taken_for_an_option_does_not_empty_the_entry(self):
+        self.dht(self.a, "put", "k", "kept")
+        for arguments in (["-q"], ["--json"], []):
+            self.dht(self.a, "put", "k", *arguments, stdin=b"", code=BAD_USAGE, says="standard input is empty")
+        self.assertEqual(self.dht(self.a, "get", "k"), b"kept")
+        self.dht(self.a, "put", "k", "-q", stdin=b"piped")
+        self.assertEqual(self.dht(self.a, "get", "k"), b"piped")
+        self.dht(self.a, "put", "k", "--", "-q")
+        self.assertEqual(self.dht(self.a, "get", "k"), b"-q")
+
     def test_watch_goes_on_after_a_restart_but_not_in_another_cluster(self):
         b = self.node(join=self.a)
         watch = self.begin(b, "watch", "k")
@@ -72,6 +82,7 @@ class Entries(ToolTest):
         self.assertEqual(watch.stdout.readline(), b"two\n")
         self.servers.wait_until_safe([self.a, b])
         self.dht(b, "leave")
+        self.dht(b, "recover", "--force")
         for node in (self.a, b):  # the read may wait at either node
             self.dht(node, "put", "k", "two")
         self.assertEqual(self.end(watch, UNAVAILABLE, "another table"), b"")

@@ -93,6 +93,32 @@ class Export(ToolTest):
             self.dht(self.b, "import", "-", "--if", rule, stdin=export)
             self.assertEqual({line.split()[0] for line in self.entries(self.b) if b"file" in line}, set(from_file.split()))
 
+    def test_without_a_rule_a_differing_key_stays_and_the_import_fails(self):
+        for key in ("same", "value", "ttl"):
+            self.dht(self.b, "put", key, "1")
+        self.dht(self.b, "import", "-", stdin=b"key,value\nsame,1\n")
+        for row in (b"value,2,", b"ttl,1,1000"):
+            for options in (["--dry-run"], []):
+                self.dht(self.b, "import", "-", *options, stdin=b"key,value,ttl\nabsent,3,\n%b\n" % row, code=REFUSED,
+                         says="1 key has another entry than the file")
+        self.assertEqual(self.entries(self.b), {b"same\t1", b"value\t1", b"ttl\t1", b"absent\t3"})
+        self.assertNotIn("ttl", self.json(self.b, "get", "ttl"))
+        self.dht(self.b, "import", "-", "--if=absent", stdin=b"key,value\nvalue,2\n")
+        self.assertEqual(self.dht(self.b, "get", "value"), b"1")
+
+    def test_an_export_of_twice_the_entries_is_replaced_only_by_force(self):
+        self.fill(self.a, 7)
+        self.dht(self.a, "export", self.file)
+        for number in range(3):
+            self.dht(self.a, "del", f"key-{number}")
+        self.dht(self.a, "export", self.file, says="4 entries")
+        before = self.file.read_bytes()
+        for number in (3, 4):
+            self.dht(self.a, "del", f"key-{number}")
+        self.dht(self.a, "export", self.file, code=REFUSED, says="has 4 entries, and the new export only 2")
+        self.assertEqual([path.read_bytes() for path in self.directory.glob("export*")], [before])
+        self.dht(self.a, "export", self.file, "--force", says="2 entries")
+
     def test_versions_from_a_wrong_clock_do_not_beat_later_writes(self):
         old_ms = int(self.json(self.b, "put", "old", "cluster")["version"]) >> 16
         self.servers.wait_for("a later write", lambda: int(self.json(self.b, "put", "new", "cluster")["version"]) >> 16
@@ -104,7 +130,7 @@ class Export(ToolTest):
                                    (foreign, "always", b"old new"), (own, "newer", b"old new")):
             planned = self.dht(self.b, "import", "-", "--dry-run", "--if", rule, stdin=export, says="fencing tokens")
             self.assertEqual(planned.split()[1::2], keys.split())
-        self.dht(self.b, "import", "-", "--quiet", stdin=foreign, says="s ahead of the cluster")
+        self.dht(self.b, "import", "-", "--quiet", "--if=newer", stdin=foreign, says="s ahead of the cluster")
         self.assertEqual(self.entries(self.b), {b"old\tfile", b"new\tcluster"})
         self.dht(self.b, "export", self.file)
         self.assertNotIn("ahead", self.on_terminal(self.a, "import", self.file))
@@ -195,7 +221,7 @@ class Export(ToolTest):
         first, _, third = self.cluster(3)
         self.fill(first, 3000, value_bytes=8000)
         self.dht(first, "export", self.file)
-        export = self.begin(first, "export", "-")
+        export = self.begin(first, "export", "-", "--plain")
         begin = export.stdout.read1()  # the rest does not fit into the buffers, so the export waits
         third.kill()
         importing = self.begin(first, "import", self.file, "--if", "always")

@@ -119,7 +119,7 @@ class IncidentTest(ToolTest):
         # A sanitizer wants to be the first library.
         options = os.environ.get("ASAN_OPTIONS", "") + ":verify_asan_link_order=0"
         self.enterContext(mock.patch.dict(os.environ, LD_PRELOAD=os.environ["SLOW_SYNC"], ASAN_OPTIONS=options))
-        self.start("--data-dir={}")
+        self.start("--data-dir={}", "--replicas=2")
         where = self.json(self.nodes[0], "where", "order:1")
         primary, backup = int(where["primary"][-1]), int(where["backups"][0][-1])
         web = self.client("web", node=3 - primary - backup)
@@ -156,7 +156,6 @@ class IncidentTest(ToolTest):
         web.call("HSET", "order:totals", "sum", 7)
         archive = self.client("web")
         archive.pipeline([("SELECT", 2), ("SET", "order:old", "archived")])
-        self.dht(self.nodes[0], "raise-protocol")
         self.type("dht backup backups --keep 7 --members 3")
         self.assertEqual(self.client("batch", node=1).call("FLUSHALL"), "OK")
         self.dht(self.nodes[1], "del", "--prefix=cache:")
@@ -171,10 +170,10 @@ class IncidentTest(ToolTest):
         before, _ = self.type("tail -n1 backups/*.jsonl").split("\n\n")
         self.assertIn('"count":103', before)
         backup = re.search(r"backups/\S+", before)[0]
-        plan = self.type('dht restore "$BACKUP" --prefix order: --dry-run', BACKUP=backup)
+        plan = self.type('dht restore "$BACKUP" --prefix order: --dry-run', code=REFUSED, BACKUP=backup)
         self.assertEqual(plan.count("create\torder:"), 50)
         self.assertEqual(web.call("DBSIZE"), 1)
-        self.type('dht restore "$BACKUP" --prefix order:', BACKUP=backup)
+        self.type('dht restore "$BACKUP" --prefix order:', code=REFUSED, BACKUP=backup)
         self.assertEqual(web.call("MGET", "order:6", "order:7", "cache:6"), [b"6", b"newer", None])
         self.assertEqual((web.call("HGET", "order:totals", "sum"), web.call("DBSIZE")), (b"7", 51))
         self.assertEqual(archive.call("GET", "order:old"), b"archived")
@@ -186,8 +185,12 @@ class IncidentTest(ToolTest):
         self.assertTrue(all(rest.startswith(" at 127.0.0.1 ") for _, rest in audited_writes()), audited_writes())
 
     def test_changed_credentials_and_a_first_watch_have_audit_lines(self):
-        self.start(count=1)
-        node, = self.nodes
+        self.start("--keep-protocol", count=1)
+        founder, = self.nodes
+        node = self.node(f"--tokens={self.directory}/tokens", f"--cluster-secret-file={self.directory}/secret",
+                         join=founder)
+        founder.stop()
+        self.dht(node, "status", "--wait=healthy")
         self.dht(node, "watch", "--prefix=a", "--count=1")
         subprocess.run([DHTD, "make-token", self.directory / "tokens", "intern", "read", "docs/"], check=True,
                        stdout=subprocess.DEVNULL)

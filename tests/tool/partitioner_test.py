@@ -22,7 +22,7 @@ class PartitionerTest(ToolTest):
     def test_an_export_is_restored_and_flushed(self):
         old, new = self.node(), self.cluster(2)[0]
         batch(old, "", puts(KEYS))
-        for options in ([], ["--consistent"]):
+        for options in ([], ["--plain"]):
             self.dht(new, "import", "-", stdin=self.dht(old, "export", "-", *options), says="Imported 1000 of 1000")
             self.assertEqual(self.entries(new), {f"{key}\t{key}".encode() for key in KEYS})
             with Connection(new.port) as redis:

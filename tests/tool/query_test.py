@@ -3,7 +3,6 @@ import json
 import unittest
 from urllib.parse import quote, urlencode
 
-from harness import wait_for
 from tool_case import ToolTest
 
 
@@ -23,17 +22,24 @@ class QueryTest(ToolTest):
         self.assertEqual(self.dht(node, "ls", "New York/"), b"New York/a\n")
         self.assertEqual(self.dht(node, "ls", "New+York/"), b"New+York/b\n")
 
-    def test_by_default_a_plus_stays_and_the_first_one_is_logged(self):
+    def test_by_default_a_plus_is_a_blank_but_deletes_nothing(self):
         node = self.node_with_cities()
         self.check_tool_is_unambiguous(node)
-        node.request("GET", "/healthz?a+b")
-        node.request("GET", "/dht/where?key=New+York")
-        self.assertEqual(self.listed(node, "prefix=New+York/"), ["New+York/b"])
-        self.dht(node, "raise-protocol")
-        wait_for("a later line is logged", lambda: "audit: " in node.log())
-        warning, = (line for line in node.log().splitlines() if "a + in the query" in line)
-        self.assertRegex(warning, "/dht/where by a client at .* --query-plus=blank")
-        self.assertNotIn("York", warning)
+        self.assertEqual(self.listed(node, "prefix=New+York/"), ["New York/a"])
+        self.assertEqual(node.get("/kv/New+York/b"), b"1")
+        refusal = node.request("DELETE", "/kv?prefix=New+York/")
+        self.assertEqual(refusal.refusal(), (400, "bad_request"))
+        self.assertIn(b"%2B for a plus sign", refusal.body)
+        self.assertEqual(len(self.entries(node)), 2)
+        self.assertEqual(node.request("DELETE", "/kv?prefix=New%2BYork/").status, 200)
+        self.assertEqual(self.entries(node), {b"New York/a\t1"})
+
+    def test_an_explicit_choice_also_holds_for_a_deletion(self):
+        for mode, meant, other in (("plus", "New+York/b", "New York/a"), ("blank", "New York/a", "New+York/b")):
+            node = self.node_with_cities(f"--query-plus={mode}")
+            self.assertEqual(self.listed(node, "prefix=New+York/"), [meant])
+            self.assertEqual(node.request("DELETE", "/kv?prefix=New+York/").status, 200)
+            self.assertEqual(self.listed(node, ""), [other])
 
     def test_with_the_option_a_plus_is_a_blank(self):
         node = self.node_with_cities("--query-plus=blank")
@@ -45,7 +51,24 @@ class QueryTest(ToolTest):
             redis.call("SADD", "drinks", "red wine", "red+wine")
             node.request("DELETE", "/kv/drinks?" + urlencode({"db": 1, "member": "red wine"}))
             self.assertEqual(redis.call("SMISMEMBER", "drinks", "red wine", "red+wine"), [0, 1])
-        self.assertNotIn("a + in the query", node.log())
+
+    def test_an_unknown_parameter_changes_nothing(self):
+        a, b = self.cluster(2)
+        with a.redis() as redis:
+            redis.call("HSET", "hash", "x", 1, "y", 2)
+        self.dht(a, "put", "k", "v")
+        entries = self.entries(a)
+        for line in ("DELETE /db/hash?field=x", "DELETE /db/k?dry-run=true", "PUT /db/k?tll=5", "PUT /db/k?db=1",
+                     "GET /db/k?db=1", "GET /db/hash?field=x", "GET /db/hash?fields", "GET /db/k?member=x",
+                     "GET /db?db=1", "GET /dht/leave?dry-run=true", "POST /dht/leave?dry-run=true",
+                     "POST /dht/leave?force=maybe", "POST /dht/join?dry-run=true",
+                     f"POST /dht/forget?name={a.name}&dry-run=true", "POST /dht/recover?force=true&dry-run=true",
+                     "POST /dht/raise-protocol?dry-run=true"):
+            method, target = line.split()
+            body = a.address if method == "PUT" or "join" in target else ""
+            self.assertEqual(b.request(method, target, body).refusal(), (400, "bad_request"), line)
+        self.assertEqual((b.members(), self.entries(b)), ([a.name, b.name], entries))
+        self.assertEqual(b.get("/db/k?against-caches=1"), b"v")
 
     def test_durations_may_have_units(self):
         node = self.node()

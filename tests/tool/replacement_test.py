@@ -7,7 +7,7 @@ from tool_case import ToolTest
 class ReplacementTest(ToolTest):
 
     def test_a_directory_without_its_manifest_is_replaced(self):
-        nodes = first, _, victim = self.cluster(3, "--replicas=3", on_disk=True)
+        nodes = first, _, victim = self.cluster(3, on_disk=True)
         self.dht(first, "status", "--wait=healthy", "--members=3")
         self.servers.wait_for("all members vote", lambda: len(first.status()["voters"]) == 3)
         self.fill(first, 300)

@@ -9,7 +9,7 @@ import unittest
 from harness import PATIENCE
 from harness.clients import HttpClient
 from harness.resp import Connection, Error
-from tool_case import DHTD, REFUSED, ToolTest
+from tool_case import DHTD, REFUSED, ToolTest, address
 
 DISK = bool(os.environ.get("HAS_ROCKSDB"))
 
@@ -74,6 +74,35 @@ class RestartTest(ToolTest):
         with Connection(again.port) as redis:
             redis.call("PERSIST", 1)
             self.servers.wait_for("the TTLs are counted", lambda: b"keys=30,expires=19," in redis.call("INFO"))
+
+    def cluster_without_seeds(self):
+        nodes = [self.node() for _ in range(3)]
+        for node in nodes[1:]:
+            self.dht(node, "join", address(nodes[0]))
+        self.servers.wait_until_safe(nodes)
+        self.dht(nodes[0], "put", "key", "value")
+        return nodes
+
+    def test_a_member_without_seeds_rejoins_after_a_crash_and_after_a_stop(self):
+        nodes = a, b, _ = self.cluster_without_seeds()
+        for node, end in ((a, a.kill), (b, b.stop)):
+            end()
+            node.start()
+            self.servers.wait_until_safe(nodes)
+            self.assertEqual(self.dht(node, "get", "key"), b"value")
+
+    def test_no_node_rejoins_after_an_explicit_leave_or_under_another_name(self):
+        a, b, c = self.cluster_without_seeds()
+        self.dht(c, "leave")
+        self.servers.wait_until_safe([a, b])
+        b.stop()
+        stranger = self.node(port=b.port)
+        c.kill()
+        c.start()
+        self.servers.wait_for("the former member is ready", c.is_ready)
+        for node in (stranger, c):
+            self.assertEqual((self.entries(node), node.members()), (set(), [node.name]))
+        self.assertEqual(a.members(), [a.name])
 
     def test_watches_go_on_with_the_new_token_of_their_file(self):
         tokens, own = self.directory / "tokens", self.directory / "own"

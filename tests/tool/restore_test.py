@@ -30,10 +30,12 @@ class RestoreTest(ToolTest):
             self.dht(old, "put", key, "1")
         backup = self.backup(old)
         self.restore(new, "--members=2", "--timeout=0", code=UNAVAILABLE, says="1 of 2 members")
-        self.assertEqual(self.restore(new, "--dry-run", says=backup.name), ["create\tgone", "differs\tchanged"])
+        self.assertEqual(self.restore(new, "--dry-run", code=REFUSED, says=backup.name),
+                         ["create\tgone", "differs\tchanged"])
         self.assertEqual(len(self.entries(new)), 3)
-        for _ in range(2):
-            self.assertEqual(self.restore(new, says="existing keys keep their values"), ["differs\tchanged"])
+        for says in ("existing keys keep their values", "--if always to overwrite them"):
+            self.assertEqual(self.restore(new, code=REFUSED, says=says), ["differs\tchanged"])
+        self.assertEqual(self.restore(new, "--if=absent"), ["differs\tchanged"])
         self.assertEqual(self.dht(new, "import", backup, "--if=absent", says="from the file: 'changed'\n"), b"")
         self.assertEqual(self.entries(new), {b"changed\tolder", b"same\t1", b"gone\t1", b"extra\t1"})
         self.assertEqual(self.restore(new, "--if=always", says="are overwritten"), [])
@@ -44,7 +46,7 @@ class RestoreTest(ToolTest):
         self.fill(old, 2500, value_bytes=5)
         self.fill(new, 2500, value_bytes=6)
         self.backup(old)
-        self.assertEqual(len(set(self.restore(new, says="', ...\n"))), 2500)
+        self.assertEqual(len(set(self.restore(new, code=REFUSED, says="', ...\n"))), 2500)
 
     def test_a_released_lock_returns_with_its_expiry(self):
         node = self.node()
@@ -103,7 +105,6 @@ class RestoreTest(ToolTest):
         writer, observer = make_token("writer", "write", "a:"), make_token("observer", "observe", "a:")
         node = self.node(f"--tokens={tokens}")
         self.enterContext(mock.patch.dict(os.environ, DHT_TOKEN=admin, TMPDIR=str(self.directory / "absent")))
-        self.dht(node, "raise-protocol")
         databases = ("0", "1", "15")
         for database in databases:
             for key in ("a:key", "b:a:key"):
@@ -111,18 +112,21 @@ class RestoreTest(ToolTest):
         whole = self.backup(node)
 
         os.environ["DHT_TOKEN"] = observer
-        partial = self.backup(node, says="only database 0")
-        snapshot = self.backup(node, "--all-databases", says='3 entries with the prefix "a:" in all databases')
+        partial = self.directory / "database-0"
+        partial.write_bytes(node.request("GET", "/dht/export?all_databases=false", token=observer).body)
+        snapshot = self.backup(node, says='3 entries with the prefix "a:" in all databases')
         self.backup(node, "--all-databases", "--prefix=b:", code=REFUSED)
         os.environ["DHT_TOKEN"] = writer
-        plain = self.backup(node, "--all-databases", says="may not take a snapshot")
+        self.backup(node, code=REFUSED, says="add --plain")
+        plain = self.backup(node, "--plain", says='3 entries with the prefix "a:" in all databases')
         self.dht(node, "restore", partial, says="only database 0")
         redis = self.enterContext(Connection(node.port))
         redis.call("AUTH", admin)
         for arguments in ([snapshot], [plain], [whole, "--prefix=a:"]):
             redis.call("FLUSHALL")
             self.dht(node, "put", "a:key", "new", "--db=15")
-            self.assertEqual(self.dht(node, "restore", *arguments, says="2 of 3"), b"differs\t[db 15] a:key\n")
+            self.assertEqual(self.dht(node, "restore", *arguments, code=REFUSED, says="2 of 3"),
+                             b"differs\t[db 15] a:key\n")
             self.assertEqual([self.dht(node, "get", "a:key", "--db", one) for one in databases], [b"0", b"1", b"new"])
         self.assertIn(b"refused\tb:a:key\n", self.dht(node, "restore", whole, code=REFUSED, says="as --prefix"))
         os.environ["DHT_TOKEN"] = admin

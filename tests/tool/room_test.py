@@ -13,7 +13,7 @@ class RoomTest(ToolTest):
         self.servers.wait_for(f"the status says: {text}", lambda: text in self.status_text(node))
 
     def test_a_leave_that_does_not_fit_is_announced_and_needs_force(self):
-        a, _, c = self.cluster(3, *SMALL)
+        a, _, c = self.cluster(3, *SMALL, "--replicas=2")
         self.wait_for_report(a, "There is room for the loss of any one member.")
         self.fill(a, 2100, value_bytes=4000)
         self.wait_for_report(a, "No room for the loss of member")

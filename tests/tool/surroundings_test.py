@@ -7,11 +7,10 @@ import subprocess
 import unittest
 import urllib.request
 from pathlib import Path
-from unittest import mock
 
 from harness import HOST, wait_for
 from harness.resp import Connection, encode
-from tool_case import BAD_FILE, DHTD, UNAVAILABLE, ToolTest, address
+from tool_case import BAD_FILE, DHTD, REFUSED, UNAVAILABLE, ToolTest, address
 
 
 class Surroundings(ToolTest):
@@ -20,7 +19,7 @@ class Surroundings(ToolTest):
         node = self.node()
         self.dht(f"HTTP://{address(node)}/", "put", "a", "old", "--ttl", "1h")
         table = b"key;value;ttl\r\na;new;\r\nb;2;10m\r\n"
-        self.dht(node, "import", "-", stdin=table, says="as CSV. No checksum was checked")
+        self.dht(node, "import", "-", stdin=table, code=REFUSED, says="as CSV. No checksum was checked")
         self.assertEqual(self.entries(node), {b"a\told", b"b\t2"})
         self.assertAlmostEqual(self.json(node, "get", "b")["ttl"], 600, delta=60)
         self.dht(node, "import", "-", "--if", "ALWAYS", stdin=table)
@@ -33,8 +32,9 @@ class Surroundings(ToolTest):
         lines = [json.dumps(json.loads(line), indent=2).encode() for line in self.dht(node, "export", "-").splitlines()]
         self.dht(node, "import", "-", "--check", stdin=b"\n".join(lines), says="The export is complete")
         filtered = b"\n".join(lines[:1] + lines[2:])
-        self.dht(node, "import", "-", "--check", stdin=filtered, code=BAD_FILE, says="not complete")
-        self.dht(node, "import", "-", stdin=filtered, says="as a filtered export")
+        for options in (["--check"], []):
+            self.dht(node, "import", "-", *options, stdin=filtered, code=BAD_FILE, says="its last line counts 2")
+        self.dht(node, "import", "-", "--partial", stdin=filtered, says="as a filtered export")
 
     def test_no_name_or_key_controls_the_terminal(self):
         text = "a\u009b31m\u202eb"
@@ -61,10 +61,6 @@ class Surroundings(ToolTest):
                 names = [(task / "comm").read_text().strip() for task in tasks.iterdir()]
                 return [names.count(name) for name in ("dhtd", "dht-loop", "dht-control")] == [1, 3, 1]
         wait_for("each thread has its name", has_names)
-
-    def test_a_misspelled_variable_gets_a_warning(self):
-        with mock.patch.dict(os.environ, {"DHTD_MAXMEMORY": "1G"}):
-            self.servers.wait_for_log(self.node(), "Did you mean DHTD_MAX_MEMORY?")
 
     @unittest.skipUnless(os.environ["HAS_ROCKSDB"], "needs --data-dir")
     def test_a_stored_zone_and_the_lease_of_the_cluster_win(self):

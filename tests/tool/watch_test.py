@@ -143,7 +143,7 @@ class Stream(WatchTest):
             self.dht(node, "watch", "--prefix", prefix, f"--from={start}", code=BAD_USAGE, says=says)
 
     def test_neither_head_nor_a_foreign_web_page_raises_the_protocol(self):
-        node = self.node()
+        node = self.node_at_protocol_2()
         self.assertEqual(node.request("HEAD", "/watch").status, 409)
         foreign = {"Sec-Fetch-Site": "cross-site"}
         self.assert_refused(self.request(node, "a", headers=foreign), 409, "foreign web page")
@@ -275,9 +275,8 @@ class Cluster(WatchTest):
             self.assertEqual(list(values), ["before", "meanwhile", "after"])
 
     def test_each_member_must_agree_to_the_protocol(self):
-        a = self.node()
-        b = self.node(join=a)
-        c = self.node("--keep-protocol", join=a)
+        c = self.node("--keep-protocol")
+        a, b = self.node(join=c), self.node(join=c)
         self.servers.wait_until_safe([a, b, c])
         keeps = f"without --keep-protocol: {c.name}."
         self.assert_refused(self.request(b, "c/"), 409, keeps)
@@ -290,7 +289,7 @@ class Cluster(WatchTest):
         self.assertEqual([node.status()["protocol"] for node in (a, b)], [2, 2])
         self.assertNotIn(b"protocol", self.dht(a, "status"))
 
-        c.launch([word for word in c.process.args if word != "--keep-protocol"])
+        c.launch([word for word in c.process.args if word != "--keep-protocol"] + [f"--join={address(a)}"])
         self.servers.wait_until_safe([a, b, c])
         raised = "uses protocol version 3"
         self.assertIn(raised.encode(), self.dht(b, "raise-protocol"))
@@ -308,7 +307,11 @@ class Access(WatchTest):
         for words in ("admin operate", "writer write", "reader read", "shop read shop/"):
             token = subprocess.check_output([DHTD, "make-token", self.tokens, *words.split()], stderr=subprocess.PIPE)
             (self.directory / words.split()[0]).write_bytes(token)
-        self.server = self.node(f"--tokens={self.tokens}")
+        secret = self.directory / "secret"
+        subprocess.run([DHTD, "make-secret", secret], check=True)
+        self.server = self.node_at_protocol_2(f"--tokens={self.tokens}", f"--cluster-secret-file={secret}",
+                                              access={"token": (self.directory / "admin").read_text().strip()})
+        self.server.access = {}
 
     def bearer(self, name):
         return {"Authorization": f"Bearer {(self.directory / name).read_text().strip()}"}

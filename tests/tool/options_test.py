@@ -1,0 +1,80 @@
+"""Options with which dhtd would be less safe than its user believes."""
+import os
+import re
+import subprocess
+import unittest
+
+from harness import HOST, PATIENCE, free_port
+from harness.resp import error_code
+from tool_case import BAD_USAGE, DHTD, ToolTest
+
+
+class OptionsTest(ToolTest):
+
+    def check_refused(self, says, *options, directory=None, **variables):
+        """Checks that both a start and --check fail."""
+        for check in (["--check"], []):
+            done = subprocess.run([DHTD, f"--host={HOST}", f"--port={free_port()}", *options, *check], cwd=directory,
+                                  env=os.environ | variables, capture_output=True, text=True, timeout=PATIENCE,
+                                  check=False)
+            self.assertEqual(done.returncode, BAD_USAGE, done)
+            self.assertIn(says, done.stderr)
+
+    def test_a_misspelled_variable_stops_the_start(self):
+        for variable, meant in (("DHTD_MAXMEMORY", "DHTD_MAX_MEMORY"), ("DHTD_DATADIR", "DHTD_DATA_DIR"),
+                                ("DHTD_TOKEN", "DHTD_TOKENS")):
+            self.check_refused(f"Did you mean {meant}?", **{variable: "1G"})
+
+    def test_variables_that_are_no_slip_do_not_stop_the_start(self):
+        self.node("--max-memory=64M", variables={"DHTD_MAXMEMORY": "64M", "DHTD_DATADIR": "",
+                                                 "DHTD_SERVICE_HOST": HOST, "DHTD_PORT_9876_TCP_PORT": "9876"})
+
+    def test_a_safety_option_without_effect_stops_the_start(self):
+        self.check_refused("needs --data-dir", "--sync=always")
+        self.check_refused("needs --tokens", "--flush-role=operate")
+
+    @unittest.skipUnless(os.environ["HAS_ROCKSDB"], "needs --data-dir")
+    def test_a_member_file_must_not_be_a_directory(self):
+        (self.directory / "member").mkdir()
+        self.check_refused("names a directory", f"--data-dir={self.directory}/data",
+                           f"--member-file={self.directory}/member", f"--join={HOST}:{free_port()}", "--expect=3")
+
+    @unittest.skipUnless(os.environ["HAS_ROCKSDB"], "needs --data-dir")
+    def test_a_relative_data_directory_begins_at_the_file_of_options(self):
+        first, second = self.directory / "first", self.directory / "second"
+        for folder in (first, second):
+            folder.mkdir()
+            (folder / "dhtd.conf").write_text("data-dir = data\n")
+        node = self.node(f"--config={first}/dhtd.conf", wrapper=("env", f"--chdir={second}"))
+        self.dht(node, "put", "key", "value")
+        node.stop()
+        self.check_refused("Write the full path", f"--config={second}/dhtd.conf", directory=first)
+        self.assertEqual(os.listdir(second), ["dhtd.conf"])
+        again = self.node("--config=first/dhtd.conf", port=node.port, wrapper=("env", f"--chdir={self.directory}"))
+        self.assertEqual(self.dht(again, "get", "key"), b"value")
+
+    def memory_limit_of(self, node):
+        self.servers.wait_for_log(node, "only in memory")
+        return re.search(r"only in memory \(option --data-dir\)(?:, up to (\S+ \S+))?", node.log())[1]
+
+    def test_a_node_in_memory_has_a_limit_unless_that_is_turned_off(self):
+        self.assertIsNotNone(self.memory_limit_of(self.node()))
+        self.assertIsNone(self.memory_limit_of(self.node("--max-memory=0")))
+
+    def test_the_default_limit_follows_that_of_the_process(self):
+        with open(DHTD, "rb") as program:
+            if re.search(rb"__[at]san_init", program.read()):
+                self.skipTest("a sanitizer reserves more memory than the limit")
+        size, unit = self.memory_limit_of(self.node(wrapper=("prlimit", f"--data={1 << 30}"))).split()
+        self.assertEqual(unit, "MiB")
+        self.assertTrue(128 <= float(size) < 1024, size)
+
+    def test_a_full_collection_answers_oom(self):
+        for options, code in (([], "OOM"), (["--full-collection-error=err"], "ERR")):
+            with self.node("--max-value-bytes=1000", *options).redis() as redis:
+                self.assertEqual(redis.call("SADD", "set", "a" * 600), 1)
+                self.assertEqual(error_code(redis.call("SADD", "set", "b" * 600)), code)
+
+
+if __name__ == "__main__":
+    unittest.main()
