@@ -9,7 +9,8 @@ import unittest
 
 from support import DHTD
 from support.case import NodeTest
-from harness import PATIENCE, free_ports
+from harness import HOST, PATIENCE, free_ports
+from harness.site import Site
 
 
 class MakeClusterTest(NodeTest):
@@ -164,6 +165,26 @@ class MakeClusterTest(NodeTest):
                                "site/a/secret a b c": "cannot be created"}.items():
             self.assertIn(message, self.make(*words.split(), exit_code=1))
         self.assertEqual(self.files(), before)
+
+    def test_the_options_that_release_0_7_0_wrote_still_start_a_cluster(self):
+        template = (pathlib.Path(__file__).parent / "support/dhtd_0.7.0.conf.in").read_text()
+        site = Site(self.servers)
+        seeds = ",".join(f"{HOST}:{port}" for port in site.ports)
+        nodes = []
+        for port in site.ports:
+            folder = site.folder(port)
+            (folder / "dhtd.conf").write_text(template.format(name=folder.name, address=f"{HOST}:{port}", port=port,
+                                                              listen_host=HOST, seeds=seeds, count=3))
+            self.assertEqual(self.check(folder.name), 0)
+            node = self.servers.add_node(folder.name, port, "--config=dhtd.conf", "--threads=1", "--partitions=16",
+                                         "--lease=3000", access={"token": site.token, "tls": site.tls},
+                                         wrapper=("env", "-C", folder))
+            nodes.append(node.start())
+        self.servers.wait_until_safe(nodes)
+        self.assertEqual(nodes[0].request("PUT", "/kv/key", b"value").status, 201)
+        self.assertEqual(nodes[1].get("/kv/key"), b"value")
+        self.assertEqual(nodes[2].status()["replicas"], 3)
+        self.assertEqual(len(list(site.directory.glob("*/data/format"))), 3)
 
     def test_printed_commands_start_a_cluster_without_the_package(self):
         printed = self.make("the team's site", *(f"127.0.0.1:{port}" for port in free_ports(3)))

@@ -1,6 +1,5 @@
 """A node without credentials serves only loopback, unless it has --insecure."""
 import signal
-import socket
 import unittest
 
 from harness.resp import encode
@@ -9,21 +8,11 @@ from support.credentials import Secret, Tokens
 from support.peer import ONLY_LOOPBACK, Peer
 
 
-def own_address():
-    """An address of this machine that is not loopback. No packet is sent."""
-    with socket.socket(type=socket.SOCK_DGRAM) as probe:
-        probe.connect(("198.51.100.1", 9))
-        return probe.getsockname()[0]
-
-
 class ProtectedTest(NodeTest):
 
     def setUp(self):
         super().setUp()
-        try:
-            self.outside = own_address()
-        except OSError:
-            self.skipTest("this machine has only loopback")
+        self.outside = self.own_address()
 
     def test_http_client_gets_only_health_checks(self):
         node = self.start()

@@ -126,7 +126,8 @@ class RotationTest(NodeTest):
         secret.set()
         self.servers.wait_for_log(node, "The former contents stay in use", times=2)
         self.assertEqual(node.request("GET", "/kv").status, 401)
-        self.assertEqual(node.request("GET", "/kv", token=self.tokens.admin).status, 200)
+        self.wait_for("the token is revoked", lambda: node.request("GET", "/kv", token=self.tokens.admin).status == 401)
+        self.assertEqual(node.request("GET", "/kv").status, 401)
         self.assertIsNone(self.proven_peer(node, "").ask_for_map())
         self.assertIsNotNone(self.proven_peer(node, old).ask_for_map())
 

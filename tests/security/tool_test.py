@@ -31,7 +31,8 @@ class Tool(NodeTest):
         self.assertIn("DHT_TOKEN", dht("", "status", "--wait", "healthy", code=REFUSED))
         self.assertIn("not trusted", dht(tokens.admin, "status", code=REFUSED, trusted=self.new(Authority)))
         self.assertIn("role", dht(shop, "leave", code=REFUSED))
-        export = dht(shop, "export", "-")
+        self.assertRegex(dht(shop, "export", "-", code=REFUSED), "has the role read.*add --plain")
+        export = dht(shop, "export", "--plain", "-")
         self.assertIn('1 entry with the prefix "shop/"', export)
         self.assertNotIn("salary", export)
 

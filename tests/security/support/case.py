@@ -1,6 +1,7 @@
 """The base class of the tests. It owns their files and nodes."""
 import contextlib
 import itertools
+import socket
 import unittest
 
 from harness import HOST, free_port, raise_descriptor_limit
@@ -24,6 +25,15 @@ class NodeTest(unittest.TestCase):
     def new(self, kind, *arguments, **options):
         """Makes an object of a class in credentials.py, with new files."""
         return kind(self.directory / f"{kind.__name__}-{next(self._numbers)}", *arguments, **options)
+
+    def own_address(self):
+        """An address of this machine that is not loopback. Skips the test if there is none. No packet is sent."""
+        with socket.socket(type=socket.SOCK_DGRAM) as probe:
+            try:
+                probe.connect(("198.51.100.1", 9))
+            except OSError:
+                self.skipTest("this machine has only loopback")
+            return probe.getsockname()[0]
 
     def launch(self, *options, token=None, tls=None, **node_options):
         """Returns a node that listens. `options` are texts, or objects of credentials.py."""

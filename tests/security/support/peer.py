@@ -9,6 +9,8 @@ from harness.clients import CONNECTION_ENDED, HttpClient
 HELLO, CONFIRM, PROOF, CALL, ANSWER = 0xFF01, 0xFF03, 0xFF04, 32, 33
 ACCEPTED, NEEDS_SECRET, ONLY_LOOPBACK = 0, 5, 7
 _NODE_ID = 42
+# The protocol version of a new cluster. A node refuses an older one before it asks for a proof.
+_VERSION = 4
 # Three fields of tag, length and bytes: the id, the kind, and the caller.
 _CALL_OF_KIND_HELLO = bytes([1, 1, 1] + [2, 1, 1] + [3, 3, 1, 1, _NODE_ID])
 
@@ -24,9 +26,9 @@ class Peer(HttpClient):
         super().__init__(**node.client_options(token=None, **options))
         answer = self.request("GET", "/dht/peer", fields={"Connection": "Upgrade", "Upgrade": "dht/1"})
         assert answer.status == 101, answer
-        version, control_lane, anybody, port, nonce = 2, 0, 0, 1, int(claims_secret)
-        newest, later_fields = (1000, b"later fields") if is_later_version else (version, b"")
-        self._hello = (struct.pack("<HHBQQQQH", newest, version, control_lane, _NODE_ID, *[anybody] * 3, port)
+        control_lane, anybody, port, nonce = 0, 0, 1, int(claims_secret)
+        newest, later_fields = (1000, b"later fields") if is_later_version else (_VERSION, b"")
+        self._hello = (struct.pack("<HHBQQQQH", newest, _VERSION, control_lane, _NODE_ID, *[anybody] * 3, port)
                        + _with_length(b"127.0.0.1") + struct.pack("<Q", nonce) + later_fields)
         self.send_frame(HELLO, self._hello)
         _, self._reply = self.read_frame()
