@@ -37,8 +37,7 @@ x-node: &node
   # They share a machine, and so are one zone.
   command: >-
     --host 0.0.0.0 --join dhtd:9876 --expect 3 --data-dir /data
-    --replicas 3 --min-copies 2 --refuse-after-leave --replace-damaged --zone one-machine
-    --full-collection-error oom --query-plus blank
+    --min-copies 2 --replace-damaged --zone one-machine
     --tokens /etc/dhtd/tokens
     --cluster-secret-file /etc/dhtd/secret
     --tls-certificate /etc/dhtd/certificate.pem

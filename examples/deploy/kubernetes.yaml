@@ -129,16 +129,10 @@ spec:
             - --expect=3
             - --data-dir=/data/dhtd
             # In a cluster that has other numbers, run "dht set-copies --replicas 3 --min 2" first.
-            - --replicas=3
             - --min-copies=2
-            - --refuse-after-leave
             - --replace-damaged
             # A rolling update ignores the disruption budget, and would take the majority away beside a dead pod.
             - --stop-waits-for-members
-            # phpredis would otherwise hide the error of a full hash, set or sorted set from its caller.
-            - --full-collection-error=oom
-            # Most HTTP libraries send a blank in a query as +.
-            - --query-plus=blank
             - --tokens=/etc/dhtd/tokens
             - --cluster-secret-file=/etc/dhtd/secret
             - --tls-certificate=/etc/dhtd/certificate.pem

@@ -283,9 +283,10 @@ def check_cluster(servers, credentials):
     prometheus_port, *ports = free_ports(4)
     prometheus = Prometheus(servers, credentials, prometheus_port, ports)
 
+    # Two running nodes lack copies only if an entry has two. Of three copies they would have all that they can hold.
     def start(name, port):
         return start_node(servers, credentials, name, port, join_option(ports, "localhost"), "--return-patience=3600",
-                          "--slow=3600s", on_disk=True)
+                          "--slow=3600s", "--replicas=2", on_disk=True)
 
     first = start("a", ports[0])
     without_cluster = first.metrics()

@@ -127,13 +127,14 @@ def check_tool(dht, port, credentials):
     for command, says in (("del sum", ""), ("put tool value", ""), ("get tool", "value"), ("add sum 2", "2"),
                           ("ls to", "tool"),
                           ("watch tool --count 1", "value"), ("where tool", "primary"), ("status", "3 members"),
-                          (f"export {export}", ""), ("del tool", ""), (f"import {export}", ""), ("get tool", "value"),
-                          ("plan join", "would move"), ("watch --prefix too --count 1", "put\ttool\tvalue\n")):
+                          (f"export --plain {export}", ""), ("del tool", ""), (f"import {export}", ""),
+                          ("get tool", "value"), ("plan join", "would move"),
+                          ("watch --prefix too --count 1", "put\ttool\tvalue\n")):
         output = subprocess.check_output([dht, *command.split()], env=environment, text=True, timeout=60)
         require(says in output, f"dht {command} prints {output!r}")
-    output = subprocess.check_output([dht, "export", "--consistent", "--prefix", "too", "-"], text=True, timeout=60,
+    output = subprocess.check_output([dht, "export", "--prefix", "too", "-"], text=True, timeout=60,
                                      env=environment | {"DHT_TOKEN": credentials.environment["ADMIN"]})
-    require('"value":"value"}\n{"count":1,' in output, f"dht export --consistent prints {output!r}")
+    require('"value":"value"}\n{"count":1,' in output, f"dht export prints {output!r}")
 
 
 def ask_redis(port, credentials, *command):
