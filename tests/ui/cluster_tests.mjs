@@ -127,6 +127,16 @@ export function clusterTests() {
     await visit(seeker, (page) => shows(page, '#health', 'No cluster'));
   });
 
+  it('says that its node has left the cluster', async (test) => {
+    const [a] = await startCluster(test, ['a', 'b', 'c']);
+    await visit(a, async (page) => {
+      await shows(page, '#health', 'Healthy');
+      assert.equal((await fetch(`${a.url}/dht/leave`, { method: 'POST' })).status, 200);
+      await shows(page, '#alert', /has left its cluster/);
+      assert.doesNotMatch(await page.textContent('#health'), /Healthy/);
+    });
+  });
+
   it('names the login of a proxy', async (test) => {
     await visit(await startNode(test), async (page) => {
       await page.route('**/dht/status', (route) => route.fulfill({ contentType: 'text/html', body: 'Sign in' }));
