@@ -17,8 +17,9 @@ from random_commands import random_cases, random_pattern_cases
 from harness.resp import Connection, encode, parse
 
 TABLE = pathlib.Path(__file__).with_name("commands.txt")
-# The long lease keeps a slow machine from causing a failover.
-NODE_OPTIONS = ("--partitions=16", "--threads=2", "--lease=10000", "--max-value-bytes=100000", "--lua")
+# The long lease keeps a slow machine from causing a failover. Like redis-server, the nodes have no memory limit.
+NODE_OPTIONS = ("--partitions=16", "--threads=2", "--lease=10000", "--max-value-bytes=100000", "--lua",
+                "--max-memory=0")
 CLOSED = b"(closed)"
 INTEGER = re.compile(rb"^:(\d+)\r$", re.MULTILINE)
 

@@ -99,7 +99,7 @@ def check_missing_features(client):
 def main(dhtd):
     # The long lease keeps a slow machine from causing a failover.
     options = ("--lua", "--partitions=16", "--lease=10000", f"--max-value-bytes={LIMIT}")
-    for code, count, flags in (("ERR", 1, ()), ("OOM", 3, ("--full-collection-error=oom",))):
+    for code, count, flags in (("ERR", 1, ("--full-collection-error=err",)), ("OOM", 3, ())):
         with Servers(dhtd) as servers:
             nodes = servers.start_cluster(count, *options, *flags)
             with nodes[0].redis() as client:

@@ -217,7 +217,7 @@ def serves_without(node, ended):
 def start_nodes(servers):
     ports = free_ports(3)
     nodes = [servers.add_node(f"node-{number}", port, join_option(ports), "--expect=3", "--partitions=16",
-                              f"--lease={LEASE_MS}", "--refuse-after-leave", on_disk=True)
+                              f"--lease={LEASE_MS}", on_disk=True)
              for number, port in enumerate(ports)]
     for node in nodes:
         node.sentinel_port = free_port()
