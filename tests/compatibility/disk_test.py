@@ -47,6 +47,8 @@ def main(release, dhtd, protocol):
         check_lost_manifest_end(servers)
         a, b, c = start_durable_cluster(servers)
         require(a.status()["protocol"] == protocol, f"the cluster has not kept protocol {protocol}")
+        # Protocol 4 was reached by a change to three copies.
+        require(a.status()["replicas"] == (3 if protocol == 4 else 2), "the cluster has not kept its number of copies")
         check_entries(servers, a, entries)
         # Now the backups answer. Node a has missed the last writes of the recording, and must have caught up.
         b.stop()

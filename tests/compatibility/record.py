@@ -1,6 +1,6 @@
 """Records the bytes of a release, in a new folder beside this file. The folder has the version of dhtd as its name.
-Its subfolder `raised` has the data of a second cluster, whose protocol and disk format were raised by a
-change of the copies.
+The cluster has the oldest protocol and two copies, like one that was upgraded from an early release. The subfolder
+`raised` has the data of a second cluster, with the newest protocol and disk format, and a minimum of two copies.
 
     python3 -B tests/compatibility/record.py build/release
 """
@@ -91,7 +91,8 @@ def archived(member):
 
 def record_cluster(servers, dht, folder, raises_protocol):
     recorder = Recorder()
-    nodes = start_durable_cluster(servers, "--partitions=8", host=RECORDED_HOST)
+    options = [] if raises_protocol else ["--keep-protocol", "--replicas=2"]
+    nodes = start_durable_cluster(servers, "--partitions=8", *options, host=RECORDED_HOST)
     if raises_protocol:
         server = f"{nodes[0].host}:{nodes[0].port}"
         subprocess.run([dht, "set-copies", "--replicas=3", "--min-copies=2", "--server", server], check=True)
@@ -106,7 +107,8 @@ def record_cluster(servers, dht, folder, raises_protocol):
     recorder.put(b, b"table/0", b"overwritten")
     recorder.delete(b, b"table/1")
     recorder.put(b, b"ends-soon", b"ended", ttl=5)
-    subprocess.run([dht, "export", folder / "export.jsonl", "--server", f"{b.host}:{b.port}"], check=True)
+    plain = [] if raises_protocol else ["--plain"]  # the oldest protocol has no snapshots
+    subprocess.run([dht, "export", folder / "export.jsonl", *plain, "--server", f"{b.host}:{b.port}"], check=True)
     b.kill()
     c.kill()
     lines = [json.dumps(entry) + "\n" for entry in recorder.entries.values()]

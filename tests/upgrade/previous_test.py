@@ -64,6 +64,7 @@ class Features:
 
     def check(self):
         self._cluster.wait_for_protocol(self._protocol)
+        self._cluster.wait_for_copies(3 if self._protocol == COPIES_PROTOCOL else 2)
         self._keys.wait_for_answers()
         self._sorted_sets.check()
         require(any(self._delivers_messages() for _ in range(PUBLISH_ATTEMPTS)), "pub/sub fails each time")

@@ -77,6 +77,10 @@ class Cluster:
         wait_for(f"all nodes have protocol {protocol}",
                  lambda: all(node.status().get("protocol") == protocol for node in self.nodes))
 
+    def wait_for_copies(self, count):
+        wait_for(f"all nodes know of {count} copies",
+                 lambda: all(node.status().get("replicas") == count for node in self.nodes))
+
     @contextlib.contextmanager
     def under_load(self, refused_command=None):
         """Fails in the end if a client got a wrong answer, or if a node could not read a message or a file."""
