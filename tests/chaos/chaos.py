@@ -39,6 +39,7 @@ def parse_options():
                         help=f"default: {DEFAULT_LEASE_MS}, but {MEMORY_LEASE_MS} for faults in memory")
     parser.add_argument("--partitions", type=int, help=f"default: {DEFAULT_PARTITIONS}, but fewer for most faults")
     parser.add_argument("--zones", metavar="LETTERS", help="the zone of each node, such as aab for three nodes")
+    parser.add_argument("--replicas", type=int, help="default: that of dhtd, but 2 for some faults")
     parser.add_argument("--patience", type=float, default=60, metavar="SECONDS", help="for each expected event")
     parser.add_argument("--jobs", type=int, default=DEFAULT_JOBS, help="clusters at a time")
     parser.add_argument("--logs", type=pathlib.Path, metavar="DIRECTORY", help="keep the nodes' logs there")
@@ -92,6 +93,7 @@ def main():
     options.disk = options.disk or (fault is not None and fault.storage == "disk")
     options.zones = options.zones or (fault.zones if fault else "abc" if options.false_alarm else "aabbc")
     options.partitions = options.partitions or (fault.partitions if fault else DEFAULT_PARTITIONS)
+    options.replicas = options.replicas or (fault.replicas if fault else None)
     options.lease = options.lease or (DEFAULT_LEASE_MS if options.disk or options.false_alarm else MEMORY_LEASE_MS)
     with trials.running(options) as trial:
         if options.false_alarm:

@@ -21,9 +21,11 @@ CONNECTION_TIMEOUT_S = 9
 
 class Fault(NamedTuple):
     inject: Callable
-    # These two describe the cluster if the fault has one of its own. `zones` has a letter for each node.
+    # These three describe the cluster if the fault has one of its own. `zones` has a letter for each node.
     zones: str
     partitions: int
+    # None is the default of dhtd. Three nodes have copies to restore after a failure only if this is 2.
+    replicas: int | None
     # "memory" or "disk" if the fault needs that storage.
     storage: str | None
 
@@ -31,9 +33,9 @@ class Fault(NamedTuple):
 FAULTS = {}
 
 
-def fault(zones="abc", storage=None, partitions=FEW_PARTITIONS):
+def fault(zones="abc", storage=None, partitions=FEW_PARTITIONS, replicas=None):
     def register(inject):
-        FAULTS[inject.__name__.replace("_", "-")] = Fault(inject, zones, partitions, storage)
+        FAULTS[inject.__name__.replace("_", "-")] = Fault(inject, zones, partitions, replicas, storage)
         return inject
 
     return register
@@ -74,7 +76,7 @@ def sicken_disk(trial, node, delay_s, limit_leases):
     trial.expect_not_ready(node)
 
 
-@fault("aabbc", "memory")
+@fault("aabbc", "memory", replicas=2)
 def stale_survivor(trial):
     """A member with an old map sees the restart of its last partner, while the cluster has moved on without both."""
     leader, survivor, *rest = trial.cast()
@@ -106,7 +108,7 @@ def link_then_crash(trial):
     trial.expect_service([trial.others(serving_end)], None)
 
 
-@fault()
+@fault(replicas=2)
 def successive_cuts(trial):
     """A member is cut off, and then the leader instead."""
     leader, member, *_ = trial.cast()
@@ -120,7 +122,7 @@ def link(trial):
     break_link(trial, "cut the link between", between)
 
 
-@fault()
+@fault(replicas=2)
 def one_way_link(trial):
     """One link is cut in one direction."""
     break_link(trial, "cut one direction between", one_way)
@@ -145,7 +147,7 @@ def mtu_link(trial):
     trial.expect_symptom("the MTU", lambda symptom: symptom.kind == "small_frames_only")
 
 
-@fault()
+@fault(replicas=2)
 def mtu_member(trial):
     """All links of one member drop large packets."""
     member = trial.cast()[1]
@@ -173,7 +175,7 @@ def packet_loss(trial):
 
 
 # With these zones and partitions, the copies after the failover use up all copy slots.
-@fault("aab", partitions=DEFAULT_PARTITIONS)
+@fault("aab", partitions=DEFAULT_PARTITIONS, replicas=2)
 def paused_leader(trial):
     """The leader gets SIGSTOP."""
     leader = trial.cast()[0]
@@ -182,7 +184,7 @@ def paused_leader(trial):
     trial.expect_down(leader)
 
 
-@fault()
+@fault(replicas=2)
 def crash(trial):
     """Any node gets SIGKILL, and restarts after the failover."""
     leader, *_ = trial.cast()
@@ -223,7 +225,7 @@ def random_links(trial):
             trial.hold(trial.rng.uniform(0, 1))
 
 
-@fault(storage="disk")
+@fault(storage="disk", replicas=2)
 def hung_disk(trial):
     """The syncs of a member hang."""
     sicken_disk(trial, trial.cast()[1], disks.FOREVER_S, MEMBER_LEASES)

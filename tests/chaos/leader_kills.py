@@ -79,6 +79,7 @@ def main():
     rounds = []
     with processes.running(options.dhtd, LEASE_MS, PARTITIONS, options.disk) as nodes:
         for node in nodes:
+            node.options.append("--replicas=2")  # with three copies the leader would hold every key
             node.start()
         for _ in range(options.kills):
             time.sleep(options.interval - OBSERVED_S)

@@ -1,13 +1,13 @@
 """Member a returns as b crashes, clients write, c loses its disk, and b comes back.
 
 With a minimum of two copies every acknowledged write is there. With a minimum of one the same steps must lose some,
-which shows that the test reaches the dangerous moment.
+which shows that the test reaches the dangerous moment. The removal of c must then need force.
+With a minimum of two it may need force too, as recovery.md says, if c was the last holder of a partition.
 """
 import argparse
 import contextlib
 import itertools
 import shutil
-import time
 
 import processes
 from clients import HttpClient, OutcomeUnknownError, RefusedError
@@ -52,18 +52,19 @@ def is_down(node, seen_by):
     return node.name in processes.members_in(seen_by.status(), "down")
 
 
-def forget(node, through):
+def forget(node, through, query=""):
+    """Returns "removed", "needs force", or None after any other refusal or failure."""
     with contextlib.closing(HttpClient(through)) as client, contextlib.suppress(RefusedError, OutcomeUnknownError):
-        status, _, text = client.request("POST", f"/dht/forget?name={node}", expected=(200, 409))
+        status, _, text = client.request("POST", f"/dht/forget?name={node}{query}", expected=(200, 409))
         say(text.strip())
-        return status == 200
-    return False
+        return "removed" if status == 200 else "needs force" if "the last current copy" in text else None
+    return None
 
 
 def count_lost_writes(dhtd, minimum):
     with processes.running(dhtd, LEASE_MS, PARTITIONS, on_disk=True) as nodes:
         for node in nodes:
-            node.options += ["--replicas=3", f"--min-copies={minimum}", f"--move-rate={MOVE_RATE}"]
+            node.options += [f"--min-copies={minimum}", f"--move-rate={MOVE_RATE}"]
             node.start()
         wait_for("the nodes form a cluster", lambda: processes.is_healthy(nodes))
         a, b, c = nodes
@@ -80,7 +81,10 @@ def count_lost_writes(dhtd, minimum):
         shutil.rmtree(c.data_directory)
         b.start()
         wait_for(f"only {c} is down", lambda: processes.members_in(a.status(), "down") == {c.name})
-        wait_for(f"{c} is removed", lambda: forget(c, a) or time.sleep(1))
+        if wait_for(f"the removal of {c} is decided", lambda: forget(c, a), pause=1) == "removed":
+            require(minimum == 2, f"{c} was removed without force, although it had the last copy of some writes")
+        else:
+            wait_for(f"{c} is removed", lambda: forget(c, a, "&force=true") == "removed", pause=1)
         wait_for("all keys are served", lambda: a.status()["partitions"]["unserved"] == 0)
         with contextlib.closing(HttpClient(a)) as client:
             lost = sum(client.get(key) != VALUE for key in writers.acknowledged)

@@ -165,6 +165,8 @@ def running(options):
         for node in nodes:
             # The clients and the other nodes are not on loopback.
             node.options.append("--insecure")
+            if options.replicas:
+                node.options.append(f"--replicas={options.replicas}")
             trial.start(node)
         wait_for("the nodes form a cluster", lambda: processes.is_healthy(nodes))
         trial.workload.start()
