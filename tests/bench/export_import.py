@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
-"""Measures dht export and dht import on three nodes with two copies. The ruler is curl, which moves the same entries
-through POST /batch and GET /kv, and checks nothing.
+"""Measures dht export and dht import on three nodes with three copies. The baseline is curl, which moves the same
+entries through POST /batch and GET /kv, and checks nothing.
 
 Usage: export_import.py BUILD_DIRECTORY [ENTRIES] [--disk]
 """
@@ -55,6 +55,7 @@ def main():
         measure("baseline: POST /batch", node, "curl",
                 *batch_arguments(servers.directory, options.entries, node.address))
         measure("dht export", node, *dht, node.address, "export", file)
+        measure("dht export --plain", node, *dht, node.address, "export", "--plain", file)
         measure("baseline: GET /kv", node, "curl", "-fsS", f"{node.address}/kv?values")
         node, *_ = servers.start_cluster(3, on_disk=options.disk)
         measure("dht import", node, *dht, node.address, "import", file)

@@ -13,8 +13,10 @@ test('compare_page', python, args: ['-B', files('compare/page_test.py')])
 
 # Three durable nodes through restarts, a kill, a join, a leave and an export. Needs no benchmark library.
 if builds_apps and dht_rocksdb_dep.found()
-  benchmark('real_size', python, env: harness_env, timeout: 600,
-            args: ['-B', files('real_size/run.py'), dhtd_exe, dht_exe, '--brief'])
+  real_size_args = ['-B', files('real_size/run.py'), dhtd_exe, dht_exe, '--brief']
+  benchmark('real_size', python, env: harness_env, timeout: 600, args: real_size_args)
+  benchmark('real_size_absence', python, env: harness_env, timeout: 600,
+            args: [real_size_args, '--replicas=2', '--millions', '--steps', 'absence'])
   benchmark('scrub', python, env: harness_env, timeout: 300, args: ['-B', files('scrub.py'), dhtd_exe, '--brief'])
   benchmark('room', python, env: harness_env, timeout: 600,
             args: ['-B', files('room/run.py'), dhtd_exe, dht_exe, '--megabytes=200', '--memory=70', '--disk=70',

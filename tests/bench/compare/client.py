@@ -11,7 +11,7 @@ from sides import SET, Side, at_any_port, cpu_us_since, fill
 def tables_client(bench: Any) -> Iterator[Table]:
     """GETs through dht::Client and through hiredis, 64 in flight, on one connection for each of three nodes."""
     gets = bench.turn_keys // 250 * 64
-    with bench.programs.nodes(3, copies=2, redis_option="--redis-cluster-port") as nodes:
+    with bench.programs.nodes(3, redis_option="--redis-cluster-port") as nodes:
         fill(bench, Side(nodes, at_any_port(bench.turn_keys), SET))
 
         def run(mode: str, count: int, port: int) -> float:

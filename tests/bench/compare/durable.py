@@ -29,7 +29,7 @@ def forget_files(server):
 
 def part_disk(bench):
     """How long a killed node takes to restart; GETs from its cache, the system's page cache and the disk."""
-    with bench.programs.nodes(1, copies=2, options=["--sync=none"], disk=bench.programs.build) as node:
+    with bench.programs.nodes(1, options=["--sync=none"], disk=bench.programs.build) as node:
         bench.mixed.most(node, keys=bench.keys, each="put")
         after_fill = restart(node)
         again = statistics.median(restart(node) for _ in range(min(3, bench.pairs)))

@@ -35,7 +35,7 @@ def longest_wait_ms(pool: ProcessPoolExecutor, server: Server, load: Load, secon
 def tables_heavy(bench: Any) -> Iterator[Table]:
     """The longest wait of a light client in a turn of a heavy one, at three nodes and at one other server."""
     table, other = Table("heavy", "longest wait in ms"), bench.programs.redis_name
-    with ProcessPoolExecutor(1) as pool, bench.programs.nodes(3, copies=2) as nodes, bench.programs.redis() as redis:
+    with ProcessPoolExecutor(1) as pool, bench.programs.nodes(3) as nodes, bench.programs.redis() as redis:
         for name, label in LABELS.items():
             load = LOADS[name]()
             sides = {}

@@ -28,7 +28,7 @@ def half_of_most(bench, server, **options):
 
 
 def part_move(bench):
-    """A fourth node joins three that have two copies of each entry: first without requests, then while the three get
+    """A fourth node joins three that each have all entries: first without requests, then while the three get
     requests at a tenth of the maximum rate. Nodes and load share both cores, since a move needs more than one."""
     alone, loaded, usual, meanwhile = [], [], [], []
     for _ in range(bench.moves):
@@ -69,7 +69,7 @@ def memory_of_a_move(bench):
 
 @contextlib.contextmanager
 def three_and_a_fourth(bench):
-    with bench.programs.nodes(3, copies=2, cores=BOTH_CORES) as nodes:
+    with bench.programs.nodes(3, cores=BOTH_CORES) as nodes:
         load.fill(nodes.port, 0, bench.moved_keys)
         nodes.start()
         yield nodes
@@ -78,7 +78,7 @@ def three_and_a_fourth(bench):
 def part_growth(bench):
     """Clusters of growing size, all on one core: how long the newest node takes to join, and the cost of a GET through
     one node, which has to ask the others for most keys."""
-    with bench.programs.nodes(1, copies=2) as nodes, bench.programs.ruler() as ruler:
+    with bench.programs.nodes(1) as nodes, bench.programs.ruler() as ruler:
         load.fill(nodes.port, 0, bench.grown_keys)
         for size in bench.sizes:
             while len(nodes.ports) < size:

@@ -35,8 +35,8 @@ def part_eviction(bench):
 
 
 def part_forwarded(bench):
-    """GET through a node that is not the primary of the key."""
-    with bench.programs.nodes(2) as nodes, tempfile.NamedTemporaryFile() as others:
+    """GET through a node that has no copy of the key."""
+    with bench.programs.nodes(2, copies=1) as nodes, tempfile.NamedTemporaryFile() as others:
         load.fill(nodes.port, 0, bench.keys)
         listed = http(nodes.ports[1], "GET", "/db").replace(b"\r\n", b"\n")
         others.write(listed)
@@ -46,7 +46,7 @@ def part_forwarded(bench):
 
 def part_copies(bench):
     """PUT with a backup."""
-    with bench.programs.nodes(2, copies=2) as nodes:
+    with bench.programs.nodes(2) as nodes:
         load.fill(nodes.port, 0, bench.keys)
         bench.against_ruler("PUT, two nodes, two copies", nodes, "PUT")
 

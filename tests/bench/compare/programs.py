@@ -8,6 +8,9 @@ from harness import HOST, free_port, free_ports, is_listening
 from harness.resp import Connection
 from servers import SERVER_CORE, Failed, Server, eventually, http
 
+# Of each Redis primary. That makes three copies, as dhtd has by default.
+REPLICAS = 2
+
 
 class Nodes(Server):
     """A cluster of dhtd nodes, measured as one server. `redis_option` names the option that opens `redis_port`."""
@@ -61,9 +64,12 @@ class Programs:
             yield server
 
     @contextlib.contextmanager
-    def nodes(self, count, copies=1, threads=1, cores=SERVER_CORE, redis_option=None, options=(), disk=None):
-        """A cluster of dhtd; clients use the port of its first node. The data directories are in the folder `disk`."""
-        options = [f"--threads={threads}", f"--replicas={copies}", *options]
+    def nodes(self, count, copies=None, threads=1, cores=SERVER_CORE, redis_option=None, options=(), disk=None):
+        """A cluster of dhtd; clients use the port of its first node. The data directories are in the folder `disk`.
+
+        Without `copies` the cluster has the default of dhtd.
+        """
+        options = [f"--threads={threads}", *([f"--replicas={copies}"] if copies else []), *options]
         with Nodes(self.dhtd, options, cores, redis_option, disk) as nodes:
             for number in range(count):
                 nodes.start()
@@ -80,15 +86,16 @@ class Programs:
 
     @contextlib.contextmanager
     def redis_shards(self, count):
-        """Independent primaries with a replica each. The first ports are those of the primaries."""
+        """Independent primaries with two replicas each. The first ports are those of the primaries."""
         with Server() as server:
             for _ in range(count):
                 server.start_redis("--repl-diskless-sync-delay", "0", program=self.redis_server)
-            for port in server.ports:
-                server.start_redis("--replicaof", HOST, port, "--dbfilename", f"{port}.rdb", program=self.redis_server)
+            for number, port in enumerate(server.ports * REPLICAS):
+                server.start_redis("--replicaof", HOST, port, "--dbfilename", f"{number}.rdb",
+                                   program=self.redis_server)
             for port in server.ports[:count]:
                 with Connection(port) as connection:
-                    connection.pipeline([("SET", "replicated", 1), ("WAIT", 1, 0)])
+                    connection.pipeline([("SET", "replicated", 1), ("WAIT", REPLICAS, 0)])
             yield server
 
     @contextlib.contextmanager

@@ -8,10 +8,11 @@ from typing import Any
 from harness import require
 from harness.resp import Connection
 from page import Table
+from programs import REPLICAS
 from sides import GET, HTTP_GET, HTTP_PUT, SET, VALUE, Side, at_any_port, command, fill, key_name, labelled, measure
 
 HASH_SLOTS = 16384
-WAIT = command("WAIT", 1, 0)
+WAIT = command("WAIT", REPLICAS, 0)
 
 
 def tables_memory(bench: Any) -> Iterator[Table]:
@@ -50,10 +51,10 @@ def primaries(cluster_port: int) -> tuple[list[int], Callable[[str], int]]:
 
 
 def tables_cluster(bench: Any) -> Iterator[Table]:
-    """Three nodes with two copies, and three primaries with a replica each."""
+    """Three nodes with three copies, and three primaries with two replicas each."""
     table, other = Table("cluster"), bench.programs.redis_name
-    waiting = f"{other}, `WAIT 1`"
-    with (bench.programs.nodes(3, copies=2, redis_option="--redis-cluster-port") as nodes,
+    waiting = f"{other}, `WAIT {REPLICAS}`"
+    with (bench.programs.nodes(3, redis_option="--redis-cluster-port") as nodes,
           bench.programs.redis_shards(3) as redis):
         def add(ours: dict[str, Side], theirs: dict[str, Side], depth: int = 1) -> None:
             cpu, _ = measure(bench, ours | theirs, depth=depth)
@@ -97,7 +98,7 @@ def tables_durable(bench: Any) -> Iterator[Table]:
     """One node that syncs each write, and other servers that do so on the same disk."""
     tables = Table("durable"), Table("rates", "requests per second")
     programs, keys = bench.programs, at_any_port(bench.turn_keys)
-    with (programs.nodes(1, copies=2, disk=programs.build) as node, programs.kvrocks(programs.build) as kvrocks,
+    with (programs.nodes(1, disk=programs.build) as node, programs.kvrocks(programs.build) as kvrocks,
           programs.redis("--appendonly", "yes", "--appendfsync", "always", disk=programs.build) as redis):
         writers = {"Kvrocks": Side(kvrocks, keys, SET), programs.redis_name: Side(redis, keys, SET)}
         for server in (node, redis):

@@ -145,7 +145,7 @@ def publisher_turn(stack: contextlib.ExitStack, server: Server, depth: int, seco
 def tables_pubsub(bench: Any) -> Iterator[Table]:
     """One publisher and 100 subscribers on three nodes, and on three primaries without replicas. 100-byte messages."""
     table, other = Table("pubsub"), f"{bench.programs.redis_name} Cluster"
-    with bench.programs.nodes(3, copies=2) as nodes, bench.programs.redis_cluster(3) as redis:
+    with bench.programs.nodes(3) as nodes, bench.programs.redis_cluster(3) as redis:
         for depth in (1, 16):
             with contextlib.ExitStack() as stack:
                 sides = {name: publisher_turn(stack, server, depth, bench.turn_seconds)

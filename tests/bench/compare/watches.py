@@ -1,8 +1,8 @@
 """The time from a write at one node to its event at another node, in alternating runs of dhtd and etcd.
 
 One write is in flight at a time. The writes take all six pairs of nodes in turn, so the place of etcd's leader does not
-matter. dhtd gets HTTP, and etcd gets gRPC. Both have their defaults: dhtd keeps two copies, and etcd commits with two
-of three.
+matter. dhtd gets HTTP, and etcd gets gRPC. Both have their defaults: dhtd keeps three copies, and etcd commits with
+two of three.
 """
 import itertools
 import select
@@ -58,7 +58,7 @@ class Probe:
 def tables_watches(bench: Any) -> Iterator[Table]:
     """From a write at one of three nodes to its event at another."""
     programs = bench.programs
-    with (programs.nodes(3, copies=2) as in_memory, programs.nodes(3, copies=2, disk=programs.build) as durable,
+    with (programs.nodes(3) as in_memory, programs.nodes(3, disk=programs.build) as durable,
           Server(parent=programs.build) as etcd, ExitStack() as stack):
         ours = {"three nodes in memory": Probe(stack, in_memory.ports, HttpWriter, Watcher).run,
                 "three nodes on disk": Probe(stack, durable.ports, HttpWriter, Watcher).run}

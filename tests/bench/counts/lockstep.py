@@ -61,6 +61,7 @@ class Lockstep:
         # The long lease keeps slow nodes in the cluster until their clocks stop.
         self._servers.add_node(
             f"node-{number}", self.ports[number], "--threads=1", "--lease=10000", "--max-batching-delay=0",
+            "--replicas=2",  # as in the recorded counts
             *([join_option(self.ports), f"--expect={len(self.ports)}"] if len(self.ports) > 1 else []), on_disk=on_disk,
             wrapper=["valgrind", "--tool=callgrind", "--vgdb=no", "--instr-atstart=no", "--collect-systime=yes",
                      f"--callgrind-out-file={self._servers.directory}/profile-{number}"],

@@ -6,6 +6,7 @@ from pathlib import Path
 
 MB = 10**6
 DEFAULT_CACHE_BYTES = 256 << 20
+DEFAULT_COPIES = 3
 DEFAULT_WRITE_BUFFER_MIB = 32
 DEFAULT_RETURN_PATIENCE_SECONDS = 20
 MISSED_BYTES = 24 * MB
@@ -30,10 +31,7 @@ class Settings:
     logs: Path | None
     is_production: bool
     write_buffer_mib: int
-
-    @property
-    def copies(self) -> int:
-        return 3 if self.is_production else 2
+    copies: int
 
     @property
     def most_resident_bytes(self) -> int:
@@ -43,7 +41,7 @@ class Settings:
     def node_options(self) -> Sequence[str]:
         is_default = self.write_buffer_mib == DEFAULT_WRITE_BUFFER_MIB  # older releases lack the option
         buffer = () if is_default else (f"--write-buffer={self.write_buffer_mib}M",)
-        return (*buffer, *(BRIEF_OPTIONS if self.is_brief else ()))
+        return (f"--replicas={self.copies}", *buffer, *(BRIEF_OPTIONS if self.is_brief else ()))
 
     @property
     def return_patience(self) -> int:
@@ -64,7 +62,10 @@ def parse_settings(description: str, steps: Sequence[str]) -> Settings:
     parser.add_argument("--millions", type=float, nargs="*", metavar="N",
                         help=f"numbers of entries of 16 bytes (default: 3 30; with --brief: {BRIEF_MILLIONS})")
     parser.add_argument("--brief", action="store_true", help="a small cache, a long lease, and no verdict on times")
-    parser.add_argument("--production", action="store_true", help="the cluster of make-cluster, with three copies")
+    cluster = parser.add_mutually_exclusive_group()
+    cluster.add_argument("--production", action="store_true", help="the cluster of make-cluster")
+    cluster.add_argument("--replicas", type=int, choices=(2, 3), default=DEFAULT_COPIES,
+                         help="with 2, the others replace the copies of an absent node (default: %(default)s)")
     parser.add_argument("--write-buffer", type=int, default=DEFAULT_WRITE_BUFFER_MIB, metavar="MIB",
                         help="of each node")
     parser.add_argument("--small-values", action="store_true", help="only values of 1 kB: five times the entries")
@@ -82,4 +83,5 @@ def parse_settings(description: str, steps: Sequence[str]) -> Settings:
         # --brief does not wait for the compactions after the absence, and they must not count for the join.
         chosen.sort(key=lambda step: step in ("absence", "export", "pace"))
     return Settings(options.dhtd.resolve(), options.dht, gigabytes, millions, chosen, options.brief,
-                    not options.small_values, options.logs, options.production, options.write_buffer)
+                    not options.small_values, options.logs, options.production, options.write_buffer,
+                    options.replicas)

@@ -76,7 +76,7 @@ def kill(bench: Bench) -> None:
 
 
 def absence(bench: Bench) -> None:
-    """The other nodes replace the copies of a killed node. The node then returns with outdated entries."""
+    """A killed node returns late, with outdated entries. With two copies the others have replaced its copies."""
     cluster = bench.cluster
     node = cluster.nodes[2]
     with bench.measure("absence") as step:

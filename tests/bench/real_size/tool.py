@@ -43,7 +43,7 @@ def output_of(bench: Bench, server: Node, *arguments: str) -> Generator[bytes, N
 
 
 def leave(bench: Bench, node: Node) -> None:
-    """A node that has left is a cluster of its own, so the load must avoid the node from the start."""
+    """A node that has left refuses clients, so the load must avoid the node from the start."""
     bench.cluster.withdraw(node)
     b"".join(output_of(bench, bench.cluster.serving[0], "leave", node.name))
     bench.cluster.stop(node)

@@ -72,7 +72,8 @@ class SmallNodes(contextlib.ExitStack):
         return self.start(name, free_port(), seed)
 
     def start(self, name: str, port: int, seed: Node | None) -> Node:
-        options = ["--lease=3000"]
+        # With two copies, two nodes can take over the copies of a third one.
+        options = ["--lease=3000", "--replicas=2"]
         if self.on_disk:
             options += [f"--data-dir={self.disk_of(name)}/data", "--cache=32M", "--return-patience=10"]
         else:

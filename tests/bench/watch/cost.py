@@ -55,7 +55,8 @@ def instructions_per_write(dhtd: Path, node_count: int, rounds: int) -> dict[str
         nodes = servers.start_cluster(
             node_count, "--tool=callgrind", "--instr-atstart=no", f"--vgdb-prefix={servers.directory}/vgdb",
             f"--callgrind-out-file={servers.directory}/callgrind.%p", dhtd, "--threads=1", "--lease=10000",
-            "--max-batching-delay=0", f"--partitions={PARTITIONS}")
+            "--max-batching-delay=0", f"--partitions={PARTITIONS}",
+            "--replicas=3")  # an older baseline has another default
         counter = Counter(nodes, servers.directory)
         port = nodes[0].port
         with (closing(HttpWriter(port)) as http, closing(RedisWriter(port, KEYS, 1)) as single,
@@ -86,7 +87,7 @@ def instructions_per_write(dhtd: Path, node_count: int, rounds: int) -> dict[str
 def cost(setting: Setting) -> None:
     require(shutil.which("valgrind"), "the part cost needs valgrind")
     rounds = 1 if setting.is_quick else 6
-    table = Table("Instructions per write, with no watcher; three nodes keep two copies", "dhtd", "baseline", "change")
+    table = Table("Instructions per write, with no watcher; three nodes, three copies", "dhtd", "baseline", "change")
     for label, node_count in (("1 node", 1), ("3 nodes", 3)):
         ours = instructions_per_write(setting.dhtd, node_count, rounds)
         theirs = instructions_per_write(setting.baseline, node_count, rounds) if setting.baseline else None

@@ -1,6 +1,6 @@
 """The longest wait of a client that writes one key at a time, while dht exports three nodes in memory.
 
-The rows without --consistent show how much of the wait comes from the machine and from the listing.
+The rows without an export and with --plain show how much of the wait comes from the machine and from the listing.
 """
 import subprocess
 import time
@@ -33,7 +33,7 @@ def export(setting: Setting) -> None:
             while filler.written < entries:
                 filler.write()
         dht = [str(setting.dht), "--quiet", "--server", f"{HOST}:{nodes[1].port}", "export", f"{servers.directory}/out"]
-        commands = {"no export": ["sleep", "0.5"], "dht export": dht, "dht export --consistent": [*dht, "--consistent"]}
+        commands = {"no export": ["sleep", "0.5"], "dht export --plain": [*dht, "--plain"], "dht export": dht}
         waits: dict[str, list[float]] = {name: [] for name in commands}
         with closing(RedisWriter(nodes[0].port, 10_000, 1)) as writer:
             for _ in range(runs):

@@ -9,7 +9,7 @@ Usage: PYTHONPATH=tests python3 -B tests/bench/watch/run.py DHTD [PART...] [--ba
     rest      CPU time of a cluster at rest, with and without a watch
     prefixes  what 1 and 1,000 quiet prefixes cost at rest, and a write
     index     CPU time of a listing and a watch in a large table, with and without --index-prefix
-    export    the longest wait of a writer during dht export --consistent
+    export    the longest wait of a writer during dht export
 
 Values have 100 bytes, and no prefix has a hash tag, so each watch follows all partitions. TMPDIR must be on a disk.
 The exit code is 1 if a write fails, or if a watcher misses an event without a reset. A slow figure fails nothing.
