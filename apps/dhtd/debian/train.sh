@@ -31,7 +31,12 @@ load() {
   redis-benchmark -h 127.0.0.1 -p "$port" -t set,get,incr -r 300000 -d 100 -c 64 -n $(($1 / 20)) --csv
   for method in PUT GET; do
     cat >"$work/pipeline.lua" <<END
-function init() requests = wrk.format("$method", "/kv/key", nil, "$method" == "PUT" and ("v"):rep(100) or nil):rep(16) end
+function init()
+  requests = ""
+  for number = 1, 16 do  -- the writes of one key would wait for each other
+    requests = requests .. wrk.format("$method", "/kv/key" .. number, nil, "$method" == "PUT" and ("v"):rep(100) or nil)
+  end
+end
 function request() return requests end
 END
     wrk -t 1 -c 64 -d 2s -s "$work/pipeline.lua" "http://127.0.0.1:$port"
