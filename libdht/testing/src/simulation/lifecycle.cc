@@ -102,8 +102,8 @@ void Lifecycle::ask_to_join(std::size_t place, std::size_t host) {
   Node& node = world_.cluster().node(place);
   trace_.line("{} joins {}", world_.name(place), world_.name(host));
   workload_.resume_stay(place);
-  const JoinGoal goal = join_entries_.has_any(place) ? JoinGoal::one_peer_by_force : JoinGoal::one_peer;
-  node.join(to_string(world_.cluster().address(host)), goal,
+  const bool is_forced = conflicting_.erase(place) != 0 || join_entries_.has_any(place);
+  node.join(to_string(world_.cluster().address(host)), is_forced ? JoinGoal::one_peer_by_force : JoinGoal::one_peer,
             handler(place, "join", [this, place](const Status& status) { on_joined(place, status); }));
 }
 
@@ -113,6 +113,7 @@ void Lifecycle::on_joined(std::size_t place, const Status& status) {
     settle(place);
   } else if (status) {
     world_.set_standing(place, Standing::alone);
+    if (status.code == Errc::conflict) conflicting_.insert(place);
     if (status.message.starts_with(kFailedAtLast)) join_entries_.arrive(place);
     if (!workload_.fail_attempt(place)) begin_anew(place);
   } else {
@@ -256,11 +257,12 @@ void Lifecycle::note_lost_time(std::size_t place) {
 
 void Lifecycle::restart(std::size_t place) {
   note_lost_time(place);
-  if (!is_durable_ || world_.cluster().disk(place).is_empty()) returning_[place] = world_.incarnation(place);
+  const NodeId former = world_.id(place);
   world_.restart(place);
+  if (world_.id(place) != former) returning_[place] = world_.incarnation(place);
   const bool goes_on = is_durable_ && (workload_.take_up_stay(place) || world_.standing(place) == Standing::member);
   if (!goes_on) begin_stay(place);
-  if (may_return(place)) workload_.forgo_erases(place);
+  if (may_return(place)) workload_.expect_return(place);
 }
 
 void Lifecycle::restart_in_order(std::size_t place, Duration downtime) {

@@ -7,6 +7,7 @@
 #include <chrono>
 #include <cstddef>
 #include <map>
+#include <set>
 #include <string>
 #include <utility>
 
@@ -96,6 +97,7 @@ class Lifecycle {
   std::map<std::size_t, std::size_t> hosts_;     ///< by place of the joining node
   std::map<std::size_t, unsigned> going_aside_;  ///< by place: the incarnation that steps aside
   std::map<std::size_t, unsigned> returning_;    ///< by place: see `may_return`
+  std::set<std::size_t> conflicting_;            ///< the places whose next join is forced
   /// By place: the incarnation that was guided, and to which host.
   std::map<std::size_t, std::pair<unsigned, std::size_t>> guided_;
   bool has_home_ended_ = false;

@@ -251,7 +251,7 @@ class RequestRun : StagedRun {
     Sent& request = sent_.back();
     if (kind == Kind::leave_for_good) duties_[place].leaves_for_good = true;
     Node& node = cluster_.node(place);
-    const bool must_fail = kind == Kind::join_nobody || kind == Kind::recover || node.may_start_again();
+    const bool must_fail = kind == Kind::join_nobody || node.may_start_again();
     call(node, kind, [this, &request, must_fail](const Status& status) { on_answer(request, must_fail, status); });
     return request;
   }
@@ -283,6 +283,7 @@ class RequestRun : StagedRun {
     trace_.line("{} has {}: {}", label(request), status ? "failed" : "succeeded", status.message);
     if (std::exchange(request.is_answered, true)) findings_.add("answered once", label(request) + " has two answers");
     if (status) return;
+    // A recovery makes a node that has left a cluster of its own. The check of the effect refuses any other success.
     if (must_fail) findings_.add("lawful answers", label(request) + " has succeeded");
     if (request.kind == Kind::step_aside) {
       duties_[request.place].is_drained = true;

@@ -171,8 +171,9 @@ void Workload::begin_stay(std::size_t place) {
 std::optional<Target> Workload::choose_private(std::size_t place, NodeClient& stay) {
   if (!is_where_it_was(place, stay)) return std::nullopt;
   const std::size_t drawn = dice_.below(2 * kPrivateKeys);
+  if (stay.may_return) return Target{.place = place, .key = fleeting_key(stay, drawn / 2), .may_erase = false};
   if (drawn < kPrivateKeys) return Target{.place = place, .key = kept_key(stay, drawn), .may_erase = false};
-  return Target{.place = place, .key = fleeting_key(stay, drawn - kPrivateKeys), .may_erase = stay.may_erase};
+  return Target{.place = place, .key = fleeting_key(stay, drawn - kPrivateKeys)};
 }
 
 bool Workload::is_luggage(std::string_view key) { return key.starts_with("kept-") || key.starts_with("fleeting-"); }

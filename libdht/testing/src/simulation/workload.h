@@ -55,8 +55,9 @@ class Workload {
   bool take_up_stay(std::size_t place);
   /// The join has failed. Returns false if the node is not back in its former cluster: its stay is over.
   bool fail_attempt(std::size_t place);
-  /// For a node that may join by itself, so that nobody learns of its failed attempts.
-  void forgo_erases(std::size_t place) { stays_.at(place).may_erase = false; }
+  /// The node may join by itself. Such a join replaces nothing that a failed one has left, and its own failures are not
+  /// seen here. So the client uses only fleeting keys, and erases none.
+  void expect_return(std::size_t place) { stays_.at(place).may_return = true; }
   /// The node has joined: its private keys now belong to the home cluster.
   void settle_stay(std::size_t place);
   void end_stay(std::size_t place);
@@ -75,7 +76,7 @@ class Workload {
     ClusterId outside{};      ///< the node's cluster of one
     bool was_home = false;    ///< the node was in the home cluster, and must stay there
     bool is_settled = false;  ///< its keys belong to the home cluster
-    bool may_erase = true;
+    bool may_return = false;
     std::unique_ptr<Client> client{};
   };
 
