@@ -112,6 +112,23 @@ TEST_CASE_FIXTURE(Home, "a doubtful value keeps working, with a warning") {
   CHECK(read(std::string(2 << 20, '\n')).err.find("larger than 1 MiB") != std::string::npos);
 }
 
+TEST_CASE_FIXTURE(Home, "a relative data-dir begins at the file, unless only the working directory has the data") {
+  namespace fs = std::filesystem;
+  const fs::path former = fs::current_path();
+  save("work/file", "");
+  fs::current_path(directory.path() / "work");
+  const dht::ParsedCommandLine without_data = read("data-dir = data");
+  save("work/data/format", "");
+  const dht::ParsedCommandLine with_misplaced_data = read("data-dir = data");
+  save("data/format", "");
+  const dht::ParsedCommandLine with_both = read("data-dir = data");
+  fs::current_path(former);
+  CHECK(without_data.options.value().data_dir == (directory.path() / "data").string());
+  CHECK_FALSE(with_misplaced_data.options);
+  CHECK(with_misplaced_data.err.find("/work/data, and not in") != std::string::npos);
+  CHECK(with_both.options.value().data_dir == (directory.path() / "data").string());
+}
+
 TEST_CASE("a quoted value is read back whatever it contains") {
   std::mt19937_64 random(1);
   for (int i = 0; i < 2000; ++i) {

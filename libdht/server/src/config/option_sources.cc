@@ -199,7 +199,11 @@ std::string take_config_file(CLI::App& options, const std::string& path, OptionS
     }
     if (!option->empty()) continue;
     std::string value = value_in(line, value_name_of(*option), place, values);
-    if (line.name == "data-dir") value = data_dir_in(path, value, place);
+    if (line.name == "data-dir") {
+      const std::string written = value;
+      value = data_dir_in(path, written, place);
+      if (value != written) values.warn_of_other_syntax(option->get_name(), written);
+    }
     if (line.name == "zone")
       former_zone = value == line.rest_of_line      ? ""
                     : value != line.with_odd_blanks ? line.with_odd_blanks

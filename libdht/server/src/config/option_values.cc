@@ -43,11 +43,14 @@ std::string normalize_duration(std::string& text, std::chrono::microseconds unit
 
 }  // namespace
 
+void OptionValues::warn_of_other_syntax(std::string_view option, std::string_view text) {
+  const auto is_at_start = [text](std::string_view sign) { return text.starts_with(sign); };
+  if (std::ranges::none_of(kSignsOfOtherSyntax, is_at_start)) return;
+  warn(fmt::format("{} is {}, exactly as it is written: no variable is replaced, and no quote removed", option, text));
+}
+
 std::string OptionValues::normalize(std::string_view option, std::string_view value_name, std::string& text) {
-  const auto is_at_start = [&text](std::string_view sign) { return text.starts_with(sign); };
-  if ((value_name == "DIR" || value_name == "NAME") && std::ranges::any_of(kSignsOfOtherSyntax, is_at_start))
-    warn(
-        fmt::format("{} is {}, exactly as it is written: no variable is replaced, and no quote removed", option, text));
+  if (value_name == "DIR" || value_name == "NAME") warn_of_other_syntax(option, text);
   if (is_path(value_name)) return normalize_path(option, text);
   // CLI11 reads a negative text into an unsigned number modulo 2^64, so a huge one would pass the check of the range.
   const bool is_unsigned = value_name == "N" || value_name == "PORT" || value_name == "MS" || value_name == "MICROS";

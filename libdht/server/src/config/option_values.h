@@ -22,6 +22,8 @@ class OptionValues {
   std::string normalize(std::string_view option, std::string_view value_name, std::string& text);
 
   void warn(std::string warning) { warnings_.push_back(std::move(warning)); }
+  /// Warns if `text` begins with a variable or a quote. `normalize` does this for directories and names.
+  void warn_of_other_syntax(std::string_view option, std::string_view text);
   std::vector<std::string> take_warnings() { return std::exchange(warnings_, {}); }
   /// True if --lease has a leading zero, which made it an octal number in release 0.2.0.
   bool was_lease_octal() const noexcept { return was_lease_octal_; }
