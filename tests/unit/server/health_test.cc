@@ -120,6 +120,16 @@ TEST_CASE("a node without a cluster refuses requests, and says everywhere what i
   CHECK(status_of(ask(server, "/healthz")) == "200");
 }
 
+TEST_CASE("a node that has left says so, even if its recent status is older than the leave") {
+  ServerDouble server;
+  server.table.fail_next(dht::Errc::no_cluster);
+  CHECK(contains(ask(server, "/kv/key"), "this node has left its cluster"));
+  server.admin.node_status.ready = false;
+  server.admin.node_status.outage = "The cause.";
+  server.table.fail_next(dht::Errc::no_cluster);
+  CHECK(contains(ask(server, "/kv/key"), "this node is not ready. The cause."));
+}
+
 TEST_CASE("a node that is stopping is not ready, even if it still serves") {
   ServerDouble server;
   for (const auto state : {ServiceState::leaving, ServiceState::left}) {

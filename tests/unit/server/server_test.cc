@@ -107,11 +107,50 @@ TEST_CASE("the program's table refuses the copy of a node that an operator has t
   REQUIRE(fetch(second, "POST /dht/join", peer).starts_with("HTTP/1.1 200"));
   second.table().put("key", "kept");
   REQUIRE(fetch(second, "POST /dht/leave").starts_with("HTTP/1.1 200"));
-  CHECK(put_error(second) == dht::Errc::stopped);
+  CHECK(put_error(second) == dht::Errc::no_cluster);
   CHECK(fetch(second, "GET /key").starts_with("HTTP/1.1 503"));
   REQUIRE(fetch(second, "POST /dht/join", peer).starts_with("HTTP/1.1 200"));
   CHECK(second.table().get("key").value_or(dht::Entry{}).value == "kept");
   CHECK(fetch(second, "GET /key").starts_with("HTTP/1.1 200"));
+}
+
+TEST_CASE("a node that has left refuses clients, except under /db after GET /dht/leave") {
+  dht::ServerOptions options = small_server();
+  std::string leave = "GET /dht/leave";
+  bool keeps_table = false;
+  SUBCASE("GET") { keeps_table = true; }
+  SUBCASE("POST") { leave = "POST /dht/leave"; }
+  SUBCASE("GET with --refuse-after-leave") { options.refuse_after_leave = true; }
+  dht::Server first{small_server()};
+  dht::Server second{options};
+  first.start();
+  second.start();
+  REQUIRE(fetch(second, "POST /dht/join", to_string(first.address())).starts_with("HTTP/1.1 200"));
+  second.table().put("key", "shared");
+  REQUIRE(fetch(second, leave).starts_with("HTTP/1.1 200"));
+  CHECK(fetch(second, "PUT /db/key", "own").starts_with(keeps_table ? "HTTP/1.1 200" : "HTTP/1.1 503"));
+  CHECK(fetch(second, "GET /db/key").ends_with("own") == keeps_table);
+  for (const char* line : {"GET /kv/key", "PUT /kv/key", "GET /readyz"}) {
+    const std::string answer = fetch(second, line);
+    CHECK_MESSAGE((answer.starts_with("HTTP/1.1 503") && answer.find("has left") != std::string::npos), answer);
+  }
+  CHECK(talk_to(second.address(), "*2\r\n$3\r\nGET\r\n$3\r\nkey\r\n*1\r\n$4\r\nQUIT\r\n")
+            .starts_with("-TRYAGAIN the command was not carried out: this node has left its cluster."));
+  CHECK(first.table().get("key").value_or(dht::Entry{}).value == "shared");
+}
+
+TEST_CASE("a plus in the prefix of a deletion needs an explicit --query-plus") {
+  for (const std::optional<bool> is_blank : {std::optional<bool>(), std::optional(true), std::optional(false)}) {
+    dht::ServerOptions options = small_server();
+    options.query_plus_is_blank = is_blank;
+    dht::Server server{options};
+    server.start();
+    server.table().put("a b", "blank");
+    server.table().put("a+b", "plus");
+    CHECK(fetch(server, "DELETE /kv?prefix=a+").starts_with(is_blank ? "HTTP/1.1 200" : "HTTP/1.1 400"));
+    CHECK(server.table().get("a b").has_value() == (is_blank != true));
+    CHECK(server.table().get("a+b").has_value() == (is_blank != false));
+  }
 }
 
 TEST_CASE("abort ends a server that cannot hand over, and on_end gets the same result as wait") {

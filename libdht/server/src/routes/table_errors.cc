@@ -6,6 +6,18 @@
 #include "routes/readiness.h"
 
 namespace dhtd {
+namespace {
+
+std::string describe_no_cluster(const ClusterAdmin& admin) {
+  if (!admin.has_cluster())
+    return "The request was not carried out: this node has no cluster yet. " + why_no_cluster(admin);
+  if (std::string message = why_refused(admin); !message.empty()) return message;
+  // The recent status may be older than the refusal.
+  return "The request was not carried out: this node has left its cluster, or is joining another one. Send the request "
+         "to a member.";
+}
+
+}  // namespace
 
 http::HttpFailure describe_table_error(std::error_code error, const ClusterAdmin& admin) {
   if (error == dht::Errc::not_applied) {
@@ -13,11 +25,7 @@ http::HttpFailure describe_table_error(std::error_code error, const ClusterAdmin
     if (std::string message = why_copy_fails(admin); !message.empty()) return {503, "not_applied", std::move(message)};
     return {503, "not_applied", "The request was not carried out and may be sent again: no primary took it in time."};
   }
-  if (error == dht::Errc::no_cluster) {
-    if (admin.has_cluster()) return {503, "no_cluster", why_refused(admin)};
-    return {503, "no_cluster",
-            "The request was not carried out: this node has no cluster yet. " + why_no_cluster(admin)};
-  }
+  if (error == dht::Errc::no_cluster) return {503, "no_cluster", describe_no_cluster(admin)};
   if (error == dht::Errc::overloaded) {
     return {503, "overloaded",
             "The request was not carried out and may be sent again: too many requests are under way."};

@@ -56,6 +56,7 @@ class FakeAdmin final : public ClusterAdmin {
   dht::NodeStatus status() const override { return node_status; }
   dht::ClusterMapPtr map() const override { return node_status.map; }
   bool is_ready() const override { return node_status.ready; }
+  bool has_cluster() const override { return !node_status.search; }
   std::vector<std::string> peers() const override { return peer_names; }
   std::vector<std::string> joins;
   std::vector<dht::JoinGoal> goals;

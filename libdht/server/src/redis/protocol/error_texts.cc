@@ -19,7 +19,8 @@ std::string over(std::string_view limit) { return "it is over a limit: " + std::
 
 std::string cause_of(std::error_code error) {
   if (error == Errc::not_applied) return "no primary took it in time. GET /dht/status on the HTTP port tells why.";
-  if (error == Errc::no_cluster) return "this node is in no cluster. GET /readyz on the HTTP port tells why.";
+  if (error == Errc::no_cluster)
+    return "this node has left its cluster, or is in no cluster yet. GET /readyz on the HTTP port tells which.";
   if (error == Errc::overloaded) return "too many requests, or too many bytes, are under way.";
   if (error == Errc::stopped) return "this node is stopping. Connect to another member.";
   if (error == Errc::conflict) return "other clients changed its keys again and again.";
@@ -50,7 +51,10 @@ std::string error_text(std::error_code error) {
 
 std::string error_text(std::error_code error, const ClusterAdmin& admin) {
   if (error == Errc::different_slots) return cross_slot_text(admin);
-  const std::string cause = error == Errc::not_applied ? refusal_cause(admin) : std::string();
+  if (error == Errc::no_cluster && admin.has_left())
+    return "TRYAGAIN the command was not carried out: this node has left its cluster. Connect to a member.";
+  const bool is_refusal = error == Errc::not_applied || (error == Errc::no_cluster && admin.has_cluster());
+  const std::string cause = is_refusal ? refusal_cause(admin) : std::string();
   if (cause.empty()) return error_text(error);
   return "TRYAGAIN the command was not carried out: this node is not ready. " + cause;
 }
