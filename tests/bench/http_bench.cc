@@ -122,8 +122,9 @@ void serve(benchmark::State& state, const std::string& request) {
   const auto sink = std::make_shared<SessionSink>(session);
   const auto depth = state.range(0);
   std::string batch;
+  // Each request has its own key, because the writes of one key would wait for each other.
   for (std::int64_t i = 0; i < depth; ++i)
-    batch += request;
+    batch += std::string(request).replace(request.find("0001"), 4, std::to_string(1000 + i));
   for (auto _ : state) {
     for (std::string_view rest = batch; !rest.empty(); requests.handle()) {
       const std::size_t taken = session.take(rest, sink, requests);

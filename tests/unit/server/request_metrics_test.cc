@@ -10,7 +10,7 @@ TEST_CASE("a request is counted by its result, and timed from its first step to 
   using enum metrics::RequestResult;
   HeldDouble server({{.max_value_bytes = 100}});
   metrics::RequestMeter& meter = server.wire.meter();
-  server.wire.send(http_request("GET /kv/private") + http_request("PUT /kv/private", "v") +
+  server.wire.send(http_request("GET /kv/private") + http_request("PUT /kv/secret", "v") +
                    http_request("GET /kv/k?wait=60", "", "If-None-Match: \"0\"\r\n"));
   meter.end_step();
   server.shared.time = {std::chrono::milliseconds(1)};

@@ -57,6 +57,56 @@ TEST_CASE("many requests of one read are answered together, in order") {
   CHECK(server.wire.session().finished());
 }
 
+TEST_CASE("in a pipeline a read waits for the write of its key, and other keys overlap") {
+  HeldDouble server;
+  server.wire.send(http_request("PUT /kv/a%20b", "new") + http_request("GET /kv/other") +
+                   http_request("GET /db/%61%20b"));
+  REQUIRE(server.table.gets.size() == 1);
+  server.table.answer(0, "first");
+  CHECK(server.wire.receive().empty());
+  REQUIRE(server.table.gets.size() == 1);
+  server.table.writes.at(0).handler({}, {.version = 7});
+  CHECK(server.wire.receive().ends_with("first"));
+  CHECK(server.table.gets.at(1).key == "a b");
+  server.table.answer(1, "new");
+  CHECK(body_of(server.wire.receive()) == "new");
+}
+
+TEST_CASE("in a pipeline a write waits for the reads of its key, which overlap, and keeps its own bytes") {
+  HeldDouble server;
+  server.wire.send(get(1) + get(1) + http_request("PUT /kv/1", "value", "If-Match: \"7\"\r\n"));
+  REQUIRE(server.table.gets.size() == 2);
+  server.table.answer(1, "old");
+  server.wire.receive();
+  CHECK(server.table.writes.empty());
+  server.table.answer(0, "old");
+  server.wire.receive();
+  REQUIRE(server.table.writes.size() == 1);
+  CHECK(server.table.writes[0].key == "1");
+  CHECK(server.table.writes[0].value == "value");
+  CHECK(server.table.writes[0].precondition == dht::Precondition::matches(7));
+}
+
+TEST_CASE("in a pipeline a listing waits for every write, and a write for no wait") {
+  HeldDouble server;
+  server.wire.send(http_request("GET /kv/k?wait=60", "", "If-None-Match: \"0\"\r\n") + http_request("PUT /kv/k", "v") +
+                   http_request("GET /kv"));
+  CHECK(server.table.lists.empty());
+  server.table.writes.at(0).handler({}, {.version = 7});
+  server.wire.receive();
+  CHECK(server.table.lists.size() == 1);
+}
+
+TEST_CASE("a request that waits in a pipeline is refused when the server stops") {
+  HeldDouble server;
+  server.wire.send(get(1) + http_request("DELETE /db/1"));
+  server.wire.session().stop_taking_requests();
+  server.table.answer(0, "kept");
+  CHECK(contains(server.wire.receive(), "keptHTTP/1.1 503"));
+  CHECK(server.table.writes.empty());
+  CHECK(server.wire.session().finished());
+}
+
 TEST_CASE("the answers do not depend on how the bytes are split") {
   ServerDouble whole;
   const auto expected = whole.exchange(kManyRequests);

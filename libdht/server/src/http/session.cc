@@ -150,7 +150,7 @@ bool HttpSession::take_head(bool is_complete, const std::shared_ptr<ResponseSink
 bool HttpSession::must_wait() const noexcept {
   const std::size_t newest = in_flight() - 1;
   for (std::size_t earlier = 0; earlier < newest; ++earlier) {
-    if (open_[newest].footprint.must_follow(open_[earlier].footprint)) return true;
+    if (!open_[earlier].is_done && open_[newest].footprint.must_follow(open_[earlier].footprint)) return true;
   }
   return false;
 }
@@ -355,6 +355,7 @@ HttpSession::PendingAnswer& HttpSession::waiting_for(RequestTag tag) {
 void HttpSession::keep_aside(RequestTag tag, std::string bytes, std::unique_ptr<BodySource> source) {
   PendingAnswer& waiting = waiting_for(tag);
   DHT_ASSERT(!waiting.ready);
+  open_[tag.number - first_unanswered_].is_done = source == nullptr;
   waiting.ready = true;
   waiting.unwanted = nullptr;
   waiting.tag = tag;

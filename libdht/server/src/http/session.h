@@ -162,6 +162,7 @@ class HttpSession {
     metrics::RequestMeter::Ticket ticket{};
     std::size_t bytes = 0;      ///< for the MemoryShare
     bool is_refusable = false;  ///< a client's read: a 503 may replace its answer
+    bool is_done = false;       ///< its whole answer exists, and waits for earlier ones
     unsigned status = 200;
     activity::KeptText path{};  ///< if the request may turn out to be slow
     access::Database database{};

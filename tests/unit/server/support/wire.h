@@ -119,14 +119,23 @@ class Wire {
     std::vector<dht::Function<void()>> tasks_;
   };
 
-  void feed() {
+  /// Runs the posted tasks, and then the deferred request if its turn has come.
+  void resume() {
     sink_->run_tasks();
+    if (!session_.release_deferred(sink_, *batch_)) return;
+    batch_->handle();
+    session_.release_handled_request();
+    sink_->run_tasks();
+  }
+
+  void feed() {
+    resume();
     while (!unread_.empty() && session_.wants_input()) {
       const std::string input = std::exchange(unread_, {});
       const auto taken = session_.take(input, sink_, *batch_);
       batch_->handle();
       session_.release_handled_request();
-      sink_->run_tasks();
+      resume();
       unread_ = input.substr(taken) + unread_;
     }
     memory_.hold(session_.held_bytes());
