@@ -263,7 +263,7 @@ TEST_CASE("the parameter db selects a database, in which the prefix of the token
   CHECK(server.table.get(access::Database(3).prefix() + "shop/a")->value.view() == "three");
   CHECK(status_of(ask("PUT /kv/other?db=3")) == "403");
   CHECK(body_of(ask("GET /kv/shop/a?db=0")) == "zero");
-  CHECK(body_of(ask("GET /db/shop/a?db=3")) == "zero");
+  CHECK(status_of(ask("GET /db/shop/a?db=3")) == "400");
   CHECK(contains(ask("POST /batch?db=3", "shop", R"({"op":"get","key":"shop/a"})"), "three"));
   CHECK(contains(ask("GET /kv?db=3&values"), "three"));
   CHECK(contains(ask("GET /kv", "read"), "key64"));

@@ -384,20 +384,17 @@ TEST_CASE("a client without TLS refuses a server with https://") {
   CHECK_NOTHROW(dht::Client({.servers = "https://127.0.0.1:1"}, {.transport = encrypted.get()}));
 }
 
-TEST_CASE("a node without TLS warns of an address with https://") {
-  std::atomic<int> warnings = 0;
-  const auto log = [&](dht::LogLevel level, std::string_view line) {
-    if (level == dht::LogLevel::warning && line.find("Set NodeOptions::security.tls") != std::string_view::npos)
-      ++warnings;
-  };
-  const dht::Node member{{.listen = "HTTPS://127.0.0.1:0", .partitions = 16, .log = log}};
-  CHECK(warnings == 1);
+TEST_CASE("a node without TLS refuses an address with https://") {
+  const doctest::Contains advice("Set NodeOptions::security.tls");
+  for (const dht::NodeOptions& options : {dht::NodeOptions{.listen = "HTTPS://127.0.0.1:0"},
+                                          {.listen = "127.0.0.1:0", .advertise = "https://127.0.0.1:1"},
+                                          {.listen = "127.0.0.1:0", .join = "https://127.0.0.1:1"}})
+    CHECK_THROWS_WITH_AS(dht::Node{options}, advice, std::invalid_argument);
 
-  std::promise<dht::Status> joined;
-  dht::Node node{{.listen = "127.0.0.1:0", .partitions = 16, .log = log}};
-  node.join("https://" + to_string(member.address()), [&](dht::Status status) { joined.set_value(std::move(status)); });
-  CHECK_FALSE(joined.get_future().get());
-  CHECK(warnings == 2);
+  const dht::Node member{{.listen = "127.0.0.1:0", .partitions = 16}};
+  dht::Node node{{.listen = "127.0.0.1:0", .partitions = 16}};
+  CHECK_THROWS_WITH_AS(node.join("https://" + to_string(member.address())), advice, std::system_error);
+  CHECK(member.peers().size() == 1);
 }
 
 TEST_CASE("a server without TLS warns of an address with https://") {

@@ -45,21 +45,38 @@ TEST_CASE("PUT joins too, and GET and POST leave") {
   CHECK(server.admin.joins.size() == 1);
   server.admin.join_handlers.front()({});
   server.wire.send("GET /dht/leave HTTP/1.1\r\nHost: localhost\r\n\r\nPOST /dht/leave HTTP/1.1\r\nHost: a\r\n\r\n");
-  REQUIRE(server.admin.leave_handlers.size() == 2);
-  for (auto& handler : server.admin.leave_handlers)
-    handler({});
-  const auto answers = server.wire.receive();
-  CHECK_FALSE(contains(answers, "error"));
+  CHECK(status_of(server.wire.receive()) == "200");
+  for (std::size_t i = 0; i < 2; ++i) {
+    REQUIRE(server.admin.leave_handlers.size() == i + 1);
+    server.admin.leave_handlers[i]({});
+    CHECK(status_of(server.wire.receive()) == "200");
+  }
 }
 
-TEST_CASE("a leave checks the room unless it is forced, and refuses no parameter") {
-  for (const std::string query : {"", "?force=false", "?force=no", "?other=1", "?force=", "?force=true"}) {
+TEST_CASE("a leave checks the room, and a join the values, unless they are forced") {
+  for (const std::string query : {"", "?force=false", "?force", "?force=", "?force=true"}) {
     CAPTURE(query);
+    const bool is_forced = !query.empty() && query != "?force=false";
     ServerDouble server;
-    server.wire.send("POST /dht/leave" + query + " HTTP/1.1\r\nHost: a\r\n\r\n");
-    CHECK(server.admin.checked_leaves == (query == "?force=true" ? 0 : 1));
+    server.wire.send(http_request("POST /dht/leave" + query));
+    CHECK(server.admin.checked_leaves == (is_forced ? 0 : 1));
     server.admin.leave_handlers.at(0)({});
     CHECK(status_of(server.wire.receive()) == "200");
+    server.wire.send(http_request("POST /dht/join" + query, "a:1"));
+    CHECK(server.admin.goals.at(0) == (is_forced ? dht::JoinGoal::one_peer_by_force : dht::JoinGoal::one_peer));
+  }
+}
+
+TEST_CASE("a request that changes the cluster is refused for an unknown or malformed parameter") {
+  for (const std::string line : {"GET /dht/leave?", "POST /dht/leave?", "POST /dht/join?", "POST /dht/recover?",
+                                 "POST /dht/forget?name=b&", "POST /dht/raise-protocol?"}) {
+    for (const char* parameters : {"dry-run=true", "force=true&dry-run", "force=no", "force&force"}) {
+      ServerDouble server;
+      CHECK_MESSAGE(status_of(server.exchange(http_request(line + parameters))) == "400", line, parameters);
+      const FakeAdmin& admin = server.admin;
+      CHECK((admin.leave_handlers.empty() && admin.joins.empty()));
+      CHECK((admin.recover_handlers.empty() && admin.forgotten.empty()));
+    }
   }
 }
 

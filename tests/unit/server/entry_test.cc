@@ -162,10 +162,27 @@ TEST_CASE("a switch takes True and False, as Python writes them") {
   CHECK(status_of(ServerDouble().exchange(http_request("PUT /kv/k?ttl=1&keep-ttl=False", "v"))) == "201");
 }
 
-TEST_CASE("/kv refuses parameters that it does not know, and /db ignores them") {
+TEST_CASE("/kv refuses parameters that it does not know") {
   check_refused(http_request("PUT /kv/k?tll=5", "v"), "'tll', and takes only: ttl, keep-ttl");
   check_refused(http_request("PUT /kv/k?add=5", "v"), "'add', and takes only: ttl, keep-ttl");
   check_refused(http_request("DELETE /kv/k?ttl=5"), "takes only: field, member");
+}
+
+TEST_CASE("/db ignores an unknown parameter only in a read, and only if it selects no other data") {
   ServerDouble server;
-  CHECK(status_of(server.exchange(http_request("PUT /db/k?tll=5&x", "v"))) == "200");
+  server.table.put("k", "kept");
+  for (const char* line :
+       {"PUT /db/k?tll=5", "POST /db/k?x", "DELETE /db/k?x", "DELETE /db/k?field=x", "GET /db?db=1", "GET /db/k?db=1",
+        "GET /db/k?field=x", "GET /db/k?fields", "GET /db/k?_=1&member=x", "GET /db/k?members"})
+    CHECK_MESSAGE(status_of(server.exchange(http_request(line))) == "400", std::string(line));
+  CHECK(body_of(server.exchange(http_request("GET /db/k?_=1798156800"))) == "kept");
+}
+
+TEST_CASE("a plus is a blank in a query, and a plus sign in a path") {
+  ServerDouble server;
+  server.table.put("a b", "blank");
+  server.table.put("a+b", "plus");
+  CHECK(body_of(server.exchange(http_request("GET /kv/?key=a+b"))) == "blank");
+  CHECK(body_of(server.exchange(http_request("GET /kv/?key=a%2Bb"))) == "plus");
+  CHECK(body_of(server.exchange(http_request("GET /kv/a+b"))) == "plus");
 }

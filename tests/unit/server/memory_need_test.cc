@@ -68,6 +68,11 @@ TEST_CASE("the advised size does not depend on the size that was given") {
   }
 }
 
+TEST_CASE("the default limit is the advised size, and at least an eighth of the memory") {
+  CHECK(fitting_memory_bytes(completed({}), 512 * kMiB) == 172 * kMiB);
+  CHECK(fitting_memory_bytes(completed({}), 64 * kMiB) == 8 * kMiB);
+}
+
 TEST_CASE("the warning does not advise a durable node to give up its cache") {
   CHECK(warning_for_memory_limit(completed({.data_dir = "d"}), {.memory_bytes = 1024 * kMiB})
             .find("lower --max-request-memory, --cache or --watch-history") != std::string::npos);

@@ -72,8 +72,7 @@ TEST_CASE("the errors of forget have their status and the node's message") {
 }
 
 TEST_CASE("a recovery needs force=true; without it the message says what a recovery does and costs") {
-  for (const char* target : {"/dht/recover", "/dht/recover?force", "/dht/recover?force=", "/dht/recover?force=false",
-                             "/dht/recover?force=yes", "/dht/recover?force=true&force=true"}) {
+  for (const char* target : {"/dht/recover", "/dht/recover?force=false"}) {
     CAPTURE(target);
     ServerDouble server;
     const auto answer = server.exchange(request("POST", target));

@@ -1,5 +1,6 @@
 // dht::parse_command_line: where options come from, which of them wins, and the errors for bad ones.
 #include <cstdio>
+#include <cstdlib>
 #include <filesystem>
 #include <fstream>
 #include <map>
@@ -12,6 +13,7 @@
 
 #include <dht/server_options.h>
 
+#include "config/container_limits.h"
 #include "log.h"
 
 using namespace dhtd;
@@ -252,9 +254,7 @@ TEST_CASE("what a full cluster does is left open, or is refuse or evict") {
   const auto evicting = parse({"--when-full=evict", "--max-memory=1G"});
   CHECK(evicting.options.value().when_full == dht::WhenFull::evict);
   CHECK(evicting.warnings.empty());
-  const auto unlimited = parse({}, {{"DHTD_WHEN_FULL", "evict"}});
-  REQUIRE(unlimited.warnings.size() == 1);
-  CHECK(unlimited.warnings.front().starts_with("DHTD_WHEN_FULL has no effect on this node's memory without --max-mem"));
+  CHECK(parse({"--when-full=evict"}).warnings.empty());  // it evicts at the default limit
   const auto on_disk = parse({"--when-full", "evict", "--data-dir", "/d"});
   CHECK(on_disk.exit_code == 2);
   CHECK_MESSAGE(on_disk.err.starts_with("--when-full evict cannot be used with --data-dir"), on_disk.err);
@@ -282,11 +282,53 @@ TEST_CASE("options with which no node can start are a usage error") {
   CHECK(parse({"--min-copies=6", "--host=0.0.0.0", "--join=a:1", "--advertise=b:1"}).options);
 }
 
-TEST_CASE("a plus in a query is a blank only on request") {
-  CHECK_FALSE(parse({}).options.value().query_plus_is_blank);
-  CHECK_FALSE(parse({"--query-plus=plus"}).options.value().query_plus_is_blank);
-  CHECK(parse({"--query-plus=Blank"}).options.value().query_plus_is_blank);
+TEST_CASE("--query-plus is left open, or is plus or blank") {
+  CHECK_FALSE(parse({}).options.value().query_plus_is_blank.has_value());
+  CHECK((parse({"--query-plus=plus"}).options.value().query_plus_is_blank == false));
+  CHECK((parse({"--query-plus=Blank"}).options.value().query_plus_is_blank == true));
   CHECK(parse({"--query-plus=yes"}).exit_code == 2);
+}
+
+TEST_CASE("only a node in memory without --max-memory gets a default limit") {
+  CHECK(parse({}).fitting_memory_bytes >= usable_memory_bytes() / 8);
+  CHECK(parse({}).fitting_memory_bytes < usable_memory_bytes() / 2);
+  for (const char* option : {"--max-memory=0", "--max-memory=1G", "--data-dir=/d"})
+    CHECK(parse({option}).fitting_memory_bytes == 0);
+}
+
+TEST_CASE("a safety option that would have no effect is a usage error") {
+  CHECK(parse({}, {{"DHTD_SYNC", "always"}}).err.starts_with("DHTD_SYNC always needs --data-dir"));
+  CHECK(parse({"--sync=always", "--data-dir=/d"}).options);
+  CHECK(parse({"--flush-role=operate"}).err.starts_with("--flush-role operate needs --tokens"));
+  CHECK(parse({"--flush-role=operate", "--tokens=t"}).options);
+  const std::string directory = std::filesystem::temp_directory_path().string();
+  CHECK(parse({"--data-dir=/d", "--join=a:1", "--member-file", directory})
+            .err.starts_with("--member-file names a directory"));
+}
+
+TEST_CASE("tokens beyond loopback need TLS, or --tls off") {
+  const std::map<std::string, std::string> exposed{{"DHTD_TOKENS", "t"}, {"DHTD_HOST", "192.0.2.1"}};
+  CHECK(parse({}, exposed).err.starts_with("tokens would travel to 192.0.2.1 in plain text"));
+  CHECK(parse({"--tls=off"}, exposed).options);
+  CHECK(parse({"--tls-certificate=c", "--tls-key=k"}, exposed).options);
+  CHECK(parse({"--host=127.0.0.2"}, exposed).options);
+}
+
+TEST_CASE("a variable that is nearly an option's name is a usage error, unless that option is set") {
+  // Only the environment of the process can be listed.
+  const auto error_with = [](const char* variable, const char* value, const std::vector<std::string>& arguments = {}) {
+    ::setenv(variable, value, 1);  // NOLINT(concurrency-mt-unsafe): no other thread runs
+    std::string error = dht::parse_command_line(arguments).err;
+    ::unsetenv(variable);  // NOLINT(concurrency-mt-unsafe)
+    return error;
+  };
+  CHECK(error_with("DHTD_DATADIR", "/d")
+            .starts_with("DHTD_DATADIR: there is no such option. Did you mean DHTD_DATA_DIR?"));
+  CHECK(error_with("DHTD_TOKEN", "t").find("Did you mean DHTD_TOKENS?") != std::string::npos);
+  CHECK(error_with("DHTD_DATADIR", "/d", {"--data-dir=/d"}).empty());
+  CHECK(error_with("DHTD_DATADIR", "").empty());
+  CHECK(error_with("DHTD_REDIS_PORT_6379_TCP_PORT", "6379").empty());
+  CHECK(error_with("DHTD_FROBNICATE", "1").empty());
 }
 
 TEST_CASE("a prefix with a blank gets a warning") {

@@ -1,11 +1,14 @@
 // WatchedFiles: changes are applied when they are complete and valid.
 #include "access/watched_files.h"
 
+#include <filesystem>
 #include <fstream>
+#include <string>
 
 #include <doctest/doctest.h>
 
 #include "../../temp_directory.h"
+#include "access/credential_files.h"
 
 namespace dhtd {
 namespace {
@@ -60,6 +63,40 @@ TEST_CASE("a file of zero bytes is applied only after the delay") {
   CHECK(applied == "first;second;;");
   poll("", 20);
   CHECK(warnings == 2);
+}
+
+TEST_CASE("while the tokens file is refused, a token whose hash has been gone for 5 s is revoked") {
+  const dht::testing::TempDirectory directory;
+  const std::string path = directory.path() / "tokens";
+  const auto line = [](const std::string& name, const std::string& role) {
+    return name + ' ' + role + " * " + access::sha256_of(name) + '\n';
+  };
+  const std::string all = line("kept", "read") + line("typo", "read") + line("lowered", "write") + line("gone", "read");
+  std::ofstream(path) << all;
+  CredentialFiles files({.tokens_file = path, .tls = dht::TlsMode::off}, [](dht::LogLevel, std::string_view) {});
+  const auto tokens_after = [&files](int polls) {
+    while (polls-- > 0)
+      files.poll();
+    std::string tokens;
+    for (const access::Token& token : files.tokens())
+      tokens += token.name + ':' + std::string(to_string(token.role)) + ' ';
+    return tokens;
+  };
+  constexpr int kPollsIn5s = std::chrono::seconds(5) / CredentialFiles::kPollInterval;
+  const std::string before = tokens_after(0);
+  std::string remaining;
+  SUBCASE("beside a malformed line") {
+    std::ofstream(path) << line("kept", "read") << line("typo", "raed") << line("lowered", "read") << "# "
+                        << line("gone", "read") << line("new", "operate");
+    remaining = "kept:read typo:read lowered:read ";
+  }
+  SUBCASE("without the file") { std::filesystem::remove(path); }
+  CHECK(tokens_after(kPollsIn5s - 1) == before);
+  CHECK(tokens_after(2) == remaining);
+  CHECK(files.has_refused_file());
+  std::ofstream(path) << all;
+  CHECK(tokens_after(2) == before);
+  CHECK_FALSE(files.has_refused_file());
 }
 
 }  // namespace
