@@ -22,8 +22,7 @@ void check_ttl(double ttl_s, std::uint64_t line) {
   if (ttl_s >= kLikeADateS) {
     refuse_file(
         "line {} has a ttl of more than 30 years. If it is a date, write the seconds that are left. Leave it out for "
-        "an "
-        "entry that does not expire",
+        "an entry that does not expire",
         line);
   }
 }

@@ -104,8 +104,10 @@ TEST_CASE("a file that could be misread is refused with the cause") {
       {"key,value\na,1\na,2\n", "line 3 has the key 'a' a second time"},
       {"key,value,ttl\na,1,0\n", "not above 0"},
       {"key,value,ttl\na,1,-2\n", "Leave it out"},
-      {"key,value,ttl\na,1,1798500000000\n", "100 years"},
-      {R"({"key":"a","value":"1","ttl":17985000000000000})", "100 years"},
+      {"key,value,ttl\na,1,1798500000000\n", "30 years"},
+      {R"({"key":"a","value":"1","ttl":17985000000000000})", "30 years"},
+      {"key,value,ttl\na,1,1000000000\n", "30 years"},
+      {R"({"key":"YQ==","mod_revision":2,"value":"MQ==","lease":7})", "has a lease"},
       {"key,value\na,1\nValue,Key\n2,b\n", "one file at a time"},
       {R"({"key":"a","value":0123})", "cannot be parsed"},
       {"*2\r\n$6\r\nSELECT", "copy_from_redis.py"},
@@ -187,7 +189,8 @@ TEST_CASE("an object whose values have types is stored as JSON text unless all l
   const std::string typed = R"({"type":"string","value":"x"})";
   const std::string described = R"({"type":"string","value":"x","help":""})";
   CHECK((read(R"({"a":)" + typed + R"(,"b":1})").entries == Entries{{"a", typed}, {"b", "1"}}));
-  CHECK((read(R"({"a":)" + described + "}").entries == Entries{{"a", described}}));
+  CHECK((read(R"({"a":)" + described + R"(,"b":)" + described + "}").entries ==
+         Entries{{"a", described}, {"b", described}}));
   CHECK(read(R"({"a":)" + typed + "}").error.find("--format object") != std::string::npos);
   CHECK((read(R"({"a":)" + typed + "}", 7, true, JsonReading::object).entries == Entries{{"a", typed}}));
 }
@@ -208,10 +211,8 @@ TEST_CASE("a mistake in an object of many lines is reported with its own line") 
   }
 }
 
-TEST_CASE("a point that may separate thousands gets one warning in a file with tabs") {
-  const auto notices = read("key\tvalue\tttl\na\t1\t86.400 \nb\t1\t3.600\n").report.notices;
-  REQUIRE(notices.size() == 1);
-  CHECK(notices.begin()->find("line 2 is read as a decimal point") != std::string::npos);
+TEST_CASE("a point that may separate thousands is refused in a file with tabs") {
+  CHECK(read("key\tvalue\tttl\na\t1\t86.400 \n").error.find("line 2 may separate thousands") != std::string::npos);
   const Outcome clear = read("key\tvalue\tttl\na\t1\t0.500\nb\t1\t1.25h\nc\t1\t86.4\n");
   CHECK(clear.entries.size() == 3);
   CHECK(clear.report.notices.empty());
@@ -231,46 +232,42 @@ TEST_CASE("joined and unusual files are read as they are meant") {
     CHECK_MESSAGE((read(file.first).entries == file.second), file.first, read(file.first).error);
 }
 
-TEST_CASE("a file with two readings is refused or warned of, and the named --format chooses") {
+TEST_CASE("a file with two readings is refused, and the named --format chooses") {
   struct Doubt {
     std::string file;
-    bool is_refused;
     std::string flag;
     JsonReading reading;
     Entries meant;
   };
   const Doubt doubts[] = {
-      {R"([{"key":"YQ==","mod_revision":2}])", true, "etcd", JsonReading::etcd, {{"a", ""}}},
+      {R"([{"key":"YQ==","mod_revision":2}])", "etcd", JsonReading::etcd, {{"a", ""}}},
       {R"({"key":"app/port","mod_revision":2,"value":"8080"})",
-       true,
        "entries",
        JsonReading::entries,
        {{"app/port", "8080"}}},
-      {R"({"key":"YQ==","mod_revision":2,"value":"AQ=="})", true, "etcd", JsonReading::etcd, {{"a", "\1"}}},
-      {R"({"key":"a","flags":0,"value":"YWJj"})", true, "consul", JsonReading::consul, {{"a", "abc"}}},
-      {R"({"key":"a","b":"c"})", true, "object", JsonReading::object, {{"key", "a"}, {"b", "c"}}},
-      {R"({"error":"no","message":"b"})", true, "object", JsonReading::object, {{"error", "no"}, {"message", "b"}}},
-      {R"([{"key":"a","flags":0,"value":"8080"}])", false, "entries", JsonReading::entries, {{"a", "8080"}}},
-      {R"({"n":1,"items":[{"key":"a","value":1.0}]})", false, "entries", JsonReading::entries, {{"a", "1.0"}}},
-      {R"({"kvs":[{"key":"YQ==","mod_revision":2,"value":"MQ=="}]})", false, "etcd", JsonReading::etcd, {{"a", "1"}}},
-      {R"([{"key":"a","value":"MQ=="}])", false, "consul", JsonReading::consul, {{"a", "1"}}},
+      {R"({"key":"YQ==","mod_revision":2,"value":"AQ=="})", "etcd", JsonReading::etcd, {{"a", "\1"}}},
+      {R"({"key":"a","flags":0,"value":"YWJj"})", "consul", JsonReading::consul, {{"a", "abc"}}},
+      {R"({"key":"a","b":"c"})", "object", JsonReading::object, {{"key", "a"}, {"b", "c"}}},
+      {R"({"error":"no","message":"b"})", "object", JsonReading::object, {{"error", "no"}, {"message", "b"}}},
+      {R"([{"key":"a","flags":0,"value":"8080"}])", "entries", JsonReading::entries, {{"a", "8080"}}},
+      {R"({"n":1,"items":[{"key":"a","value":1.0}]})", "entries", JsonReading::entries, {{"a", "1.0"}}},
+      {R"({"kvs":[{"key":"YQ==","mod_revision":2,"value":"MQ=="}]})", "etcd", JsonReading::etcd, {{"a", "1"}}},
+      {R"([{"key":"a","value":"MQ=="}])", "consul", JsonReading::consul, {{"a", "1"}}},
       {R"([{"key":"/a","mod_revision":2},{"key":"/b","value":"1"}])",
-       true,
        "entries",
        JsonReading::entries,
        {{"/a", ""}, {"/b", "1"}}},
-      {R"({"key":"YQ==","value":"MQ=="})", false, "etcd", JsonReading::etcd, {{"a", "1"}}},
+      {R"({"a":{"b":1}})", "object", JsonReading::object, {{"a", R"({"b":1})"}}},
+      {"key,value\na,MQ==\n", "entries", JsonReading::entries, {{"a", "MQ=="}}},
+      {R"({"key":"YQ==","value":"MQ=="})", "etcd", JsonReading::etcd, {{"a", "1"}}},
   };
-  const auto said = [](const Outcome& outcome) { return fmt::format("{}", fmt::join(outcome.report.notices, "")); };
   for (const Doubt& doubt : doubts) {
     CAPTURE(doubt.file);
-    const Outcome guessed = read(doubt.file);
-    CHECK(guessed.error.empty() != doubt.is_refused);
-    CHECK((doubt.is_refused ? guessed.error : said(guessed)).find("--format " + doubt.flag) != std::string::npos);
+    CHECK(read(doubt.file).error.find("--format " + doubt.flag) != std::string::npos);
     const Outcome chosen = read(doubt.file, 7, true, doubt.reading);
     CHECK(chosen.error == "");
     CHECK((chosen.entries == doubt.meant));
-    CHECK(said(chosen).find("Warning") == std::string::npos);
+    CHECK(fmt::format("{}", fmt::join(chosen.report.notices, "")).find("Warning") == std::string::npos);
   }
 }
 
