@@ -126,7 +126,10 @@ TEST_CASE("a lock, watch, mirror and subscription may outlive their table") {
   CHECK(waiting == Errc::stopped);
   CHECK_THROWS_WITH(watch.next(), doctest::Contains("must outlive"));
   CHECK_THROWS_WITH(mirror.sync(), doctest::Contains("must outlive"));
-  CHECK(mirror.size() == 1);
+  CHECK_THROWS_WITH(static_cast<void>(mirror.get("a/1")), doctest::Contains("must outlive"));
+  CHECK_THROWS_AS(static_cast<void>(mirror.entries()), std::system_error);
+  CHECK_THROWS_AS(static_cast<void>(mirror.size()), std::system_error);
+  CHECK(mirror.status().code == Errc::stopped);
   CHECK_THROWS_WITH(subscription.next(), doctest::Contains("must outlive"));
 }
 
@@ -140,7 +143,8 @@ TEST_CASE("a watch or mirror that was moved from says so") {
   watches[0].cancel();
   CHECK_THROWS_WITH(watches[0].next(), doctest::Contains("moved from"));
   CHECK_THROWS_WITH(mirrors[0].sync(), doctest::Contains("moved from"));
-  CHECK_FALSE(mirrors[0].get("key"));
+  CHECK_THROWS_WITH(static_cast<void>(mirrors[0].get("key")), doctest::Contains("moved from"));
+  CHECK_THROWS_AS(static_cast<void>(Mirror().size()), std::system_error);
   CHECK(mirror.get("key"));
 }
 

@@ -1,6 +1,7 @@
 #include <chrono>
 #include <optional>
 #include <stdexcept>
+#include <type_traits>
 #include <utility>
 
 #include <doctest/doctest.h>
@@ -13,6 +14,22 @@ namespace {
 
 using namespace std::chrono_literals;
 
+template <typename T>
+constexpr bool kHasValueCompiles = requires {
+  std::declval<T>().has_value();
+};
+template <typename T>
+constexpr bool kComparisonCompiles = requires {
+  std::declval<T>() != std::nullopt;
+};
+
+// `if (Lock::try_acquire(...)) work();` would work without the lock.
+using Attempt = decltype(Lock::try_acquire(std::declval<Table&>(), "lock"));
+static_assert(!std::is_constructible_v<bool, Attempt> && !kHasValueCompiles<Attempt>);
+static_assert(std::is_constructible_v<bool, const Attempt&> && kHasValueCompiles<const Attempt&>);
+static_assert(!kComparisonCompiles<Attempt> && kComparisonCompiles<const Attempt&>);
+static_assert(std::is_convertible_v<Attempt, std::optional<Lock>>);
+
 TEST_CASE("a lock is renewed while it exists, and keeps its token") {
   testing::FakeTable table;
   Version first_token = 0;
@@ -24,7 +41,8 @@ TEST_CASE("a lock is renewed while it exists, and keeps its token") {
     CHECK(lock.is_held());
     CHECK(lock.token() == first_token);
     CHECK(std::string(table.get("lock").value_or(Entry{}).value).starts_with("anna "));
-    CHECK_FALSE(Lock::try_acquire(table, "lock", {.owner = "anna"}));
+    const auto second = Lock::try_acquire(table, "lock", {.owner = "anna"});
+    CHECK_FALSE(second);
   }
   CHECK(table.size() == 0);
   CHECK(Lock(table, "lock").token() > first_token);
@@ -100,7 +118,8 @@ TEST_CASE("an entry without a TTL is not taken for a held lock") {
   table.put("data", "value");
   CHECK_THROWS_WITH(static_cast<void>(Lock::try_acquire(table, "data")), doctest::Contains("is not a lock"));
   table.put("data", "holder", {.ttl = 1h});
-  CHECK_FALSE(Lock::try_acquire(table, "data"));
+  const auto attempt = Lock::try_acquire(table, "data");
+  CHECK_FALSE(attempt);
   const auto timer = scheduler.call_later(1s, [&] { table.put("data", "value", {}, [](auto, auto) {}); });
   CHECK_THROWS_WITH(static_cast<void>(Lock{table, "data", {.wait = 1min}}), doctest::Contains("is not a lock"));
   CHECK(table.get("data").value_or(Entry{}).value == "value");

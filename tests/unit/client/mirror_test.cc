@@ -67,6 +67,21 @@ TEST_CASE("mirror: after an error and a reset it reports only the differences") 
   CHECK_FALSE(mirror.status());
 }
 
+TEST_CASE("mirror: its reads throw while its token is refused, or its cluster is replaced") {
+  for (const Errc error : {Errc::access_denied, Errc::conflict}) {
+    ManualScheduler scheduler;
+    FakeTable table{scheduler};
+    table.put("key", "value");
+    const Mirror mirror{table, ""};
+    table.fail_next(error);
+    scheduler.run_until([&] { return static_cast<bool>(mirror.status()); });
+    CHECK(mirror.status().code == error);
+    CHECK_THROWS_AS(static_cast<void>(mirror.get("key")), std::system_error);
+    scheduler.run_for(1min);
+    CHECK(mirror.get("key"));
+  }
+}
+
 TEST_CASE("mirror: above its limit it keeps its entries, says so, and recovers") {
   ManualScheduler scheduler;
   FakeTable table{scheduler};

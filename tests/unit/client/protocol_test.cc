@@ -6,6 +6,8 @@
 
 #include <doctest/doctest.h>
 
+#include <dht/asio.h>
+#include <dht/client.h>
 #include <dht/testing/fake_table.h>
 
 #include "client/request.h"
@@ -173,6 +175,21 @@ TEST_CASE("a token loses the line end of its file, and cannot add a header") {
   CHECK(checked_token(" secret\r\n") == "secret");
   CHECK(checked_token("\n").empty());
   CHECK_THROWS_AS(checked_token("a\r\nHost: b"), std::invalid_argument);
+}
+
+TEST_CASE("beyond loopback a client sends its token in plain text only with http://") {
+  asio::io_context never_runs;
+  const auto make = [&](const char* servers, const char* token = "secret") {
+    return make_client_transport(never_runs, {.servers = servers, .token = token});
+  };
+  for (const char* servers : {"db.invalid:1", "localhost:1,db.invalid:1", "127.0.0.1.invalid:1"})
+    CHECK_THROWS_WITH_AS(make(servers), doctest::Contains("in plain text"), std::invalid_argument);
+  CHECK_THROWS_AS(Client({.servers = "db.invalid:1", .token = "secret"}), std::invalid_argument);
+  for (const char* servers : {"http://db.invalid:1", "localhost:1", "127.0.0.2:1", "[::1]:1"})
+    CHECK_NOTHROW(make(servers));
+  CHECK_NOTHROW(make("db.invalid:1", ""));
+  // A local server may name a member on another machine.
+  CHECK(make("localhost:1")->send({.address = {"db.invalid", 1}}, Lane::request, {}).error == Errc::unreachable);
 }
 
 }  // namespace

@@ -1,6 +1,8 @@
 // What the ClusterWatch makes of a node of another cluster.
 
+#include <chrono>
 #include <string>
+#include <utility>
 
 #include <doctest/doctest.h>
 
@@ -25,6 +27,12 @@ struct Case {
     former.follow(*own.map, without);
   }
   void be_alone() { own = {.self = NodeId{1}, .map = ptr(even_map(1, 4)), .use = TableUse::used}; }
+  /// Both clusters are in use, and come from the same seed addresses.
+  void be_younger() {
+    own.use = TableUse::used;
+    own.origin = {.founded_by = Instant{std::chrono::seconds(2)}, .is_exact = true, .is_from_seeds = true};
+    peer.origin = {.founded_by = Instant{std::chrono::seconds(1)}, .is_from_seeds = true};
+  }
 };
 
 TEST_CASE("the verdict of the ClusterWatch on another cluster") {
@@ -59,7 +67,7 @@ TEST_CASE("the verdict of the ClusterWatch on another cluster") {
       {"it has left to move", join, [](Case& c) { c.own.has_left = c.own.is_moving = true; }},
       {"recovered by force", report, [](Case& c) { c.own.map = recovered(); }},
       {"alone", report, [](Case& c) { c.be_alone(); }},
-      {"restarted alone", join,
+      {"restarted alone", yield,
        [](Case& c) {
          c.be_alone();
          c.own.restarted_with = c.own.map;
@@ -73,6 +81,40 @@ TEST_CASE("the verdict of the ClusterWatch on another cluster") {
   for (const auto& row : table) {
     CAPTURE(row.name);
     Case c;
+    row.change(c);
+    CHECK(judge_cluster(c.own, c.peer, c.former) == row.expected);
+  }
+}
+
+TEST_CASE("of two clusters at the same seed addresses, only one that is surely younger stops serving") {
+  using enum ClusterVerdict;
+  const struct {
+    std::string name;
+    ClusterVerdict expected;
+    void (*change)(Case&);
+  } table[] = {
+      {"in memory", yield, [](Case&) {}},
+      {"with one data directory", stop,
+       [](Case& c) {
+         ClusterMap map = *c.own.map;
+         map.nodes.edit(2).is_durable = true;
+         c.own.map = ptr(map);
+       }},
+      {"the peer is a former member", yield, [](Case& c) { c.make_peer_former(); }},
+      {"the use of the older one is unknown", yield, [](Case& c) { c.peer.use = TableUse::unknown; }},
+      {"the older one is unused", report, [](Case& c) { c.peer.use = TableUse::unused; }},
+      {"the older one has no majority", ignore, [](Case& c) { c.peer.holds_lease = false; }},
+      {"older", report, [](Case& c) { std::swap(c.own.origin.founded_by, c.peer.origin.founded_by); }},
+      {"of the same age", report, [](Case& c) { c.own.origin.founded_by = c.peer.origin.founded_by; }},
+      {"perhaps older", report, [](Case& c) { c.own.origin.is_exact = false; }},
+      {"a user has moved this node", report, [](Case& c) { c.own.origin.is_from_seeds = false; }},
+      {"the peer has other seeds", report, [](Case& c) { c.peer.origin.is_from_seeds = false; }},
+      {"recovered by force", report, [](Case& c) { c.own.map = recovered(); }},
+  };
+  for (const auto& row : table) {
+    CAPTURE(row.name);
+    Case c;
+    c.be_younger();
     row.change(c);
     CHECK(judge_cluster(c.own, c.peer, c.former) == row.expected);
   }

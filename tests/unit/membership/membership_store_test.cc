@@ -70,6 +70,20 @@ TEST_CASE("id, map, vote and is_renewed are decoded as they were kept") {
   }
 }
 
+TEST_CASE("a leave and its kept table are stored, until the leave is forgotten") {
+  for (const bool keeps_table : {false, true}) {
+    KeeperBench bench;
+    bench.store.keep(
+        {.id = {2}, .map = map_at(9), .voter = {.cluster = {77}}, .has_left = true, .keeps_table = keeps_table});
+    CHECK(bench.on_disk().value().has_left);
+    CHECK(bench.on_disk().value().keeps_table == keeps_table);
+    CHECK(bench.store.keeps_table() == keeps_table);
+    bench.store.forget_leave();
+    CHECK_FALSE(bench.on_disk().value().has_left);
+    CHECK_FALSE(bench.store.keeps_table());
+  }
+}
+
 TEST_CASE("the promises of a node without a cluster are decoded as they were kept") {
   const wire::Ballot ballot{.counter = 4, .node = {2}, .boot = 5};
   KeeperBench bench;

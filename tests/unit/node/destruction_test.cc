@@ -1,8 +1,10 @@
 // What becomes of a member's entries and calls when its Node is destroyed.
 #include <chrono>
 #include <mutex>
+#include <optional>
 #include <string>
 #include <system_error>
+#include <utility>
 #include <vector>
 
 #include <doctest/doctest.h>
@@ -29,14 +31,13 @@ struct Warnings {
 
 NodeOptions member_options() { return {.listen = "127.0.0.1:0", .partitions = 16, .replicas = 1, .lease = 3s}; }
 
-TEST_CASE("a node that leaves on destruction loses nothing, even with one copy") {
+TEST_CASE("a destroyed node loses nothing, even with one copy") {
   Node stays{member_options()};
   Warnings warnings;
   {
     NodeOptions options = member_options();
     options.join = to_string(stays.address());
     options.log = warnings.sink();
-    options.leave_on_destruction = true;
     Node visitor{options};
     visitor.wait_until_ready();
     for (int i = 0; i < 200; ++i)
@@ -47,19 +48,35 @@ TEST_CASE("a node that leaves on destruction loses nothing, even with one copy")
   CHECK(warnings.text.empty());
 }
 
-TEST_CASE("a member that ends with partitions names the option and the client") {
-  Node stays{member_options()};
-  Warnings warnings;
+TEST_CASE("a node that imitates a crash hands nothing over") {
   NodeOptions options = member_options();
-  options.log = warnings.sink();
-  { const Node alone{options}; }
-  CHECK(warnings.text.empty());
+  options.leave_on_destruction = false;
+  Node stays{options};
   Node(options).join(to_string(stays.address()));
-  CHECK(warnings.text.find("leave_on_destruction, or use dht::Client") != std::string::npos);
+  CHECK(stays.map()->nodes.size() == 2);
+  CHECK(stays.status().serving.size() == 8);
 }
 
-TEST_CASE("a node whose loop has stopped does not wait for ever to leave") {
-  Node stays{member_options()};
+TEST_CASE("a node without a majority does not wait for its leave_timeout") {
+  NodeOptions options = member_options();
+  options.leave_on_destruction = false;
+  std::optional<Node> founder{std::in_place, options};
+  Warnings warnings;
+  {
+    options = member_options();
+    options.log = warnings.sink();
+    options.leave_timeout = 1h;
+    Node last{options};
+    last.join(to_string(founder->address()));
+    founder.reset();
+  }
+  CHECK(warnings.text.ends_with("it has no contact with a majority of the voters"));
+}
+
+TEST_CASE("a node whose loop has stopped does not wait for its leave_timeout") {
+  NodeOptions options = member_options();
+  options.leave_on_destruction = false;  // the visitor is gone by then
+  Node stays{options};
   Warnings warnings;
   {
     asio::io_context loop;
@@ -67,13 +84,12 @@ TEST_CASE("a node whose loop has stopped does not wait for ever to leave") {
     const auto transport = make_tcp_transport({&loop}, {.listen = Address{"127.0.0.1", 0}});
     Node visitor{{.advertise = to_string(transport->listening().value_or(Address{})),
                   .log = warnings.sink(),
-                  .leave_on_destruction = true,
-                  .leave_timeout = 50ms},
+                  .leave_timeout = 1h},
                  {.scheduler = &scheduler, .transport = transport.get()}};
     visitor.join(to_string(stays.address()), [&](const Status&) { loop.stop(); });
     loop.run();
   }
-  CHECK(warnings.text.ends_with("It could not leave: its scheduler does not run any more"));
+  CHECK(warnings.text.find("The hand-over has failed: its scheduler does not run any more") != std::string::npos);
 }
 
 TEST_CASE("a listing that waits for its next turn fails when its node is destroyed") {
@@ -82,8 +98,9 @@ TEST_CASE("a listing that waits for its next turn fails when its node is destroy
   const auto transport = make_tcp_transport({&never_runs}, {.listen = Address{"127.0.0.1", 0}});
   std::vector<std::error_code> answers;
   {
-    Node node{{.advertise = to_string(transport->listening().value_or(Address{})), .partitions = 1024},
-              {.scheduler = &scheduler, .transport = transport.get()}};
+    Node node{
+        {.advertise = to_string(transport->listening().value_or(Address{})), .partitions = 1024, .greeting_wait = 0ms},
+        {.scheduler = &scheduler, .transport = transport.get()}};
     node.list(0, {}, [&](std::error_code error, const TablePage&) { answers.push_back(error); });
     REQUIRE(answers.empty());
   }

@@ -44,8 +44,11 @@ struct LuaNode {
 
 /// Three nodes with a round trip of 2 ms. Node 0 is the primary of `key`, unless the partitioner is custom.
 struct LuaCluster {
-  explicit LuaCluster(std::uint64_t seed = 1, dht::testing::ProcessHook hook = {}, const SharedOptions& options = {})
-      : cluster({.seed = seed, .node = {.partitions = 16}, .on_new_process = std::move(hook)}) {
+  explicit LuaCluster(std::uint64_t seed = 1, dht::testing::ProcessHook hook = {}, const SharedOptions& options = {},
+                      bool keep_protocol = false)
+      : cluster({.seed = seed,
+                 .node = {.partitions = 16, .keep_protocol = keep_protocol},
+                 .on_new_process = std::move(hook)}) {
     cluster.network().set_latency(900us, 1100us);
     for (std::size_t number = 0; number < 3; ++number)
       nodes.emplace_back(cluster, number, options).clients.emplace_back(nodes.back().service);
@@ -219,7 +222,8 @@ TEST_CASE("a loaded script is known to all members, and runs here if the primary
 }
 
 TEST_CASE("a primary of release 0.3.0 gets neither a script nor an edit of a sorted set") {
-  LuaCluster lab(1, scenario::old_transport_towards([](const dht::Peer&) { return true; }, dht::kWatchProtocol));
+  LuaCluster lab(1, scenario::old_transport_towards([](const dht::Peer&) { return true; }, dht::kWatchProtocol), {},
+                 /*keep_protocol=*/true);
   lab.cluster.node(0).inspection().queries.set_answerer([](const std::string&, auto) { FAIL_CHECK("a question"); });
   CHECK(lab.ask(1, {"ZADD", lab.key, "5", "hits", "1", "other"}) == ":2\r\n");
   CHECK(lab.ask(1, {"EVAL", kCount, "1", lab.key}) == ":6\r\n");

@@ -156,6 +156,44 @@ TEST_CASE("a merge puts what is absent or older and keeps what is newer") {
   CHECK(host.entries()["new"].version == 3);
 }
 
+TEST_CASE("a check fails only for a key with another value, and changes nothing") {
+  Host host;
+  host.serve(1);
+  const Version mine = host.put("both", "mine")->outcome.result.version;
+  const auto check = [&](wire::Change change) {
+    wire::MergeBatch checked = batch(0, {put("new", "theirs", 3), std::move(change)});
+    checked.mode = wire::MergeMode::check;
+    return host.merge(std::move(checked))->error();
+  };
+  CHECK(check(put("both", "theirs", mine + 1)) == Errc::conflict);
+  CHECK(check(put("both", "theirs", mine - 1)) == Errc::conflict);
+  CHECK_FALSE(check(put("both", "mine", mine + 1)));
+  wire::Change copy = put("both", "theirs", mine + 1);
+  copy.copy_of = kThird;
+  CHECK_FALSE(check(copy));
+  CHECK(check(put("", "theirs", 5)) == Errc::invalid_argument);
+  CHECK(host.entries().size() == 1);
+  CHECK(host.entries()["both"].version == mine);
+  CHECK_FALSE(host.merge(batch(1, {put("new", "theirs", 3)}))->error());  // the checks have used no number
+  CHECK(host.value("new") == "theirs");
+}
+
+TEST_CASE("if the cluster wins, only absent keys and copies from the joiner's cluster are written") {
+  wire::MergeBatch merged = batch(
+      1, {put("absent", "theirs", 9), put("copy", "theirs", 9), put("other", "theirs", 9), put("same", "mine", 9)});
+  merged.mode = wire::MergeMode::cluster_wins;
+  MergeResolver resolver(std::move(merged));
+  const base::ImplausibleVersions wrong{.above = 100};
+  resolver.decide(std::nullopt, wrong);
+  for (const ClusterId copy_of : {kTheirs, kThird, ClusterId{}})
+    resolver.decide(StoredEntry{.value = Value("mine"), .version = 5, .copy_of = copy_of}, wrong);
+  const std::vector<StorageChange> changes = resolver.effective();
+  REQUIRE(changes.size() == 2);
+  CHECK(changes[0].key == "absent");
+  CHECK(changes[1].key == "copy");
+  CHECK(resolver.doubts() == MergeConflicts{.dropped = 1});
+}
+
 TEST_CASE("a merged version raises the clock, even if the entry is not taken") {
   Host host;
   host.serve(1);

@@ -57,7 +57,7 @@ TEST_CASE("each new directory on the path to the data is synced in its parent") 
     CHECK(synced.contains(directory));
 }
 
-TEST_CASE("a new data directory is only for its owner, and other directories keep their modes") {
+TEST_CASE("a new data directory is only for its owner, an existing one is closed to others, and parents stay open") {
   using std::filesystem::perms;
   const TempDirectory temporary;
   const std::string top = temporary.path().string();
@@ -69,8 +69,8 @@ TEST_CASE("a new data directory is only for its owner, and other directories kee
   const auto mode_of = [&](const char* name) { return std::filesystem::status(top + name).permissions() & perms::all; };
   for (const char* name : {"/plain", "/slash", "/dot", "/parent/below"})
     CHECK(mode_of(name) == perms::owner_all);
-  for (const char* name : {"/parent", "/existing"})
-    CHECK(mode_of(name) == perms{0755});
+  CHECK(mode_of("/existing") == perms{0750});
+  CHECK(mode_of("/parent") == perms{0755});
 }
 
 TEST_CASE("the reserve is filled up on a file system that cannot allocate space") {

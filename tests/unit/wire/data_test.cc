@@ -67,10 +67,14 @@ TEST_CASE("requests are decoded as they were encoded") {
   CHECK(write->body.precondition == Precondition::matches(99));
   CHECK(decode_request_header(bytes) == kHeader);
 
-  const MergeBatch batch{.joiner = NodeId{1}, .from = ClusterId{2}, .number = 3, .changes = sample_changes()};
-  const auto merge = decode_request<Merge>(encode(Request<Merge>{kHeader, {batch}}));
-  REQUIRE(merge);
-  CHECK(merge->body.batch == batch);
+  for (const MergeMode mode : {MergeMode::newer_wins, MergeMode::cluster_wins, MergeMode::check}) {
+    const MergeBatch batch{
+        .joiner = NodeId{1}, .from = ClusterId{2}, .number = 3, .changes = sample_changes(), .mode = mode};
+    const auto merge = decode_request<Merge>(encode(Request<Merge>{kHeader, {batch}}));
+    REQUIRE(merge);
+    CHECK(merge->body.batch == batch);
+  }
+  CHECK_FALSE(decode_request<Merge>(encode(Request<Merge>{kHeader, {{.mode = MergeMode{3}}}})));
 
   const auto drop = decode_request<DropCopies>(encode(Request<DropCopies>{kHeader, {ClusterId{8}}}));
   REQUIRE(drop);
