@@ -250,6 +250,18 @@ Call sample_call_to_seed() {
 
 Answer sample_answer_with_known_map() { return {.knows_map = true}; }
 
+Call sample_call_to_forget() {
+  return {.kind = CallKind::forget, .node = {.id = kA}, .name = "b", .keeps_last_copies = true};
+}
+
+Call sample_call_to_restarted() { return {.node = {.id = kA}, .missed_name = "b", .table = ClusterId{1}}; }
+
+Answer sample_answer_with_age() {
+  return {.age = ClusterAge{.least_ms = 1, .is_exact = true, .seeds_digest = 2}, .has_seeds = true};
+}
+
+Answer sample_answer_of_stopping() { return {.age = ClusterAge{}, .is_stopping = true}; }
+
 Answer sample_answer_with_move() {
   return {.statistics = std::make_shared<ClusterStatistics>(ClusterStatistics{.move = MoveProgress{1, 0, 2}})};
 }

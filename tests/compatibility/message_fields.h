@@ -57,12 +57,13 @@ inline auto fields(const VoterReply& m) {
   return std::tie(m.yes, m.promised, m.accepted, m.revision, m.leader_term, m.voters, m.next_voters, m.map,
                   m.confirmed_ms_ago);
 }
+inline auto fields(const ClusterAge& m) { return std::tie(m.least_ms, m.is_exact, m.seeds_digest); }
 inline auto fields(const Call& m) {
   return std::tie(m.id, m.kind, m.node, m.from, m.requested, m.is_trial, m.wall_ms, m.revision, m.report, m.hand_overs,
                   m.map, m.voter, m.lease_ask, m.name, m.boot, m.map_update, m.known_digest, m.wants_no_map,
                   m.conditions_version, m.protocol, m.keeps_protocol, m.wanted_protocol, m.skips_syncs, m.checks_room,
                   m.sender, m.fenced, m.static_list, m.replacement_obstacle, m.eligible_copies, m.wants_call_back,
-                  m.seeds_digest, m.is_returning);
+                  m.seeds_digest, m.is_returning, m.keeps_last_copies, m.missed_name, m.table);
 }
 inline auto fields(const Answer& m) {
   return std::tie(m.id, m.error, m.try_later, m.message, m.drop_copies, m.map, m.map_update, m.known_digest,
@@ -72,7 +73,7 @@ inline auto fields(const Answer& m) {
                   m.write_pressure, m.common_protocol, m.expiring_elsewhere, m.warnings, m.least_room_bytes, m.draining,
                   m.copy_faults, m.scrub_request, m.sender, m.fenced, m.is_forked, m.static_list, m.use,
                   m.lacks_reports, m.has_left, m.serves_old_copy, m.compares_copies, m.confirmed_copies, m.may_replace,
-                  m.knows_map);
+                  m.knows_map, m.age, m.has_seeds, m.is_stopping);
 }
 
 template <typename T>

@@ -165,6 +165,9 @@ void add_messages(WireSamples& all, MessageType type) {
     case MessageType::merge:
       add("merge",
           sample_of(decode_request<Merge>, {kRequest, {{NodeId{71}, ClusterId{72}, 73, sample_changes(), 74}}}));
+      add("merge.cluster_wins",
+          sample_of(decode_request<Merge>, {kRequest, {{.number = 73, .mode = MergeMode::cluster_wins}}}));
+      add("merge.check", sample_of(decode_request<Merge>, {kRequest, {{.mode = MergeMode::check}}}));
       break;
     case MessageType::drop_copies:
       add("drop_copies", sample_of(decode_request<DropCopies>, {kRequest, {ClusterId{71}}}));
@@ -231,6 +234,8 @@ void add_messages(WireSamples& all, MessageType type) {
       add("call.use", sample_of(decode_call, sample_call_with_use()), Lane::control);
       add("call.bad_disk", sample_of(decode_call, sample_call_with_bad_disk()), Lane::control);
       add("call.to_seed", sample_of(decode_call, sample_call_to_seed()), Lane::control);
+      add("call.forget", sample_of(decode_call, sample_call_to_forget()), Lane::control);
+      add("call.to_restarted", sample_of(decode_call, sample_call_to_restarted()), Lane::control);
       add("call.eligible_copies", sample_of(decode_call, sample_call_with_eligible_copies()), Lane::control);
       add("call.static", sample_of(decode_call, {.node = {.id = NodeId{1}}, .static_list = StaticList{2, true, true}}),
           Lane::control);
@@ -245,6 +250,8 @@ void add_messages(WireSamples& all, MessageType type) {
       add("answer.known_map", sample_of(decode_answer, sample_answer_with_known_map()), Lane::control);
       add("answer.move", sample_of(decode_answer, sample_answer_with_move()), Lane::control);
       add("answer.sizes", sample_of(decode_answer, sample_answer_with_sizes()), Lane::control);
+      add("answer.age", sample_of(decode_answer, sample_answer_with_age()), Lane::control);
+      add("answer.stopping", sample_of(decode_answer, sample_answer_of_stopping()), Lane::control);
       add("answer.static", sample_of(decode_answer, {.static_list = StaticList{1, true}}), Lane::control);
       add("answer.defaults", sample_of(decode_answer, {}), Lane::control);
       break;

@@ -47,6 +47,10 @@ Call sample_call_to_seed();
 Answer sample_answer_with_known_map();
 Answer sample_answer_with_move();
 Answer sample_answer_with_sizes();
+Call sample_call_to_forget();
+Call sample_call_to_restarted();
+Answer sample_answer_with_age();
+Answer sample_answer_of_stopping();
 ClusterMap sample_map_with_copies();
 
 /// The queries that servers send each other, and their edits of sorted sets.
