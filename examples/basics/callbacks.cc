@@ -8,8 +8,8 @@
 #include <dht/waitable_event.h>
 
 int main() {
-  dht::Node first{{.name = "first", .listen = "localhost:0", .leave_on_destruction = true}};
-  dht::Node second{{.name = "second", .listen = "localhost:0", .leave_on_destruction = true}};
+  dht::Node first{{.name = "first", .listen = "localhost:0"}};
+  dht::Node second{{.name = "second", .listen = "localhost:0"}};
   second.join(to_string(first.address()));
 
   // A handler is called on a thread of the node. It must not block, but it may begin the next operation.

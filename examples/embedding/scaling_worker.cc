@@ -16,7 +16,7 @@ namespace {
 volatile std::sig_atomic_t must_stop = 0;  // NOLINT(*-avoid-non-const-global-variables): for the signal handler
 
 void run(const std::string& address, const std::string& seed) {
-  dht::Node node{{.listen = address, .join = seed, .expect = 1, .leave_on_destruction = true}};
+  dht::Node node{{.listen = address, .join = seed, .expect = 1}};
   node.wait_until_ready();
   for (; must_stop == 0; std::this_thread::sleep_for(std::chrono::milliseconds(200))) {
     if (const std::string warning = node.status().other_cluster; !warning.empty()) std::cerr << warning << '\n';

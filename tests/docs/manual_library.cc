@@ -231,10 +231,10 @@ void watch(dht::Table& table) {
 }
 
 void join_and_leave() {
-  dht::Node seed{{.listen = "localhost:0", .partitions = 16, .leave_on_destruction = true}};
+  dht::Node seed{{.listen = "localhost:0", .partitions = 16}};
   const std::string seeds = to_string(seed.address());
   {
-    dht::Node node{{.listen = "localhost:0", .join = seeds, .leave_on_destruction = true}};
+    dht::Node node{{.listen = "localhost:0", .join = seeds}};
     node.wait_until_ready();
 
     node.put("key", "value");
@@ -321,7 +321,7 @@ void secure() {
                                    .tls = dht::make_tls_context({certificate, key, authority})};
   dht::Node node{{.listen = "localhost:0", .security = security}};
 
-  dht::Node other{{.listen = "localhost:0", .security = security, .leave_on_destruction = true}};
+  dht::Node other{{.listen = "localhost:0", .security = security}};
   other.join(to_string(node.address()));
   check(other.peers().size() == 2, "nodes with the same secret form a cluster");
 }
