@@ -85,7 +85,6 @@ std::shared_ptr<Fleet::Process> Fleet::prepare(const dht::testing::NewProcess& p
   if (has_lasting_pressure_) made->storage.pressure = dht::kMostWritePressure;
   process.parts.storage = &made->storage;
   process.parts.request_memory = made->memory;
-  process.options.refuse_after_leave = true;
   process.options.forward_after_last_leave = true;
   for (const std::size_t member : members_) {
     process.options.join += (process.options.join.empty() ? "" : ",") + to_string(cluster().address(member));

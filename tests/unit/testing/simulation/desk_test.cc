@@ -45,6 +45,7 @@ class GivenUp {
   static Setting two_nodes() {
     Setting setting{.first_members = 2, .places = 2, .durable = true, .sync_delay = 2ms, .sync_delay_max = 2ms};
     setting.node.partitions = 16;
+    setting.node.refuse_after_leave = false;
     return setting;
   }
   bool run_until(Function<bool()> predicate) { return cluster().run_until(std::move(predicate), 1min); }
