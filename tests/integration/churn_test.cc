@@ -87,7 +87,7 @@ TEST_CASE("any node leaves and comes back, again and again, under load") {
     CAPTURE(round);
     await_work(clients);
     in_service.suspend(traveller);
-    nodes[traveller].leave();
+    nodes[traveller].leave_with_table();
     await_work(clients);
     const std::string key = fmt::format("alone{}", round);
     nodes[traveller].put(key, nodes[traveller].name());

@@ -79,7 +79,10 @@ TEST_CASE("after a crashed node is forgotten its keys are absent and can be put 
   CHECK(http.post("/dht/forget?name=n0").status == 409);
   CHECK(http.post("/dht/forget").status == 400);
   CHECK(http.get("/dht/forget?name=last").status == 405);
-  const Response forgotten = http.post("/dht/forget?name=last");
+  const Response unforced = http.post("/dht/forget?name=last");
+  CHECK(unforced.status == 409);
+  CHECK(unforced.body.find("last current copy") != std::string::npos);
+  const Response forgotten = http.post("/dht/forget?name=last&force=true");
   CHECK(forgotten.status == 200);
   CHECK(forgotten.body.find("Removed \"last\"") != std::string::npos);
   CHECK(http.post("/dht/forget?name=last").status == 404);
@@ -108,7 +111,7 @@ TEST_CASE("a crashed process that restarts under its name is a new member, and t
   REQUIRE(view.find("last", "down") != nullptr);
   CHECK(view.unserved == view.find("last", "down")->primary);
   check_refusal(three.nodes[0].http().get(db(three.lost.begin()->first)));
-  CHECK(three.nodes[0].http().post("/dht/forget?name=last").status == 200);
+  CHECK(three.nodes[0].http().post("/dht/forget?name=last&force=true").status == 200);
   CHECK(three.nodes[0].view().find("last", "active") != nullptr);
   CHECK(three.nodes[0].view().find("last", "down") == nullptr);
   CHECK(three.last.get(three.lost.begin()->first) == "");
@@ -160,19 +163,20 @@ TEST_CASE("a node that is paused for longer than its lease comes back with its d
   }
 }
 
-TEST_CASE("a node that is forgotten while it is paused goes on alone, and overwrites nothing when it joins again") {
+TEST_CASE("a node that is forgotten while it is paused refuses clients, and overwrites nothing when it joins again") {
   Three three;
   three.last.process().signal(SIGSTOP);
   REQUIRE(eventually([&] { return three.is_missed(); }));
-  REQUIRE(three.nodes[0].http().post("/dht/forget?name=last").status == 200);
+  REQUIRE(three.nodes[0].http().post("/dht/forget?name=last&force=true").status == 200);
   Entries again = three.lost;
   for (auto& [key, value] : again)
     value = "put again";
   again.erase(again.begin());
   put_all(three.nodes[0], again);
   three.last.process().signal(SIGCONT);
-  CHECK(eventually([&] { return three.last.peers().size() == 1 && three.last.is_ready(); }));
-  CHECK(difference(three.last, three.lost) == "");
+  CHECK(eventually([&] { return three.last.peers().size() == 1; }));
+  CHECK_FALSE(three.last.is_ready());
+  CHECK(three.last.http().get(db(three.lost.begin()->first)).status == 503);
   three.last.join(three.nodes[0]);
   CHECK(difference(three.nodes[1], again) == "");
   CHECK(difference(three.nodes[1], three.kept) == "");

@@ -86,7 +86,7 @@ TEST_CASE("a node does not start with another number of partitions than its dire
   CHECK(again.view().partitions == 64);
 }
 
-/// Three members with two copies of each entry. The tests damage or limit the files of the last one.
+/// Three members, each with a copy of every entry. The tests damage or limit the files of the last one.
 struct Trouble {
   explicit Trouble(std::vector<std::string> launcher = {})
       : cluster({.nodes = 3,

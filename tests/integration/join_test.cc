@@ -40,11 +40,17 @@ void put_old_then_new(TestNode& first, TestNode& second, const std::string& key)
   CHECK(eventually([&] { return version_of(second.http().put(db(key), "new")) > before; }));
 }
 
-TEST_CASE("of two values for one key the newer one wins a join, whichever side wrote it") {
+TEST_CASE("a join with two values for one key needs force, and then the newer one wins, whichever side wrote it") {
   Nodes nodes = start_nodes(2);
   put_old_then_new(nodes[0], nodes[1], "newer on 1");
   put_old_then_new(nodes[1], nodes[0], "newer on 0");
-  nodes[1].join(nodes[0]);
+  nodes[1].put("only on 1", "value");
+  const Response refused = nodes[1].http().post("/dht/join", nodes[0].peer());
+  CHECK(refused.status == 409);
+  CHECK(refused.body.find("force=true") != std::string::npos);
+  CHECK(difference(nodes[0], {{"newer on 1", "old"}, {"newer on 0", "new"}, {"only on 1", ""}}) == "");
+  CHECK(difference(nodes[1], {{"newer on 1", "new"}, {"newer on 0", "old"}, {"only on 1", "value"}}) == "");
+  REQUIRE(nodes[1].http().post("/dht/join?force=true", nodes[0].peer()).status == 200);
   for (TestNode& node : nodes) {
     CHECK(node.get("newer on 1") == "new");
     CHECK(node.get("newer on 0") == "new");

@@ -1,5 +1,5 @@
-// Leaves: the other members have all entries, the node that left has the entries that it had listed, and a later join
-// loses nothing.
+// Leaves: the other members have all entries, and a later join loses nothing. After `GET /dht/leave` the node has the
+// entries that it had listed.
 #include <algorithm>
 #include <string>
 #include <vector>
@@ -43,6 +43,12 @@ struct Reunion {
     expected["alone"] = "written alone";
   }
 
+  /// Both sides have a value for `changed_alone`, so the join needs force.
+  static void join(TestNode& joiner, const TestNode& member) {
+    CHECK(joiner.http().post("/dht/join", member.peer()).status == 409);
+    REQUIRE(joiner.http().post("/dht/join?force=true", member.peer()).status == 200);
+  }
+
   void check(Nodes& nodes) const {
     CHECK(all_list_all(nodes));
     CHECK(listing_difference(nodes, expected) == "");
@@ -61,7 +67,7 @@ TEST_CASE("a node leaves: the others have all keys and one peer less, and it kee
     TestNode& left = nodes[leaver];
     const Strings listed = left.keys();
     REQUIRE(!listed.empty());
-    left.leave();
+    left.leave_with_table();
     for (TestNode& node : nodes) {
       if (&node == &left) continue;
       CHECK(difference(node, entries) == "");
@@ -75,21 +81,21 @@ TEST_CASE("a node leaves: the others have all keys and one peer less, and it kee
   }
 }
 
-TEST_CASE("a node that left joins again: newer values win, deleted keys stay deleted, its new keys are added") {
+TEST_CASE("a node that left joins by force: newer values win, deleted keys stay deleted, its new keys are added") {
   const Entries entries = make_entries("key", 300);
   Nodes nodes = cluster_with(3, entries);
-  nodes[2].leave();
+  nodes[2].leave_with_table();
   const Reunion reunion(entries, nodes[2], nodes[0]);
-  nodes[2].join(nodes[1]);
+  Reunion::join(nodes[2], nodes[1]);
   reunion.check(nodes);
 }
 
 TEST_CASE("the founder leaves and joins again, with the same result") {
   const Entries entries = make_entries("key", 300);
   Nodes nodes = cluster_with(3, entries);
-  nodes[0].leave();
+  nodes[0].leave_with_table();
   const Reunion reunion(entries, nodes[0], nodes[1]);
-  nodes[0].join(nodes[2]);
+  Reunion::join(nodes[0], nodes[2]);
   reunion.check(nodes);
 }
 
@@ -98,9 +104,9 @@ TEST_CASE("one of two nodes leaves, and the other one joins it, with the same re
   for (const std::size_t leaver : {0u, 1u}) {
     CAPTURE(leaver);
     Nodes nodes = cluster_with(2, entries);
-    nodes[leaver].leave();
+    nodes[leaver].leave_with_table();
     const Reunion reunion(entries, nodes[leaver], nodes[1 - leaver]);
-    nodes[1 - leaver].join(nodes[leaver]);
+    Reunion::join(nodes[1 - leaver], nodes[leaver]);
     reunion.check(nodes);
   }
 }
@@ -111,12 +117,16 @@ TEST_CASE("nodes leave and join ten times, and no key is lost, listed twice or b
   for (int round = 0; round < 10; ++round) {
     TestNode& traveller = nodes[static_cast<std::size_t>(round) % 3];
     TestNode& stayer = nodes[static_cast<std::size_t>(round + 1) % 3];
-    traveller.leave();
+    traveller.leave_with_table();
     const std::string deleted = expected.begin()->first;
     stayer.erase(deleted);
     expected.erase(deleted);
-    traveller.put("round", std::to_string(round));
-    expected["round"] = std::to_string(round);
+    const std::string taken_along = traveller.keys().back();
+    const std::string alone = "round" + std::to_string(round);
+    stayer.put(taken_along, alone);
+    expected[taken_along] = alone;
+    traveller.put(alone, "value");
+    expected[alone] = "value";
     traveller.join(stayer);
     REQUIRE(all_list_all(nodes));
     REQUIRE(listing_difference(nodes, expected) == "");
@@ -133,6 +143,18 @@ TEST_CASE("all nodes but one leave, and the last one has all entries") {
   CHECK(difference(nodes[3], entries) == "");
   CHECK(nodes[3].peers() == Strings{"n3"});
   CHECK(nodes[3].keys().size() == entries.size());
+}
+
+TEST_CASE("after POST /dht/leave a node refuses clients, until it joins again") {
+  const Entries entries = make_entries("key", 100);
+  Nodes nodes = cluster_with(2, entries);
+  nodes[1].leave();
+  CHECK(nodes[1].http().get(db("key0")).status == 503);
+  CHECK(nodes[1].http().put(db("key0"), "lost").status == 503);
+  CHECK_FALSE(nodes[1].is_ready());
+  nodes[1].join(nodes[0]);
+  CHECK(nodes[1].is_ready());
+  CHECK(difference(nodes[1], entries) == "");
 }
 
 }  // namespace

@@ -21,6 +21,8 @@ namespace dht::integration {
 namespace {
 
 constexpr int kUnusableDirectory = 4;
+/// With the default, each of three nodes would have every entry, whatever the hand-over or the recovery does.
+const std::vector<std::string> kTwoCopies{"--replicas", "2"};
 
 /// Every node answers every key as expected, and the nodes list no other keys.
 void check_entries(DurableCluster& cluster, const Entries& expected) {
@@ -100,7 +102,7 @@ bool may_lose_any(const ClusterView& view, std::size_t members) {
 }
 
 TEST_CASE("after all nodes were stopped one after the other, the disk of the last one is not needed") {
-  DurableCluster cluster({.nodes = 3});
+  DurableCluster cluster({.nodes = 3, .arguments = kTwoCopies});
   const Entries entries = make_entries("key", 500);
   put_all(cluster[0], entries);
   for (TestNode& node : cluster.nodes())
@@ -127,7 +129,7 @@ TEST_CASE("after all nodes were stopped one after the other, the disk of the las
 void restart_and_lose(std::size_t restarted, std::size_t lost) {
   CAPTURE(restarted);
   CAPTURE(lost);
-  DurableCluster cluster({.nodes = 3});
+  DurableCluster cluster({.nodes = 3, .arguments = kTwoCopies});
   Entries entries = make_entries("key", 500);
   put_all(cluster[0], entries);
   const auto start = SteadyClock::now();
@@ -218,7 +220,7 @@ TEST_CASE("a second process with a copy of a living node's directory ends, and t
 }
 
 TEST_CASE("members that return after a forced recovery bring back what the survivor lacks, and nothing deleted") {
-  DurableCluster cluster({.nodes = 3});
+  DurableCluster cluster({.nodes = 3, .arguments = kTwoCopies});
   Entries entries = make_entries("key", 500);
   put_all(cluster[0], entries);
   for (const std::size_t i : {1u, 2u})

@@ -92,7 +92,7 @@ TEST_CASE("keys may contain every byte and have the largest size") {
 
 TEST_CASE("in a target the key ends at the question mark, a plus sign is not a blank, and escapes are decoded") {
   TestNode node({.name = "a"});
-  CHECK(node.http().put("/db/a+b%2Bc?ignored=1", "x").status == 200);
+  CHECK(node.http().put("/db/a+b%2Bc?ttl=60", "x").status == 200);
   CHECK(node.get("a+b+c") == "x");
   CHECK(node.http().get("/db/a%2bb+c?other").body == "x");
 }

@@ -18,12 +18,14 @@ Entries entries_of(TestNode& node, const Entries& all) {
   return own;
 }
 
-/// Sends a get and a put for every key at once, so that they wait for their deadlines together. Returns the answers.
+/// Sends a get or a put for every key at once, and returns the answers. The keys differ, so the requests wait for their
+/// deadlines together.
 std::vector<Response> ask_all(TestNode& node, const Entries& entries) {
   std::vector<std::string> requests;
   for (const auto& [key, value] : entries) {
-    requests.push_back(node.http().format("GET", db(key)));
-    requests.push_back(node.http().format("PUT", db(key), "lost in any case"));
+    const bool is_get = requests.size() % 2 == 0;
+    requests.push_back(is_get ? node.http().format("GET", db(key))
+                              : node.http().format("PUT", db(key), "lost in any case"));
   }
   return node.http().pipeline(requests);
 }
@@ -51,7 +53,7 @@ TEST_CASE("three of five voters are killed; the others refuse every request unti
     CHECK(view.unserved == view.partitions);
   }
   // Keys of every node. One connection may have no more requests under way than these.
-  const Entries some(entries.begin(), std::next(entries.begin(), 50));
+  const Entries some(entries.begin(), std::next(entries.begin(), 100));
   for (TestNode& survivor : survivors) {
     const auto answers = ask_all(survivor, some);
     CHECK(std::ranges::all_of(answers, [](const Response& answer) { return answer.status == 503; }));
@@ -67,7 +69,8 @@ TEST_CASE("three of five voters are killed; the others refuse every request unti
     CHECK(eventually([&] { return survivor.is_ready(); }));
   for (TestNode& survivor : survivors)
     CHECK(difference(survivor, kept) == "");
-  const Response forgotten = survivors[1].http().post("/dht/forget?name=n0,n1,n2");
+  CHECK(survivors[1].http().post("/dht/forget?name=n0,n1,n2").status == 409);
+  const Response forgotten = survivors[1].http().post("/dht/forget?name=n0,n1,n2&force=true");
   CHECK(forgotten.status == 200);
   CHECK(forgotten.body.find("begin empty") != std::string::npos);
   CHECK(eventually([&] { return survivors[0].view().healthy == survivors[0].view().partitions; }));

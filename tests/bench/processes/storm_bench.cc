@@ -1,6 +1,6 @@
 // A storm of faults over real processes, see support/storm.h. The exit code is 0 only if nothing was lost or wrong.
 //
-//   DHTD=... storm_bench [SECONDS] [REPLICAS] [SEED] [disks]     default 600 s, 2 copies, a random seed, in memory
+//   DHTD=... storm_bench [SECONDS] [REPLICAS] [SEED] [disks]     default 600 s, 3 copies, a random seed, in memory
 #include <cstdlib>
 #include <random>
 #include <string_view>

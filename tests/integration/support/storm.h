@@ -19,7 +19,7 @@ namespace dht::integration {
 
 struct StormSettings {
   std::chrono::seconds duration{600};
-  std::size_t replicas = 2;
+  std::size_t replicas = 3;
   std::uint64_t seed = 1;
   std::size_t nodes = 5;
   std::size_t clients = 8;  ///< of hot keys and ledger keys

@@ -158,6 +158,8 @@ bool TestNode::is_ready() { return http_->get("/readyz").status == 200; }
 ClusterView TestNode::view() { return view_of(*http_); }
 void TestNode::leave() { expect_ok(name_ + " leaves", http().post("/dht/leave")); }
 
+void TestNode::leave_with_table() { expect_ok(name_ + " leaves", http().get("/dht/leave")); }
+
 nlohmann::json status_of(TestNode& node) { return fetch_status(node.http()); }
 
 ClusterView view_of(HttpClient& http) {

@@ -99,6 +99,8 @@ class TestNode {
   ClusterView view();
   void join(const TestNode& member);
   void leave();
+  /// Leaves by `GET /dht/leave`, after which the node is a table of its own under `/db`.
+  void leave_with_table();
   /// Kills the process (SIGKILL), as a crash would.
   void crash();
   /// Starts a new process with the same name, address and arguments. The old one must have ended.
