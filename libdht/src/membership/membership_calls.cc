@@ -43,6 +43,7 @@ void ClusterMembership::answer_call(const LinkInfo& from, wire::Call call, Leade
   if (call.kind == hello) {
     if (call.wants_call_back && !rejected) return call_back(from, std::move(call), std::move(answer));
     if (call.seeds_digest != 0 && !rejected) search_.on_member_calls(call);
+    if (!rejected) check_.on_hello(call.node);
     if (!call.missed_name.empty() && !rejected) homecoming_.on_greeted(call);
     if (call.replacement_obstacle && !rejected && leader_.holds_lease() && !search_.is_seeking() &&
         !member_.store().has_left())

@@ -22,6 +22,7 @@ void DirectoryCheck::start() {
   began_ = member_.scheduler().now();
   evidence_ = {.newest = member_.map(), .compared = {member_.id()}};
   is_tried_.clear();
+  asked_anew_.clear();
   has_logged_ = false;
   // Ask in a later task: `done_` must not run inside `start`.
   timer_ = member_.scheduler().call_later({}, [this] { ask_all(); });
@@ -30,6 +31,13 @@ void DirectoryCheck::start() {
 void DirectoryCheck::stop() {
   survey_.cancel();
   timer_.reset();
+}
+
+void DirectoryCheck::on_hello(const NodeRecord& caller) {
+  const bool is_overdue = own().elapsed >= lease::ask_interval(member_.lease()) && survey_.is_greeting(caller.address);
+  if (!timer_ || !is_overdue || evidence_.compared.contains(caller.id)) return;
+  // TCP retransmits ever more rarely, so the attempt could outlast the check. `ask_all` makes a new one.
+  if (asked_anew_.insert(caller.address).second) member_.transport().disconnect({.address = caller.address});
 }
 
 OwnDirectory DirectoryCheck::own() const {

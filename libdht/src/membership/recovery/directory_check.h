@@ -21,6 +21,7 @@
 
 #include <map>
 #include <memory>
+#include <set>
 #include <utility>
 
 #include "membership/drivers/voter_driver.h"
@@ -38,6 +39,8 @@ class DirectoryCheck {
   /// Begins a check. Calls `done` once, when the check is decided, unless `stop` is called before.
   void start();
   void stop();
+  /// Takes a `hello` of another node, which may have booted after this node's attempt to connect began.
+  void on_hello(const NodeRecord& caller);
 
  private:
   OwnDirectory own() const;
@@ -56,6 +59,7 @@ class DirectoryCheck {
   Done done_;
   Survey survey_{member_};
   Instant began_{};
+  std::set<Address> asked_anew_;
   DirectoryEvidence evidence_;
   std::map<Address, bool> is_tried_;  ///< for each asked address: a call has ended, with or without an answer
   bool has_logged_ = false;
