@@ -254,7 +254,9 @@ Call sample_call_to_forget() {
   return {.kind = CallKind::forget, .node = {.id = kA}, .name = "b", .keeps_last_copies = true};
 }
 
-Call sample_call_to_restarted() { return {.node = {.id = kA}, .missed_name = "b", .table = ClusterId{1}}; }
+Call sample_call_to_restarted() {
+  return {.node = {.id = kA}, .missed_name = "b", .table = ClusterId{1}, .missed = kB};
+}
 
 Answer sample_answer_with_age() {
   return {.age = ClusterAge{.least_ms = 1, .is_exact = true, .seeds_digest = 2}, .has_seeds = true};

@@ -63,7 +63,7 @@ inline auto fields(const Call& m) {
                   m.map, m.voter, m.lease_ask, m.name, m.boot, m.map_update, m.known_digest, m.wants_no_map,
                   m.conditions_version, m.protocol, m.keeps_protocol, m.wanted_protocol, m.skips_syncs, m.checks_room,
                   m.sender, m.fenced, m.static_list, m.replacement_obstacle, m.eligible_copies, m.wants_call_back,
-                  m.seeds_digest, m.is_returning, m.keeps_last_copies, m.missed_name, m.table);
+                  m.seeds_digest, m.is_returning, m.keeps_last_copies, m.missed_name, m.table, m.missed);
 }
 inline auto fields(const Answer& m) {
   return std::tie(m.id, m.error, m.try_later, m.message, m.drop_copies, m.map, m.map_update, m.known_digest,

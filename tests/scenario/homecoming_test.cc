@@ -1,11 +1,13 @@
 // A member without seed addresses that restarts without its entries.
 #include <chrono>
 #include <cstddef>
+#include <cstdint>
 #include <string>
 #include <system_error>
 
 #include <doctest/doctest.h>
 
+#include <dht/subscription.h>
 #include <dht/testing/cluster.h>
 
 #include "support/cluster_checks.h"
@@ -59,6 +61,44 @@ TEST_CASE("a node that restarts at once does not count from zero") {
   cluster.crash(0);
   cluster.restart(0);
   CHECK(cluster.table(0).increment("counter", 1, {.deadline = 30s}) == 1001);
+}
+
+TEST_CASE("a restarted node acknowledges no message that the cluster's subscribers miss") {
+  Cluster cluster;
+  const Subscription subscription{cluster.table(0), {.channels = {"news"}}};
+  cluster.crash(2);
+  cluster.run_for(5s);
+  cluster.restart(2);
+  std::error_code error;
+  cluster.table(2).publish("news", "hello", {}, error);
+  CHECK(error == Errc::not_applied);
+  cluster.run_for(5s);
+  CHECK(cluster.table(2).publish("news", "hello") == 1);
+}
+
+TEST_CASE("a new node that nobody greets publishes after its wait") {
+  Cluster cluster{{.nodes = 1}};
+  cluster.crash(0);
+  cluster.restart(0);
+  const Subscription subscription{cluster.table(0), {.channels = {"news"}}};
+  CHECK(cluster.table(0).publish("news", "hello") == 1);
+}
+
+TEST_CASE("a process that could not join is followed by one that is greeted again") {
+  std::uint32_t partitions = 64;
+  Cluster cluster{{.on_new_process = [&partitions](const NewProcess& process) {
+    process.options.partitions = partitions;
+    return nullptr;
+  }}};
+  put_all(cluster, 0, kKeys, "v");
+  for (const std::uint32_t next : {32U, 64U}) {
+    cluster.crash(2);
+    partitions = next;
+    cluster.restart(2);
+    cluster.run_for(10s);
+    CHECK(cluster.node(2).is_ready() == (next == 64));
+  }
+  CHECK(found(cluster, 2, kKeys, "v") == kKeys);
 }
 
 TEST_CASE("a member that has left for its end is greeted, and one that was told to leave is not") {

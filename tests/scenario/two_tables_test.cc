@@ -111,6 +111,14 @@ TEST_CASE("the younger of two durable clusters refuses clients, and serves again
   SplitWorkers workers(/*is_durable=*/true);
   Cluster& cluster = workers.cluster;
   CHECK(read(cluster, 1, "shared") == "older");
+  SUBCASE("as they run") {}
+  SUBCASE("after a restart of all nodes") {
+    for (std::size_t node = 0; node < cluster.size(); ++node) {
+      cluster.stop(node);
+      cluster.restart(node);
+    }
+    cluster.run_for(30s);
+  }
   for (const std::size_t younger : {2U, 3U}) {
     std::error_code error;
     cluster.table(younger).get("shared", error);

@@ -163,7 +163,7 @@ class Mirror::Impl final : public base::TableUser, public std::enable_shared_fro
     if (is_inherited()) throw std::system_error(Errc::stopped, base::kInheritedText);
     if (table() == nullptr) throw std::system_error(Errc::stopped, explain(Errc::stopped));
     const std::shared_lock lock(data_mutex_);
-    if (has_ended()) throw std::system_error(status_.code, status_.message);
+    if (end_) throw std::system_error(end_.code, end_.message);
     return read(entries_.entries());
   }
 
@@ -222,9 +222,6 @@ class Mirror::Impl final : public base::TableUser, public std::enable_shared_fro
   }
 
  private:
-  /// No wait cures a revoked token, or a cluster that another one has replaced.
-  bool has_ended() const noexcept { return status_.code == Errc::access_denied || status_.code == Errc::conflict; }
-
   void on_table_end() noexcept override {
     const std::lock_guard lock(mutex_);
     is_stopped_ = true;
@@ -276,7 +273,7 @@ class Mirror::Impl final : public base::TableUser, public std::enable_shared_fro
     if (entries_.is_listing()) return changes;
     const Instant confirmed_at = clock_->now() - watch_->age();
     confirmed_at_ = std::max(confirmed_at_.value_or(confirmed_at), confirmed_at);
-    status_ = {};
+    status_ = end_ = {};
     return changes;
   }
 
@@ -292,6 +289,8 @@ class Mirror::Impl final : public base::TableUser, public std::enable_shared_fro
       const std::lock_guard lock(data_mutex_);
       status_ = {status.code, status.message.empty() ? explain(status.code) : status.message};
       if (status_.message.empty()) status_.message = status.code.message();
+      // No wait cures a revoked token, or a cluster that another one has replaced.
+      if (status.code == Errc::access_denied || status.code == Errc::conflict) end_ = status_;
     }
     is_reading_ = false;
     retry_ = clock_->call_later(pause, [self = shared_from_this()] {
@@ -334,6 +333,7 @@ class Mirror::Impl final : public base::TableUser, public std::enable_shared_fro
   MirroredEntries entries_;
   std::optional<Instant> confirmed_at_;
   Status status_;
+  Status end_;  ///< why reads throw; only new entries clear it
 };
 
 Mirror::Mirror(Table& table, std::string prefix, MirrorOptions options)

@@ -29,7 +29,7 @@ inline wire::ClusterAge age_of(const ClusterOrigin& origin, Instant now, std::ui
           .seeds_digest = origin.is_from_seeds ? seeds_digest : 0};
 }
 
-/// The delay of the answer makes the cluster seem younger, so two clusters never both find the other one older.
+/// The delay of the answer makes the cluster seem younger, so clusters of about the same age both go on.
 inline ClusterOrigin origin_from(const std::optional<wire::ClusterAge>& age, Instant answered_at) {
   if (!age) return {.founded_by = answered_at};
   constexpr std::uint64_t kOldestMs = std::chrono::milliseconds(std::chrono::years(100)).count();

@@ -54,6 +54,7 @@ void visit_membership(wire::FieldVisitor visit, StoredMembership& all, EncodedMa
       {10, all.time_ahead_of_wall, wire::kAlways},
       {11, all.has_left},
       {12, all.keeps_table},
+      {13, all.older_table},
   });
   if (visit.is_reading() && accepted_is_map) all.voter.map = all.map;
 }
@@ -132,6 +133,10 @@ void MembershipStore::keep_map(const ClusterMapPtr& map) {
 
 void MembershipStore::forget_leave() {
   if (std::exchange(all_.has_left, false)) note_change();
+}
+
+void MembershipStore::keep_older_table(ClusterId table) {
+  if (std::exchange(all_.older_table, table) != table) note_change();
 }
 
 void MembershipStore::keep_time(std::chrono::milliseconds ahead_of_wall) {

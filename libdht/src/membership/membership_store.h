@@ -37,6 +37,7 @@ struct StoredMembership {
   std::chrono::milliseconds time_ahead_of_wall{0};
   bool has_left = false;     ///< see `MembershipOrigin::has_left`
   bool keeps_table = false;  ///< the same
+  ClusterId older_table{};   ///< of an older cluster at the same seeds; after a restart the ages cannot be compared
 };
 
 /// The highest `least_protocol` of the stored maps, of which one may not be chosen yet.
@@ -81,6 +82,7 @@ class MembershipStore {
   void keep_map(const ClusterMapPtr& map);
   /// Makes the cluster of a node that has left an ordinary one.
   void forget_leave();
+  void keep_older_table(ClusterId table);
   void keep_voter(const agreement::AcceptorState& voter);
   /// Stores the difference, if it differs from the stored one by more than a second.
   void keep_time(std::chrono::milliseconds ahead_of_wall);
@@ -91,6 +93,7 @@ class MembershipStore {
   /// See `MembershipOrigin::has_left`, but also for this process, and without durable storage.
   bool has_left() const noexcept { return all_.has_left; }
   bool keeps_table() const noexcept { return all_.has_left && all_.keeps_table; }
+  ClusterId older_table() const noexcept { return all_.older_table; }
 
  private:
   void note_change();

@@ -128,7 +128,7 @@ void Node::Impl::end_listening_if_due() {
   if (!has_waited && map()->nodes.size() == 1) return;
   standing_.set_listening(false);
   current()->resume();
-  placement_.wake();
+  announce_map();
 }
 
 void Node::Impl::on_entered() {

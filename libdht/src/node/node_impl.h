@@ -192,7 +192,8 @@ class Node::Impl final : public detail::OutcomeFinder,
   void forget_former();
   /// On the strand, after a change of the map or of `view_`.
   void update_broker() {
-    broker_->set_view(takes_clients() && !standing_.is_misplaced() ? map() : nullptr, view_.excluded);
+    broker_->set_view(takes_clients() && !standing_.is_misplaced() ? map() : nullptr, view_.excluded,
+                      standing_.is_listening());
   }
   void announce_map() {
     update_broker();

@@ -130,12 +130,14 @@ void ClusterBroker::count(TopicQuery query, std::chrono::milliseconds deadline, 
 std::error_code ClusterBroker::refusal() const {
   if (is_stopped_) return Errc::stopped;
   if (!map_) return Errc::no_cluster;
+  if (is_listening_) return Errc::not_applied;
   const bool is_heard = has_departed_ || cluster::is_member(map_->find(parts_.self));
   return is_heard && !excluded_.contains(parts_.self) && !is_isolated_ ? std::error_code() : Errc::not_applied;
 }
 
 bool ClusterBroker::is_starting() const {
-  return !has_started_ && refusal() == Errc::not_applied && !excluded_.contains(parts_.self) && !is_isolated_;
+  return (!has_started_ || is_listening_) && refusal() == Errc::not_applied && !excluded_.contains(parts_.self) &&
+         !is_isolated_;
 }
 
 void ClusterBroker::end_start(Effects& effects) {
@@ -180,11 +182,13 @@ Instant ClusterBroker::deadline_after(std::chrono::milliseconds time) const {
 
 // The node.
 
-void ClusterBroker::set_view(ClusterMapPtr map, const std::set<NodeId>& excluded) {
+void ClusterBroker::set_view(ClusterMapPtr map, const std::set<NodeId>& excluded, bool is_listening) {
   Effects effects;
   const std::lock_guard lock(mutex_);
-  if (is_stopped_ || (map == map_ && std::ranges::equal(excluded, excluded_, {}, {}, &Exclusions::value_type::first)))
-    return;
+  const bool is_same = map == map_ && is_listening == is_listening_ &&
+                       std::ranges::equal(excluded, excluded_, {}, {}, &Exclusions::value_type::first);
+  if (is_stopped_ || is_same) return;
+  const bool was_listening = std::exchange(is_listening_, is_listening);
   if (map_ && (!map || map->cluster != map_->cluster)) {
     end_all(Errc::not_applied, "this node has joined or left a cluster", effects);
     received_.clear();
@@ -198,7 +202,7 @@ void ClusterBroker::set_view(ClusterMapPtr map, const std::set<NodeId>& excluded
   has_departed_ = expects_stop_ && map_ && !cluster::is_member(map_->find(parts_.self));
   end_subscriptions_if_departed(effects);
   if (refusal() && !is_starting()) end_all(Errc::not_applied, "this node is marked down, excluded or removed", effects);
-  if (!refusal() && !has_started_) end_start(effects);
+  if (!refusal() && (!has_started_ || was_listening)) end_start(effects);
   if (is_used_) update_members(effects);
   if (map_ && received_.size() > map_->nodes.size() + kMostFormerMembers)
     std::erase_if(received_, [this](const auto& item) { return map_->find(item.first) == nullptr; });

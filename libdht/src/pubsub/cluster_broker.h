@@ -86,7 +86,8 @@ class ClusterBroker final : public Broker {
   void count(TopicQuery query, std::chrono::milliseconds deadline, CountHandler handler) override;
 
   /// Call this whenever one of them changes. `map` is null while the node has no cluster.
-  void set_view(ClusterMapPtr map, const std::set<NodeId>& excluded);
+  /// While the node `is_listening` for a greeting of its former cluster, calls wait.
+  void set_view(ClusterMapPtr map, const std::set<NodeId>& excluded, bool is_listening = false);
   /// Call this at least once a second, and often while `needs_run`.
   void run();
   bool needs_run() const;
@@ -152,6 +153,7 @@ class ClusterBroker final : public Broker {
   SubscriberTable subscribers_;
   /// Without a lease this node may be marked down, and then a new subscriber does not ask it for its position.
   Outbox outbox_{parts_.transport, subscribers_, [this] { return has_departed_ || parts_.holds_lease(); }};
+  bool is_listening_ = false;
   std::vector<Outbox::Publication> deferred_;  ///< while `is_starting`
   std::map<NodeId, StreamPosition> received_;
   /// True once `received_` has a position of every member, so that a later gap shows.

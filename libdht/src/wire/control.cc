@@ -120,6 +120,7 @@ static void visit_fields(FieldVisitor visit, Call& call) {
       {39, call.keeps_last_copies},
       {40, call.missed_name},
       {41, call.table},
+      {42, call.missed},
   });
 }
 

@@ -131,6 +131,7 @@ struct Call {
   /// For `hello`: the caller's cluster had a member with this name at the called address, whose process has ended.
   std::string missed_name{};
   ClusterId table{};  ///< with `missed_name`: `ClusterMap::table` of the caller's cluster
+  NodeId missed{};    ///< with `missed_name`: that member's id
 };
 
 struct Answer {

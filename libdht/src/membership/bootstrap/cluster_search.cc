@@ -221,7 +221,8 @@ void ClusterSearch::greet_where_advertised(const Address& found_at, const FoundP
 void ClusterSearch::consider() {
   if (is_stopped_ || is_joining_ || bootstrap_.is_running() || parts_.lifecycle.runs_request()) return;
   if (!is_seeking()) {
-    if (const std::optional<FoundMember> other = watch_.consider(peers_)) join(*other);
+    const std::optional<FoundMember> other = watch_.consider(peers_);
+    if (other && member_.scheduler().now() >= next_join_) join(*other);
     return;
   }
   if (member_.replacement().is_unreadable) return;
@@ -241,13 +242,15 @@ void ClusterSearch::join(const FoundMember& host) {
   is_joining_ = true;
   join_(host.first, host.second->map->table(), [this](const Status& status) {
     is_joining_ = false;
-    if (!status || !is_seeking()) return;
-    publish(fmt::format("The cluster refused the join: {}", status.message), {});
+    watch_.note_join(status);
+    if (!status) return;
+    // A copy that does not fit would keep the other cluster full.
+    const bool is_full = status.code == Errc::out_of_memory && !is_seeking();
+    if (is_seeking()) publish(fmt::format("The cluster refused the join: {}", status.message), {});
     // After a final refusal, try again only rarely: an operator must first correct the settings or a clock.
-    const bool is_final = status.code == Errc::incompatible || status.code == Errc::invalid_argument;
-    next_join_ = member_.scheduler().now() + (is_final                        ? kLogInterval
-                                              : status.code == Errc::conflict ? 5 * kSearchInterval
-                                                                              : Duration{});
+    const bool is_final = status.code == Errc::incompatible || status.code == Errc::invalid_argument || is_full;
+    const bool is_busy = status.code == Errc::conflict && is_seeking();
+    next_join_ = member_.scheduler().now() + (is_final ? kLogInterval : is_busy ? 5 * kSearchInterval : Duration{});
   });
 }
 

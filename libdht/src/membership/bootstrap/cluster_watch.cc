@@ -27,8 +27,15 @@ bool yields_to(const FoundPeer& peer, const OwnCluster& own) {
 
 /// An unused cluster does not count as the older one, because it joins the other.
 bool is_younger(const OwnCluster& own, const FoundPeer& peer) {
+  if (peer.has_left) return false;
+  if (own.older_table == peer.map->table()) return true;
   const bool are_comparable = own.origin.is_exact && own.origin.is_from_seeds && peer.origin.is_from_seeds;
   return are_comparable && peer.use != TableUse::unused && peer.origin.founded_by < own.origin.founded_by;
+}
+
+/// With a minimum of copies, the last members could not leave.
+bool can_dissolve(const ClusterMap& map) {
+  return map.copies.wanted_minimum == 1 && std::ranges::none_of(map.nodes, &NodeRecord::is_durable);
 }
 
 /// For this long after a restart, a durable node that is alone joins another cluster with its entries.
@@ -48,7 +55,7 @@ ClusterVerdict judge_cluster(const OwnCluster& own, const FoundPeer& peer, const
   if (may_follow && yields_to(peer, own)) return ClusterVerdict::join;
   if (may_follow && is_restarted_alone(own)) return ClusterVerdict::yield;
   if (!is_recovered(*own.map, own.self) && is_younger(own, peer))
-    return std::ranges::any_of(own.map->nodes, &NodeRecord::is_durable) ? ClusterVerdict::stop : ClusterVerdict::yield;
+    return can_dissolve(*own.map) ? ClusterVerdict::yield : ClusterVerdict::stop;
   // A node that has left is a second cluster only if it serves entries. Release 0.5.0 does not tell that it has left.
   const bool is_lone = is_alone(*peer.map, peer.node);
   const bool has_left = peer.has_left || (is_former && is_lone);
@@ -124,7 +131,8 @@ ClusterVerdict ClusterWatch::judge(const FoundPeer& peer) const {
                        .has_left = member_.store().has_left(),
                        .is_moving = is_moving_,
                        .restarted_with = is_restarted ? member_.options().past->map : nullptr,
-                       .origin = member_.origin()};
+                       .origin = member_.origin(),
+                       .older_table = member_.store().older_table()};
   return judge_cluster(own, peer, member_.former_members());
 }
 
@@ -141,7 +149,10 @@ std::optional<FoundMember> ClusterWatch::look_for_other_origin(const FoundPeers&
       is_moving_ = true;
       return other;
     }
-    if (verdict == ClusterVerdict::stop && misplaced.empty()) misplaced = describe_older(other, /*is_joining=*/false);
+    if (verdict == ClusterVerdict::stop && misplaced.empty()) {
+      misplaced = describe_older(other, /*is_joining=*/false);
+      member_.store().keep_older_table(other.second->map->table());
+    }
     if (verdict == ClusterVerdict::ask_others) sees_others_move_ = true;
     warning = describe_other_origin(other, verdict == ClusterVerdict::report_leaver);
     seen_at = other.second->asked_at;
@@ -153,12 +164,14 @@ std::optional<FoundMember> ClusterWatch::look_for_other_origin(const FoundPeers&
 
 std::string ClusterWatch::describe_older(const FoundMember& older, bool is_joining) const {
   const auto& [address, peer] = older;
-  return fmt::format(
-      "This node refuses requests, because its seed addresses belong to the older cluster {} at {}. {}",
-      to_string(peer->map->cluster), to_string(address),
-      is_joining ? "It joins that cluster now. Where both have a key, the older cluster's value stays."
-                 : "All entries are kept. Either stop all nodes of that cluster, or let each node of this one join it "
-                   "('dht join').");
+  std::string next =
+      "All entries are kept. Either stop all nodes of that cluster, or let each node of this one join it ('dht join').";
+  if (is_joining) {
+    next = join_failure_.empty() ? "It joins that cluster now. Where both have a key, the older cluster's value stays."
+                                 : fmt::format("It tries to join that cluster, which has failed: {}", join_failure_);
+  }
+  return fmt::format("This node refuses requests, because its seed addresses belong to the older cluster {} at {}. {}",
+                     to_string(peer->map->cluster), to_string(address), next);
 }
 
 std::string ClusterWatch::describe_other_origin(const FoundMember& other, bool is_leaver) const {

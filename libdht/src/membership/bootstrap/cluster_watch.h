@@ -6,7 +6,7 @@
 // - If the origins differ and this node's cluster was never used (see KnownUse), the node joins the other one.
 // - If the same seed addresses have led nodes into both clusters, the younger one stops serving. In memory its nodes
 //   join the older one, whose values stay. With data directories an operator decides, because the younger cluster may
-//   have been restored from a backup file on purpose.
+//   have been restored from a backup file on purpose. So too with a minimum of copies.
 // - In all other cases an operator decides, because a join keeps only one of two values of a key, and brings deleted
 //   keys back. That includes a durable node after a forced recovery, and a node that has left.
 // - A node never follows a node that has left, or a former member that a user has moved into another cluster.
@@ -37,6 +37,7 @@ struct OwnCluster {
   bool is_moving = false;          ///< it has decided to join another cluster, and may have left its own for that
   ClusterMapPtr restarted_with{};  ///< the stored map, during the first minute after a restart; or null
   ClusterOrigin origin{};
+  ClusterId older_table{};  ///< see StoredMembership
 };
 
 enum class ClusterVerdict {
@@ -68,6 +69,8 @@ class ClusterWatch {
     is_moving_ = false;
     brings_entries_until_ = {Duration::min()};
   }
+  /// Takes the result of a join that `consider` has asked for.
+  void note_join(const Status& status) { join_failure_ = status ? status.message : ""; }
   /// Drops all findings, because this node is in another cluster now.
   void reset();
 
@@ -97,6 +100,7 @@ class ClusterWatch {
   std::optional<Instant> other_seen_at_;  ///< when a cluster of another origin was first seen
   bool is_moving_ = false;                ///< see OwnCluster
   bool sees_others_move_ = false;
+  std::string join_failure_;
   std::atomic<bool> refuses_requests_{false};
   std::atomic<std::int64_t> resumed_at_ns_{Duration::min().count()};  ///< written before `refuses_requests_`
   mutable std::mutex mutex_;                                          ///< guards the next two fields

@@ -29,6 +29,7 @@ bool Homecoming::is_unchanged() const {
 
 void Homecoming::on_greeted(const wire::Call& hello) {
   if (!is_unchanged() || hello.missed_name != member_.options().name) return;
+  if (hello.missed == member_.id()) return;  // this process was a member for a moment, in a join that has failed
   if (!hello.table || hello.table == first_cluster_ || (is_waiting() && hello.table != table_)) return;
   is_durable_at_.try_emplace(hello.node.address, hello.node.is_durable);
   if (std::exchange(table_, hello.table)) return;

@@ -66,6 +66,7 @@ void RestartGreeter::greet(NodeId node) {
   if (watched.process == Process::is_missed) {
     hello.missed_name = watched.record.name;
     hello.table = map_->table();
+    hello.missed = node;
   }
   const auto on_answer = [this, node](const Greeting& greeting) { on_greeted(node, greeting); };
   survey_.greet(watched.record.address, kAnswerTime + kSearchInterval, on_answer, std::move(hello));
@@ -82,7 +83,8 @@ void RestartGreeter::on_greeted(NodeId node, const Greeting& greeting) {
   const bool has_answered = !greeting.error && answer.who;
   const bool was_named =
       watched.process == Process::is_missed && greeting.asked_at + kGreetingTime >= watched.missed_until;
-  if (has_answered && (answer.has_seeds || (answer.who != node && was_named))) {
+  // A new process that has not joined yet may end, too, and the next one needs a greeting again.
+  if (has_answered && (answer.has_seeds || (answer.who != node && has_joined(*map_, answer.who)))) {
     watched.process = Process::is_settled;
   } else if (!has_answered || answer.who != node || answer.is_stopping) {
     miss(watched);

@@ -2,8 +2,8 @@
 // cluster instead of serving an empty table (homecoming.h).
 //
 // Only members without seed addresses need that, so each new member is asked once whether it has some. The greetings
-// begin when a connection to the member breaks, or the map shows that it is down or leaving. They end when a process
-// answers that is not stopping, as after an explicit leave, or after some minutes.
+// begin when a connection to the member breaks, or the map shows that it is down or leaving. They end when a new
+// process has joined, when the old one answers and is not stopping, as after an explicit leave, or after some minutes.
 //
 // Thread rule: the membership's strand.
 #pragma once

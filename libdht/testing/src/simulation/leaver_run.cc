@@ -116,6 +116,7 @@ class LeaverRun : StagedRun {
   }
 
   void force_remove() {
+    await_rest();  // the first write after a cut may have cost a copy
     const std::optional<std::size_t> place = begin_move(Role::member, 3, "is cut off, and force-removed");
     if (!place) return;
     cut_from_members(*place);

@@ -89,7 +89,8 @@ void WatchClient::check_at_rest(Table& table) {
   const auto expected = lasting_versions(table.entries(kWatchedPrefix));
   const auto outdated = [&]() -> std::optional<std::string> {
     if (lasting_versions(roaming_->view().entries()) != expected) return "a resumed watch";
-    if (lasting_versions(mirror_->entries()) != expected) return "the mirror (" + mirror_->status().message + ")";
+    if (mirror_->status() || lasting_versions(mirror_->entries()) != expected)
+      return "the mirror (" + mirror_->status().message + ")";
     if (lasting_versions(steady_->view().entries()) != expected) return "the watch of a dht::Client";
     return std::nullopt;
   };
