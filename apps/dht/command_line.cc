@@ -534,7 +534,8 @@ void ToolParser::add_file_commands() {
        "Write only what the damaged member at --server can still read of the\npartitions of which it is the primary")
       ->excludes("--consistent");
   flag("--force", call_.force,
-       "Also replace an export of another cluster, or of twice the entries,\nor with --salvage any export");
+       "Also replace a file that is no export, an export of another cluster\nor of twice the entries, or with "
+       "--salvage any export");
 
   command("backup", run_backup, "Add a dated export to a directory, and delete the oldest ones",
           "The file has the entries of one instant, and is verified and synced. That needs the role "
@@ -574,10 +575,12 @@ void ToolParser::add_file_commands() {
   add_rule(
       "When to write an entry. absent: if the key has no entry. newer: also\nif the file's entry was written later "
       "than the cluster's\n(default: as absent, but fail if a key keeps another value)");
-  choice("--format", call_.reading, "entries|object|etcd|consul",
-         "How to read JSON. entries: objects with a plain key and value, also inside\nanother object. etcd: the same, "
-         "both in base64. consul: the value in base64.\n"
-         "object: each name of one object is a key (default: as the file looks)");
+  choice(
+      "--format", call_.reading, "entries|object|etcd|consul|csv|tsv",
+      "How to read the file. entries: objects with a plain key and value, also inside\nanother object. etcd: the same, "
+      "both in base64. consul: the value in base64.\n"
+      "object: each name of one object is a key. csv: each row below the title row\nis an entry, and quotes enclose "
+      "fields. tsv: the same with tabs, and quotes\nare text (default: as the file looks)");
   option("--prefix", call_.prefix, "TEXT", "Only keys that begin with this text");
   database("Only the entries of this database (default: all)");
   flag("--check", call_.only_check, "Only check the file; needs no cluster");

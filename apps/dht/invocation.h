@@ -10,7 +10,7 @@
 
 #include <dht/defaults.h>
 
-#include "import/json_reading.h"
+#include "import/file_reading.h"
 
 namespace dht_tool {
 
@@ -92,7 +92,7 @@ struct Invocation {
   bool is_rule_chosen = false;     ///< false: the command fails if a key keeps another value than the file has
   bool is_partial = false;         ///< the user knows that the file lacks entries
   bool lists_differences = false;  ///< print each key that does not get the file's value
-  JsonReading reading = JsonReading::by_look;
+  FileReading reading = FileReading::by_look;
   bool is_consistent = false;  ///< even if that raises the protocol version
   bool is_plain = false;
   bool is_salvage = false;

@@ -55,6 +55,8 @@ class InputTest(ToolTest):
                 (ETCD + '[{"key":"YQ==","value":"MQ=="}],"more":true}', "more keys", "--partial", b"a\t1"),
                 ('{"key":"a","value":"aGk="}', "look like base64", "--format=entries", b"a\taGk="),
                 ('{"key":"a","value":"aGk="}', "look like base64", "--format=consul", b"a\thi"),
+                ('key\tvalue\na\t"x"\n', "--format tsv", "--format=tsv", b'a\t"x"'),
+                ('key\tvalue\na\t"x"\n', "--format csv", "--format=csv", b"a\tx"),
                 ("key,value\na,aGk=\n", "look like base64", "--format=entries", b"a\taGk="),
                 ('[{"key":"a","flags":0,"value":"test"}]', "decoded already", "--format=entries", b"a\ttest"),
                 ('{"a":[1]}', "--format object", "--format=object", b"a\t[1]")):
@@ -76,7 +78,7 @@ class InputTest(ToolTest):
 
     def test_tables(self):
         node = self.node()
-        self.dht(node, "import", "-", stdin=b'key\tvalue\na\t"hello"\n', says="removed, first in line 2")
+        self.dht(node, "import", "-", stdin=b'key\tvalue\na\t"hello"\n', code=BAD_FILE, says="line 2 has quotes")
         self.dht(node, "import", "-", stdin=b"id,value\nEUR,Euro\n", code=BAD_FILE, says="rename two")
 
 

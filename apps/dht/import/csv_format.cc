@@ -1,8 +1,11 @@
 // Reads CSV (RFC 4180) with commas, semicolons or tabs. A title row must name the columns: otherwise a title would be
 // taken for an entry, or the first entry for a title.
 #include <algorithm>
+#include <map>
 #include <optional>
 #include <vector>
+
+#include <fmt/ranges.h>
 
 #include <dht/entry.h>
 #include <dht/text.h>
@@ -16,16 +19,24 @@ namespace {
 
 using CsvRow = std::vector<std::string>;
 
+/// True if a spreadsheet would put this field in quotes. Text with both tabs and line ends may be several rows.
+bool explains_quotes(std::string_view field) noexcept {
+  const auto has_any = [field](std::string_view marks) { return field.find_first_of(marks) != std::string_view::npos; };
+  return has_any("\t\r\n\",;") && !(has_any("\t") && has_any("\r\n"));
+}
+
 /// Cuts text that arrives in pieces into rows.
 class CsvSplitter {
  public:
-  explicit CsvSplitter(char separator) noexcept : separator_(separator) {}
+  CsvSplitter(char separator, bool knows_quotes) noexcept : separator_(separator), knows_quotes_(knows_quotes) {}
 
   /// From now on, blanks around a field are no part of it, unless they are in quotes.
   void trim_fields() noexcept { trims_ = true; }
   std::uint64_t line() const noexcept { return row_line_; }
-  /// The first line with a field in quotes, or zero.
-  std::uint64_t quoted_line() const noexcept { return quoted_line_; }
+  /// The first line with a field in quotes that `explains_quotes` does not accept, or zero.
+  std::uint64_t oddly_quoted_line() const noexcept { return oddly_quoted_line_; }
+  /// Of the present row.
+  bool is_first_field_quoted() const noexcept { return is_first_field_quoted_; }
 
   template <typename Take>
   void feed(std::string_view text, Take take) {
@@ -59,9 +70,8 @@ class CsvSplitter {
 
   void add_outside_quotes(char c) {
     const bool is_blank = c == ' ' || c == '\t';
-    if (c == '"' && (state_ == State::after_quote || (state_ == State::plain && field_.empty()))) {
+    if (c == '"' && knows_quotes_ && (state_ == State::after_quote || (state_ == State::plain && field_.empty()))) {
       if (std::exchange(state_, State::quoted) == State::after_quote) field_.push_back(c);
-      if (quoted_line_ == 0) quoted_line_ = line_;
     } else if (state_ != State::plain) {
       if (!is_blank) refuse_file("line {} has text after a closing quote. Write a quote in a field twice", row_line_);
       state_ = State::after_field;
@@ -72,6 +82,9 @@ class CsvSplitter {
   }
   void end_field() {
     if (trims_ && state_ == State::plain) field_.erase(field_.find_last_not_of(" \t") + 1);
+    const bool is_quoted = state_ != State::plain;
+    if (row_.empty()) is_first_field_quoted_ = is_quoted;
+    if (is_quoted && oddly_quoted_line_ == 0 && !explains_quotes(field_)) oddly_quoted_line_ = row_line_;
     row_.push_back(std::exchange(field_, {}));
     state_ = State::plain;
   }
@@ -84,7 +97,9 @@ class CsvSplitter {
   }
 
   char separator_;
+  bool knows_quotes_;
   bool trims_ = false;
+  bool is_first_field_quoted_ = false;
   State state_ = State::plain;
   char last_ = 0;
   std::string field_;
@@ -92,7 +107,7 @@ class CsvSplitter {
   std::size_t row_bytes_ = 0;
   std::uint64_t line_ = 1;
   std::uint64_t row_line_ = 1;
-  std::uint64_t quoted_line_ = 0;
+  std::uint64_t oddly_quoted_line_ = 0;
 };
 
 std::string plain_title(std::string_view field) {
@@ -112,6 +127,11 @@ std::optional<std::size_t> find_column(const CsvRow& titles, std::string_view na
 
 bool is_title_row(const CsvRow& row) { return find_column(row, "key") && find_column(row, "value"); }
 
+/// False for a comment, and for a caption, which a spreadsheet fills up with empty fields.
+bool may_be_entry(const CsvRow& row) {
+  return !row.front().starts_with("# ") && std::ssize(row) - std::ranges::count(row, "") > 1;
+}
+
 /// True for 86.400, but not for 0.500 or 1.5ms.
 bool may_group_thousands(std::string_view number) {
   return number.size() > 4 && number.front() != '0' && number[number.size() - 4] == '.' &&
@@ -120,7 +140,11 @@ bool may_group_thousands(std::string_view number) {
 
 class CsvFormat final : public EntryFormat {
  public:
-  CsvFormat(EntrySink& sink, char separator) : sink_(sink), separator_(separator), rows_(separator) {
+  CsvFormat(EntrySink& sink, char separator, FileReading reading)
+      : sink_(sink),
+        separator_(separator),
+        is_chosen_(reading == FileReading::csv || reading == FileReading::tsv),
+        rows_(separator, reading != FileReading::tsv) {
     sink.report.format = "CSV";
   }
 
@@ -128,14 +152,34 @@ class CsvFormat final : public EntryFormat {
   void finish() override {
     rows_.finish(std::bind_front(&CsvFormat::take, this));
     if (titles_.empty()) refuse_file("its title row is inside quotes");
-    if (separator_ != '\t' || rows_.quoted_line() == 0) return;
-    sink_.report.notices.insert(fmt::format(
-        "Warning: quotes around a field are removed, first in line {}, and lines between them are one field. If the "
-        "quotes belong to the values, convert the file to CSV. Only --if always overwrites existing keys.",
-        rows_.quoted_line()));
+    if (!is_chosen_) refuse_other_readings();
   }
 
  private:
+  /// Names all doubts at once, because one --format decides them all.
+  void refuse_other_readings() const {
+    std::vector<std::string> doubts;
+    if (const auto above = lines_by_width_.find(titles_.size()); above != lines_by_width_.end()) {
+      doubts.push_back(fmt::format(
+          "line {} is above the title row, but may be an entry. Move the title row to the top, or add --format csv to "
+          "leave out the lines above it",
+          above->second));
+    }
+    if (comment_line_ != 0) {
+      doubts.push_back(fmt::format(
+          "line {} begins with #, and may be a comment or an entry. Remove the comments, or add --format csv to store "
+          "such lines",
+          comment_line_));
+    }
+    if (separator_ == '\t' && !are_titles_quoted_ && rows_.oddly_quoted_line() != 0) {
+      doubts.push_back(
+          fmt::format("line {} has quotes that may belong to the text. --format tsv keeps them, and --format csv "
+                      "removes them",
+                      rows_.oddly_quoted_line()));
+    }
+    if (!doubts.empty()) refuse_file("{}", fmt::join(doubts, ". Also, "));
+  }
+
   void take(CsvRow row) {
     if (std::ranges::all_of(row, [](const std::string& field) { return plain_name(field).empty(); })) return;
     if (titles_.empty()) return take_before_entries(std::move(row));
@@ -160,8 +204,7 @@ class CsvFormat final : public EntryFormat {
       sink_.ignore(titles_[column].empty() ? "the first column" : titles_[column]);
       others.add(plain_title(titles_[column]), row[column]);
     }
-    if (row.front().starts_with("# "))
-      sink_.report.notices.insert("Warning: a line begins with #, and is read as an entry. CSV has no comments.");
+    if (comment_line_ == 0 && row.front().starts_with('#') && !rows_.is_first_field_quoted()) comment_line_ = line;
     JsonLine entry{.key = std::move(row[key_]), .value = std::move(row[value_])};
     if (ttl_ && !plain_name(row[*ttl_]).empty()) {
       if (may_group_thousands(plain_name(row[*ttl_]))) doubt_point(line);
@@ -181,10 +224,12 @@ class CsvFormat final : public EntryFormat {
   void take_before_entries(CsvRow row) {
     if (!is_title_row(row)) {
       // Excel's "sep=;" has no content.
-      if (!row.front().starts_with("sep="))
-        sink_.report.notices.insert("The lines above the title row are not imported.");
+      if (row.front().starts_with("sep=")) return;
+      sink_.report.notices.insert("The lines above the title row are not imported.");
+      if (may_be_entry(row)) lines_by_width_.emplace(row.size(), rows_.line());
       return;
     }
+    are_titles_quoted_ = rows_.oddly_quoted_line() == rows_.line() || rows_.is_first_field_quoted();
     key_ = *find_column(row, "key");
     value_ = *find_column(row, "value");
     ttl_ = find_column(row, "ttl");
@@ -195,11 +240,16 @@ class CsvFormat final : public EntryFormat {
 
   EntrySink& sink_;
   const char separator_;
+  const bool is_chosen_;  ///< by --format
   CsvSplitter rows_;
   CsvRow titles_;
   std::size_t key_ = 0;
   std::size_t value_ = 0;
   std::optional<std::size_t> ttl_;
+  bool are_titles_quoted_ = false;
+  std::uint64_t comment_line_ = 0;  ///< the first entry that may be a comment, or zero
+  /// For each number of fields, the first line above the title row that may be an entry.
+  std::map<std::size_t, std::uint64_t> lines_by_width_;
 };
 
 /// Splits without regard to quotes, which is enough to recognize titles.
@@ -222,9 +272,10 @@ bool has_title_row(std::string_view text, char separator) {
 
 }  // namespace
 
-std::unique_ptr<EntryFormat> make_csv_format(EntrySink& sink, std::string_view beginning) {
+std::unique_ptr<EntryFormat> make_csv_format(EntrySink& sink, std::string_view beginning, FileReading reading) {
   for (const char separator : {',', ';', '\t'}) {
-    if (has_title_row(beginning, separator)) return std::make_unique<CsvFormat>(sink, separator);
+    if (reading == FileReading::tsv && separator != '\t') continue;
+    if (has_title_row(beginning, separator)) return std::make_unique<CsvFormat>(sink, separator, reading);
   }
   return nullptr;
 }

@@ -95,18 +95,21 @@ void EntryFile::take_text(std::string_view text, bool is_last) {
     if ((offset == 0 || is_binary) && offset < beginning.size() && beginning.substr(offset).starts_with(signature))
       refuse_file("{}", advice);
   }
-  format_ = is_json ? make_json_format(sink_, needs_checksum_, reading_) : make_csv_format(sink_, beginning);
+  const bool names_rows = reading_ == FileReading::csv || reading_ == FileReading::tsv;
+  if (is_json && names_rows) refuse_file("it begins like JSON. Leave --format out");
+  format_ = is_json ? make_json_format(sink_, needs_checksum_, reading_) : make_csv_format(sink_, beginning, reading_);
   if (!format_ && begins_with_redis_command(beginning.substr(first)))
     refuse_file("it has commands of Redis. {}", kRedisDumpCure);
   if (!format_ && !is_binary && has_text_above_json(beginning)) {
     refuse_file(
         "it is {}, and begins with a comment, a Markdown fence or other text. If it is meant as JSON, remove all text "
         "around the JSON. If it is CSV, add a title row",
-        reading_ == JsonReading::by_look ? "not an export" : "no JSON");
+        reading_ == FileReading::by_look || names_rows ? "not an export" : "no JSON");
   }
-  const bool is_plain_csv = format_ && reading_ == JsonReading::entries;
-  if (!is_json && reading_ != JsonReading::by_look && !is_plain_csv) refuse_file("it is no JSON. Leave --format out");
-  if (reading_ != JsonReading::by_look) sink_.trust_values();
+  const bool is_plain_csv = names_rows || (format_ && reading_ == FileReading::entries);
+  if (!is_json && reading_ != FileReading::by_look && !is_plain_csv) refuse_file("it is no JSON. Leave --format out");
+  if (reading_ != FileReading::by_look) sink_.choose_format();
+  if (!format_ && reading_ == FileReading::tsv) refuse_file("it has no title row with key, a tab and value");
   if (!format_) {
     refuse_file(
         "it is not an export, and neither JSON nor CSV with a title row. If it is CSV with other titles, rename two of "

@@ -19,7 +19,7 @@ class EntryFile {
  public:
   /// `name` stands for the file in messages. Without a handler the entries of an export are counted, but not parsed.
   explicit EntryFile(std::string name, EntrySink::Handler handler = {}, bool needs_checksum = true,
-                     JsonReading reading = JsonReading::by_look)
+                     FileReading reading = FileReading::by_look)
       : name_(std::move(name)), sink_(std::move(handler)), needs_checksum_(needs_checksum), reading_(reading) {}
   EntryFile(const EntryFile&) = delete;
   EntryFile& operator=(const EntryFile&) = delete;
@@ -39,7 +39,7 @@ class EntryFile {
   std::string name_;
   EntrySink sink_;
   bool needs_checksum_;
-  JsonReading reading_;
+  FileReading reading_;
   dht::TextDecoder decoder_;
   std::string beginning_;  ///< the text until the format is known
   std::unique_ptr<EntryFormat> format_;

@@ -65,7 +65,7 @@ void EntrySink::ignore(std::string_view name) {
 
 void EntrySink::finish() const {
   constexpr std::size_t kBeyondChanceBytes = 16;
-  if (!are_values_base64_ || (!has_padding_ && value_bytes_ < kBeyondChanceBytes)) return;
+  if (is_format_chosen_ || !are_values_base64_ || (!has_padding_ && value_bytes_ < kBeyondChanceBytes)) return;
   refuse_file(
       "all its values look like base64. To store them as they are, add --format entries, or --format object for one "
       "JSON object. In JSON with 'key' and 'value', --format consul decodes the values, and --format etcd also the "

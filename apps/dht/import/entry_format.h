@@ -16,7 +16,7 @@
 
 #include <fmt/format.h>
 
-#include "import/json_reading.h"
+#include "import/file_reading.h"
 #include "json_line.h"
 
 namespace dht_tool {
@@ -51,14 +51,18 @@ class EntrySink {
   void add(JsonLine entry, std::uint64_t line);
   /// Tells the user that a field or column of this name is not imported.
   void ignore(std::string_view name);
-  /// Call this if the values are decoded already, or if the user has said that they are plain.
+  /// Call this if the values are decoded already.
   void trust_values() noexcept { are_values_base64_ = false; }
+  /// Call this if the user has said how to read the file.
+  void choose_format() noexcept { is_format_chosen_ = true; }
+  bool is_format_chosen() const noexcept { return is_format_chosen_; }
   void finish() const;
 
   FileReport report;
 
  private:
   Handler handler_;
+  bool is_format_chosen_ = false;
   bool are_values_base64_ = true;
   bool has_padding_ = false;
   std::size_t value_bytes_ = 0;
@@ -73,9 +77,9 @@ class EntryFormat {
 };
 
 /// For exports, lines of JSON, arrays, objects, and the output of consul and etcdctl.
-std::unique_ptr<EntryFormat> make_json_format(EntrySink& sink, bool needs_checksum, JsonReading reading);
+std::unique_ptr<EntryFormat> make_json_format(EntrySink& sink, bool needs_checksum, FileReading reading);
 /// Returns null unless `beginning` has the title row.
-std::unique_ptr<EntryFormat> make_csv_format(EntrySink& sink, std::string_view beginning);
+std::unique_ptr<EntryFormat> make_csv_format(EntrySink& sink, std::string_view beginning, FileReading reading);
 
 template <typename... Values>
 [[noreturn]] void refuse_file(fmt::format_string<Values...> reason, Values&&... values) {

@@ -70,7 +70,7 @@ void ForeignFields::add(std::string_view name, std::string_view text) {
   }
 }
 
-void ForeignFields::check(const JsonLine& entry, bool is_decoded, std::uint64_t line, EntrySink& sink) const {
+void ForeignFields::check(const JsonLine& entry, bool is_decoded, std::uint64_t line, const EntrySink& sink) const {
   if (!type_.empty()) {
     const bool is_scalar = entry.value && !entry.value->starts_with('[') && !entry.value->starts_with('{');
     if (!is_scalar || has_field_of_dump_ || !is_everyday_type(as_word(type_))) {
@@ -79,8 +79,12 @@ void ForeignFields::check(const JsonLine& entry, bool is_decoded, std::uint64_t 
           "type from the file",
           line, printable(type_), kRedisDumpCure);
     }
-    sink.report.notices.insert(fmt::format(
-        "Warning: entries of the type '{}' are stored as strings. For a dump of Redis, see redis.md.", as_word(type_)));
+    if (!sink.is_format_chosen()) {
+      refuse_file(
+          "line {} has the type '{}', which may be that of a Redis key. To store the values as strings, add --format "
+          "entries. Is it a dump of Redis? {}",
+          line, printable(type_), kRedisDumpCure);
+    }
   }
   if (!database_.empty()) {
     refuse_file(

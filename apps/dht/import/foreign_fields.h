@@ -27,7 +27,7 @@ class ForeignFields {
   /// May also get the fields that are stored.
   void add(std::string_view name, std::string_view text);
   /// Refuses the entry if it would change its meaning. `is_decoded` tells that its value was read as base64.
-  void check(const JsonLine& entry, bool is_decoded, std::uint64_t line, EntrySink& sink) const;
+  void check(const JsonLine& entry, bool is_decoded, std::uint64_t line, const EntrySink& sink) const;
 
  private:
   // Each text is empty unless the entry has such a field with a value that matters.

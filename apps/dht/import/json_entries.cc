@@ -36,24 +36,24 @@ bool is_dumped_key(JsonObject object) {
   return object.size() == 2;
 }
 
-JsonReading reading_by_look(JsonObject entry) {
-  if (find_field(entry, "mod_revision")) return JsonReading::etcd;
-  return find_field(entry, "flags") ? JsonReading::consul : JsonReading::entries;
+FileReading reading_by_look(JsonObject entry) {
+  if (find_field(entry, "mod_revision")) return FileReading::etcd;
+  return find_field(entry, "flags") ? FileReading::consul : FileReading::entries;
 }
 
-std::string_view name_of(JsonReading reading) noexcept {
-  return reading == JsonReading::etcd ? "etcd" : reading == JsonReading::consul ? "consul" : "entries";
+std::string_view name_of(FileReading reading) noexcept {
+  return reading == FileReading::etcd ? "etcd" : reading == FileReading::consul ? "consul" : "entries";
 }
 
 void JsonEntries::begin(JsonObject first, Place place) {
   place_ = place;
-  is_of_etcd_ = reading_by_look(first) == JsonReading::etcd;
-  if (is_guessed_) reading_ = place == Place::output_of_etcdctl ? JsonReading::etcd : reading_by_look(first);
-  sink_.report.format = reading_ == JsonReading::etcd     ? "the entries of etcd"
-                        : reading_ == JsonReading::consul ? "an export of Consul"
+  is_of_etcd_ = reading_by_look(first) == FileReading::etcd;
+  if (is_guessed_) reading_ = place == Place::output_of_etcdctl ? FileReading::etcd : reading_by_look(first);
+  sink_.report.format = reading_ == FileReading::etcd     ? "the entries of etcd"
+                        : reading_ == FileReading::consul ? "an export of Consul"
                         : place == Place::line            ? "JSON lines"
                                                           : "a JSON array";
-  if (!is_guessed_ || reading_ != JsonReading::consul) return;
+  if (!is_guessed_ || reading_ != FileReading::consul) return;
   if (const auto flags = find_field(first, "flags"); place == Place::array && flags && flags->is_uint64()) return;
   refuse_file(
       "line {} has 'flags', so its value may be Consul's base64, or plain. Choose --format consul or --format entries",
@@ -72,10 +72,10 @@ void JsonEntries::take(JsonObject object, std::string_view text, Place place, st
     if (field) others.add(name, *field);
     take_field(plain_name(name), std::move(field), entry);
   }
-  others.check(entry, reading_ != JsonReading::entries || find_field(object, "value64"), line, sink_);
+  others.check(entry, reading_ != FileReading::entries || find_field(object, "value64"), line, sink_);
   const bool has_value = entry.value || find_field(object, "value");
   has_values_ = has_values_ || entry.value.has_value();
-  if ((is_of_etcd_ || reading_ != JsonReading::entries) && !entry.value)
+  if ((is_of_etcd_ || reading_ != FileReading::entries) && !entry.value)
     entry.value.emplace();  // both leave an empty value out
   if (!entry.value && !has_value) {
     refuse_file("line {} has a field 'key', but no value. A listing needs ?values{}", line,
@@ -86,18 +86,18 @@ void JsonEntries::take(JsonObject object, std::string_view text, Place place, st
 }
 
 void JsonEntries::finish() {
-  if (is_of_etcd_ && reading_ == JsonReading::entries && are_keys_base64_) {
+  if (is_of_etcd_ && reading_ == FileReading::entries && are_keys_base64_) {
     sink_.report.notices.insert(
         "Warning: the keys look like etcd's base64, but are read as they are. Decode them like the values, or decode "
         "neither and use --format etcd.");
   }
   // With --format etcd or consul, the user has accepted that all values are empty.
-  const bool needs_values = reading_ == JsonReading::entries ? is_of_etcd_ : is_guessed_;
+  const bool needs_values = reading_ == FileReading::entries ? is_of_etcd_ : is_guessed_;
   if (place_ && needs_values && !has_values_) {
     refuse_file(
         "it has no values: they were left out, as by etcdctl's --keys-only, or all are empty. Export them too, or add "
         "--format {} for empty ones",
-        name_of(is_of_etcd_ ? JsonReading::etcd : reading_));
+        name_of(is_of_etcd_ ? FileReading::etcd : reading_));
   }
 }
 
@@ -121,7 +121,7 @@ void JsonEntries::take_field(const std::string& name, std::optional<std::string>
   } else if (const auto version = name == "version" ? dht::parse_count(*text) : std::nullopt;
              version >= kLeastVersion) {
     entry.version = version.value_or(0);
-  } else if (reading_ == JsonReading::etcd && name == "lease") {
+  } else if (reading_ == FileReading::etcd && name == "lease") {
     if (text == "0") return;
     refuse_file(
         "line {} has a lease, but would never expire. Remove such entries, or replace 'lease' by the seconds that are "
@@ -133,7 +133,7 @@ void JsonEntries::take_field(const std::string& name, std::optional<std::string>
 }
 
 std::string JsonEntries::bytes_of(std::string_view name, std::string text) {
-  const bool is_by_reading = reading_ == JsonReading::etcd || (reading_ == JsonReading::consul && name == "value");
+  const bool is_by_reading = reading_ == FileReading::etcd || (reading_ == FileReading::consul && name == "value");
   if (!is_by_reading && !name.ends_with("64")) {
     if (name == "key" && are_keys_base64_) are_keys_base64_ = is_text(dht::decode_base64(text));
     return text;

@@ -22,16 +22,16 @@ bool is_entry(JsonObject object);
 std::optional<std::string> text_of(simdjson::dom::element value, std::string_view literal);
 /// True for an object with the type and the value of a key of Redis, and either a TTL or nothing else.
 bool is_dumped_key(JsonObject object);
-JsonReading reading_by_look(JsonObject entry);
+FileReading reading_by_look(JsonObject entry);
 /// As --format takes it.
-std::string_view name_of(JsonReading reading) noexcept;
+std::string_view name_of(FileReading reading) noexcept;
 
 class JsonEntries {
  public:
   enum class Place : std::uint8_t { line, array, output_of_etcdctl };
 
-  JsonEntries(EntrySink& sink, JsonReading chosen) noexcept
-      : sink_(sink), is_guessed_(chosen == JsonReading::by_look), reading_(chosen) {}
+  JsonEntries(EntrySink& sink, FileReading chosen) noexcept
+      : sink_(sink), is_guessed_(chosen == FileReading::by_look), reading_(chosen) {}
 
   /// `text` is the object as it is written, and `line` is for messages.
   void take(JsonObject object, std::string_view text, Place place, std::uint64_t line);
@@ -44,7 +44,7 @@ class JsonEntries {
 
   EntrySink& sink_;
   const bool is_guessed_;
-  JsonReading reading_;
+  FileReading reading_;
   std::optional<Place> place_;
   std::uint64_t line_ = 0;
   bool has_values_ = false;

@@ -55,7 +55,7 @@ std::uint64_t line_ends_in(std::string_view text) { return static_cast<std::uint
 
 class JsonFormat final : public EntryFormat {
  public:
-  JsonFormat(EntrySink& sink, bool needs_checksum, JsonReading reading)
+  JsonFormat(EntrySink& sink, bool needs_checksum, FileReading reading)
       : sink_(sink), needs_checksum_(needs_checksum), chosen_(reading), entries_(sink, reading) {
     sink.report.format = "a JSON array";
   }
@@ -83,12 +83,12 @@ class JsonFormat final : public EntryFormat {
     }
     const JsonObject object = parse(text);
     const bool is_first = std::exchange(is_first_, false);
-    const bool is_guessed = chosen_ == JsonReading::by_look;
-    if (is_first && find_field(object, "dht_export") && chosen_ != JsonReading::object) {
+    const bool is_guessed = chosen_ == FileReading::by_look;
+    if (is_first && find_field(object, "dht_export") && chosen_ != FileReading::object) {
       if (!is_guessed) refuse_file("it is an export. Leave --format out");
       return void(export_.emplace(sink_.report, needs_checksum_, object, text));
     }
-    if (chosen_ != JsonReading::object) {
+    if (chosen_ != FileReading::object) {
       if (is_entry(object) && export_) return take_exported(object, text);
       if (is_entry(object))
         return entries_.take(object, text, objects_.has_array() ? Place::array : Place::line, line());
@@ -99,11 +99,11 @@ class JsonFormat final : public EntryFormat {
                   kRedisDumpCure);
     if (!is_first || objects_.has_array())
       refuse_file("line {} {}", line(),
-                  chosen_ == JsonReading::object ? "is in an array, and no single object" : "has no key");
+                  chosen_ == FileReading::object ? "is in an array, and no single object" : "has no key");
     has_ended_ = true;
     if (is_guessed) refuse_foreign_object(object);
     const bool is_of_etcdctl = object["header"]["cluster_id"].error() == simdjson::SUCCESS;
-    if (chosen_ == JsonReading::object || (is_guessed && !is_of_etcdctl)) return take_pairs(object, text);
+    if (chosen_ == FileReading::object || (is_guessed && !is_of_etcdctl)) return take_pairs(object, text);
     take_wrapped(object, text, is_of_etcdctl);
   }
 
@@ -159,7 +159,7 @@ class JsonFormat final : public EntryFormat {
     for (const auto [name, value] : object) {
       const std::string_view literal = literals.at(index++);
       value_line += line_ends_in({std::exchange(counted_to, literal.data()), literal.data()});
-      if (chosen_ == JsonReading::by_look) refuse_wrapper(name, value, object.size() == 1);
+      if (chosen_ == FileReading::by_look) refuse_wrapper(name, value, object.size() == 1);
       sink_.add({.key = std::string(name), .value = text_of(value, literal)}, value_line);
     }
   }
@@ -208,7 +208,7 @@ class JsonFormat final : public EntryFormat {
 
   EntrySink& sink_;
   const bool needs_checksum_;
-  const JsonReading chosen_;
+  const FileReading chosen_;
   JsonEntries entries_;
   JsonSplitter objects_;
   simdjson::dom::parser parser_;
@@ -219,7 +219,7 @@ class JsonFormat final : public EntryFormat {
 
 }  // namespace
 
-std::unique_ptr<EntryFormat> make_json_format(EntrySink& sink, bool needs_checksum, JsonReading reading) {
+std::unique_ptr<EntryFormat> make_json_format(EntrySink& sink, bool needs_checksum, FileReading reading) {
   return std::make_unique<JsonFormat>(sink, needs_checksum, reading);
 }
 

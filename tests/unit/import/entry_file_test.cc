@@ -24,7 +24,7 @@ struct Outcome {
 };
 
 Outcome read(std::string_view bytes, std::size_t piece_bytes = 7, bool needs_checksum = true,
-             JsonReading reading = JsonReading::by_look) {
+             FileReading reading = FileReading::by_look) {
   Outcome outcome;
   EntryFile file(
       "the file", [&](const JsonLine& entry) { outcome.entries[entry.key] = *entry.value; }, needs_checksum, reading);
@@ -77,7 +77,9 @@ TEST_CASE("every format gives its entries however it is saved") {
       {"CSV", ",key,value\n0,a,1.10\n,key,value\n1,b,x\t\"y\n"},
       {"CSV", "key,value\na,1.10\nb,\"x\t\"\"y\"\n"},
       {"CSV", "sep=;\nValue;Note;KEY\n1.10;;a\n;;\nx\t\"y;n;b\n"},
-      {"CSV", "Prices, as of May\n\"key\", \"value\"\na , 1.10\nb, \"x\t\"\"y\" \n"},
+      {"CSV", "Prices as of May\n\"key\", \"value\"\na , 1.10\nb, \"x\t\"\"y\" \n"},
+      {"CSV", "\"Prices, as of May\",\n# exported, twice\nkey,value\na,1.10\nb,\"x\t\"\"y\"\n"},
+      {"CSV", "\"key\"\t\"value\"\n\"a\"\t1.10\n\"b\"\t\"x\t\"\"y\"\n"},
       {"CSV", "key\tvalue\tttl\na\t1.10\t\nb\t\"x\t\"\"y\"\t60\n"},
   };
   for (const auto& file : files) {
@@ -174,7 +176,6 @@ TEST_CASE("fields that change no meaning are left out") {
       R"({"key":"a","value":"x","expired":false,"expiry":"0001-01-01T00:00:00Z"})",
       R"({"key":"a","value":"x","expiration":"2030-01-01T00:00:00Z","ttl":60})",
       R"({"key":"a","value64":"eA==","base64":true})",
-      R"({"key":"a","value":"x","type":"hash"})",
       "key,value,type,db,TTL (s),note\na,x,String,0,,set\n",
       "SET of prices\nkey,value\na,x\n",
   };
@@ -182,7 +183,6 @@ TEST_CASE("fields that change no meaning are left out") {
     const Outcome outcome = read(file);
     CHECK_MESSAGE((outcome.error.empty() && outcome.entries == Entries{{"a", "x"}}), file, outcome.error);
   }
-  CHECK(read("key,value,type\na,x,set\n").report.notices.rbegin()->find("stored as strings") != std::string::npos);
 }
 
 TEST_CASE("an object whose values have types is stored as JSON text unless all look like keys of Redis") {
@@ -192,7 +192,7 @@ TEST_CASE("an object whose values have types is stored as JSON text unless all l
   CHECK((read(R"({"a":)" + described + R"(,"b":)" + described + "}").entries ==
          Entries{{"a", described}, {"b", described}}));
   CHECK(read(R"({"a":)" + typed + "}").error.find("--format object") != std::string::npos);
-  CHECK((read(R"({"a":)" + typed + "}", 7, true, JsonReading::object).entries == Entries{{"a", typed}}));
+  CHECK((read(R"({"a":)" + typed + "}", 7, true, FileReading::object).entries == Entries{{"a", typed}}));
 }
 
 TEST_CASE("a mistake in an object of many lines is reported with its own line") {
@@ -226,6 +226,8 @@ TEST_CASE("joined and unusual files are read as they are meant") {
       {R"({"a":"1","error":"none","message":"ok"})", {{"a", "1"}, {"error", "none"}, {"message", "ok"}}},
       {R"({"\"123":18446744073709551616,"b":[1e999]})", {{"\"123", "18446744073709551616"}, {"b", "[1e999]"}}},
       {"key,value,ttl\na,1,-1\n", {{"a", "1"}}},
+      {"key\tvalue\na\t\"Smith, John\"\nb\t\"two\nlines\"\n", {{"a", "Smith, John"}, {"b", "two\nlines"}}},
+      {"key,value\n\"#fff\",white\nblack,#000\n", {{"#fff", "white"}, {"black", "#000"}}},
       {R"({"key":"a","value":"1","ttl":-1})", {{"a", "1"}}},
   };
   for (const auto& file : files)
@@ -236,30 +238,37 @@ TEST_CASE("a file with two readings is refused, and the named --format chooses")
   struct Doubt {
     std::string file;
     std::string flag;
-    JsonReading reading;
+    FileReading reading;
     Entries meant;
   };
   const Doubt doubts[] = {
-      {R"([{"key":"YQ==","mod_revision":2}])", "etcd", JsonReading::etcd, {{"a", ""}}},
+      {R"([{"key":"YQ==","mod_revision":2}])", "etcd", FileReading::etcd, {{"a", ""}}},
       {R"({"key":"app/port","mod_revision":2,"value":"8080"})",
        "entries",
-       JsonReading::entries,
+       FileReading::entries,
        {{"app/port", "8080"}}},
-      {R"({"key":"YQ==","mod_revision":2,"value":"AQ=="})", "etcd", JsonReading::etcd, {{"a", "\1"}}},
-      {R"({"key":"a","flags":0,"value":"YWJj"})", "consul", JsonReading::consul, {{"a", "abc"}}},
-      {R"({"key":"a","b":"c"})", "object", JsonReading::object, {{"key", "a"}, {"b", "c"}}},
-      {R"({"error":"no","message":"b"})", "object", JsonReading::object, {{"error", "no"}, {"message", "b"}}},
-      {R"([{"key":"a","flags":0,"value":"8080"}])", "entries", JsonReading::entries, {{"a", "8080"}}},
-      {R"({"n":1,"items":[{"key":"a","value":1.0}]})", "entries", JsonReading::entries, {{"a", "1.0"}}},
-      {R"({"kvs":[{"key":"YQ==","mod_revision":2,"value":"MQ=="}]})", "etcd", JsonReading::etcd, {{"a", "1"}}},
-      {R"([{"key":"a","value":"MQ=="}])", "consul", JsonReading::consul, {{"a", "1"}}},
+      {R"({"key":"YQ==","mod_revision":2,"value":"AQ=="})", "etcd", FileReading::etcd, {{"a", "\1"}}},
+      {R"({"key":"a","flags":0,"value":"YWJj"})", "consul", FileReading::consul, {{"a", "abc"}}},
+      {R"({"key":"a","b":"c"})", "object", FileReading::object, {{"key", "a"}, {"b", "c"}}},
+      {R"({"error":"no","message":"b"})", "object", FileReading::object, {{"error", "no"}, {"message", "b"}}},
+      {R"([{"key":"a","flags":0,"value":"8080"}])", "entries", FileReading::entries, {{"a", "8080"}}},
+      {R"({"n":1,"items":[{"key":"a","value":1.0}]})", "entries", FileReading::entries, {{"a", "1.0"}}},
+      {R"({"kvs":[{"key":"YQ==","mod_revision":2,"value":"MQ=="}]})", "etcd", FileReading::etcd, {{"a", "1"}}},
+      {R"([{"key":"a","value":"MQ=="}])", "consul", FileReading::consul, {{"a", "1"}}},
       {R"([{"key":"/a","mod_revision":2},{"key":"/b","value":"1"}])",
        "entries",
-       JsonReading::entries,
+       FileReading::entries,
        {{"/a", ""}, {"/b", "1"}}},
-      {R"({"a":{"b":1}})", "object", JsonReading::object, {{"a", R"({"b":1})"}}},
-      {"key,value\na,MQ==\n", "entries", JsonReading::entries, {{"a", "MQ=="}}},
-      {R"({"key":"YQ==","value":"MQ=="})", "etcd", JsonReading::etcd, {{"a", "1"}}},
+      {R"({"a":{"b":1}})", "object", FileReading::object, {{"a", R"({"b":1})"}}},
+      {"key\tvalue\na\t\"x\"\n", "tsv", FileReading::tsv, {{"a", "\"x\""}}},
+      {"key\tvalue\na\t\"x\"\n", "csv", FileReading::csv, {{"a", "x"}}},
+      {"key\tvalue\na\t\"x\nb\ty\"\n", "tsv", FileReading::tsv, {{"a", "\"x"}, {"b", "y\""}}},
+      {"key,value\n#a,1\nb,2\n", "csv", FileReading::csv, {{"#a", "1"}, {"b", "2"}}},
+      {"a,1\nkey,value\nz,2\n", "csv", FileReading::csv, {{"z", "2"}}},
+      {R"({"key":"a","value":"x","type":"hash"})", "entries", FileReading::entries, {{"a", "x"}}},
+      {"key,value,type\na,x,set\n", "entries", FileReading::entries, {{"a", "x"}}},
+      {"key,value\na,MQ==\n", "entries", FileReading::entries, {{"a", "MQ=="}}},
+      {R"({"key":"YQ==","value":"MQ=="})", "etcd", FileReading::etcd, {{"a", "1"}}},
   };
   for (const Doubt& doubt : doubts) {
     CAPTURE(doubt.file);
@@ -269,6 +278,12 @@ TEST_CASE("a file with two readings is refused, and the named --format chooses")
     CHECK((chosen.entries == doubt.meant));
     CHECK(fmt::format("{}", fmt::join(chosen.report.notices, "")).find("Warning") == std::string::npos);
   }
+}
+
+TEST_CASE("a refusal names all that --format csv would decide") {
+  const std::string error = read("a\t1\nkey\tvalue\n#b\t2\nc\t\"3\"\n").error;
+  for (const char* doubt : {"line 1 is above", "line 3 begins with #", "line 4 has quotes"})
+    CHECK_MESSAGE(error.find(doubt) != std::string::npos, error);
 }
 
 TEST_CASE("a value that has the signature of an archive is read") {
