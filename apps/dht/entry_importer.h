@@ -31,6 +31,8 @@ struct ImportCounts {
   std::uint64_t different = 0;               ///< the part of `skipped` that has another value in the cluster
   std::vector<std::string> first_different;  ///< a few of these keys, for people
   std::string changes;                       ///< the lines of one batch for the standard output
+  /// The file is an export of this cluster. Otherwise an entry of an earlier import looks newer than it is.
+  bool are_versions_comparable = false;
   // Only for --dry-run. These two are parts of `written`.
   std::uint64_t created = 0;
   std::uint64_t same = 0;  ///< the cluster's entry has this value already

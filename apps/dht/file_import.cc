@@ -207,7 +207,9 @@ ImportCounts write_entries(const Invocation& call, File& file, const CheckedFile
                                                  "be repeated. The last request has failed: {}",
                                                  error.what()));
   }
-  return pipeline.counts();
+  ImportCounts counts = pipeline.counts();
+  counts.are_versions_comparable = !is_foreign && !checked.report.lacks_versions;
+  return counts;
 }
 
 void print_counts(const ImportCounts& counts, bool is_dry_run, bool only_if_absent, double seconds) {
@@ -231,18 +233,23 @@ void print_counts(const ImportCounts& counts, bool is_dry_run, bool only_if_abse
 }
 
 void throw_if_incomplete(const Invocation& call, const ImportCounts& counts) {
-  if (counts.refused == 0 && (counts.different == 0 || call.is_rule_chosen)) return;
-  if (counts.refused == 0) {
-    throw CommandError(
-        ExitCode::refused,
-        fmt::format(
-            "{} another entry than the file, such as {}. These stay, and the missing keys {} written. Choose "
-            "--if always to overwrite them, --if newer to overwrite the older ones, or --if absent to keep them.",
-            counted(counts.different, "key has", "keys have"), counts.first_different.front(),
-            call.is_dry_run ? "would be" : "are"));
+  if (counts.refused != 0) {
+    throw CommandError(ExitCode::refused,
+                       fmt::format("The cluster has refused {}. The first is {}",
+                                   counted(counts.refused, "entry", "entries"), counts.first_refusal));
   }
-  throw CommandError(ExitCode::refused, fmt::format("The cluster has refused {}. The first is {}",
-                                                    counted(counts.refused, "entry", "entries"), counts.first_refusal));
+  const bool is_undecided = call.rule == ImportRule::newer && !counts.are_versions_comparable;
+  if (counts.different == 0 || (call.is_rule_chosen && !is_undecided)) return;
+  throw CommandError(
+      ExitCode::refused,
+      fmt::format("{} another entry than the file, such as {}. These stay, and the other keys {} written. {}Choose "
+                  "--if always to overwrite them, {}or --if absent to keep them.",
+                  counted(counts.different, "key has", "keys have"), counts.first_different.front(),
+                  call.is_dry_run ? "would be" : "are",
+                  is_undecided ? "The file is no export of this cluster, so the versions do not prove that the "
+                                 "cluster's entries are newer: they may be from an earlier import. "
+                               : "",
+                  counts.are_versions_comparable ? "--if newer to overwrite the older ones, " : ""));
 }
 
 }  // namespace dht_tool

@@ -88,7 +88,8 @@ class Export(ToolTest):
         versions = {key: int(self.json(self.b, "put", key, "cluster")["version"]) for key in ("older", "same", "later")}
         export = make_export({"key": "absent", "value": "file"},
                              *({"key": key, "value": "file", "version": str(versions[key] + step)}
-                               for key, step in (("older", 1), ("same", 0), ("later", -1))))
+                               for key, step in (("older", 1), ("same", 0), ("later", -1))),
+                             cluster=self.b.status()["cluster"])
         for rule, from_file in (("absent", b"absent"), ("newer", b"absent older"), ("always", b"absent older same later")):
             self.dht(self.b, "import", "-", "--if", rule, stdin=export)
             self.assertEqual({line.split()[0] for line in self.entries(self.b) if b"file" in line}, set(from_file.split()))
@@ -105,6 +106,27 @@ class Export(ToolTest):
         self.assertNotIn("ttl", self.json(self.b, "get", "ttl"))
         self.dht(self.b, "import", "-", "--if=absent", stdin=b"key,value\nvalue,2\n")
         self.assertEqual(self.dht(self.b, "get", "value"), b"1")
+
+    def test_a_final_copy_with_the_rule_newer_fails_if_keys_stay_old(self):
+        self.dht(self.a, "put", "k", "old")
+        bulk = self.dht(self.a, "export", "-")
+        self.dht(self.a, "put", "k", "new")
+        final = self.dht(self.a, "export", "-")
+        self.dht(self.b, "import", "-", stdin=bulk)
+        for options in ([], ["--if=newer"]):
+            self.dht(self.b, "import", "-", *options, stdin=final, code=REFUSED, says="overwrite them, or --if absent")
+        self.dht(self.a, "import", "-", stdin=bulk, code=REFUSED, says="--if newer")
+        self.dht(self.b, "import", "-", "--if=always", stdin=final)
+        self.dht(self.b, "import", "-", "--if=newer", stdin=final)
+        self.assertEqual(self.entries(self.b), {b"k\tnew"})
+
+    def test_a_file_that_is_no_export_is_replaced_only_by_force(self):
+        self.file.write_text("notes")
+        self.dht(self.a, "export", self.file, code=REFUSED, says="is no export")
+        self.assertEqual(self.file.read_text(), "notes")
+        self.dht(self.a, "export", self.file, "--force")
+        self.file.write_text("")
+        self.dht(self.a, "export", self.file)
 
     def test_an_export_of_twice_the_entries_is_replaced_only_by_force(self):
         self.fill(self.a, 7)
@@ -126,11 +148,12 @@ class Export(ToolTest):
         entries = [{"key": key, "value": "file", "version": str((old_ms + 86_400_000) << 16)} for key in ("old", "new")]
         foreign, own = (make_export(*entries, time_ms=old_ms + 1, cluster=node.status()["cluster"])
                         for node in (self.a, self.b))
-        for export, rule, keys in ((foreign, "absent", b""), (foreign, "newer", b"old"),
-                                   (foreign, "always", b"old new"), (own, "newer", b"old new")):
-            planned = self.dht(self.b, "import", "-", "--dry-run", "--if", rule, stdin=export, says="fencing tokens")
+        for export, rule, keys, code in ((foreign, "absent", b"", 0), (foreign, "newer", b"old", REFUSED),
+                                         (foreign, "always", b"old new", 0), (own, "newer", b"old new", 0)):
+            planned = self.dht(self.b, "import", "-", "--dry-run", "--if", rule, stdin=export, code=code,
+                               says="fencing tokens")
             self.assertEqual(planned.split()[1::2], keys.split())
-        self.dht(self.b, "import", "-", "--quiet", "--if=newer", stdin=foreign, says="s ahead of the cluster")
+        self.dht(self.b, "import", "-", "--quiet", "--if=newer", stdin=foreign, code=REFUSED, says="s ahead of the cluster")
         self.assertEqual(self.entries(self.b), {b"old\tfile", b"new\tcluster"})
         self.dht(self.b, "export", self.file)
         self.assertNotIn("ahead", self.on_terminal(self.a, "import", self.file))

@@ -20,10 +20,15 @@ namespace {
 /// export must not replace the backup that is needed just then.
 void protect_old_export(const std::string& path, const ClusterStatus& status, bool is_salvage) {
   std::error_code ignored;
-  if (path == "-" || status.members().empty() || !std::filesystem::is_regular_file(path, ignored)) return;
+  if (path == "-" || !std::filesystem::is_regular_file(path, ignored)) return;
   std::string begin(128, '\0');
   std::ifstream(path).read(begin.data(), std::ssize(begin));
-  if (begin.find(kExportBegin) == std::string::npos) return;
+  if (begin.find(kExportBegin) == std::string::npos) {
+    if (std::filesystem::file_size(path, ignored) == 0) return;
+    throw CommandError(ExitCode::refused,
+                       fmt::format("{} exists, and is no export. Export into another file, or add --force.", path));
+  }
+  if (status.members().empty()) return;
   if (is_salvage) {
     throw CommandError(ExitCode::refused, fmt::format("{} is an export, and may have entries that cannot be read any "
                                                       "more. Salvage into another file, or add --force.",
