@@ -306,6 +306,28 @@ TEST_CASE("a safety option that would have no effect is a usage error") {
             .err.starts_with("--member-file names a directory"));
 }
 
+TEST_CASE("an empty variable of a safety option is a usage error, unless that option is set") {
+  for (const std::string variable :
+       {"DHTD_CONFIG", "DHTD_DATA_DIR", "DHTD_MEMBER_FILE", "DHTD_TOKENS", "DHTD_CLUSTER_SECRET_FILE",
+        "DHTD_TLS_CERTIFICATE", "DHTD_TLS_KEY", "DHTD_TLS_AUTHORITY"}) {
+    for (const char* value : {"", "\r"})
+      CHECK(parse({}, {{variable, value}}).err.starts_with(variable + " is empty"));
+  }
+  CHECK(parse({"--data-dir=/d"}, {{"DHTD_DATA_DIR", ""}, {"DHTD_ZONE", ""}}).options);
+}
+
+TEST_CASE("a member file that cannot be written stops the start, and --check warns of it") {
+  for (const std::string file : {"/no/such/directory/member", "/dev/null"}) {
+    const std::string fault = "--member-file " + file + " cannot be written";
+    const auto started = parse({"--data-dir=/d", "--join=a:1", "--member-file", file});
+    CHECK((started.exit_code == 2 && started.err.starts_with(fault)));
+    const auto checked = parse({"--data-dir=/d", "--join=a:1", "--member-file", file, "--check"});
+    CHECK((checked.exit_code == 0 && checked.err.starts_with("Warning: " + fault)));
+  }
+  const std::string writable = std::filesystem::temp_directory_path() / "dhtd-absent-member";
+  CHECK(parse({"--data-dir=/d", "--join=a:1", "--member-file", writable}).options);
+}
+
 TEST_CASE("tokens beyond loopback need TLS, or --tls off") {
   const std::map<std::string, std::string> exposed{{"DHTD_TOKENS", "t"}, {"DHTD_HOST", "192.0.2.1"}};
   CHECK(parse({}, exposed).err.starts_with("tokens would travel to 192.0.2.1 in plain text"));

@@ -473,6 +473,7 @@ dht::ParsedCommandLine CommandLineParser::parse(std::vector<std::string> argumen
   OptionSources sources;
   take_environment(app_, environment, sources, values_);
   if (!config_.empty()) options_.former_zone = take_config_file(app_, config_, sources, values_);
+  refuse_empty_variables(app_, environment);
   refuse_misspelled_variables(app_, variables, environment);
   std::vector<std::string> warnings = values_.take_warnings();
   dht::ServerOptions options = options_;
@@ -498,6 +499,11 @@ dht::ParsedCommandLine CommandLineParser::parse(std::vector<std::string> argumen
   }
   const std::vector<std::string> ineffective = check_together(options, sources);
   warnings.insert(warnings.end(), ineffective.begin(), ineffective.end());
+  if (std::string fault = member_file_fault(options); !fault.empty()) {
+    if (!only_checks_) throw std::invalid_argument(fault);
+    // The service has another user than this check, and creates its own directory when it starts.
+    if (!options.member_file.ends_with("/dhtd-member/member")) warnings.push_back(std::move(fault));
+  }
   if (only_checks_) {
     check_start(options, [&](dht::LogLevel level, std::string_view line) {
       if (level >= dht::LogLevel::warning) warnings.emplace_back(line);

@@ -1,10 +1,13 @@
 #include "config/option_checks.h"
 
 #include <algorithm>
+#include <cerrno>
 #include <filesystem>
 #include <stdexcept>
 
+#include <fcntl.h>
 #include <fmt/format.h>
+#include <unistd.h>
 
 #include <dht/node.h>
 
@@ -173,6 +176,21 @@ std::string source_of(const std::string& option, const OptionSources& sources) {
 
 dht::TlsMode tls_mode_of(const dht::ServerOptions& options) noexcept {
   return options.tls.value_or(options.tls_certificate_file.empty() ? dht::TlsMode::off : dht::TlsMode::required);
+}
+
+std::string member_file_fault(const dht::ServerOptions& options) {
+  namespace fs = std::filesystem;
+  std::error_code unknown;
+  if (options.member_file.empty() || fs::is_regular_file(options.member_file, unknown)) return {};
+  std::string reason = "it is no regular file";
+  if (!fs::exists(options.member_file, unknown)) {
+    const fs::path directory = fs::path(options.member_file).parent_path() / ".";
+    if (::faccessat(AT_FDCWD, directory.c_str(), W_OK | X_OK, AT_EACCESS) == 0) return {};
+    reason = std::generic_category().message(errno);
+  }
+  return fmt::format(
+      "--member-file {} cannot be written ({}), so the node does not start. Choose a directory that the node may write",
+      options.member_file, reason);
 }
 
 std::string warning_for_https(std::string_view subject, dht::TlsMode tls) {

@@ -44,6 +44,9 @@ std::string variable_of(const CLI::Option& option) {
   return variable;
 }
 
+/// A file of variables with Windows' line ends leaves a CR in an empty value.
+bool is_blank(std::string_view value) noexcept { return value.empty() || value == "\r"; }
+
 /// True if Kubernetes or Docker has set this variable for a service called dhtd. Both set
 /// DHTD_PORT=tcp://10.96.7.11:9876, and Docker also sets DHTD_NAME=/CONTAINER/dhtd. Their other variables, such
 /// as DHTD_SERVICE_HOST, belong to no option.
@@ -152,7 +155,7 @@ void take_environment(CLI::App& options, const dht::Environment& environment, Op
   for (CLI::Option* option : options.get_options(takes_value)) {
     const std::string variable = variable_of(*option);
     const auto value = option->empty() ? environment(variable) : std::nullopt;
-    if (!value || value->empty()) continue;
+    if (!value || is_blank(*value)) continue;
     if (is_service_link(variable, *value)) {
       values.warn(fmt::format("ignored {}={}: Kubernetes or Docker have set this variable for a service called dhtd",
                               variable, *value));
@@ -160,6 +163,17 @@ void take_environment(CLI::App& options, const dht::Environment& environment, Op
       // A file of variables with Windows' line ends leaves a CR in each value.
       set(*option, value->substr(0, value->find_last_not_of('\r') + 1), variable, sources);
     }
+  }
+}
+
+void refuse_empty_variables(CLI::App& options, const dht::Environment& environment) {
+  for (const char* name : {"--config", "--data-dir", "--member-file", "--tokens", "--cluster-secret-file",
+                           "--tls-certificate", "--tls-key", "--tls-authority"}) {
+    const CLI::Option& option = *options.get_option(name);
+    const std::string variable = variable_of(option);
+    if (const auto value = environment(variable); !option.empty() || !value || !is_blank(*value)) continue;
+    throw std::runtime_error(
+        fmt::format("{} is empty, so this node would run without {}. Give it a value, or unset it", variable, name));
   }
 }
 

@@ -25,6 +25,10 @@ void take_environment(CLI::App& options, const dht::Environment& environment, Op
 void refuse_misspelled_variables(CLI::App& options, std::span<const std::string> variables,
                                  const dht::Environment& environment);
 
+/// Throws std::runtime_error if the variable of an option that protects data is empty, and no other source has set the
+/// option. Call this after all sources are read.
+void refuse_empty_variables(CLI::App& options, const dht::Environment& environment);
+
 /// Returns a question that names the flag which an unexpected argument may mean, or an empty text.
 std::string suggest_flag(CLI::App& options);
 

@@ -58,6 +58,7 @@ class Server::Impl {
   Impl(ServerOptions options, ServerParts parts)
       : options_(dhtd::completed(std::move(options))), parts_(std::move(parts)) {
     check_storage(options_, parts_);
+    if (const std::string fault = dhtd::member_file_fault(options_); !fault.empty()) throw std::invalid_argument(fault);
     dhtd::check_program_routes(parts_.routes);
     placement_.set_hidden(true);
   }
