@@ -157,6 +157,28 @@ TEST_CASE("each wrong parameter of an entry is refused with a sentence about it"
   check_refused(http_request("GET /kv/k?wait=3601"), "up to 3600");
 }
 
+TEST_CASE("a write with a TTL and no body at all keeps the value") {
+  ServerDouble server;
+  const auto ask = [&server](const std::string& line, const std::string& rest = "\r\n") {
+    return server.exchange(line + " HTTP/1.1\r\nHost: a\r\nAccept: */*\r\n" + rest);
+  };
+  server.table.put("k", "kept");
+  for (const char* line : {"PUT /kv/k?ttl=60", "PUT /kv/k?keep-ttl", "POST /kv/k?ttl=60", "PUT /db/k?ttl=60",
+                           "PUT /kv/k?field=f&ttl=60"}) {
+    const std::string answer = ask(line);
+    CHECK_MESSAGE((status_of(answer) == "400" && contains(answer, "PATCH")), answer);
+  }
+  CHECK(body_of(ask("GET /kv/k")) == "kept");
+  CHECK(status_of(ask("POST /kv/n?add=1&ttl=60")) == "200");
+  CHECK(status_of(ask("PUT /kv/set?member=m&ttl=60")) == "201");
+  CHECK(status_of(ask("PUT /kv/lock?ttl=60", "If-None-Match: *\r\n\r\n")) == "201");
+  CHECK(status_of(ask("PUT /db/k")) == "200");
+  CHECK(status_of(ask("PUT /kv/k?ttl=60", "Transfer-Encoding: chunked\r\n\r\n0\r\n\r\n")) == "200");
+  // The second request has cached header fields.
+  for (int i = 0; i < 2; ++i)
+    CHECK(status_of(ask("PUT /kv/k?ttl=60", "Content-Length: 0\r\n\r\n")) == "200");
+}
+
 TEST_CASE("a switch takes True and False, as Python writes them") {
   check_refused(http_request("PUT /kv/k?ttl=1&keep-ttl=True", "v"), "exclude each other");
   CHECK(status_of(ServerDouble().exchange(http_request("PUT /kv/k?ttl=1&keep-ttl=False", "v"))) == "201");
@@ -171,9 +193,9 @@ TEST_CASE("/kv refuses parameters that it does not know") {
 TEST_CASE("/db ignores an unknown parameter only in a read, and only if it selects no other data") {
   ServerDouble server;
   server.table.put("k", "kept");
-  for (const char* line :
-       {"PUT /db/k?tll=5", "POST /db/k?x", "DELETE /db/k?x", "DELETE /db/k?field=x", "GET /db?db=1", "GET /db/k?db=1",
-        "GET /db/k?field=x", "GET /db/k?fields", "GET /db/k?_=1&member=x", "GET /db/k?members"})
+  for (const char* line : {"PUT /db/k?tll=5", "POST /db/k?x", "DELETE /db/k?x", "DELETE /db/k?field=x", "GET /db?db=1",
+                           "GET /db/k?db=1", "GET /db/k?field=x", "GET /db/k?fields", "GET /db/k?_=1&member=x",
+                           "GET /db/k?members", "GET /db?prefix=zz", "GET /db/?key=k"})
     CHECK_MESSAGE(status_of(server.exchange(http_request(line))) == "400", std::string(line));
   CHECK(body_of(server.exchange(http_request("GET /db/k?_=1798156800"))) == "kept");
 }

@@ -67,6 +67,7 @@ void HeaderCache::store(std::string_view bytes, std::string_view url, std::uint8
   block.llhttp_method = method;
   block.method = request.method;
   block.http_1_0 = request.http_1_0;
+  block.has_length = request.has_length;
   block.present = request.present;
   for (unsigned left = request.present; left != 0; left &= left - 1) {
     const auto index = static_cast<std::size_t>(std::countr_zero(left));
@@ -98,6 +99,7 @@ std::size_t HeaderCache::match(std::string_view input, Request& request) const n
   const RequestTarget target = split_origin_form(url);
   request.method = block.method;
   request.http_1_0 = block.http_1_0;
+  request.has_length = block.has_length;
   request.keep_alive = true;
   request.is_last = false;
   request.path = target.path;

@@ -41,6 +41,7 @@ class HeaderCache {
     std::uint8_t llhttp_method = 0;
     Method method = Method::other;
     bool http_1_0 = false;
+    bool has_length = false;
     std::uint16_t present = 0;
     std::array<FieldPosition, kFields> fields{};
   };

@@ -162,7 +162,8 @@ int Parser::on_headers_complete() {
   facts.method = to_method(llhttp_.method);
   facts.major = llhttp_.http_major;
   facts.minor = llhttp_.http_minor;
-  facts.length = (llhttp_.flags & F_CONTENT_LENGTH) != 0 ? llhttp_.content_length : 0;
+  facts.has_length = (llhttp_.flags & F_CONTENT_LENGTH) != 0;
+  facts.length = facts.has_length ? llhttp_.content_length : 0;
   facts.keep_alive = llhttp_should_keep_alive(&llhttp_) != 0 && llhttp_.method != HTTP_CONNECT;
   // Let llhttp parse a request for an upgrade like any other: the request handler decides about upgrades (RFC 9110,
   // 7.8).

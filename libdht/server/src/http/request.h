@@ -48,7 +48,8 @@ struct Request {
   Method method = Method::get;
   bool http_1_0 = false;
   bool keep_alive = true;
-  bool is_last = false;  ///< the client has announced that this request is its last, and the whole body was read
+  bool is_last = false;     ///< the client has announced that this request is its last, and the whole body was read
+  bool has_length = false;  ///< it has a Content-Length, even one of zero
   access::Account* account = nullptr;            ///< set by the session; stays valid after the handler's call
   const access::ClientOrigin* origin = nullptr;  ///< set by the session
   const Route* route = nullptr;                  ///< set by the session: see RequestKind

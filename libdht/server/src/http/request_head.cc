@@ -204,6 +204,7 @@ void RequestHead::fill(Request& request) const noexcept {
   request.method = facts_.method;
   request.http_1_0 = facts_.minor == 0;
   request.keep_alive = facts_.keep_alive;
+  request.has_length = facts_.has_length;
   const RequestTarget target = split_target(url_.view());  // split again: `keep` may have moved the URL in memory
   request.path = target.path;
   request.query = target.query;

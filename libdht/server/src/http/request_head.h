@@ -22,6 +22,7 @@ struct HeadInfo {
   unsigned minor = 1;
   std::uint64_t length = 0;  ///< the Content-Length, or 0 if there is none
   bool keep_alive = true;
+  bool has_length = false;
 };
 
 class RequestHead {

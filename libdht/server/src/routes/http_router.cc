@@ -171,9 +171,10 @@ void HttpRouter::handle_with_key_in_query(http::Request request, http::Responder
 
 /// A read of `/db` ignores unknown parameters, such as those against caches, but none that would select other data.
 void HttpRouter::serve_simple(const Route& route, const http::Request& request, http::Responder&& responder) {
+  constexpr std::string_view kSelectors[] = {"db", "field", "fields", "member", "members", "prefix", "key"};
   for (std::string_view rest = request.query; !rest.empty();) {
     const std::string_view name = http::take_query_item(rest).name;
-    if (name != "db" && name != "field" && name != "fields" && name != "member" && name != "members") continue;
+    if (std::ranges::count(kSelectors, name) == 0) continue;
     return responder.fail(
         {400, "bad_request", fmt::format("The request was not carried out: only /kv takes the parameter '{}'.", name)});
   }

@@ -8,6 +8,7 @@
 #include <fmt/format.h>
 
 #include "http/target.h"
+#include "http/text.h"
 #include "routes/entries/etag.h"
 #include "routes/entries/fields.h"
 #include "routes/parameter_reader.h"
@@ -27,6 +28,9 @@ constexpr std::chrono::milliseconds kLongestWait = std::chrono::hours(1);
 constexpr std::chrono::milliseconds kTtlReadDeadline{500};
 constexpr const char* kMalformedCondition =
     "If-Match and If-None-Match take * without quotes, or a version in quotes, as in If-Match: \"123\".";
+constexpr const char* kTtlWithoutBody =
+    "Nothing was changed: without a body, this request would store an empty value. To change only the TTL, use PATCH "
+    "/kv/KEY?ttl=TIME. For an empty value, send Content-Length: 0.";
 
 struct EntryParameters {
   dht::Ttl ttl{};
@@ -36,6 +40,20 @@ struct EntryParameters {
 
 bool has_conditions(const http::Request& request) noexcept {
   return request.field(Field::if_match) || request.field(Field::if_none_match);
+}
+
+/// True for a write that names a TTL and has no body at all, so that it is probably meant to keep the value.
+bool empties_value_by_mistake(const http::Request& request) noexcept {
+  if (request.method != Method::put && request.method != Method::post) return false;
+  if (request.has_length || request.field(Field::transfer_encoding)) return false;
+  if (request.field(Field::if_none_match) == "*") return false;
+  bool names_ttl = false;
+  for (std::string_view rest = request.query; !rest.empty();) {
+    const auto [name, value] = http::take_query_item(rest);
+    if (name == "add" || name == "member") return false;
+    if (name == "ttl" || (name == "keep-ttl" && !http::equal_ignoring_case(value, "false"))) names_ttl = true;
+  }
+  return names_ttl;
 }
 
 /// Sets `parameters`, or returns a failure.
@@ -110,6 +128,7 @@ void EntryHandler::handle(const http::Request& request, Responder&& responder) {
   if (request.method == Method::patch) {
     if (const auto failure = read_new_ttl(request, parameters)) return responder.fail(*failure);
   } else if (!request.query.empty()) {
+    if (empties_value_by_mistake(request)) return responder.fail({400, "bad_request", kTtlWithoutBody});
     if (context.is_strict && asks_for_elements(request.query))
       return serve_elements(*key, admin_, limits_.max_value_bytes, request, std::move(responder));
     const auto failure = read_parameters(request, context.is_strict, parameters);
