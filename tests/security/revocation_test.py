@@ -1,4 +1,5 @@
 """A token is revoked when its hash has left the tokens file, even if the node cannot use that file."""
+import json
 import time
 import unittest
 
@@ -47,6 +48,21 @@ class RevocationTest(NodeTest):
         admin, _, commented = self.original.splitlines(keepends=True)
         mistyped = admin.replace("operate", "operator")
         self.check_revoked_and_restored(lambda: replace_file(self.tokens.path, mistyped + commented), [200, 401, 200])
+
+    def test_an_unreadable_file_keeps_the_tokens_but_the_node_is_not_healthy(self):
+        def faults():
+            status = json.loads(self.node.request("GET", "/dht/status", token=self.tokens.admin).body)
+            return [fault["kind"] for fault in status["health"]["faults"]]
+
+        # Root can read a file of any mode, but no directory.
+        self.tokens.path.unlink()
+        self.tokens.path.mkdir()
+        self.wait_for("the status has the fault", lambda: faults() == ["credentials_refused"])
+        self.assertEqual(self.statuses(), [200, 200, 200])
+        self.assertEqual(self.node.request("GET", "/readyz").status, 200)
+        self.tokens.path.rmdir()
+        replace_file(self.tokens.path, self.original)
+        self.wait_for("the node is healthy", lambda: not faults())
 
     def test_a_deleted_file_revokes_all_tokens(self):
         self.check_revoked_and_restored(self.tokens.path.unlink, [401, 401, 401])

@@ -67,11 +67,23 @@ class Doctor(ToolTest):
         renew_authority_of_c(30)
         self.wait_for_warnings(a)
 
+        replace_file(self.directory / "c.pem", "no certificate")
+        self.servers.wait_for("a knows of the refused file", lambda: 'cannot be used on "c"' in self.status_text(a))
+        self.assertIn("Not healthy", self.status_text(a))
+        renew_authority_of_c(30)
+        self.dht(a, "status", "--wait=healthy")
+
         team = tokens.add("shop", "operate", "shop/")
-        self.servers.wait_for("the token is found", lambda: self.kinds(a) == {"operate_with_prefix"})
+        self.servers.wait_for("the token is known", lambda: a.request("GET", "/kv", token=team).status == 200)
         with mock.patch.dict(os.environ, DHT_TOKEN=team):
             self.dht(a, "doctor", code=REFUSED, says="without a prefix")
+        for target in ("join", "leave", "forget?name=c", "recover?force=true", "raise-protocol", "verify",
+                       "set-copies?replicas=2"):
+            self.assertEqual(a.request("POST", f"/dht/{target}", token=team).refusal(), (403, "forbidden"), target)
+        self.assertEqual(a.members(), ["a", "b", "c"])
 
+        replace_file(self.directory / "a.pem", "no certificate")
+        self.servers.wait_for("a has a finding", lambda: self.kinds(a) == {"credentials_refused"})
         c.kill()
         report = json.loads(self.dht(a, "doctor", "--json", code=NO))
         self.assertEqual(report["checked"], ["a", "b"])

@@ -10,7 +10,7 @@ from pathlib import Path
 
 from harness import HOST, wait_for
 from harness.resp import Connection, encode
-from tool_case import BAD_FILE, DHTD, REFUSED, UNAVAILABLE, ToolTest, address
+from tool_case import BAD_FILE, BAD_USAGE, DHTD, REFUSED, UNAVAILABLE, ToolTest, address
 
 
 class Surroundings(ToolTest):
@@ -49,7 +49,8 @@ class Surroundings(ToolTest):
     def test_a_peer_with_https_gets_no_plaintext_from_the_tool(self):
         node, peer = self.node(), self.node()
         self.dht(node, "plan", "join", f"HTTPS://{address(peer)}", code=UNAVAILABLE, says="TLS")
-        self.dht(node, "join", f"https://{address(peer)}", says="does not require TLS")
+        self.dht(node, "join", f"https://{address(peer)}", code=BAD_USAGE, says="this node has no TLS")
+        self.assertEqual(node.members(), [node.name])
 
     def test_only_the_main_thread_has_the_name_of_the_program(self):
         disk = ["--data-dir", self.directory / "data"] if os.environ["HAS_ROCKSDB"] else []

@@ -185,18 +185,20 @@ void run_join(const Invocation& call) {
                     "--server, and a member as PEER. To move \"{0}\" into the other cluster, add --force.",
                     name, status.members().size()));
   }
+  notice.set(fmt::format("The join of \"{}\" continues. 'dht status' shows its progress.", name));
+  std::string target = target_for_node("/dht/join", status.json().at("id"));
+  // A node with other members brings only copies, which must not replace the values of its new cluster.
+  if (call.force && status.members().size() == 1) add_parameter(target, "force", "true");
+  // With the scheme, a node without TLS refuses the join.
+  const std::string peer = (call.peer_has_https ? "https://" : "") + call.peer;
+  await_join_or_leave(post_in_background(client, call, target, peer), call.server,
+                      ProgressBar("Joining", "partitions", call.quiet));
   if (call.peer_has_https && !call.server.uses_tls) {
     print_notice(
         fmt::format("Warning: PEER has https://, but \"{}\" does not require TLS, so it may send its entries "
                     "unencrypted. Its option --tls decides, and not the scheme.",
                     name));
   }
-  notice.set(fmt::format("The join of \"{}\" continues. 'dht status' shows its progress.", name));
-  std::string target = target_for_node("/dht/join", status.json().at("id"));
-  // A node with other members brings only copies, which must not replace the values of its new cluster.
-  if (call.force && status.members().size() == 1) add_parameter(target, "force", "true");
-  await_join_or_leave(post_in_background(client, call, target, call.peer), call.server,
-                      ProgressBar("Joining", "partitions", call.quiet));
   if (call.quiet) return;
   // PEER may be another name of the node.
   const bool is_own_peer = call.peer == call.server.address || ClusterStatus::fetch(client).members().size() == 1;

@@ -397,7 +397,7 @@ TEST_CASE("a node without TLS refuses an address with https://") {
   CHECK(member.peers().size() == 1);
 }
 
-TEST_CASE("a server without TLS warns of an address with https://") {
+TEST_CASE("a server without TLS joins no address with https://, and warns if it advertises one") {
   std::atomic<int> warnings = 0;
   dht::ServerOptions options = small_server();
   options.log = [&](dht::LogLevel level, std::string_view line) {
@@ -406,13 +406,13 @@ TEST_CASE("a server without TLS warns of an address with https://") {
   SUBCASE("in a request to join") {
     const RunningServer member;
     const RunningServer server{options};
-    CHECK(fetch(server, "POST /dht/join", "https://" + member.where()).starts_with("HTTP/1.1 200"));
+    CHECK(fetch(server, "POST /dht/join", "https://" + member.where()).starts_with("HTTP/1.1 400"));
   }
   SUBCASE("in its options") {
     options.advertise = "https://127.0.0.1:1";
     const RunningServer server{options};
+    CHECK(warnings == 1);
   }
-  CHECK(warnings == 1);
 }
 
 TEST_CASE("a lock is renewed in real time on a server's table, on a client, and on a table without timers") {

@@ -152,11 +152,6 @@ std::string quoted_prefix_warning(const std::vector<Token>& tokens) {
 
 std::vector<std::string> warnings_for_new_token(const Token& token) {
   std::vector<std::string> warnings;
-  if (token.role == Role::operate && !token.prefix.empty()) {
-    warnings.emplace_back(
-        "a prefix limits only the keys, so this token with the role operate can still remove members and change the "
-        "number of copies. For dht top, dht slow and dht backup, the role observe is enough");
-  }
   if (token.role == Role::observe) {
     warnings.emplace_back(
         "release 0.4.0 and older ones refuse a whole tokens file that has the role observe. Upgrade all nodes before "

@@ -46,14 +46,14 @@ class StatusCache {
 class NodeClusterAdmin final : public ClusterAdmin {
  public:
   /// The node must outlive this object, or see `detach`. If `why_no_join` is not empty, every join is refused with this
-  /// sentence. Otherwise `before_join` gets the list of peers.
+  /// sentence. Otherwise `before_join` gets the list of peers, and may refuse it.
   NodeClusterAdmin(dht::Node& node, std::string why_no_join,
-                   std::function<void(std::string_view)> before_join = {}) noexcept
+                   std::function<dht::Status(std::string_view)> before_join = {}) noexcept
       : node_(node), why_no_join_(std::move(why_no_join)), before_join_(std::move(before_join)) {}
 
   void join(std::string_view peers, dht::JoinGoal goal, dht::StatusHandler handler) override {
     if (!why_no_join_.empty()) return handler({dht::Errc::conflict, why_no_join_});
-    if (before_join_) before_join_(peers);
+    if (const dht::Status refusal = before_join_ ? before_join_(peers) : dht::Status()) return handler(refusal);
     node_.join(peers, goal, std::move(handler));
   }
   void leave(dht::StatusHandler handler) override { node_.leave(std::move(handler)); }
@@ -99,7 +99,7 @@ class NodeClusterAdmin final : public ClusterAdmin {
   dht::Node& node_;
   const std::atomic<std::chrono::milliseconds>* lease_ = nullptr;
   std::string why_no_join_;
-  std::function<void(std::string_view)> before_join_;
+  std::function<dht::Status(std::string_view)> before_join_;
   mutable StatusCache status_cache_;
   std::optional<dht::NodeStatus> last_status_;
   dht::ClusterMapPtr last_map_;

@@ -119,6 +119,12 @@ Health assess_health(const dht::NodeStatus& status, const dht::ClusterStatistics
     add_cluster_faults(status, statistics, health.faults);
     health.advice = advice_for(status, observed.may_advise_removal);
   }
+  if (!observed.with_refused_file.empty()) {
+    health.faults.push_back({"credentials_refused",
+                             fmt::format("A file of credentials cannot be used on {}, so a revoked token or secret may "
+                                         "still work, and a restart may fail. Correct the file that the log names.",
+                                         list_names(observed.with_refused_file))});
+  }
   const Findings warnings = all_warnings(status, observed.certificates);
   const bool has_severe_risk = add_risks(status, warnings, health);
   health.level = health.faults.empty() && warnings.empty() ? "good" : "warning";

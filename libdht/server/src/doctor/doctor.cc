@@ -59,7 +59,7 @@ void Doctor::take_message(const Message& message, dht::Function<void(std::string
   if (observations_.possible_loss.empty()) observations_.possible_loss = reported_loss(*map, message.facts);
 }
 
-void Doctor::tick(const dht::NodeStatus& status, const Expiries& own, bool has_new_certificate) {
+void Doctor::tick(const dht::NodeStatus& status, const Expiries& own, bool has_new_certificate, bool has_refused_file) {
   const std::chrono::sys_seconds wall_time = parts_.wall_clock();
   const dht::ClusterMapPtr map = parts_.admin.map();
   probes_.tick(map, status.id, has_new_certificate);
@@ -71,6 +71,7 @@ void Doctor::tick(const dht::NodeStatus& status, const Expiries& own, bool has_n
                     .refusals = probes_.refusals(),
                     .possible_loss = status.possible_loss,
                     .has_new_certificate = has_new_certificate};
+  facts.has_refused_file = has_refused_file;
   std::vector<Member> members{{status.name, facts}};
   std::string possible_loss;
   for (const auto& [id, notice] : notices_) {
@@ -83,6 +84,10 @@ void Doctor::tick(const dht::NodeStatus& status, const Expiries& own, bool has_n
   announce(facts, check_certificates({members.front()}, wall_time));
 
   Observations seen{check_certificates(members, wall_time), std::move(possible_loss)};
+  for (const Member& member : members) {
+    if (member.facts.has_refused_file) seen.with_refused_file.push_back(member.name);
+  }
+  std::ranges::sort(seen.with_refused_file);
   seen.may_advise_removal = parts_.scheduler.now() >= no_removal_until_;
   const dht::base::Lock lock(mutex_);
   const bool has_bad_certificate = !seen.certificates.empty() && seen.certificates.front().kind != kCertificateExpiring;
@@ -114,6 +119,7 @@ void Doctor::note_members(const dht::ClusterMap& map) {
 /// A change, such as a renewal, is announced at once.
 void Doctor::announce(const MemberFacts& own, const Findings& warnings) {
   std::string messages = own.possible_loss;
+  if (own.has_refused_file) messages += "a refused file";
   for (const Finding& warning : warnings)
     messages += warning.message;
   const bool has_changed = std::exchange(announced_, messages) != messages || own.has_new_certificate;

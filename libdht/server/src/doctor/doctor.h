@@ -1,7 +1,8 @@
 // Doctor: collects the members' facts for the rules, and answers the doctors of other members.
 //
 // The status must not wait for other members, but a bad certificate on one member makes every restart unsafe. So a
-// member sends notices to all members while it knows of such a certificate, or of a possible loss.
+// member sends notices to all members while it knows of such a certificate, of a refused file of
+// credentials, or of a possible loss.
 //
 // Thread rule: call `tick` on the scheduler, and the other methods from any thread.
 #pragma once
@@ -50,7 +51,8 @@ class Doctor {
   void answer(const std::string& question, dht::Function<void(std::string)> reply);
 
   /// Renews the observations. Logs the warnings of this node, and tells the other members.
-  void tick(const dht::NodeStatus& status, const Expiries& own, bool has_new_certificate);
+  void tick(const dht::NodeStatus& status, const Expiries& own, bool has_new_certificate,
+            bool has_refused_file = false);
   /// As of the last tick.
   Observations observations() const;
 

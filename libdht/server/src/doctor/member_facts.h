@@ -32,7 +32,7 @@ struct MemberFacts {
   std::uint64_t scrub_age_ms = 0;
   std::uint64_t scrub_interval_ms = 0;
   std::string tokens_digest{};                   ///< empty without --tokens; never shown
-  std::string operators_with_prefix{};           ///< the names of such tokens, as `list_names` gives them
+  std::string operators_with_prefix{};           ///< the names of such tokens; sent only by releases before 0.8.0
   std::map<std::string, std::string> options{};  ///< by flag: the values that all members should share
   bool lacks_seeds = false;
   bool lacks_memory = false;

@@ -151,11 +151,9 @@ void check_tokens(const std::vector<Member>& members, Findings& findings) {
   }
   for (const auto& [tokens, names] : operators) {
     findings.push_back({"operate_with_prefix", names,
-                        fmt::format("An access token with the role operate can remove members despite its prefix. "
-                                    "This applies to {}. Replace each by a token with the role observe, and another "
-                                    "with write if needed. First upgrade all members to 0.5.0 or later, because older "
-                                    "ones do not start with that role.",
-                                    tokens)});
+                        fmt::format("On {}, an access token with the role operate can remove members despite its "
+                                    "prefix. This applies to {}. Upgrade to 0.8.0.",
+                                    list_names(names), tokens)});
   }
   if (digests.size() < 2) return;
   const MemberNames names = minority_of(digests);
@@ -163,6 +161,14 @@ void check_tokens(const std::vector<Member>& members, Findings& findings) {
                       fmt::format("The access tokens on {} differ from those of the other members, so a revoked token "
                                   "may still work. Give all members the same file of --tokens.",
                                   list_names(names))});
+}
+
+/// Members send an empty text for the value that was the default when the option was added.
+std::string_view shown_value(std::string_view flag, std::string_view value) noexcept {
+  if (!value.empty()) return value;
+  if (flag == "--full-collection-error") return "err";
+  if (flag == "--query-plus") return "plus";
+  return "not set";
 }
 
 void check_shared_options(const std::vector<Member>& members, Findings& findings) {
@@ -175,7 +181,7 @@ void check_shared_options(const std::vector<Member>& members, Findings& findings
     if (groups.size() < 2) continue;
     std::vector<std::string> parts;
     for (const auto& [value, names] : groups)
-      parts.push_back(fmt::format("{} on {}", value.empty() ? "not set" : value, list_names(names)));
+      parts.push_back(fmt::format("{} on {}", shown_value(flag, value), list_names(names)));
     findings.push_back(
         {"options_differ", minority_of(groups),
          fmt::format("{} differs between members: {}. Give all members the same, so that they behave alike.", flag,

@@ -37,6 +37,8 @@ struct Observations {
   std::optional<std::chrono::sys_seconds> degraded_since{};
   /// False in the first minutes after a member was marked down, because a crashed member usually returns by itself.
   bool may_advise_removal = false;
+  /// The members that cannot use a changed file of credentials, sorted.
+  std::vector<std::string> with_refused_file{};
 };
 
 struct Member {

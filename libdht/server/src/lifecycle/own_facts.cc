@@ -51,14 +51,6 @@ std::string digest_of_tokens(const std::vector<access::Token>& tokens) {
   return access::sha256_of(fmt::format("{}", fmt::join(lines, "\n")));
 }
 
-std::string list_operators_with_prefix(const std::vector<access::Token>& tokens) {
-  std::set<std::string> names;
-  for (const access::Token& token : tokens) {
-    if (token.role == access::Role::operate && !token.prefix.empty()) names.insert(token.name);
-  }
-  return doctor::list_names(std::vector<std::string>(names.begin(), names.end()));
-}
-
 }  // namespace
 
 doctor::Expiries own_expiries(const CredentialFiles& credentials) {
@@ -77,7 +69,6 @@ doctor::MemberFacts own_facts(const dht::ServerOptions& options, const Credentia
           .scrub_age_ms = storage.is_durable() ? status.scrub.age_ms : 0,
           .scrub_interval_ms = status.scrub.interval_ms,
           .tokens_digest = options.tokens_file.empty() ? "" : digest_of_tokens(credentials.tokens()),
-          .operators_with_prefix = list_operators_with_prefix(credentials.tokens()),
           .options = shared_options(options),
           .lacks_seeds = options.join.empty() && status.members.size() > 1,
           .lacks_memory = !warning_for_memory_limit(options, read_container_limits()).empty(),

@@ -102,9 +102,8 @@ Service::Service(const dht::ServerOptions& options, const dht::ServerParts& part
                                                                      .watched_loops = std::move(other_loops),
                                                                      .placement = &placement});
   node_->inspection().was_member = member_file_.exists();
-  auto admin = std::make_unique<NodeClusterAdmin>(*node_, why_no_join(options, bound), [this](std::string_view peers) {
-    warn_of_https(options_, "the request to join", peers);
-  });
+  auto admin = std::make_unique<NodeClusterAdmin>(*node_, why_no_join(options, bound),
+                                                  std::bind_front(check_join_scheme, std::cref(options_)));
   admin->read_lease_from(node_->inspection().lease);
   admin->set_partitioner(parts.partitioner);
   admin_ = std::move(admin);
@@ -407,7 +406,8 @@ std::optional<dht::Status> Service::run() {
   });
   repeat(CredentialFiles::kPollInterval, [this] {
     credentials_.poll();
-    doctor_->tick(admin_->status(), own_expiries(credentials_), credentials_.take_certificate_change());
+    doctor_->tick(admin_->status(), own_expiries(credentials_), credentials_.take_certificate_change(),
+                  credentials_.has_refused_file());
     if (node_->has_cluster()) member_file_.write();
   });
   repeat(kLargeValuesPeriod, [this] { node_->inspection().large_values.begin_period(); });

@@ -14,6 +14,7 @@
 
 #include "admin/key_locator.h"
 #include "base/assert.h"
+#include "base/url_scheme.h"
 #include "http/target.h"
 #include "http/text.h"
 #include "routes/cluster/status_json.h"
@@ -142,6 +143,15 @@ const char* const kRaised =
     "The cluster uses protocol version 3 or later: it has watches and consistent exports, and no member can go back to "
     "release 0.2.0.";
 
+const char* const kPrefixedOperator =
+    "Nothing was changed: this request acts on the whole cluster. Use a token without a prefix.";
+
+bool acts_on_cluster(HttpOperation operation) noexcept {
+  using enum HttpOperation;
+  return operation == join || operation == leave || operation == forget || operation == recover ||
+         operation == raise_protocol || operation == set_copies || operation == verify;
+}
+
 /// Reads the parameters of a join, a leave or a recovery. Returns `force`, or answers with a failure.
 std::optional<bool> read_force(const http::Request& request, dht::NodeId self, Responder& responder) {
   ParameterReader reader(request.query);
@@ -181,6 +191,10 @@ bool asks_for_upgrade(const http::Request& request, std::string_view protocol) n
 }
 
 void ClusterHandler::handle(HttpOperation operation, const http::Request& request, Responder responder) {
+  if (acts_on_cluster(operation) && !request.account->token().prefix.empty()) {
+    audit_.log_refusal(access::RefusalReason::prefix, request.client_name(), request.path);
+    return responder.fail({403, "forbidden", kPrefixedOperator});
+  }
   switch (operation) {
     case HttpOperation::peers:
       return peers(std::move(responder));
@@ -256,10 +270,11 @@ void ClusterHandler::raise_protocol(const http::Request& request, Responder resp
 void ClusterHandler::join(const http::Request& request, Responder responder) {
   const std::optional<bool> is_forced = read_force(request, admin_.id(), responder);
   if (!is_forced) return;
-  auto answer = [responder = std::move(responder)](dht::Status status) mutable {
+  const bool has_https = dht::base::has_https_scheme(request.body);
+  auto answer = [has_https, responder = std::move(responder)](dht::Status status) mutable {
     if (!status) return responder.send({});
     auto failure = describe_cluster_error(status);
-    if (failure.status == 400) {
+    if (failure.status == 400 && !has_https) {
       failure.message += " (curl -d @FILE removes line ends; --data-binary @FILE keeps them.)";
     }
     send_failure(responder, failure);
