@@ -9,6 +9,7 @@ A password or token goes into the URL (redis://:TOKEN@HOST:PORT), or into SOURCE
 With TLS: rediss://HOST:PORT?ssl_ca_certs=FILE
 
 Exit codes: 0 all keys were copied, 1 stopped by an error, 2 wrong usage, 3 some keys were left out.
+Unless the URL of the source names a database, the keys of other databases count as left out.
 """
 import argparse
 import collections
@@ -153,6 +154,8 @@ class Copier:
                 if name != own and re.fullmatch("db[0-9]+", name):
                     print(f"Not copied: database {name[2:]}, with {counts['keys']} keys. For them, run the copy again "
                           f"with /{name[2:]} at the end of the source, and one of /0 to /15 at the end of the target.", file=sys.stderr)
+                    if database_of(self._source) is None:
+                        self.left_out["in other databases (end the source with /0 to accept that)"] += counts["keys"]
 
     def _has_field_ttls(self, key, names):
         for first in range(0, len(names) if self._checks_field_ttls else 0, KEYS_PER_SCAN):

@@ -114,7 +114,8 @@ def check_sorted_sets(source, target, ports):
 
 def check_other_database(_, target, ports):
     redis.Redis(HOST, ports[0], db=3).set("key", "three")
-    copy(*ports, code=0, says=["0 copied", "Not copied: database 3, with 1 keys"])
+    copy(*ports, code=3, says=["0 copied", "Not copied: database 3, with 1 keys", "1 left out: in other databases"])
+    copy(f"{ports[0]}/0", ports[1], code=0, says=["0 copied", "Not copied: database 3, with 1 keys"])
     copy(f"{ports[0]}/3", ports[1], code=2, says=["/3 for the same database, or with /0"])
     copy(f"{ports[0]}/3", f"{ports[1]}/3", code=0, says=["1 copied"])
     require(redis.Redis(HOST, ports[1], db=3).get("key") == b"three" and not target.keys(), "not in database 3")
