@@ -19,6 +19,9 @@ class NeverForgets final : public dht::MembershipDecorator {
   void forget(std::string names, dht::StatusHandler handler) override {
     handler({dht::Errc::conflict, "this cluster waits for " + names + " to return"});
   }
+  void force_forget(std::string names, dht::StatusHandler handler) override {
+    forget(std::move(names), std::move(handler));
+  }
 };
 
 }  // namespace
