@@ -147,7 +147,7 @@ CheckedFile check_file(const Invocation& call, File& file, File* copy) {
   } catch (const CommandError& error) {
     throw CommandError(error.code(), fmt::format("{} Nothing was imported.", error.what()));
   }
-  if (const std::string& gap = reader.report().gap; !gap.empty() && !call.is_partial && !call.no_checksum) {
+  if (const std::string& gap = reader.report().gap; !gap.empty() && !call.is_partial) {
     throw CommandError(ExitCode::bad_file,
                        fmt::format("Cannot use {}: {}. To import the entries that it has, run 'dht import' with "
                                    "--partial. Nothing was imported.",

@@ -86,7 +86,7 @@ void ExportChecker::take_trailer(simdjson::dom::object trailer) {
   const std::string difference =
       fmt::format("it has {}, but its last line counts {}", counted(report_.entries, "entry", "entries"), count);
   const bool is_filtered = report_.entries < count && !has_right_checksum;
-  if (is_filtered) report_.gap = difference;
+  if (is_filtered && needs_checksum_) report_.gap = difference;
   if (needs_checksum_ && !is_filtered) {
     refuse_file("{}. {}", count == report_.entries ? "its checksum is wrong, so it was changed or damaged" : difference,
                 kWayOn);

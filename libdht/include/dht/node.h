@@ -120,7 +120,7 @@ struct NodeOptions {
   /// The number of the node's own event-loop threads, 1 to kMostThreads. The membership has one more.
   unsigned threads = 1;
   /// For the node's own TCP transport. By default only nodes on the same machine can connect, over loopback.
-  /// Without `security.tls` the node logs a warning for "https://", in its options and in `Node::join`.
+  /// Without `security.tls` the node refuses "https://", in its options and in `Node::join`.
   PeerSecurity security{};
   LogSink log{};
   /// Called once, on the node's scheduler, when the node can no longer use its storage. The sentence gives the reason:

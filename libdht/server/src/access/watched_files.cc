@@ -78,9 +78,9 @@ void WatchedFiles::poll() try {
 } catch (const std::exception& error) {
   if (std::exchange(refusal_, error.what()) == error.what()) return;
   log_(dht::LogLevel::error,
-       fmt::format(
-           "{}the changed {} cannot be used: {}. The former contents stay in use. Correct this before the next restart",
-           dht::kAuditLinePrefix, name_, refusal_));
+       fmt::format("{}the changed {} cannot be used: {}. The former contents stay in use, except access tokens that "
+                   "are gone from their file. Correct this before the next restart",
+                   dht::kAuditLinePrefix, name_, refusal_));
 }
 
 }  // namespace dhtd

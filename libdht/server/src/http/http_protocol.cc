@@ -45,7 +45,9 @@ class HostedSession final : public listener::ProtocolSession, public ResponseSin
   }
   std::string_view output() const noexcept override { return session_.output(); }
   void output_written(std::size_t bytes) override {
-    session_.output_written(bytes, session_.is_streaming() ? sink() : nullptr);
+    if (!session_.is_streaming()) return session_.output_written(bytes, nullptr);
+    session_.output_written(bytes, sink());
+    run_deferred();  // the stream may have ended, and no further event need follow
   }
 
   void end_of_input() override { session_.end_of_input(); }
