@@ -544,7 +544,8 @@ void ToolParser::add_file_commands() {
   option("DIR", call_.file, "", "The directory; it is created if it is missing")->required()->check(check_not_empty);
   option("--keep", call_.keep, "N", "Keep this many backups, with the new one (default: all)")->check(up_to(1'000'000));
   option("--prefix", call_.prefix, "TEXT", "Only keys that begin with this text");
-  last_->add_flag("--all-databases", "Apply --prefix, or the token's prefix, to all databases (the default)");
+  last_->add_flag("--all-databases")
+      ->description("Apply --prefix, or the token's prefix, to all databases (the default)");
   add_plain();
   add_least_members("Wait up to --timeout for at least N members, up or down");
   flag("--allow-fewer", call_.allows_fewer_members,

@@ -136,7 +136,9 @@ std::string explain_usage_error(const CLI::App& program, const CLI::ParseError& 
     return fmt::format("Write '{}' after '{}'.", word, path);
   const std::string question =
       word.starts_with('-') ? suggest_flag(command, word) : suggest_command(*command, path, word);
-  return fmt::format("'{}' is not understood here.{} See '{} --help'.", word, question, path);
+  const bool may_be_value = question.empty() && word.starts_with('-') && !word.starts_with("--");
+  return fmt::format("'{}' is not understood here.{}{} See '{} --help'.", word, question,
+                     may_be_value ? " If it is a key or a value, write '--' before it." : "", path);
 }
 
 }  // namespace dht_tool

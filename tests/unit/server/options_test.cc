@@ -528,6 +528,12 @@ TEST_CASE("a log entry is always one line") {
         "{\"time\":\"2023-11-14T22:13:20.123Z\",\"level\":\"info\",\"message\":\"a\\n\\\"b\\\"\xef\xbf\xbd\"}\n");
 }
 
+TEST_CASE("an option is not taken for the missing value of another one") {
+  const auto parsed = parse({"--zone", "--data-dir=/d"});
+  CHECK_FALSE(parsed.options);
+  CHECK(parsed.err.starts_with("'--zone' has no value"));
+}
+
 TEST_CASE("the ports for Redis clients are closed by default, and each needs a number of its own") {
   CHECK_FALSE(parse({}).options->redis_port);
   CHECK_FALSE(parse({}).options->redis_cluster_port);

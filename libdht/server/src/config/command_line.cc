@@ -465,7 +465,15 @@ dht::ParsedCommandLine CommandLineParser::parse(std::vector<std::string> argumen
     if (argument == "--insecure=" || (option != nullptr && option->get_expected_max() > 0))
       throw std::invalid_argument(fmt::format("'{}' has no value. Give one, or leave the option out.", argument));
   }
-  only_checks_ = std::ranges::count(arguments, "--check") != 0;  // also if another option takes it for its value
+  // Without quotes, --zone $UNSET --data-dir=DIR would run in memory.
+  for (std::size_t i = 1; i < arguments.size(); ++i) {
+    if (!arguments[i - 1].starts_with("--") || !arguments[i].starts_with("--")) continue;
+    const CLI::Option* const option = app_.get_option_no_throw(arguments[i - 1]);
+    if (option != nullptr && option->get_expected_min() > 0)
+      throw std::invalid_argument(
+          fmt::format("'{}' has no value. Give one, or leave the option out.", arguments[i - 1]));
+  }
+  only_checks_ = std::ranges::count(arguments, "--check") != 0;
   wants_short_help_ = std::ranges::count(arguments, "-h") != 0;
   values_.set_home(environment("HOME"));
   std::reverse(arguments.begin(), arguments.end());  // CLI11 takes the last argument first
