@@ -31,7 +31,9 @@ TEST_CASE("a join with another value for a key changes nothing, unless it is for
   cluster.table(joiner).put("price", "trial");
   put_all(cluster, joiner, 100, "v");
 
-  CHECK(cluster.join_and_wait(joiner, 0).code == Errc::conflict);
+  const Status refused = cluster.join_and_wait(joiner, 0);
+  CHECK(refused.code == Errc::conflict);
+  CHECK(refused.message.find("\"price\"") != std::string::npos);
   CHECK(read(cluster, 0, "price") == "real");
   CHECK(found(cluster, 0, 100, "v") == 0);
   CHECK(read(cluster, joiner, "price") == "trial");
@@ -51,6 +53,37 @@ TEST_CASE("equal values and disjoint keys merge, and the cluster's entry keeps i
   REQUIRE_FALSE(cluster.join_and_wait(joiner, 0));
   CHECK(cluster.table(joiner).get("same")->version == version);
   CHECK(read(cluster, 0, "own") == "value");
+}
+
+TEST_CASE("a write during a join replaces the node's own entry, but never the cluster's") {
+  int refused = 0;
+  for (auto delay = 0ms; delay < 40ms; delay += 1ms) {
+    CAPTURE(delay.count());
+    for (const std::string key : {"counter", "own"}) {
+      Cluster cluster;
+      cluster.table(0).put("counter", "1000");
+      const std::size_t joiner = cluster.add_node();
+      cluster.table(joiner).put("own", "1000");
+      const PendingStatus join = cluster.join(joiner, 0);
+      cluster.run_for(delay);
+      const bool is_private = cluster.table(joiner).increment(key) == 1;
+      const Status status = await(cluster, join);
+      CHECK(status.code == (is_private ? Errc::conflict : std::error_code()));
+      CHECK(read(cluster, 0, key) == (is_private ? "1000" : "1001"));
+      refused += status.message.find("during the join") != std::string::npos ? 1 : 0;
+    }
+  }
+  CHECK(refused > 0);
+}
+
+TEST_CASE("no node joins one that has left and refuses clients") {
+  Cluster cluster;
+  REQUIRE_FALSE(cluster.leave_and_wait(2));
+  const std::size_t joiner = cluster.add_node();
+  CHECK(cluster.join_and_wait(joiner, 2).code == Errc::conflict);
+  CHECK_FALSE(cluster.node(2).is_ready());
+  REQUIRE_FALSE(await(cluster, cluster.recover(2)));
+  CHECK_FALSE(cluster.join_and_wait(joiner, 2));
 }
 
 TEST_CASE("what a leaver took along conflicts only if it has written it") {

@@ -151,7 +151,7 @@ struct NodeOptions {
   /// excludes `keep_protocol` and a storage that does not sync. Set and checked like `replicas`.
   std::optional<std::uint32_t> min_copies{};
   /// True: after this node has left its cluster, or was forgotten, it is not ready and its operations fail with
-  /// Errc::no_cluster, until it is in a cluster with another node again. With durable storage this outlasts a restart.
+  /// Errc::no_cluster, until it joins again. No other node can join it. With durable storage this outlasts a restart.
   /// After a `leave` such a node keeps no entries, unless its former cluster may lack them, as after a force-removal.
   /// False: the node serves a copy of the entries for which it was the primary, which its former cluster never sees.
   bool refuse_after_leave = true;

@@ -108,6 +108,11 @@ void ClusterMembership::admit(wire::Call join, LeaderDriver::Answerer answer) {
       newcomer, member_.options().step_timeout / 4,
       [this, join = std::move(join), answer = std::move(answer)](std::optional<wire::Answer> refused) mutable {
         if (refused) return answer(*std::move(refused));
+        if (member_.store().has_left() && !serves_old_copy()) {
+          return answer(refusal(Errc::conflict,
+                                "that node has left its cluster. Join a member instead, or make that node a new "
+                                "cluster with 'dht recover --force'"));
+        }
         if (!join_.may_host(join.from)) {
           return answer(refusal_for_now(Errc::conflict, "the node is joining another cluster itself"));
         }

@@ -33,7 +33,7 @@ void add_own_damage(std::string damage, NodeStatus& status) {
 
 constexpr const char* kHasLeft =
     "This node has left its cluster, and refuses clients. Send requests to a member, or let this node join again "
-    "('dht join'). To make it a new cluster instead, run 'dht recover' here.";
+    "('dht join'). To make it a new cluster instead, run 'dht recover --force' here.";
 constexpr const char* kKeepsTable = " Only the routes under /db work, with a copy that the cluster does not see.";
 
 }  // namespace

@@ -14,8 +14,9 @@ namespace {
 /// cluster comes back.
 ClusterId mark_of_joiner(ClusterId from) noexcept { return ClusterId{~from.value}; }
 
-bool came_from(const StoredEntry& entry, ClusterId from) noexcept {
-  return from && (entry.copy_of == from || entry.copy_of == mark_of_joiner(from));
+bool came_from(const StoredEntry& entry, const wire::MergeBatch& batch) noexcept {
+  if (entry.version == batch.replaced) return true;
+  return batch.from && (entry.copy_of == batch.from || entry.copy_of == mark_of_joiner(batch.from));
 }
 
 bool is_sound_change(const StorageChange& change) noexcept {
@@ -63,7 +64,7 @@ std::optional<std::string_view> MergeResolver::next_key() const noexcept {
 
 void MergeResolver::decide(std::optional<StoredEntry> stored, const base::ImplausibleVersions& wrong) {
   DHT_ASSERT(next_ < batch_.changes.size());
-  if (stored && batch_.mode != wire::MergeMode::newer_wins && is_next_put() && !came_from(*stored, batch_.from)) {
+  if (stored && batch_.mode != wire::MergeMode::newer_wins && is_next_put() && !came_from(*stored, batch_)) {
     // The entry keeps its version, too, because it may be a lock.
     const wire::Change& change = batch_.changes[next_++];
     if (!change.copy_of && change.value != stored->value.view()) ++doubts_.dropped;

@@ -27,6 +27,7 @@ struct Merge {
     for (const wire::Change& change : batch.changes)
       wire::put(out, wire::view_of(change));
     out.put(batch.by);
+    if (batch.mode != wire::MergeMode::newer_wins) out.put(batch.replaced);
   }
   static Merge read(FixedReader& in) {
     wire::MergeBatch batch{{in.get<std::uint64_t>()}, {in.get<std::uint64_t>()}, in.get<std::uint64_t>()};
@@ -37,6 +38,7 @@ struct Merge {
     for (wire::Change& change : batch.changes)
       change = wire::owned(wire::get_change(in));
     batch.by = in.get<Revision>();
+    if (batch.mode != wire::MergeMode::newer_wins) batch.replaced = in.get<Version>();
     return {std::move(batch)};
   }
   static void put_result(auto& /*out*/, Result /*none*/) {}

@@ -112,11 +112,11 @@ struct StreamAck {
   bool operator==(const StreamAck&) const = default;
 };
 
-/// What a primary does with a put whose key has another value, which is no copy from the joining node's cluster.
+/// What a primary does with a put whose key has another value, which does not come from the joining node.
 enum class MergeMode : std::uint8_t {
   newer_wins,
   cluster_wins,
-  check,  ///< applies nothing, and fails with Errc::conflict if there is such a put; the batch has no number
+  check,  ///< the batch fails with Errc::conflict, and has no effect; without a number it never has one
 };
 
 /// Entries that a joining node brings into one partition of the cluster.
@@ -131,6 +131,7 @@ struct MergeBatch {
   std::vector<Change> changes{};  ///< at most one for each key
   Revision by = 0;  ///< revision of the joining node's newest map of the cluster; in this map it is still joining
   MergeMode mode = MergeMode::newer_wins;
+  Version replaced = 0;  ///< not with `newer_wins`: an entry with this version comes from the joining node
 
   bool operator==(const MergeBatch&) const = default;
 };

@@ -81,7 +81,7 @@ void Homecoming::wait(std::string_view reason) {
   if (!reason.empty()) {
     member_.set_misplaced(
         fmt::format("{}. It refuses requests until it has joined, which has not worked yet: {}. To make this node a "
-                    "new cluster instead, run 'dht recover' here.",
+                    "new cluster instead, run 'dht recover --force' here.",
                     kWasMemberHere, reason.ends_with('.') ? reason.substr(0, reason.size() - 1) : reason));
   }
   member_.later(kBetweenGreetings, [this] { ask_next(); });

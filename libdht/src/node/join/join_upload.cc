@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <dht/error.h>
+#include <dht/text.h>
 
 #include "base/assert.h"
 #include "base/random_id.h"
@@ -17,6 +18,11 @@ constexpr std::size_t kFewKeys = 64;
 /// The most rounds. There must be a limit, because clients may write faster than this node copies.
 constexpr int kMaxRounds = 8;
 constexpr Duration kDrainPoll = std::chrono::milliseconds(1);
+
+wire::MergeMode mode_of(JoinConflicts conflicts) noexcept {
+  if (conflicts == JoinConflicts::refuse) return wire::MergeMode::check;
+  return conflicts == JoinConflicts::cluster_wins ? wire::MergeMode::cluster_wins : wire::MergeMode::newer_wins;
+}
 
 }  // namespace
 
@@ -50,13 +56,6 @@ void JoinUpload::begin_copy() {
   phase_ = Phase::scanning;
   next_source_ = 0;
   scan_on();
-}
-
-/// A write during the join counts as a write to the cluster, so it replaces an older value.
-wire::MergeMode JoinUpload::mode_of(const Batch& batch) const noexcept {
-  if (phase_ == Phase::checking) return wire::MergeMode::check;
-  const bool may_replace = !batch.from_scan || options_.conflicts == JoinConflicts::newer_wins;
-  return may_replace ? wire::MergeMode::newer_wins : wire::MergeMode::cluster_wins;
 }
 
 void JoinUpload::scan_on() {
@@ -175,7 +174,7 @@ void JoinUpload::copy_written(const std::string& key, Version before, std::error
   const auto sent = sent_writes_.find(key);
   const Version at_target = sent != sent_writes_.end() ? sent->second : before;
   if (!entry && at_target == 0) return next_step();
-  Batch batch;
+  Batch batch{.replaced = at_target};
   wire::Change& change = batch.changes.emplace_back();
   change.key = key;
   change.kind = entry ? StorageChange::Kind::put : StorageChange::Kind::erase;
@@ -201,14 +200,14 @@ void JoinUpload::add(PartitionId target, Batch batch) {
 
 void JoinUpload::send_next(PartitionId target) {
   Target& state = targets_[target];
-  const wire::MergeMode mode = mode_of(state.waiting.front());
-  state.is_checking = mode == wire::MergeMode::check;
+  state.is_checking = phase_ == Phase::checking;
   request::Merge merge{{.joiner = attempt_,
                         .from = own_.cluster(),
                         .number = state.is_checking ? 0 : ++state.number,
                         .changes = state.waiting.front().changes,
                         .by = target_.map()->revision,
-                        .mode = mode}};
+                        .mode = mode_of(options_.conflicts),
+                        .replaced = state.waiting.front().replaced}};
   submit(std::move(merge), target, [this, target](std::error_code error) { on_batch_done(target, error); });
 }
 
@@ -241,6 +240,7 @@ bool JoinUpload::waits_for_room(PartitionId target) {
 
 void JoinUpload::on_batch_done(PartitionId target, std::error_code error) {
   if (error == Errc::out_of_memory && waits_for_room(target)) return;
+  if (error == Errc::conflict) return refuse(targets_[target].waiting.front());
   if (error) return fail(error);
   refused_since_.reset();
   Target& state = targets_[target];
@@ -329,15 +329,25 @@ void JoinUpload::mark_scanned(PartitionId source, const StorageScanResult& scann
   mark_next(at_end ? source + 1 : source, at_end ? 0 : scanned.chunk.next);
 }
 
+void JoinUpload::refuse(const Batch& conflicting) {
+  if (phase_ == Phase::done) return;
+  const bool has_copied = std::exchange(phase_, Phase::done) != Phase::checking;
+  constexpr std::size_t kMostNamed = 5;
+  constexpr std::size_t kShownKeyBytes = 200;
+  std::string keys = conflicting.changes.size() == 1 ? "the key" : "at least one key, among";
+  for (std::size_t i = 0; i < std::min(conflicting.changes.size(), kMostNamed); ++i)
+    keys += fmt::format(" \"{}\"", escape_as_text(conflicting.changes[i].key.substr(0, kShownKeyBytes), "\""));
+  if (conflicting.changes.size() > kMostNamed) keys += " and others";
+  end({Errc::conflict,
+       fmt::format("this node and the cluster have different values for {}. {}Delete the wrong entries, or start this "
+                   "node empty. To keep the newer value of each key, repeat the request with force=true (dht: --force; "
+                   "C++: JoinGoal::one_peer_by_force)",
+                   keys, has_copied ? "A client wrote during the join, so other entries were copied already. " : "")});
+}
+
 void JoinUpload::fail(std::error_code error) {
   if (phase_ == Phase::done) return;
   phase_ = Phase::done;
-  if (error == Errc::conflict) {
-    return end({error,
-                "this node and the cluster have different values for at least one key. Delete the wrong entries, or "
-                "start this node empty. To keep the newer value of each key, repeat the request with force=true (dht: "
-                "--force; C++: JoinGoal::one_peer_by_force)"});
-  }
   if (error == Errc::invalid_argument && options_.conflicts != JoinConflicts::newer_wins) {
     return end({Errc::incompatible,
                 "a member of release 0.7.0 cannot compare this node's entries with its own. Upgrade all members. To "

@@ -55,6 +55,7 @@ class JoinUpload {
     bool from_scan = false;
     std::size_t bytes = 0;
     std::vector<wire::Change> changes{};
+    Version replaced = 0;  ///< see wire::MergeBatch
   };
   struct Target {
     std::uint64_t number = 0;
@@ -81,7 +82,7 @@ class JoinUpload {
 
   void begin_copy();
   bool is_scanning() const noexcept { return phase_ == Phase::checking || phase_ == Phase::scanning; }
-  wire::MergeMode mode_of(const Batch& batch) const noexcept;
+  void refuse(const Batch& conflicting);
   void scan_on();
   void on_scanned(PartitionId source, std::error_code error, ScanChunk chunk);
   void begin_round();

@@ -32,7 +32,7 @@ void JoinWrites::start_merge(MergeJob job, ReplicaActions& effects) {
   const wire::MergeBatch& batch = job.decision.batch();
   const auto mark = copy_.merges.find(batch.joiner);
   const std::uint64_t reached = mark == copy_.merges.end() ? 0 : mark->second.number;
-  if (batch.mode == wire::MergeMode::check && is_sound(batch)) {
+  if (batch.mode == wire::MergeMode::check && batch.number == 0 && is_sound(batch)) {
     decide_merge(std::move(job), effects);
   } else if (batch.number != 0 && batch.number <= reached) {
     sequencer_.answer_join(std::move(job.handler), effects);  // a repeated batch
@@ -57,9 +57,11 @@ void JoinWrites::decide_merge(MergeJob job, ReplicaActions& effects) {
     if (read->error) return effects.done.push_back({std::move(job.handler), Errc::not_applied});
     decide_entry(job, std::move(read->entry), effects);
   }
-  if (job.decision.batch().mode != wire::MergeMode::check) return apply_merge(std::move(job), effects);
-  const std::error_code verdict = job.decision.doubts().dropped != 0 ? Errc::conflict : std::error_code();
-  effects.done.push_back({std::move(job.handler), verdict});
+  const wire::MergeBatch& batch = job.decision.batch();
+  if (batch.mode == wire::MergeMode::check && job.decision.doubts().dropped != 0)
+    return effects.done.push_back({std::move(job.handler), Errc::conflict});
+  if (batch.number == 0) return effects.done.push_back({std::move(job.handler), {}});
+  apply_merge(std::move(job), effects);
 }
 
 /// For a put, an entry that has expired counts as absent, so that it does not win against the joining node's entry. For
