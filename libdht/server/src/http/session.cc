@@ -136,9 +136,11 @@ bool HttpSession::take_head(bool is_complete, const std::shared_ptr<ResponseSink
   if (!is_authenticated && !kind.is_upgrade) ending_ = true;
   admitted_bytes_ = 0;
   const RequestTag tag = give_ticket(request, kind);
+  if (in_flight() == 1) footprints_ = {};
+  const bool may_wait = footprints_.add(kind.footprint);
   if (open_.back().is_refusable && !memory_.may_begin_read()) {
     refuse_read(tag);
-  } else if (in_flight() > 1 && must_wait()) {
+  } else if (may_wait && must_wait()) {
     deferred_ = std::make_unique<KeptRequest>(request);
     deferred_tag_ = tag;
   } else {

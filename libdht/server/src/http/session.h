@@ -215,6 +215,7 @@ class HttpSession {
   std::uint64_t first_unanswered_ = 0;
   dht::base::RingQueue<OpenRequest> open_;  ///< open_[i] is request number first_unanswered_ + i
   std::size_t open_bytes_ = 0;
+  FootprintFilter footprints_;              ///< of `open_`, and perhaps of answered requests
   std::unique_ptr<KeptRequest> deferred_;   ///< the newest request, until it is handled
   std::optional<RequestTag> deferred_tag_;  ///< set while it waits for its turn
   std::size_t admitted_bytes_ = 0;          ///< the memory granted to the incomplete request

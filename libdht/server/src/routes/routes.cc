@@ -1,10 +1,10 @@
 #include "routes/routes.h"
 
-#include <functional>
 #include <string>
 
 #include <dht/peer_protocol.h>
 
+#include "base/crc32c.h"
 #include "http/target.h"
 #include "wire/client.h"
 
@@ -128,7 +128,7 @@ http::Footprint Route::footprint_of(const http::Request& request) const {
   if (!has_key() || request.path.size() == path.size()) return footprint;
   const std::string_view encoded = request.path.substr(path.size());
   std::string space;
-  footprint.key_hash = std::hash<std::string_view>{}(http::percent_decode(encoded, space).value_or(encoded)) | 1U;
+  footprint.key_hash = dht::base::crc32c(http::percent_decode(encoded, space).value_or(encoded)) | 1U;
   return footprint;
 }
 
