@@ -80,7 +80,7 @@ def check_careless_proxy(dht, port, credentials):
         call("get", key, code=1)
     require(call("get", "app/a") == "plain", "another key was changed")
     require("login" in call("get", "k", path="/login", code=5), "a redirect is not explained")
-    call("put", "k", "v", path="/db", code=5)
+    call("put", "k", "v", path="/db", code=2)
     for route in ("leave", "join", "recover"):
         status, body = get("localhost", port, f"/dht/{route}?node-id=1", "POST", "", credentials.login("ADMIN"))
         require(status == 409 and "another node" in body, f"{route} for another node gets {body}")

@@ -68,9 +68,10 @@ void restart_all_under_load(std::size_t nodes) {
   await_safe_to_stop(cluster[0]);
   for (std::size_t i = 0; i < cluster.size(); ++i) {
     CAPTURE(i);
-    for (const RoamingClient& client : clients) {
+    for (RoamingClient& client : clients) {
       const auto enough = client.operations() + 100;
-      CHECK(eventually([&] { return client.operations() >= enough; }));
+      CHECK(eventually([&] { return client.operations() >= enough || client.has_stopped(); }));
+      if (client.has_stopped()) FAIL(client.stop());
     }
     const std::uint64_t before = clients[i].operations();
     restart_one(cluster[i], cluster[(i + 1) % cluster.size()]);

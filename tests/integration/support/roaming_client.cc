@@ -44,6 +44,7 @@ void RoamingClient::run() {
     ++operations_;
   }
   if (!trouble_.empty()) trouble_ = fmt::format("client {}, operation {}: {}", number_, operations_.load(), trouble_);
+  stopping_ = true;
 }
 
 std::string RoamingClient::step() {

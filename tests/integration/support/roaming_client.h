@@ -29,6 +29,8 @@ class RoamingClient {
   std::string stop();
   /// What the table must hold of its keys; after `stop`.
   const std::map<std::string, std::string>& expected() const { return expected_; }
+  /// True after a fault, too.
+  bool has_stopped() const noexcept { return stopping_; }
   std::uint64_t operations() const { return operations_; }
   /// How often a request was sent to another node instead.
   std::uint64_t moved_on() const { return moved_on_; }

@@ -20,6 +20,7 @@ Fleet::Setting draw_server_setting(Dice& dice, const dht::testing::SimulationOpt
   setting.node.lease = std::max(*setting.node.lease, 300ms);
   setting.pace = std::clamp<Duration>(setting.pace, 100ms, 500ms);
   if (!setting.durable) setting.node.replicas = std::max(*setting.node.replicas, 2U);
+  setting.node.refuse_after_leave = true;  // as in every server
   if (options.trace) options.trace(describe(setting));
   return setting;
 }

@@ -43,9 +43,8 @@ void RestartGreeter::follow(const NodeRecord& node) {
 }
 
 void RestartGreeter::on_broken(const Peer& peer) {
-  for (auto& [node, watched] : watched_) {
-    if (peer.is_guest() ? peer.address == watched.record.address : peer.node == node) miss(watched);
-  }
+  // A guest connection tells nothing: probes end it on purpose.
+  if (const auto found = watched_.find(peer.node); found != watched_.end()) miss(found->second);
 }
 
 void RestartGreeter::miss(Watched& watched) {

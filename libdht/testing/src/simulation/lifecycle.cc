@@ -259,7 +259,8 @@ void Lifecycle::restart(std::size_t place) {
   note_lost_time(place);
   const NodeId former = world_.id(place);
   world_.restart(place);
-  if (world_.id(place) != former && world_.standing(place) == Standing::alone) returning_[place] = world_.incarnation(place);
+  if (world_.id(place) != former && world_.standing(place) == Standing::alone)
+    returning_[place] = world_.incarnation(place);
   const bool goes_on = is_durable_ && (workload_.take_up_stay(place) || world_.standing(place) == Standing::member);
   if (!goes_on) begin_stay(place);
   if (may_return(place)) workload_.expect_return(place);
