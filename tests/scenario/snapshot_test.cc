@@ -73,7 +73,8 @@ std::error_code error_of_cut(Cluster& cluster, std::size_t node) {
 
 TEST_CASE("a snapshot has no later write of a client without its earlier ones") {
   std::optional<RingWriter> writer;
-  Cluster cluster{{.nodes = 4}};
+  // With three copies, nearly each write would wait for a slow link.
+  Cluster cluster{{.nodes = 4, .node = {.partitions = 64, .replicas = 2}}};
   writer.emplace(cluster.add_client());
   cluster.run_for(1s);
   // The holds and releases reach the nodes at very different times.
