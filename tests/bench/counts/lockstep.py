@@ -51,6 +51,8 @@ class Lockstep:
         for node in servers.all:
             servers.callback(node.kill)
         servers.wait_until_safe(servers.all, pause=0.5)
+        for node in servers.all:
+            node.get("/db/first")  # the first request of a new node waits for a timer
         servers.wait_for("each node calls epoll_wait in the preloaded library",
                          lambda: self._hold_loops() and all(self._nodes.values()))
 
