@@ -56,7 +56,8 @@ OpenedConnection::OpenedConnection(std::shared_ptr<TransportContext> context, co
       target_(std::move(target)),
       on_end_(std::move(on_end)),
       look_up_timer_(executor),
-      source_socket_(executor) {}
+      source_socket_(executor),
+      repeating_socket_(executor) {}
 
 void OpenedConnection::start() {
   asio::post(strand(), [this, self = shared_from_this()] {
@@ -84,6 +85,7 @@ void OpenedConnection::try_others_later() {
   look_up_timer_.async_wait(on_strand([this, self = shared_from_this()](std::error_code error) {
     if (error || ended() || phase_ != Phase::connecting) return;
     try_others_later();
+    if (target_.peer.is_guest() && !addresses_.empty() && !name_error_) repeat_attempt();
     if (!addresses_.empty() || !connect_to_last_known()) connect_to_source();
   }));
 }
@@ -122,15 +124,40 @@ void OpenedConnection::begin_connect(asio::ip::tcp::socket& socket, const asio::
   socket.async_connect(endpoint, on_strand(std::move(handler)));
 }
 
+const asio::ip::address& OpenedConnection::tried_address() const {
+  return addresses_[(target_.first + failed_addresses_) % addresses_.size()];
+}
+
 void OpenedConnection::connect(std::size_t failed) {
   close_socket();
-  begin_connect(
-      socket(), addresses_[(target_.first + failed) % addresses_.size()],
-      [this, self = shared_from_this(), failed, was_connecting = phase_ == Phase::connecting](std::error_code error) {
-        if (ended() || (was_connecting && phase_ != Phase::connecting)) return;  // the other socket has won
-        if (!error) return shake_hands();
-        failed + 1 < addresses_.size() ? connect(failed + 1) : fail_unless_source_connects(error);
-      });
+  failed_addresses_ = failed;
+  ++attempt_;
+  begin_connect(socket(), tried_address(),
+                [this, self = shared_from_this(), attempt = attempt_](std::error_code error) {
+                  if (!ended() && attempt == attempt_) on_attempt_ended(error);
+                });
+}
+
+/// The first socket stays open, because it wins on a slow link.
+void OpenedConnection::repeat_attempt() {
+  net::close_socket(repeating_socket_);
+  ++repetition_;
+  auto on_end = [this, self = shared_from_this(), attempt = attempt_, repetition = repetition_](std::error_code error) {
+    if (ended() || attempt != attempt_ || repetition != repetition_) return;
+    const bool has_peer_answered = !error || error == asio::error::connection_refused;
+    if (!has_peer_answered) return;
+    close_socket();
+    socket() = std::move(repeating_socket_);
+    on_attempt_ended(error);
+  };
+  begin_connect(repeating_socket_, tried_address(), std::move(on_end));
+}
+
+void OpenedConnection::on_attempt_ended(std::error_code error) {
+  ++attempt_;
+  if (!error) return shake_hands();
+  if (failed_addresses_ + 1 < addresses_.size()) return connect(failed_addresses_ + 1);
+  fail_unless_source_connects(error);
 }
 
 void OpenedConnection::connect_to_source() {
@@ -164,6 +191,8 @@ void OpenedConnection::fail_unless_source_connects(std::error_code error) {
 void OpenedConnection::shake_hands() {
   look_up_timer_.cancel();
   net::close_socket(source_socket_);
+  net::close_socket(repeating_socket_);
+  ++attempt_;
   connected();
   set_deadline(context().options().handshake_timeout, Errc::unreachable, failure_level(),
                "did not answer the handshake in time: it is paused or overloaded, or is no dht node");
@@ -283,6 +312,7 @@ void OpenedConnection::after_end(std::error_code reason) {
   context().resolver().cancel(target_.peer.address.host, look_up_request_);
   look_up_timer_.cancel();
   net::close_socket(source_socket_);
+  net::close_socket(repeating_socket_);
   // Behind a NAT, the source address may lead to nothing, or to another node.
   if (source_ && !opened_at_) context().sources().forget(target_.peer.address, source_->address);
   // No frame is sent before the handshake is complete. So the queued frames were certainly not delivered.

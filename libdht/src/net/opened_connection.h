@@ -5,6 +5,9 @@
 // If the addresses of the peer's name fail or are slow, a second socket tries the peer's source address
 // (SourceAddresses). The first socket that connects gets the usual handshake, which checks name and identity.
 //
+// A guest connection also repeats an unanswered attempt on a further socket. A stopping or booting peer drops the first
+// packet, and TCP repeats that only after a second, but the peer's next process must be greeted at once.
+//
 // Thread rule: as for PeerConnection. `start` may be called from any thread, once.
 #pragma once
 
@@ -65,6 +68,9 @@ class OpenedConnection final : public PeerConnection {
   bool connect_to_last_known();
   /// Tries the addresses in turn. `failed` of them have been tried.
   void connect(std::size_t failed = 0);
+  void repeat_attempt();
+  void on_attempt_ended(std::error_code error);
+  const asio::ip::address& tried_address() const;
   void connect_to_source();
   void on_source_connected(std::error_code error);
   /// The addresses of the name have failed.
@@ -88,6 +94,10 @@ class OpenedConnection final : public PeerConnection {
   std::optional<SourceAddresses::Source> source_;  ///< set from its trial until the right node answers
   asio::ip::tcp::socket source_socket_;            ///< open while it connects
   std::error_code name_error_;                     ///< set when the addresses of the name have failed
+  asio::ip::tcp::socket repeating_socket_;         ///< open while it connects
+  std::size_t failed_addresses_ = 0;
+  std::uint64_t attempt_ = 0;     ///< changes when an attempt begins or ends, so that only one of its sockets counts
+  std::uint64_t repetition_ = 0;  ///< changes whenever `repeating_socket_` is opened
   Phase phase_ = Phase::connecting;
   bool tries_tls_ = security().tls != nullptr;
   std::string hello_;

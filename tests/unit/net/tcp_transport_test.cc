@@ -1,18 +1,23 @@
 // What TcpTransport adds to the transport contract: listening, back-off, threads, shutdown at any moment.
 #include <algorithm>
+#include <array>
 #include <atomic>
 #include <cstdint>
+#include <fstream>
 #include <memory>
 #include <optional>
 #include <span>
+#include <sstream>
 #include <string>
 #include <thread>
 #include <utility>
 #include <vector>
 
 #include <asio/executor_work_guard.hpp>
+#include <asio/read.hpp>
 #include <dirent.h>
 #include <doctest/doctest.h>
+#include <linux/filter.h>
 #include <malloc.h>
 #include <sys/mman.h>
 #include <sys/prctl.h>
@@ -144,6 +149,54 @@ rlim_t open_descriptors() {
   while (::readdir(folder.get()) != nullptr)
     ++count;
   return count;
+}
+
+/// Lets the kernel drop the packets from the ports `first` to `last`.
+void drop_packets(asio::ip::tcp::acceptor& acceptor, unsigned first, unsigned last) {
+  std::array<sock_filter, 5> code{{BPF_STMT(BPF_LD | BPF_H | BPF_ABS, 0),
+                                   BPF_JUMP(BPF_JMP | BPF_JGE | BPF_K, first, 0, 2),
+                                   BPF_JUMP(BPF_JMP | BPF_JGT | BPF_K, last, 1, 0), BPF_STMT(BPF_RET | BPF_K, 0),
+                                   BPF_STMT(BPF_RET | BPF_K, UINT32_MAX)}};
+  const sock_fprog filter{code.size(), code.data()};
+  REQUIRE(::setsockopt(acceptor.native_handle(), SOL_SOCKET, SO_ATTACH_FILTER, &filter, sizeof filter) == 0);
+}
+
+/// The local port of a socket that waits for `port` to answer its first packet, or zero.
+unsigned find_connecting_port(std::uint16_t port) {
+  const auto port_of = [](const std::string& endpoint) { return std::stoul(endpoint.substr(9), nullptr, 16); };
+  std::ifstream sockets("/proc/net/tcp");
+  for (std::string line; std::getline(sockets, line);) {
+    std::string number;
+    std::string local;
+    std::string remote;
+    std::string state;
+    std::istringstream(line) >> number >> local >> remote >> state;
+    if (state == "02" && port_of(remote) == port) return static_cast<unsigned>(port_of(local));
+  }
+  return 0;
+}
+
+TEST_CASE("a guest connection does not depend on its first attempt, which a stopping peer has dropped") {
+  TcpWorld world;
+  Party anna(world, kAnna);
+  asio::ip::tcp::acceptor peer(world.loop, {asio::ip::address_v4::loopback(), 0});
+  const std::uint16_t port = peer.local_endpoint().port();
+  drop_packets(peer, 0, UINT16_MAX);
+  anna.transport().send({.address = {"127.0.0.1", port}}, Lane::control, {5, ""});
+  unsigned first = 0;
+  REQUIRE(world.run_until([&] {
+    first = find_connecting_port(port);
+    return first != 0;
+  }));
+  drop_packets(peer, first, first);
+  std::string request(5, ' ');
+  asio::ip::tcp::socket accepted(world.loop);
+  bool has_read = false;
+  peer.async_accept(accepted, [&](std::error_code) {
+    asio::async_read(accepted, asio::buffer(request), [&](std::error_code, std::size_t) { has_read = true; });
+  });
+  REQUIRE(world.run_until([&] { return has_read; }));
+  CHECK(request == "GET /");
 }
 
 TEST_CASE("the pause after a failed attempt ends when that peer connects, and not when another one does") {
