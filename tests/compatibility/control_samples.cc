@@ -185,7 +185,6 @@ Answer sample_answer_with_health() {
           .symptoms = {{Symptom::Kind::excluded, kA, kB, 1}},
           .sync_median_ms = 2,
           .write_pressure = 3,
-          .common_protocol = kCopiesProtocol,
           .expiring_elsewhere = 5};
 }
 

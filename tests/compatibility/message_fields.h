@@ -44,7 +44,7 @@ inline auto fields(const request::GroupPoll& m) { return std::tie(m.query); }
 inline auto fields(const request::Hold& m) { return std::tie(m.id, m.releases); }
 inline auto fields(const request::ReadChanges& m) {
   const ChangeQuery& q = m.query;
-  return std::tie(q.prefix, q.cursor, q.token, q.with_values, q.catches_up, q.may_raise_protocol, q.wait);
+  return std::tie(q.prefix, q.cursor, q.token, q.with_values, q.catches_up, q.wait);
 }
 inline auto fields(const TransactionStep& m) {
   return std::tie(m.action, m.key, m.value, m.amount, m.condition, m.skips, m.ttl, m.only_if, m.returns);
@@ -70,10 +70,10 @@ inline auto fields(const Answer& m) {
                   m.conditions, m.eviction_ppm, m.member_claims, m.entries_elsewhere, m.statistics, m.reply, m.grant,
                   m.cluster_time_ns, m.who, m.boot, m.claims, m.remembered, m.seeker, m.holds_lease, m.has_entries,
                   m.recovers, m.reopened, m.begun_empty, m.checks_process, m.symptoms, m.sync_median_ms,
-                  m.write_pressure, m.common_protocol, m.expiring_elsewhere, m.warnings, m.least_room_bytes, m.draining,
-                  m.copy_faults, m.scrub_request, m.sender, m.fenced, m.is_forked, m.static_list, m.use,
-                  m.lacks_reports, m.has_left, m.serves_old_copy, m.compares_copies, m.confirmed_copies, m.may_replace,
-                  m.knows_map, m.age, m.has_seeds, m.is_stopping);
+                  m.write_pressure, m.expiring_elsewhere, m.warnings, m.least_room_bytes, m.draining, m.copy_faults,
+                  m.scrub_request, m.sender, m.fenced, m.is_forked, m.static_list, m.use, m.lacks_reports, m.has_left,
+                  m.serves_old_copy, m.compares_copies, m.confirmed_copies, m.may_replace, m.knows_map, m.age,
+                  m.has_seeds, m.is_stopping, m.protocol_raise_in_s, m.allowed_protocol);
 }
 
 template <typename T>

@@ -242,6 +242,8 @@ void add_messages(WireSamples& all, MessageType type) {
       break;
     case MessageType::answer:
       add("answer", sample_of(decode_answer, sample_answer()), Lane::control);
+      add("answer.protocol", sample_of(decode_answer, {.protocol_raise_in_s = 71, .allowed_protocol = 72}),
+          Lane::control);
       add("answer.health", sample_of(decode_answer, sample_answer_with_health()), Lane::control);
       add("answer.room", sample_of(decode_answer, sample_answer_with_room()), Lane::control);
       add("answer.integrity", sample_of(decode_answer, sample_answer_with_integrity()), Lane::control);
@@ -346,14 +348,14 @@ void add_client_messages(WireSamples& all) {
     };
   };
   const RoutesReply reply{kDone, ServerState::not_ready, NodeId{71}, ClusterId{72},
-                          Routes{"rule", {{NodeId{71}, {"a.example", 73}}}, {0, Routes::kNoPrimary}}};
+                          Routes{"rule", {{NodeId{71}, {"a.example", 73}}}, {0, Routes::kNoPrimary}, {74, 0}}};
   add("routes", MessageType::routes, {encode(RoutesRequest{kRequest, ClusterId{72}}), [](std::string_view bytes) {
                                         const RoutesRequest request = decode_routes_request(bytes).value();
                                         CHECK((request.header == kRequest && request.table == ClusterId{72}));
                                       }});
-  add("routes_reply", MessageType::routes_reply,
+  add("routes_reply.members", MessageType::routes_reply,
       {encode(reply), [=](std::string_view bytes) { CHECK((decode_routes_reply(bytes) == reply)); }});
-  const RoutesReply with_terms{.routes = Routes{"rule", {}, {Routes::kNoPrimary}, {74}}, .takes_attempts = true};
+  const RoutesReply with_terms{.routes = Routes{"rule", {}, {Routes::kNoPrimary}, {74}}};
   add("routes_reply.terms", MessageType::routes_reply,
       {encode(with_terms), [=](std::string_view bytes) { CHECK((decode_routes_reply(bytes) == with_terms)); }});
   add("cancel", MessageType::cancel, sample_of(decode_request_header, kRequest));

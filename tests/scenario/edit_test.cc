@@ -1,4 +1,4 @@
-// Edits of hashes, sets and strings in a cluster: at a primary that applies them, and at one of release 0.2.0.
+// Edits of hashes, sets and strings in a cluster.
 #include <array>
 #include <chrono>
 #include <cstdint>
@@ -12,7 +12,6 @@
 
 #include "../unit/client/sorted_set_checks.h"
 #include "support/cluster_checks.h"
-#include "support/old_transport.h"
 
 namespace scenario::edits {
 namespace {
@@ -23,10 +22,7 @@ using dht::Errc;
 using Step = dht::TransactionStep;
 using dht::testing::Cluster;
 
-dht::testing::ClusterOptions with_primaries(bool are_old) {
-  return {.node = {.partitions = 16, .max_value_bytes = 100, .keep_protocol = true},
-          .on_new_process = old_transport_towards([are_old](const dht::Peer&) { return are_old; })};
-}
+dht::testing::ClusterOptions small_values() { return {.node = {.partitions = 16, .max_value_bytes = 100}}; }
 
 /// A node that must forward the key.
 std::size_t other_than_primary(Cluster& cluster, std::string_view key) { return is_primary(cluster, 1, key) ? 2 : 1; }
@@ -50,74 +46,55 @@ struct HotField {
   std::int64_t unknown = 0;
 };
 
-TEST_CASE("edits give the same results at old and new primaries") {
-  for (const bool are_old : {false, true}) {
-    CAPTURE(are_old);
-    Cluster cluster{with_primaries(are_old)};
-    dht::Table& table = cluster.table(other_than_primary(cluster, "{a}"));
-    const Edit put{Edit::Kind::put_fields, {"name", "Anna"}};
-    const dht::TransactionResult first =
-        table.transact({put.on("{a}user", 60s), Step::put("{a}text", "x"),
-                        Edit(Edit::Kind::append, {"yz"}).on("{a}text"), Step::read("{a}none")});
-    CHECK(first.steps[0].value == dht::Value("1"));
-    CHECK(first.steps[0].version == table.get("{a}user")->version);
-    CHECK(first.steps[2].value == dht::Value("3"));
-    CHECK(first.steps[2].version == table.get("{a}text")->version);
+TEST_CASE("a forwarded edit gives its results, keeps the expiry, and changes nothing if it fails") {
+  Cluster cluster{small_values()};
+  dht::Table& table = cluster.table(other_than_primary(cluster, "{a}"));
+  const Edit put{Edit::Kind::put_fields, {"name", "Anna"}};
+  const dht::TransactionResult first =
+      table.transact({put.on("{a}user", 60s), Step::put("{a}text", "x"), Edit(Edit::Kind::append, {"yz"}).on("{a}text"),
+                      Step::read("{a}none")});
+  CHECK(first.steps[0].value == dht::Value("1"));
+  CHECK(first.steps[0].version == table.get("{a}user")->version);
+  CHECK(first.steps[2].value == dht::Value("3"));
+  CHECK(first.steps[2].version == table.get("{a}text")->version);
 
-    cluster.run_for(10s);
-    const dht::Hash user{table, "{a}user"};
-    CHECK(user.increment("visits", 5) == 5);
-    CHECK(user.fields() == std::map<std::string, std::string>{{"name", "Anna"}, {"visits", "5"}});
-    CHECK((table.get("{a}user")->ttl > 49s && table.get("{a}user")->ttl < 51s));
-    CHECK((user.get("name") == "Anna" && !user.get("absent")));
-    const dht::Version version = table.get("{a}user")->version;
-    CHECK_FALSE(user.erase("absent"));
+  cluster.run_for(10s);
+  const dht::Hash user{table, "{a}user"};
+  CHECK(user.increment("visits", 5) == 5);
+  CHECK(user.fields() == std::map<std::string, std::string>{{"name", "Anna"}, {"visits", "5"}});
+  CHECK((table.get("{a}user")->ttl > 49s && table.get("{a}user")->ttl < 51s));
+  CHECK((user.get("name") == "Anna" && !user.get("absent")));
+  const dht::Version version = table.get("{a}user")->version;
+  CHECK_FALSE(user.erase("absent"));
 
-    std::error_code error;
-    std::array steps{Step::erase("{a}user"), put.on("{a}text")};
-    CHECK(table.transact(steps, {}, error).failed_step == 1);
-    CHECK(error == Errc::wrong_type);
-    steps[0] = {
-        .action = Step::Action::erase, .key = "{a}user", .skips = true, .returns = Step::Returns::string_before};
-    CHECK(table.transact(std::span(steps).first(1)).steps[0].error == Errc::wrong_type);
-    CHECK_THROWS_AS(user.put("long", std::string(70, 'x')), std::system_error);
-    CHECK(table.get("{a}user")->version == version);
+  std::error_code error;
+  std::array steps{Step::erase("{a}user"), put.on("{a}text")};
+  CHECK(table.transact(steps, {}, error).failed_step == 1);
+  CHECK(error == Errc::wrong_type);
+  steps[0] = {.action = Step::Action::erase, .key = "{a}user", .skips = true, .returns = Step::Returns::string_before};
+  CHECK(table.transact(std::span(steps).first(1)).steps[0].error == Errc::wrong_type);
+  CHECK_THROWS_AS(user.put("long", std::string(70, 'x')), std::system_error);
+  CHECK(table.get("{a}user")->version == version);
 
-    CHECK((user.erase("name") && user.erase("visits")));
-    CHECK_FALSE(table.get("{a}user").has_value());
-    dht::testing::check_sorted_set({table, "{a}ranks"});
-  }
+  CHECK((user.erase("name") && user.erase("visits")));
+  CHECK_FALSE(table.get("{a}user").has_value());
+  dht::testing::check_sorted_set({table, "{a}ranks"});
 }
 
 TEST_CASE("a hot field counts each acknowledged increment once, also through a crash") {
-  for (const bool are_old : {false, true}) {
-    CAPTURE(are_old);
-    HotField hot{.goal = 600};
-    Cluster cluster{with_primaries(are_old)};
-    const std::size_t primary = is_primary(cluster, 0, "page") ? 0 : is_primary(cluster, 1, "page") ? 1 : 2;
-    for (std::size_t client = 0; client < 21; ++client)
-      hot.run(cluster.table(client % 3), client % 3);
-    REQUIRE(cluster.run_until([&] { return hot.sums.size() >= 300; }, 60s));
-    if (!are_old) CHECK(std::ranges::min(hot.done) >= 50);
-    cluster.crash(primary);
-    REQUIRE(cluster.run_until([&] { return hot.sums.size() >= hot.goal; }, 60s));
-    cluster.run_for(10s);
-    const std::int64_t sum = dht::Hash(cluster.table((primary + 1) % 3), "page").increment("visits", 0);
-    CHECK(sum >= std::ssize(hot.sums));
-    CHECK(sum <= std::ssize(hot.sums) + hot.unknown);
-  }
-}
-
-TEST_CASE("an edit that is cancelled while it reads from an old primary changes nothing") {
-  Cluster cluster{with_primaries(true)};
-  dht::Table& table = cluster.table(other_than_primary(cluster, "set"));
-  const Edit add{Edit::Kind::add_members, {"a"}};
-  const Step step = add.on("set");
-  std::error_code error;
-  table.cancel(table.transact({&step, 1}, {}, [&](std::error_code result, const auto&) { error = result; }));
-  cluster.run_for(1s);
-  CHECK(error == Errc::cancelled);
-  CHECK_FALSE(table.get("set").has_value());
+  HotField hot{.goal = 600};
+  Cluster cluster{small_values()};
+  const std::size_t primary = is_primary(cluster, 0, "page") ? 0 : is_primary(cluster, 1, "page") ? 1 : 2;
+  for (std::size_t client = 0; client < 21; ++client)
+    hot.run(cluster.table(client % 3), client % 3);
+  REQUIRE(cluster.run_until([&] { return hot.sums.size() >= 300; }, 60s));
+  CHECK(std::ranges::min(hot.done) >= 50);
+  cluster.crash(primary);
+  REQUIRE(cluster.run_until([&] { return hot.sums.size() >= hot.goal; }, 60s));
+  cluster.run_for(10s);
+  const std::int64_t sum = dht::Hash(cluster.table((primary + 1) % 3), "page").increment("visits", 0);
+  CHECK(sum >= std::ssize(hot.sums));
+  CHECK(sum <= std::ssize(hot.sums) + hot.unknown);
 }
 
 TEST_CASE("a full node refuses to add fields, but erases them") {

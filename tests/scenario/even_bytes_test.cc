@@ -201,7 +201,7 @@ TEST_CASE("exchanges in flight yield to a failure") {
 TEST_CASE("a leader that takes over in the middle of exchanges undoes no copy that has moved") {
   for (std::uint64_t seed = 1; seed <= 8; ++seed) {
     CAPTURE(seed);
-    // Without the option a leader plans as one of release 0.6.0 does.
+    // Without the option a leader counts only partitions.
     const bool is_old = seed % 2 == 0;
     ClusterOptions options{.seed = seed, .durable = true};
     options.node.move_bytes_per_s = 1'000'000;

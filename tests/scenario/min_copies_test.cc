@@ -193,7 +193,7 @@ TEST_CASE_FIXTURE(ShortPartition, "a member in memory keeps the last copy when t
 TEST_CASE("a cluster with a minimum serves nothing before it has enough members, and keeps what they bring") {
   Cluster cluster(three_copies(1, 2));
   cluster.run_for(2s);
-  CHECK(cluster.node(0).map()->least_protocol == kCopiesProtocol);
+  CHECK(cluster.node(0).map()->least_protocol == kNewestProtocol);
   CHECK_FALSE(cluster.node(0).is_ready());
   CHECK(cluster.node(0).status().outage.find("needs 2 running members") != std::string::npos);
   std::error_code error;
@@ -244,8 +244,7 @@ TEST_CASE("impossible options for the minimum are refused") {
   CHECK_THROWS_WITH_AS(start({.replicas = 2, .min_copies = 2}), Contains("not possible with --replicas 2"),
                        std::invalid_argument);
   CHECK_THROWS_WITH_AS(start({.replicas = 3, .min_copies = 0}), Contains("minimum of 0"), std::invalid_argument);
-  CHECK_THROWS_WITH_AS(start({.replicas = 3, .keep_protocol = true, .min_copies = 2}), Contains("--keep-protocol"),
-                       std::invalid_argument);
+  CHECK_NOTHROW(start({.replicas = 3, .keep_protocol = true, .min_copies = 2}));
   CHECK_THROWS_WITH_AS(start({.replicas = 3, .min_copies = 2}, false), Contains("--sync none"), std::invalid_argument);
 
   Cluster cluster(three_copies(1, 1));

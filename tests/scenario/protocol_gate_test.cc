@@ -1,8 +1,10 @@
 // The least protocol version of a cluster: what raises it, and what holds it down.
 #include <chrono>
 #include <cstddef>
+#include <optional>
 #include <string>
 #include <system_error>
+#include <utility>
 
 #include <doctest/doctest.h>
 
@@ -20,16 +22,14 @@ using dht::testing::Cluster;
 
 unsigned least_protocol(Cluster& cluster, std::size_t node) { return cluster.node(node).status().map->least_protocol; }
 
-/// Returns why a watch is refused, or nothing.
-std::string refusal_of_watch(dht::Table& table) {
-  dht::Watch watch{table, {.prefix = "config/"}};
-  std::error_code error;
-  watch.next(error);
-  CHECK((!error || error == dht::Errc::incompatible));
-  return watch.explain();
+dht::Status raise_protocol(Cluster& cluster, std::size_t node) {
+  std::optional<dht::Status> status;
+  cluster.node(node).raise_protocol([&](dht::Status given) { status = std::move(given); });
+  REQUIRE(cluster.run_until([&] { return status.has_value(); }, 1min));
+  return *status;
 }
 
-/// A cluster that has begun with the oldest protocol version, and whose members now allow a newer one.
+/// A cluster that has begun with the version of release 0.7.0, and whose members now allow the newest one.
 struct UpgradedCluster {
   UpgradedCluster() : cluster(options()) {
     keeps = false;
@@ -50,69 +50,86 @@ struct UpgradedCluster {
   Cluster cluster;
 };
 
-TEST_CASE("a new cluster begins with the newest protocol version, unless it shall keep the oldest") {
+TEST_CASE("a new cluster begins with the newest protocol version, unless its founder keeps the older one") {
   for (const char* const seeds : {"", "node0:9876"}) {
     for (const bool keeps : {false, true}) {
       Cluster cluster{{.nodes = 1, .node = {.join = seeds, .expect = *seeds != 0 ? 1U : 0U, .keep_protocol = keeps}}};
       REQUIRE(cluster.run_until([&] { return cluster.node(0).is_ready(); }, 1min));
-      CHECK(least_protocol(cluster, 0) == (keeps ? dht::kBaseProtocol : dht::kFirstProtocol));
+      CHECK(least_protocol(cluster, 0) == (keeps ? dht::kCopiesProtocol : dht::kNewestProtocol));
     }
   }
 }
 
-TEST_CASE("the first watch raises the protocol version, and a restart of all members keeps it") {
+TEST_CASE("each founder of a bootstrapping cluster can keep the older protocol version") {
+  for (const std::size_t keeper : {0U, 1U, 2U, 3U}) {
+    const auto set_option = [keeper](const dht::testing::NewProcess& process) {
+      process.options.keep_protocol = process.node == keeper;
+      return nullptr;
+    };
+    Cluster cluster{{.node = {.join = "node0:9876,node1:9876,node2:9876"}, .on_new_process = set_option}};
+    REQUIRE(cluster.run_until([&] { return cluster.node(0).is_ready(); }, 1min));
+    CHECK(least_protocol(cluster, 0) == (keeper < cluster.size() ? dht::kCopiesProtocol : dht::kNewestProtocol));
+  }
+}
+
+TEST_CASE("a watch and a change of the copies raise nothing, but a request does, and a restart keeps the version") {
   UpgradedCluster upgraded;
   Cluster& cluster = upgraded.cluster;
-  fill(cluster, 0, "key", 20);
+  dht::Watch watch{cluster.add_client(), {.prefix = "config/"}};
+  CHECK_NOTHROW(watch.next());
+  cluster.node(1).set_copies({3, 2}, [](const dht::Status& status) { CHECK_FALSE(status); });
   cluster.run_for(10s);
-  CHECK(least_protocol(cluster, 0) == dht::kBaseProtocol);
-  CHECK(refusal_of_watch(cluster.add_client()).empty());
+  CHECK(cluster.node(1).map()->copies.minimum == 2);
+  CHECK(least_protocol(cluster, 0) == dht::kCopiesProtocol);
+
+  CHECK_FALSE(raise_protocol(cluster, 2));
   cluster.run_for(1s);
+  CHECK_FALSE(cluster.node(2).status().protocol_raise_in);
   for (std::size_t node = 0; node < cluster.size(); ++node)
     cluster.crash(node);
   for (std::size_t node = 0; node < cluster.size(); ++node) {
     cluster.restart(node);
-    CHECK(least_protocol(cluster, node) == dht::kWatchProtocol);
+    CHECK(least_protocol(cluster, node) == dht::kNewestProtocol);
   }
 }
 
 TEST_CASE("a member with keep_protocol, or one that is down, holds the version down and is named") {
-  bool keeps = true;
-  dht::testing::ClusterOptions options = dht::testing::durable(3);
-  options.on_new_process = [&](const dht::testing::NewProcess& process) {
-    process.options.keep_protocol = keeps && process.node == 0;
-    return nullptr;
-  };
-  Cluster cluster{std::move(options)};
-  CHECK(refusal_of_watch(cluster.table(1)).ends_with("without --keep-protocol: node0."));
-  cluster.crash(0);
-  cluster.run_for(5s);
-  CHECK(refusal_of_watch(cluster.table(1)).ends_with("which are down: node0."));
-  CHECK(least_protocol(cluster, 1) == dht::kBaseProtocol);
-  keeps = false;
+  UpgradedCluster upgraded;
+  Cluster& cluster = upgraded.cluster;
+  upgraded.keeps = true;
+  cluster.stop(0);
   cluster.restart(0);
   cluster.run_for(30s);
-  CHECK(refusal_of_watch(cluster.table(1)).empty());
+  CHECK_FALSE(cluster.node(1).status().protocol_raise_in);
+  CHECK(raise_protocol(cluster, 1).message.ends_with("without --keep-protocol: node0."));
+  cluster.crash(0);
+  cluster.run_for(5s);
+  CHECK(raise_protocol(cluster, 1).message.ends_with("which are down: node0."));
+  CHECK(least_protocol(cluster, 1) == dht::kCopiesProtocol);
+}
+
+TEST_CASE("the time until the raise goes on across a change of the leader") {
+  UpgradedCluster upgraded;
+  Cluster& cluster = upgraded.cluster;
+  cluster.run_for(2min);
+  for (std::size_t node = 0; node < cluster.size(); ++node) {
+    cluster.crash(node);
+    cluster.run_for(5s);
+    cluster.restart(node);
+    cluster.run_for(15s);
+  }
+  const dht::Duration left = cluster.node(0).status().protocol_raise_in.value_or(0s);
+  CHECK(left < 24h - 3min);
+  CHECK(left > 24h - 4min);
 }
 
 TEST_CASE("a node that leaves keeps the protocol version") {
   UpgradedCluster upgraded;
   Cluster& cluster = upgraded.cluster;
-  REQUIRE(refusal_of_watch(cluster.table(1)).empty());
+  REQUIRE_FALSE(raise_protocol(cluster, 1));
   cluster.leave(2);
   REQUIRE(cluster.run_until([&] { return cluster.node(2).has_left(); }, 30s));
-  CHECK(least_protocol(cluster, 2) == dht::kWatchProtocol);
-}
-
-TEST_CASE("a watcher that may only read does not raise the protocol version") {
-  UpgradedCluster upgraded;
-  Cluster& cluster = upgraded.cluster;
-  std::error_code error;
-  cluster.table(1).read_changes({.may_raise_protocol = false},
-                                [&](std::error_code failure, const dht::ChangePage&) { error = failure; });
-  cluster.run_for(5s);
-  CHECK(error == dht::Errc::incompatible);
-  CHECK(least_protocol(cluster, 1) == dht::kBaseProtocol);
+  CHECK(least_protocol(cluster, 2) == dht::kNewestProtocol);
 }
 
 }  // namespace

@@ -17,7 +17,6 @@
 #include "../seeds.h"
 #include "pubsub/broker.h"
 #include "support/cluster_checks.h"
-#include "support/old_transport.h"
 
 namespace scenario::pubsub {
 namespace {
@@ -273,16 +272,6 @@ TEST_CASE("subscriptions end with their node, its cluster, or their client's ser
   cluster.stop(1);
   CHECK(end_of(stopping) == Errc::stopped);
   CHECK(end_of(remote) == Errc::message_gap);
-}
-
-TEST_CASE("pub/sub works among the upgraded members, and does not wait for the others") {
-  Cluster cluster{
-      {.node = {.partitions = 64, .keep_protocol = true},
-       .on_new_process = old_transport_towards([](const dht::Peer& peer) { return peer.address.host == "node2"; })}};
-  REQUIRE(cluster.address(2).host == "node2");
-  Subscription subscription = subscribe(cluster.table(1));
-  CHECK(cluster.table(0).publish("news", "hello") == 1);
-  CHECK(subscription.next().payload == "hello");
 }
 
 TEST_CASE("large messages wait for room, and keep their order") {

@@ -117,14 +117,13 @@ TEST_CASE("a number that is left out is the leader's, also at a node with an old
   CHECK(cluster.node(1).map()->replicas() == 2);
 }
 
-TEST_CASE("a change that the cluster cannot make is refused with its cause, and raises no protocol") {
+TEST_CASE("a change that the cluster cannot make is refused with its cause") {
   ClusterOptions options = with_two_copies(durable(3));
   CopyCounts counts{3, 2};
   Errc code = Errc::incompatible;
   std::string cause;
   SUBCASE("impossible numbers") { counts = {.min_copies = 2}, code = Errc::invalid_argument, cause = "less than"; }
   SUBCASE("too few members") { counts = {5, 4}, code = Errc::conflict, cause = "needs 4 active members"; }
-  SUBCASE("keep_protocol") { options.node.keep_protocol = true, cause = "--keep-protocol: node0, node1, node2"; }
   SUBCASE("no syncs") { options.syncs_answers = false, cause = "--sync none"; }
   SUBCASE("too little memory") {
     options.durable = false;
@@ -135,12 +134,10 @@ TEST_CASE("a change that the cluster cannot make is refused with its cause, and 
   Cluster cluster(std::move(options));
   put_all(cluster, 0, 400, std::string(10'000, 'v'));
   cluster.run_for(1s);
-  const std::uint16_t protocol = cluster.node(1).map()->least_protocol;
   const Status refused = set_copies(cluster, counts);
   CHECK(refused.code == code);
   CHECK_MESSAGE(refused.message.find(cause) != std::string::npos, refused.message);
   CHECK_FALSE(set_copies(cluster, {2, 1}));
-  CHECK(cluster.node(1).map()->least_protocol == protocol);
 }
 
 }  // namespace

@@ -26,7 +26,7 @@ TEST_CASE("a primary that has lost writes in a power cut does not erase them fro
     ClusterOptions options = durable(nodes, seed);
     options.node.replicas = static_cast<std::uint32_t>(nodes);
     options.syncs_answers = false;
-    // Without suspect copies, as under a leader of release 0.4.0, only the takeover compares the positions.
+    // Without suspect copies, only the takeover compares the positions.
     options.on_new_process = [seed](const NewProcess& process) {
       if (seed % 3 == 1) process.parts.storage->note_copies_compared();
       return nullptr;

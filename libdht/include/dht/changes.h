@@ -78,7 +78,6 @@ struct ChangeQuery {
   bool with_values = true;
   /// True: `ChangePage::is_synced` is false until all changes that were acknowledged before this call are delivered.
   bool catches_up = false;
-  bool may_raise_protocol = true;            ///< see `Node::raise_protocol`
   std::chrono::milliseconds wait{0};         ///< how long to wait if there is no change
   std::chrono::milliseconds deadline{5000};  ///< for the whole call, or `wait` if that is longer
 };

@@ -10,7 +10,7 @@
 // Errors besides those of Table, none of which changes anything. `explain` names the server and the cause.
 // - unreachable: no server has answered.
 // - access_denied: the token or a certificate was refused, or the token may not do this.
-// - incompatible: the port belongs to another program, or to a server of release 0.2.0.
+// - incompatible: the port belongs to another program.
 // - conflict: the servers have left the cluster, or belong to another one than at first.
 //
 // Thread rule: as in dht/table.h. The destructor fails the operations in flight with Errc::stopped, or with

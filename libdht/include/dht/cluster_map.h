@@ -112,14 +112,14 @@ struct PartitionRecord {
   std::size_t holders() const noexcept { return backups.size() + 1; }
 };
 
-/// The version of the protocol between nodes that every release speaks.
+/// The `least_protocol` of a map that states none.
 inline constexpr std::uint16_t kBaseProtocol = 2;
-/// The version that watches and consistent exports need.
+/// A `least_protocol` that stored maps may have. No feature depends on it.
 inline constexpr std::uint16_t kWatchProtocol = 3;
-/// The version that a minimum of copies, and a change of their number, need.
+/// The `least_protocol` of a cluster that can still go back to release 0.7.0. A leader sets a lower one to this.
 inline constexpr std::uint16_t kCopiesProtocol = 4;
-/// The `least_protocol` of a new cluster, unless its founder has `NodeOptions::keep_protocol`.
-inline constexpr std::uint16_t kFirstProtocol = kCopiesProtocol;
+/// The `least_protocol` after `Node::raise_protocol`, and of a new cluster unless a founder prevents that.
+inline constexpr std::uint16_t kNewestProtocol = 6;
 
 /// The settings that `Node::set_copies` changes. Other values than the defaults need kCopiesProtocol.
 struct CopySettings {

@@ -93,11 +93,11 @@ struct NodeUsage {
   std::uint64_t memory_bytes = 0;        ///< `Storage::memory_bytes()` plus `Storage::cache_bytes()`
   std::uint64_t uptime_ms = 0;           ///< time since the Node was made
   std::uint64_t memory_limit_bytes = 0;  ///< `NodeOptions::max_memory_bytes`
-  /// The node's version of libdht: major * 1,000,000 + minor * 1000 + patch. Zero if the node or the leader runs 0.2.0.
+  /// The node's version of libdht: major * 1,000,000 + minor * 1000 + patch.
   std::uint64_t release = 0;
   std::uint64_t free_disk_bytes = 0;   ///< see `Storage::free_disk_bytes`
   std::uint64_t expiring_entries = 0;  ///< with an expiry, in the partitions of which the node is the primary
-  std::optional<Space> space{};        ///< empty if the node or the leader runs 0.4.0 or an older release
+  std::optional<Space> space{};        ///< empty before the node's first report
   std::uint32_t weight = kDefaultWeight;
   std::optional<ScrubStatus> scrub{};  ///< empty like `space`
 
@@ -275,8 +275,8 @@ struct MoveProgress {
 struct ClusterStatistics {
   std::vector<MemberStatistics> members{};      ///< in ascending order of id
   std::vector<JoinLeaveProgress> operations{};  ///< the joins and leaves under way
-  std::optional<MoveProgress> move{};           ///< empty if no entries move, or the leader runs 0.6.0 or older
-  /// Up to 64 partitions that are clearly larger than the others, the largest first. A leader of 0.6.0 lists none.
+  std::optional<MoveProgress> move{};           ///< empty if no entries move
+  /// Up to 64 partitions that are clearly larger than the others, the largest first.
   std::vector<PartitionSize> largest{};
 
   bool operator==(const ClusterStatistics&) const = default;
@@ -317,10 +317,9 @@ struct MembershipView {
   std::string outage{};
   /// Which data may be lost after a recovery of the cluster, unsynced writes or a fork of the maps. Otherwise empty.
   std::string possible_loss{};
-  std::uint32_t write_pressure = 0;               ///< the highest `Storage::write_pressure` of a member
-  std::uint16_t common_protocol = kBaseProtocol;  ///< what all running members speak; zero if not known yet
-  std::uint64_t expiring_elsewhere = 0;           ///< those of `entries_elsewhere` that have an expiry
-  std::vector<Warning> warnings{};                ///< the most important first
+  std::uint32_t write_pressure = 0;      ///< the highest `Storage::write_pressure` of a member
+  std::uint64_t expiring_elsewhere = 0;  ///< those of `entries_elsewhere` that have an expiry
+  std::vector<Warning> warnings{};       ///< the most important first
   /// The least room of a member below its `Space::rescue_level_bytes`. Empty if the leader knows of no limit.
   std::optional<std::uint64_t> least_room_bytes{};
   std::vector<NodeId> draining{};  ///< members that are active in the map, but are about to stop or to be excluded
@@ -332,6 +331,8 @@ struct MembershipView {
   bool compares_copies = false;
   /// Uncompared copies of this node that have no second holder, and of which no member has a newer old copy.
   std::vector<RetainedCopy> confirmed_copies{};
+  /// The time until the leader raises the protocol version by itself. Empty while it does not count.
+  std::optional<Duration> protocol_raise_in{};
   /// True if this node belongs into another cluster than its present one. It serves no client then; see `outage`.
   bool is_misplaced = false;
 };
@@ -431,10 +432,8 @@ class Membership {
   virtual void leave_if_it_fits(StatusHandler handler) { leave(std::move(handler)); }
   virtual void force_forget(std::string names, StatusHandler handler) { forget(std::move(names), std::move(handler)); }
   virtual void fetch_statistics(StatisticsHandler handler) { handler({}, std::make_shared<ClusterStatistics>()); }
-  virtual void raise_protocol(StatusHandler handler) {
-    handler({std::make_error_code(std::errc::operation_not_supported),
-             "this membership cannot raise the protocol version: its maps must have a least_protocol of 3"});
-  }
+  /// The default is for a membership whose maps keep their `least_protocol`.
+  virtual void raise_protocol(StatusHandler handler) { handler({}); }
   virtual void set_copies(CopyCounts /*counts*/, StatusHandler handler) {
     handler({std::make_error_code(std::errc::operation_not_supported),
              "this membership cannot change the number of copies or their minimum; nothing was changed"});

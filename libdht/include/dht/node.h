@@ -141,14 +141,14 @@ struct NodeOptions {
   /// True: `lease` counts only if this node founds a cluster. Any other cluster's lease is accepted.
   bool adopts_cluster_lease = false;
   /// True: while this node is a member, the cluster does not raise its protocol version, and a cluster that this node
-  /// founds begins with the oldest one. See `Node::raise_protocol`.
+  /// founds can go back to release 0.7.0. See `Node::raise_protocol`.
   bool keep_protocol = false;
   /// The memory for the recent changes of watched prefixes, from which a watch resumes. The buffers for this node's own
   /// watchers take another quarter of it. If `max_memory_bytes` is set, this limit is at most a tenth of it.
   std::uint64_t watch_history_bytes = kDefaultWatchHistoryBytes;
   /// A partition with fewer copies is not served, so an acknowledged write is lost only if this many members lose
   /// their data. Default 1; any other value must be less than `replicas`, whose default is at least one more, and
-  /// excludes `keep_protocol` and a storage that does not sync. Set and checked like `replicas`.
+  /// excludes a storage that does not sync. Set and checked like `replicas`.
   std::optional<std::uint32_t> min_copies{};
   /// True: after this node has left its cluster, or was forgotten, it is not ready and its operations fail with
   /// Errc::no_cluster, until it joins again. No other node can join it. With durable storage this outlasts a restart.
@@ -279,12 +279,13 @@ struct NodeStatus {
   std::uint32_t no_durable_copy = 0;
   /// The number of `unserved` partitions that have a living primary, but fewer living copies than the minimum.
   std::uint32_t below_minimum = 0;
-  std::uint64_t expiring_entries = 0;    ///< those of `statistics` that have an expiry
-  std::uint64_t expiring_elsewhere = 0;  ///< those of `entries_elsewhere` that have an expiry
-  std::vector<Warning> warnings{};       ///< of the whole cluster, the most important first
-  Space space{};                         ///< of this node
-  std::vector<CopyFault> copy_faults{};  ///< of the whole cluster; a long list is cut
-  ScrubStatus scrub{};                   ///< of this node
+  std::uint64_t expiring_entries = 0;           ///< those of `statistics` that have an expiry
+  std::uint64_t expiring_elsewhere = 0;         ///< those of `entries_elsewhere` that have an expiry
+  std::vector<Warning> warnings{};              ///< of the whole cluster, the most important first
+  Space space{};                                ///< of this node
+  std::vector<CopyFault> copy_faults{};         ///< of the whole cluster; a long list is cut
+  ScrubStatus scrub{};                          ///< of this node
+  std::optional<Duration> protocol_raise_in{};  ///< see `MembershipView::protocol_raise_in`
 };
 
 class Node final : public Table {
@@ -315,7 +316,6 @@ class Node final : public Table {
   /// A copy for which no member has room is dropped, unless it is the last one or the minimum of copies needs it.
   void leave(StatusHandler handler);
   /// Like `leave`, but drops no copy. Fails with out_of_memory, and the figures, if the other members lack the room.
-  /// A leader of release 0.4.0 makes no such check.
   void leave_if_it_fits(StatusHandler handler);
   /// Like `leave`, for a process that is about to end. From this call on, even if it fails, the node joins no cluster
   /// (`join` fails with stopped). It also refuses nodes that want to join it, because their entries would be lost. May
@@ -344,15 +344,15 @@ class Node final : public Table {
   /// own. Errors: conflict (this node or another member holds a lease, which proves that a
   /// majority is alive; or a join or leave is under way), stopped.
   void recover(StatusHandler handler);
-  /// Makes the cluster use the protocol version that watches need. From then on no member can go back to release 0.2.0.
-  /// The first watch does this by itself. Errors: incompatible (the message names the members that are older, are down,
-  /// or have `NodeOptions::keep_protocol`), not_applied (there is no leader), no_cluster, stopped.
+  /// Makes an upgraded cluster use kNewestProtocol. From then on no member can go back to release 0.7.0. The leader
+  /// does this by itself a day after the last member was upgraded. Errors: incompatible (the message names the members
+  /// that are older, are down, or have `NodeOptions::keep_protocol`), not_applied (there is no leader), no_cluster,
+  /// stopped.
   void raise_protocol(StatusHandler handler);
   /// Changes the cluster's number of copies and their minimum. Succeeds when the minimum is in force; further copies
-  /// may still be in the making. A lower `replicas` deletes copies. After the first change no member can go back to
-  /// release 0.3.0. Errors: invalid_argument (the numbers), incompatible (as for `raise_protocol`, or a member does not
-  /// sync), conflict (too few members, or a later change came first), out_of_memory (the copies would not fit),
-  /// not_applied (there is no leader), no_cluster, stopped.
+  /// may still be in the making. A lower `replicas` deletes copies. Errors: invalid_argument (the numbers),
+  /// incompatible (a member does not sync), conflict (too few members, or a later change came first), out_of_memory
+  /// (the copies would not fit), not_applied (there is no leader), no_cluster, stopped.
   void set_copies(CopyCounts counts, StatusHandler handler);
   /// Finds the stamps at which all partitions stood at one instant, for a consistent export: the table then had exactly
   /// the changes up to these stamps (`WatchEvent::position`). The operations of all members wait meanwhile, for 100 ms

@@ -8,7 +8,7 @@
 // changes of the last few seconds, in order. The caller pulls the events, so a slow one builds no queue.
 //
 // Errors: not_applied, unreachable, no_cluster, stopped (try again); overloaded (too many watchers or prefixes, or
-// three resets without `synced`); invalid_argument (token or prefix); incompatible (see `Node::raise_protocol`);
+// three resets without `synced`); invalid_argument (token or prefix);
 // conflict (see `ClientOptions::on_new_cluster`); access_denied; cancelled; would_deadlock. No error loses an event:
 // the next call goes on where the watch stood.
 //

@@ -23,14 +23,12 @@
 
 namespace dht::rocks {
 
-/// Raise this number with every layout change, and add a tested migration: every later release must open format 4 and
-/// each format after it.
-inline constexpr std::uint32_t kFormat = 4;
-/// The same layout, in a cluster that has raised its protocol version. Release 0.2.0 refuses such a directory.
-inline constexpr std::uint32_t kRaisedFormat = 5;
-/// The same layout, in a cluster with protocol version 4. Release 0.3.0 refuses it, because it knows no minimum of
-/// copies.
-inline constexpr std::uint32_t kCopiesFormat = 6;
+/// Formats 4 to 7 have one layout. Every later release must open each of them, unchanged or by a tested migration.
+inline constexpr std::uint32_t kOldestFormat = 4;
+/// The newest format that release 0.7.0 opens. A storage writes at least this one.
+inline constexpr std::uint32_t kFormat = 6;
+/// For a cluster with kNewestProtocol.
+inline constexpr std::uint32_t kNewestFormat = 7;
 
 inline constexpr char kEntryKeys = 'e';
 inline constexpr char kExpiryKeys = 'x';

@@ -93,6 +93,7 @@ RocksdbStorage::RocksdbStorage(const RocksdbOptions& options, const Tuning& tuni
   detail::BuiltInStorage::mark(*this);
   for (const auto& [name, record] : closed_)
     stored_.push_back(name);
+  static_cast<void>(RocksdbStorage::raise_format());  // the layout is the same, so a failure does no harm
   divide_cache();
   fit_to_disk();
   watcher_.submit([this, each = tuning.check_space_each] { watch_disk_and_memory(each); });
@@ -185,7 +186,7 @@ void RocksdbStorage::divide_cache() {
 
 std::error_code RocksdbStorage::raise_format_for(std::uint16_t protocol) {
   try {
-    raise_format_of(directory_, protocol >= kCopiesProtocol ? kCopiesFormat : kRaisedFormat);
+    raise_format_of(directory_, protocol >= kNewestProtocol ? kNewestFormat : kFormat);
   } catch (const OpenError& error) {
     return error.code();
   }

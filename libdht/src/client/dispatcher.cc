@@ -112,12 +112,9 @@ void Dispatcher::route(Position at, Instant now) {
   if (request.may_write && now > request.deadline) return;  // `on_timer` is overdue, and will end it
   while (Link* const link = choose(at, now)) {
     if (request.payload.empty()) return end(at, {});
-    // An old server cannot relay a question, but its routes will name the next primary.
-    if (request.asks_about != 0 && !link->takes_attempts) return pool_.probe(*link, kCheckInterval, now);
     ++request.attempt;
     wire::RequestHeader header{wire_number(at->first, request), server_deadline_ms(request, now)};
-    const bool is_named =
-        request.may_write && link->takes_attempts && !request.is_primary_old && is_keyed_write(request);
+    const bool is_named = request.may_write && is_keyed_write(request);
     if (is_named) header.attempt = {first_attempt_id_ + header.request, pool_.term_of(request.key)};
     wire::overwrite_header(request.payload, header);
     const std::error_code error = pool_.send(*link, request.type, request.payload, now);
@@ -231,14 +228,12 @@ void Dispatcher::on_answer(Position at, Frame frame, Instant now) {
 bool Dispatcher::on_failed_attempt(Position at, std::error_code error, Instant now) {
   Request& write = at->second;
   const bool is_fenced = error == Errc::not_applied && write.inquiry != Inquiry::none;
-  if (error != Errc::outcome_unknown && error != wire::kWrongTerm && error != Errc::incompatible && !is_fenced)
-    return false;
+  if (error != Errc::outcome_unknown && error != wire::kWrongTerm && !is_fenced) return false;
   wake_by(now + kShortestCheckInterval);
   if (error == Errc::outcome_unknown) {
     lose_reply(at);
     return true;
   }
-  write.is_primary_old = error == Errc::incompatible;
   if (error == wire::kWrongTerm) pool_.probe(*write.link, {}, now);
   take_back(write);
   return true;

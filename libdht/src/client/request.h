@@ -56,8 +56,7 @@ struct Request {
   bool is_recalled = false;           ///< the server was asked to cancel this attempt
   wire::WriteAttempt named{};         ///< of a write that may have been applied, if a server can tell its outcome
   request::Inquiry inquiry = request::Inquiry::none;
-  bool is_primary_old = false;  ///< a relay could not pass the attempt on
-  OperationId asks_about = 0;   ///< for the dispatcher's own question: the write in doubt, with its attempt in `named`
+  OperationId asks_about = 0;  ///< for the dispatcher's own question: the write in doubt, with its attempt in `named`
 
   /// True for a write that may have been applied.
   bool is_in_doubt() const noexcept { return may_write && (link != nullptr || named); }

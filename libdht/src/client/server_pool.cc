@@ -206,7 +206,6 @@ void ServerPool::on_routes(Link& link, std::string_view payload, Instant now) {
   if (link.state == State::draining || reply->header.request != link.probe) return;
   link.probe = 0;
   link.node = reply->node;
-  link.takes_attempts = reply->takes_attempts;
   link.has_other_cluster = reply->state <= wire::ServerState::not_ready && cluster_ && reply->table != cluster_;
   if (Status refusal = judge(*reply)) return drain(link, std::move(refusal), now);
   if (!cluster_) {

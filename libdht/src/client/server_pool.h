@@ -43,7 +43,6 @@ struct Link {
   ConnectionId connection = 0;
   NodeId node{};
   bool is_node_ready = false;  ///< by the node's last reply with routes
-  bool takes_attempts = false;
   std::size_t in_flight = 0;
   std::uint64_t greeting = 0;  ///< the number of the first request for routes
   std::uint64_t probe = 0;     ///< the number of the request for routes that is in flight, or zero

@@ -28,8 +28,6 @@ Status refusal_in(std::string_view status, std::string_view head, std::string_vi
   if (has(body, "\"tls_required\"")) return {Errc::access_denied, "requires TLS. Set ClientOptions::tls"};
   if (has(body, "\"protected\""))
     return {Errc::access_denied, "serves only clients on its own machine. Start it with --tokens, or with --insecure"};
-  if (has(body, "\"no_such_route\""))
-    return {Errc::incompatible, "runs release 0.2.0, which does not serve dht::Client. Upgrade it"};
   if (has(body, "\"overloaded\"")) return {Errc::overloaded, "has too many connections (option --max-connections)"};
   const std::string line = net::printable_start(head);
   if (status.starts_with('5')) return {Errc::unreachable, fmt::format("is not available: it answered \"{}\"", line)};

@@ -226,8 +226,7 @@ void RequestServer::stop() {
 
 void RequestServer::answer_routes(const wire::RoutesRequest& request) {
   if (greeting_ == 0) greeting_ = request.header.request;
-  wire::RoutesReply message{
-      .header = {request.header.request}, .state = wire::ServerState::stopping, .takes_attempts = true};
+  wire::RoutesReply message{.header = {request.header.request}, .state = wire::ServerState::stopping};
   if (!is_stopped_) {
     const ClusterMapPtr map = host_.map();
     message.state = host_.state();

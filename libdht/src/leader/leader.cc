@@ -45,6 +45,7 @@ Leader::Leader(NodeId self, ClusterMapPtr map, const LeaderOptions& options, Ins
       exclusions_(options.lease),
       relief_(options.warnings, now),
       joins_(options.max_clock_skew_ms),
+      protocol_(options.protocol_raise_in, now),
       moves_(move_limits(options, map_->settings), options.return_patience, options.lease,
              options.balances_bytes && map_->settings.when_full != WhenFull::evict),
       cluster_time_zero_(now - options.cluster_time) {
@@ -194,6 +195,7 @@ void Leader::on_tick(Instant now, LeaderActions& effects) {
   update_exclusions(now, effects);
   push_map_again(context(now, effects));
   survey_members(context(now, effects));
+  if (protocol_.update(context(now, effects))) note_news();
   // No other event tells that the wait for a voter is over.
   const auto is_overdue_voter = [&](NodeId voter) { return is_overdue(voter, *map_, members_, now, return_patience_); };
   if (std::ranges::any_of(map_->voters, is_overdue_voter) && count_members(*map_) >= kFewestSafeVoters) note_news();
@@ -235,8 +237,6 @@ std::vector<NodeId> Leader::successors(Instant now) const {
   for (const NodeRecord& node : map_->nodes) {
     if (node.id == self_ || node.state != NodeState::active || unfit.contains(node.id)) continue;
     if (waiting_.has(CallKind::leave, node.id)) continue;
-    // A leader of release 0.4.0 would move nothing off this damaged member.
-    if (members_.of(self_).is_damaged() && !members_.of(node.id).report.usage.scrub) continue;
     if (grants_.is_alive(node.id, now) && !exclusions_.contains(node.id)) nodes.push_back(node.id);
   }
   // Voters come first: any other node needs a change of voters to lead. Among equals, nodes with the newest map come

@@ -179,8 +179,6 @@ class Leader {
   ConditionList conditions_;
   Exclusions exclusions_;
   DiskRelief relief_;
-  std::uint16_t common_protocol_ = 0;  ///< zero until all members have told their versions
-  Instant common_protocol_news_until_{Duration::min()};
   TableUse use_ = TableUse::unused;  ///< merged from all reports, also those of former members
   bool lacks_reports_ = true;
   WaitingCalls waiting_;

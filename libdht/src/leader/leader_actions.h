@@ -24,11 +24,12 @@ struct LeaderOptions {
   Duration return_patience{0};
   /// The leader refuses a joining node whose clock is further ahead than this: its entries would replace newer entries.
   std::uint64_t max_clock_skew_ms = 60'000;
-  std::uint64_t seed = 0;           ///< a new random number for each Leader
-  std::vector<Symptom> symptoms{};  ///< the last list that this node has got from a former leader
-  Duration cluster_time{0};         ///< when the leader begins
-  std::vector<Warning> warnings{};  ///< like `symptoms`
-  bool balances_bytes = true;       ///< see NodeOptions::balance_bytes
+  std::uint64_t seed = 0;                       ///< a new random number for each Leader
+  std::vector<Symptom> symptoms{};              ///< the last list that this node has got from a former leader
+  Duration cluster_time{0};                     ///< when the leader begins
+  std::vector<Warning> warnings{};              ///< like `symptoms`
+  bool balances_bytes = true;                   ///< see NodeOptions::balance_bytes
+  std::optional<Duration> protocol_raise_in{};  ///< like `symptoms`
 };
 
 struct LeaderActions {

@@ -111,11 +111,8 @@ void Leader::on_heartbeat(Ticket ticket, const wire::Call& call, Instant now, Le
   if (may_return && !call.report.symptoms.empty()) update_exclusions(now, effects);
   answer.symptoms = exclusions_.symptoms();
   answer.sync_median_ms = exclusions_.sync_median_ms();
-  // It seldom changes, so most answers go without it.
   constexpr std::uint64_t kRemindedEach = 16;
-  const bool is_due = call.lease_ask && (!call.lease_ask->holds_lease || call.lease_ask->number % kRemindedEach == 0);
-  const bool reminds = is_due || now < common_protocol_news_until_;
-  if (reminds) answer.common_protocol = common_protocol_;
+  const bool reminds = call.lease_ask && (!call.lease_ask->holds_lease || call.lease_ask->number % kRemindedEach == 0);
   // The table's use travels only as a reminder, if it is news to the member, or while it is in doubt.
   if (reminds || use_ != call.report.use || (use_ == TableUse::unused && lacks_reports_)) {
     answer.use = use_;
@@ -137,6 +134,8 @@ void Leader::on_heartbeat(Ticket ticket, const wire::Call& call, Instant now, Le
   answer.compares_copies = call.report.suspect_for_ms != 0;
   answer.confirmed_copies = suspects_.confirmed_copies(call.node.id);
   answer.least_room_bytes = outlook_.least_room_bytes();
+  if (const std::optional<Duration> left = protocol_.time_left(now))
+    answer.protocol_raise_in_s = static_cast<std::uint32_t>(std::chrono::ceil<std::chrono::seconds>(*left).count());
   effects.replies.push_back({ticket, std::move(answer)});
   advance(now, effects);
 }
@@ -185,7 +184,6 @@ void Leader::survey_members(const LeaderContext& at) {
   outlook_.update(at, moves_.exchange_state());
   draining_.clear();
   lacks_reports_ = false;
-  std::uint16_t common = UINT16_MAX;
   for (const NodeRecord& node : map_->nodes) {
     TrackedMember& member = *members_.find(node.id);
     member.is_draining = is_draining(node.id, now);
@@ -193,9 +191,7 @@ void Leader::survey_members(const LeaderContext& at) {
     if ((member.is_draining || departs) && node.state == NodeState::active) draining_.push_back(node.id);
     note_condition(node, now);
     if (node.state == NodeState::down || (is_member(&node) && !member.reported_at)) lacks_reports_ = true;
-    if (node.state != NodeState::down) common = std::min(common, member.protocol);
   }
-  if (common != 0 && std::exchange(common_protocol_, common) != common) common_protocol_news_until_ = now + lease_ / 2;
   warnings_ = warn_of_clocks(at, now - cluster_time_zero_);
   copy_faults_ = list_copy_faults(at, !moves_.moves_left().empty());
   if (suspects_.waiting().count != 0) copy_faults_.push_back(suspects_.waiting());

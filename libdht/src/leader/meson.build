@@ -1,5 +1,6 @@
 dht_leader_sources = files(
   'moves/absence.cc',
+  'refusal.cc',
   'requests/admission.cc',
   'moves/byte_balancer.cc',
   'health/condition_list.cc',

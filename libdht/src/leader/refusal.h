@@ -4,8 +4,10 @@
 #pragma once
 
 #include <string>
+#include <string_view>
 #include <system_error>
 #include <utility>
+#include <vector>
 
 #include <dht/error.h>
 
@@ -35,6 +37,9 @@ inline wire::Answer leader_unreachable(const std::error_code& reason) {
   }
   return refusal_for_now(Errc::not_applied, "the cluster's leader cannot be reached (" + reason.message() + ")");
 }
+
+/// Returns " ACTION: NAMES.", or nothing if there are no names.
+std::string advice_on(std::string_view action, std::vector<std::string> names);
 
 inline wire::Answer no_majority() {
   return refusal_for_now(Errc::not_applied, "the leader does not reach a majority of the voters");

@@ -44,9 +44,8 @@ Duration tick_interval(Duration lease);
 /// least half a lease, so that nodes have time to find the new leader.
 Duration wait_of_new_leader(Duration lease, Duration confirmed_ago);
 
-/// How soon voters may replace a silent leader. Safety rests on `wait_of_new_leader`, and not on this time. But a
-/// leader of release 0.3.0 assumes that nobody is elected during its lease, so a leader chooses the rule with each
-/// question.
+/// How soon voters may replace a silent leader. Safety rests on `wait_of_new_leader`, and not on this time. A
+/// leader chooses the rule with each question, because slow disks and few voters need the later one.
 enum class Election : std::uint8_t {
   after_lease,
   /// Before the members' leases end, so that the new leader can renew them. The leader must ask every

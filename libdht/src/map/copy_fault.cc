@@ -42,17 +42,12 @@ std::string advice_on_damage(const CopyFault& fault, const ClusterMap& map) {
   constexpr std::string_view kKeep = "Keep this member running, and keep its data directory";
   switch (fault.stage) {
     case CopyFault::Stage::unmanaged:
-      return fmt::format(
-          "{}. No leader moves its copies away yet. If that lasts, check that a majority runs, and upgrade a leader of "
-          "release 0.4.0.",
-          kKeep);
+      return fmt::format("{}. No leader moves its copies away yet. If that lasts, check that a majority runs.", kKeep);
     case CopyFault::Stage::draining:
       return fmt::format("{}: other members must first take over {}.", kKeep, counted_partitions(fault));
     case CopyFault::Stage::verifying:
-      return fmt::format(
-          "{}: the other copies of {} are being verified, among them those on \"{}\". If that member runs release "
-          "0.4.0, upgrade it.",
-          kKeep, counted_partitions(fault), name_in(map, fault.peer));
+      return fmt::format("{}: the other copies of {} are being verified, among them those on \"{}\".", kKeep,
+                         counted_partitions(fault), name_in(map, fault.peer));
     case CopyFault::Stage::needs_member:
       return fmt::format("{}: too few other members can take its copies. Start or add a member.", kKeep);
     case CopyFault::Stage::needs_voters:

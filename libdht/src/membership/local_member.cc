@@ -38,7 +38,7 @@ LocalMember::LocalMember(MemberOptions given, Scheduler& scheduler, Transport& t
   exclude_older_peers(*map());
   if (!has_past()) return;
   store_.keep(*options().past);
-  set_least_protocol(least_protocol_of(*options().past));
+  if (const ClusterMapPtr& accepted = options().past->voter.map) exclude_older_peers(*accepted);
 }
 
 void LocalMember::set_map_handlers(Function<void()> on_adopted, Function<void()> on_forgotten) {
@@ -77,7 +77,7 @@ Instant LocalMember::leader_heard(ClusterId cluster) const {
 
 void LocalMember::become(const ClusterMapPtr& map) {
   clock_.on_entered(*map);
-  set_least_protocol(map->least_protocol);
+  set_least_protocol(map->nodes.size() > 1 ? map->least_protocol : kBaseProtocol);
   history_.add(map);
   former_members_.follow(*this->map(), *map);
   identity_.restart_record.content().eligible_copies.clear();

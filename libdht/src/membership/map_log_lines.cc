@@ -75,12 +75,10 @@ std::vector<MapLogLine> describe_changes(const ClusterMap& before, const Cluster
   }
   if (after.leader != before.leader)
     events.push_back({.line = fmt::format("{} leads the cluster", after.find(after.leader)->name)});
-  if (after.least_protocol != before.least_protocol) {
-    events.push_back(
-        {.line = fmt::format("the cluster uses protocol version {} from now on, for {}", after.least_protocol,
-                             after.least_protocol >= kCopiesProtocol
-                                 ? "its settings of the copies: no member can go back to release 0.3.0"
-                                 : "watches and consistent exports: no member can go back to release 0.2.0")});
+  if (after.least_protocol > before.least_protocol && after.least_protocol >= kNewestProtocol) {
+    events.push_back({.line = fmt::format("the cluster uses protocol version {} from now on: no member can go back to "
+                                          "release 0.7.0",
+                                          after.least_protocol)});
   }
   if (after.copies != before.copies && describe_copies(after) != describe_copies(before))
     events.push_back({.line = describe_copies(after)});

@@ -117,16 +117,4 @@ void MemberClock::poll_time(const wire::Sender& sender) {
     clock_.continue_from({now, std::max<std::chrono::nanoseconds>(*time, restart_record_.content().cluster_time)}, now);
 }
 
-void MemberClock::poll_wall_clock(NodeId node, std::uint64_t wall_ms) {
-  // A large offset may only make up for this node's own wrong clock.
-  if (!member_.options().past || std::chrono::abs(member_.options().past->time_ahead_of_wall) > std::chrono::seconds(5))
-    return;
-  if (wall_ms == 0 || !member_.map()->is_voter(node)) return;
-  const std::chrono::nanoseconds time = estimate_time(wall_ms);
-  poll_time({.node = node,
-             .cluster = member_.map()->cluster,
-             .time_ns = static_cast<std::uint64_t>(time.count()),
-             .is_time_estimate = true});
-}
-
 }  // namespace dht::cluster

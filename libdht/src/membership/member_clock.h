@@ -50,8 +50,6 @@ class MemberClock {
   void tell_time(wire::Sender& sender) const;
   /// Corrects the estimate of a restarted node by the reading of another member.
   void poll_time(const wire::Sender& sender);
-  /// The same for a member of release 0.4.0, which tells only its wall clock.
-  void poll_wall_clock(NodeId node, std::uint64_t wall_ms);
 
  private:
   std::chrono::milliseconds estimate_time(std::uint64_t wall_ms);

@@ -79,11 +79,7 @@ std::optional<wire::Answer> PeerFilter::check_caller(const wire::Call& call) {
     return refused;
   }
   confinement_.release(call.node.address);
-  if (call.sender) {
-    note(*call.sender, call.kind);
-  } else if (call.kind == wire::CallKind::hello && !call.wants_no_map) {
-    member_.clock().poll_wall_clock(call.node.id, call.wall_ms);
-  }
+  if (call.sender) note(*call.sender, call.kind);
   return std::nullopt;
 }
 

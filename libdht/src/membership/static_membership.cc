@@ -20,7 +20,7 @@ ClusterMap even_map(ClusterId cluster, const ClusterSettings& settings, std::vec
   ClusterMap map{
       .cluster = cluster, .revision = 1, .settings = settings, .leader = first, .leader_term = 1, .voters = {first}};
   map.nodes = std::move(nodes);
-  map.least_protocol = kWatchProtocol;  // no leader could raise it later
+  map.least_protocol = kCopiesProtocol;  // members of release 0.7.0 may be on the list
   // Assign partitions in turn: the nodes' shares differ by one at most.
   std::vector<PartitionRecord> partitions;
   for (PartitionId partition = 0; partition < std::min(settings.partitions, kHashSlots); ++partition)

@@ -2,8 +2,8 @@
 // send the whole value.
 //
 // A query is a hint on a read step. A table that answers the query skips the read (`is_done` is false), and returns the
-// encoded Excerpt as the step's value. Any table may ignore the hint and return the whole value, as older primaries and
-// the tables of programs do. `excerpt_in` gives the same result in both cases.
+// encoded Excerpt as the step's value. Any table may ignore the hint and return the whole value, as the tables of
+// programs do. `excerpt_in` gives the same result in both cases.
 //
 // Thread rule: plain values and pure functions.
 #pragma once

@@ -25,7 +25,6 @@ enum class SortedSetEdit : std::uint8_t {
   erase_ranks,   ///< the arguments of `ranks_between`: the number of erased members
   pop_ranks,     ///< the same: the erased members as a sorted set, or nullopt
 };
-inline constexpr std::uint16_t kSortedSetProtocol = 4;
 
 /// The bits of a word of one byte. Without a bit, a put answers the number of new members.
 struct ScoreOptions {

@@ -192,7 +192,7 @@ std::error_code TransactionRun::run_step(const TransactionStep& step, KeyState& 
     if (state.index && EntryIndex::needs_stored_form(step)) state.index->close(entry->value);
     if (has_query(step) && !state.editor) prepare_index(step, state);
   }
-  if (needs_protocol_3(step)) {
+  if (step.action == TransactionStep::Action::edit || step.returns == TransactionStep::Returns::string_before) {
     if (edited_bytes_ > kMaxEditedBytes) return Errc::too_large;
     const std::string_view value = entry ? entry->value.view() : "";
     edited_bytes_ += state.editor ? state.editor->value_bytes() : value.size();

@@ -52,22 +52,7 @@ inline std::size_t value_bytes_in(const TransactionResult& result) noexcept {
   return bytes;
 }
 
-inline bool needs_protocol_3(const TransactionStep& step) noexcept {
-  return step.action == TransactionStep::Action::edit || step.returns == TransactionStep::Returns::string_before;
-}
-
-/// The oldest protocol version whose primaries know all these steps.
-inline std::uint16_t protocol_for(std::span<const TransactionStep> steps) noexcept {
-  std::uint16_t protocol = 2;
-  for (const TransactionStep& step : steps) {
-    if (step.action == TransactionStep::Action::edit && sorted_set_kind_of(step.value)) return kSortedSetProtocol;
-    if (needs_protocol_3(step)) protocol = 3;
-  }
-  return protocol;
-}
-
-/// As the `amount` of a put: the entry gets the expiry of the next step's key, if that key exists. Earlier releases
-/// ignore the amount of a put, and apply `ttl`, so this needs no new protocol version.
+/// As the `amount` of a put: the entry gets the expiry of the next step's key, if that key exists.
 inline constexpr std::int64_t kExpiryOfNextKey = INT64_MIN + 1;
 
 /// Zero means that the key is absent.

@@ -90,7 +90,9 @@ class TransportContext {
     identity_ = identity;
   }
   std::uint16_t least_protocol() const noexcept { return least_protocol_; }
-  void set_least_protocol(std::uint16_t version) noexcept { least_protocol_ = version; }
+  void set_least_protocol(std::uint16_t version) noexcept {
+    least_protocol_ = std::max(version, wire::kMinProtocolVersion);
+  }
   void log(LogLevel level, std::string_view line) const {
     if (options_.log) options_.log(level, line);
   }

@@ -10,19 +10,10 @@
 namespace dht::node {
 namespace {
 
-/// Older releases drop frames of an unknown type on this lane.
 constexpr Lane kQueryLane = Lane::replication;
 constexpr auto kQueryType = static_cast<std::uint16_t>(wire::MessageType::query);
 constexpr auto kQueryReplyType = static_cast<std::uint16_t>(wire::MessageType::query_reply);
-/// Releases that speak this version answer queries.
-constexpr std::uint16_t kProtocolOfQueries = 4;
-constexpr const char* kOlderRelease = "runs an older release";
 constexpr const char* kOutOfReach = "cannot be reached";
-
-bool is_older_release(Transport& transport, const Peer& peer) {
-  const std::uint16_t protocol = transport.protocol_of(peer, kQueryLane);
-  return protocol != 0 && protocol < kProtocolOfQueries;
-}
 
 }  // namespace
 
@@ -36,11 +27,10 @@ void MemberQueries::ask(ClusterMapPtr map, std::string question, std::optional<s
   strand_.post([this, map = std::move(map), question = std::move(question), only = std::move(only),
                 handler = std::move(handler)]() mutable {
     const std::uint64_t id = ++last_id_;
-    auto report = [this, handler = std::move(handler)](std::vector<Asked> all) mutable {
+    auto report = [handler = std::move(handler)](std::vector<Asked> all) mutable {
       std::vector<base::MemberAnswer> answers;
       for (Asked& asked : all) {
-        if (asked.is_awaited())
-          asked.answer.failure = is_older_release(transport_, asked.peer) ? kOlderRelease : "does not answer";
+        if (asked.is_awaited()) asked.answer.failure = "does not answer";
         answers.push_back(std::move(asked.answer));
       }
       std::ranges::stable_sort(answers, {}, &base::MemberAnswer::member);
@@ -65,10 +55,6 @@ void MemberQueries::call(ClusterMapPtr map, NodeId member, std::string question,
     const NodeRecord* const node = map->find(member);
     if (node == nullptr) return handler(Errc::unreachable, {});
     const Peer peer{node->address, map->cluster, member};
-    // An older release would drop the question, and leave its outcome unknown.
-    if (map->least_protocol < kProtocolOfQueries && transport_.protocol_of(peer, kQueryLane) < kProtocolOfQueries &&
-        transport_.protocol_of(peer, Lane::request) < kProtocolOfQueries)
-      return handler(Errc::unreachable, {});
     const std::uint64_t id = ++last_id_;
     Query& query = open_[id] = {{{.peer = peer}}, [handler = std::move(handler)](std::vector<Asked> all) mutable {
                                   Asked& asked = all.front();
@@ -94,8 +80,8 @@ void MemberQueries::send(std::uint64_t id, const std::string& question, const No
       strand_.post([this, id, own = std::move(own)]() mutable { take(id, self_, std::move(own)); });
     });
   }
-  if (node.state == NodeState::down || is_older_release(transport_, asked.peer)) {
-    asked.answer.failure = node.state == NodeState::down ? "is down" : kOlderRelease;
+  if (node.state == NodeState::down) {
+    asked.answer.failure = "is down";
     return;
   }
   const SendResult sent = transport_.send(asked.peer, kQueryLane, {kQueryType, encode(wire::QueryFrame{id, question})});

@@ -1,5 +1,4 @@
 dht_node_sources = files(
-  'edit_fallback.cc',
   'join/copy_throttle.cc',
   'join/join_upload.cc',
   'list_call.cc',

@@ -299,7 +299,7 @@ void Node::Impl::recover(StatusHandler handler) {
 }
 
 void Node::Impl::raise_protocol(StatusHandler handler) {
-  if (map()->least_protocol >= kWatchProtocol) return handler({});
+  if (map()->least_protocol >= kNewestProtocol) return handler({});
   membership_->raise_protocol(std::move(handler));
 }
 
@@ -313,7 +313,6 @@ void Node::Impl::on_map(ClusterMapPtr map) {
     if (had_left && !has_left()) inspection_.keeps_table = false;
     end_listening_if_due();
     announce_map();
-    watches_.on_map(*map);
   }
   wake_housekeeping();
 }

@@ -22,7 +22,6 @@
 #include "base/striped.h"
 #include "membership/fenced_transport.h"
 #include "membership/membership_store.h"
-#include "node/edit_fallback.h"
 #include "node/join/copy_throttle.h"
 #include "node/join/join_upload.h"
 #include "node/member_queries.h"
@@ -145,7 +144,6 @@ class Node::Impl final : public detail::OutcomeFinder,
   // node::SessionHost
   void route_in_current_session(OperationId id) override { current()->requests().route(id); }
   void route_in(ClusterId cluster, OperationId id) override { session_in(cluster)->requests().route(id); }
-  void run_edit_fallback(OperationId id) override { edit_fallback_.run(id); }
   void wake_housekeeping() override;
   void wake_eviction() override;
   void wake_copies() override { copies_.wake(); }
@@ -230,11 +228,6 @@ class Node::Impl final : public detail::OutcomeFinder,
   Membership* const membership_;
   const node::WatchParts watch_parts_{id_, strand_, operations_, *membership_, [this] { return current(); }};
   node::WatchService watches_{watch_parts_, watch_budgets()};
-  node::EditFallback edit_fallback_{{strand_, operations_, options_.max_value_bytes,
-                                     [this](auto steps, const auto& options, TransactionHandler handler) {
-                                       return transact(steps, options, std::move(handler), node::Scope::own_table);
-                                     },
-                                     std::bind_front(&Impl::route_in_current_session, this)}};
   const std::shared_ptr<pubsub::ClusterBroker> broker_ =
       std::make_shared<pubsub::ClusterBroker>(pubsub::ClusterBroker::Parts{
           id_, strand_, data_lanes_, *request_memory_, metrics_, options_.max_value_bytes, options_.log,

@@ -246,7 +246,6 @@ void Node::Impl::on_view(const MembershipView& view) {
     placement_.wake();
   }
   update_broker();
-  watches_.set_common_protocol(view.common_protocol);
   // Until the repair, no failover brings these keys into the reach of an excluded member.
   std::set<NodeId> cut_off;
   for (const Symptom& symptom : view.symptoms) {

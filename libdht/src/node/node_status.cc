@@ -147,6 +147,7 @@ NodeStatus Node::Impl::status() const {
   if (has_left() && !takes_clients() && !view.is_misplaced)
     status.outage = std::string(kHasLeft) + (inspection_.keeps_table ? kKeepsTable : "");
   status.possible_loss = view.possible_loss;
+  status.protocol_raise_in = view.protocol_raise_in;
   return status;
 }
 

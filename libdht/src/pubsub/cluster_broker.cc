@@ -270,13 +270,11 @@ bool ClusterBroker::knows_its_exclusion(NodeId member) const {
   return found != excluded_.end() && lease_held_at_ - found->second >= kLeasesUntilExclusionIsKnown * lease;
 }
 
-/// A member of release 0.2.0 has no subscribers, and would never answer.
 void ClusterBroker::update_members(Effects& effects) {
   members_.clear();
   for (const NodeRecord& node : map_->nodes) {
     if (node.id == parts_.self || !cluster::is_member(&node) || knows_its_exclusion(node.id)) continue;
-    Peer peer{node.address, map_->cluster, node.id};
-    if (parts_.transport.protocol_of(peer, kPubSubLane) != kBaseProtocol) members_.push_back(std::move(peer));
+    members_.push_back({node.address, map_->cluster, node.id});
   }
   outbox_.set_members(members_, map_->revision, effects);
   end_censuses(effects);
@@ -428,8 +426,6 @@ void ClusterBroker::on_broken(const Peer& peer, ConnectionId connection) {
   if (position_census_) position_census_->on_broken(connection);
   for (auto& [id, open] : censuses_)
     open.census.on_broken(connection);
-  // A member of release 0.2.0 may come back upgraded.
-  if (std::ranges::find(members_, peer) == members_.end()) update_members(effects);
 }
 
 }  // namespace dht::pubsub

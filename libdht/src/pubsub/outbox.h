@@ -26,7 +26,6 @@
 
 namespace dht::pubsub {
 
-/// Release 0.2.0 drops frames of an unknown type on this lane, and on the request lane it would close the connection.
 inline constexpr Lane kPubSubLane = Lane::replication;
 
 class Outbox {

@@ -152,10 +152,10 @@ void Journal::keep_feeds_within_budget(Instant now) {
   note_feeds();
 }
 
-std::optional<wire::JournalState> Journal::take_unsent_feeds(bool as_delta) {
+std::optional<wire::JournalState> Journal::take_unsent_feeds() {
   std::vector<std::string> prefixes = feeds_.take_unsent();
   if (prefixes.empty()) return std::nullopt;
-  if (!as_delta || feeds_.empty()) return state(0).value_or(wire::JournalState{});
+  if (feeds_.empty()) return state(0).value_or(wire::JournalState{});
   wire::JournalState delta{.floor = floor_, .is_delta = true};
   for (std::string& prefix : prefixes) {
     const auto feed = feeds_.all().find(prefix);

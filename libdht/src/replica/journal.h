@@ -82,7 +82,7 @@ class Journal {
   bool close_idle_feeds(Instant now);
   /// True until `take_unsent_feeds`: the followers do not know the present feeds.
   bool has_unsent_feeds() const noexcept { return feeds_.has_unsent(); }
-  std::optional<wire::JournalState> take_unsent_feeds(bool as_delta = false);
+  std::optional<wire::JournalState> take_unsent_feeds();
   /// Records the changes, and returns their mark. Returns an empty mark if no feed covers them.
   wire::JournalMark record(const wire::Changes& changes, ChangeCause cause);
   bool covers(std::span<const StorageChange> changes) const noexcept;

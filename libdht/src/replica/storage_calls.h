@@ -58,8 +58,6 @@ class ReplicaRunner {
   virtual void reenter(PartitionId partition, Step step) = 0;
   /// See `Transport::is_congested`. Called under the replica's lock.
   virtual bool has_congested_backup(PartitionId /*partition*/) { return false; }
-  /// See `wire::JournalState::is_delta`. Called under the replica's lock.
-  virtual bool takes_feed_deltas(NodeId /*follower*/) { return false; }
   /// False if a learner must end its incomplete copy instead of storing the changes. Called under the replica's lock.
   virtual bool admits_to_copy(const PartitionCopy& /*copy*/, const wire::Changes& /*changes*/) { return true; }
 

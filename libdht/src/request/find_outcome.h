@@ -39,7 +39,7 @@ struct FindOutcome {
   std::string_view key{};
   wire::WriteAttempt about{};
 
-  Facts facts() const { return {Effect::idempotent, Label::outcome, key, false, wire::kOutcomeProtocol}; }
+  Facts facts() const { return {Effect::idempotent, Label::outcome, key}; }
   void for_each_view(auto visit) { visit(key); }
 
   void put(auto& out) const {

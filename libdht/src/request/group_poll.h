@@ -15,11 +15,7 @@ struct GroupPoll {
 
   wire::GroupPoll query{};
 
-  static Facts facts() {
-    Facts facts = Poll::facts();
-    facts.protocol = wire::kGroupPollProtocol;
-    return facts;
-  }
+  static Facts facts() { return Poll::facts(); }
 
   void put(auto& out) const {
     out.put(query.group);

@@ -56,7 +56,6 @@ struct Facts {
   Label label{};
   std::string_view key{};  ///< selects the primary; empty if the sender names the partition
   bool waits_for_change = false;
-  std::uint16_t protocol = 0;  ///< the version that its primary needs. For a Transact see node/edit_fallback.h
 };
 
 template <typename Kind>

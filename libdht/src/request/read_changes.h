@@ -18,7 +18,8 @@ struct ReadChanges {
   Facts facts() const { return {Effect::reads, Label::watch, query.prefix, true}; }
 
   void put(auto& out) const {
-    for (const bool flag : {query.with_values, query.catches_up, query.may_raise_protocol})
+    constexpr bool kMayRaiseProtocol = true;  // only a server of release 0.7.0 reads it
+    for (const bool flag : {query.with_values, query.catches_up, kMayRaiseProtocol})
       out.put(static_cast<std::uint8_t>(flag));
     out.put(to_wire_ms(query.wait));
     for (const std::string_view text : {query.prefix, query.cursor, query.token})
@@ -26,8 +27,9 @@ struct ReadChanges {
   }
   static ReadChanges read(FixedReader& in) {
     ChangeQuery query;
-    for (bool* const flag : {&query.with_values, &query.catches_up, &query.may_raise_protocol})
+    for (bool* const flag : {&query.with_values, &query.catches_up})
       *flag = in.get<std::uint8_t>() != 0;
+    in.get<std::uint8_t>();  // kMayRaiseProtocol
     query.wait = std::chrono::milliseconds(in.get<std::uint32_t>());
     for (std::string_view* const text : {&query.prefix, &query.cursor, &query.token})
       *text = in.get_bytes();

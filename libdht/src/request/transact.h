@@ -27,7 +27,7 @@ struct Transact {
   std::span<const TransactionStep> steps() const noexcept { return owned.empty() ? borrowed : owned; }
   Facts facts() const {
     return {base::only_reads(steps()) ? Effect::reads : Effect::writes, Label::transact,
-            steps().empty() ? std::string_view() : steps().front().key, false, base::protocol_for(steps())};
+            steps().empty() ? std::string_view() : steps().front().key};
   }
   void for_each_view(auto visit) {
     if (owned.empty()) owned.assign(borrowed.begin(), borrowed.end());
@@ -111,7 +111,6 @@ struct Transact {
              return !has_sum || (result.value && base::parse_integer(result.value->view()));
            });
   }
-  /// A primary of 0.3.0 does not tell the cost.
   static std::size_t touched_bytes(const Result& all) noexcept {
     return std::max(all.touched_bytes, base::value_bytes_in(all));
   }

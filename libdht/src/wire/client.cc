@@ -11,6 +11,9 @@
 namespace dht::wire {
 namespace {
 
+/// Precedes the terms. Without it, a client of release 0.7.0 does not ask for the outcomes of its writes.
+constexpr std::uint16_t kTermsMark = 5;
+
 constexpr std::size_t kLeastRoutedMemberBytes = 14;
 
 template <typename Out>
@@ -88,8 +91,7 @@ std::string encode(const RoutesReply& message) {
     out.put(message.table.value);
     out.put(static_cast<std::uint8_t>(message.routes.has_value()));
     if (message.routes) put(out, *message.routes);
-    if (!message.takes_attempts) return;
-    out.put(kOutcomeProtocol);
+    out.put(kTermsMark);
     if (!message.routes) return;
     for (const Epoch term : message.routes->terms)
       out.put(term);
@@ -110,8 +112,8 @@ std::optional<RoutesReply> decode_routes_reply(std::string_view bytes) {
   message.node.value = in.get<std::uint64_t>();
   message.table.value = in.get<std::uint64_t>();
   if (in.get<std::uint8_t>() != 0) message.routes = get_routes(in);
-  message.takes_attempts = in.left() >= sizeof kOutcomeProtocol && in.get<std::uint16_t>() == kOutcomeProtocol;
-  for (std::size_t p = 0; message.takes_attempts && message.routes && p < message.routes->primaries.size(); ++p)
+  if (in.get<std::uint16_t>() != kTermsMark) return std::nullopt;
+  for (std::size_t p = 0; message.routes && p < message.routes->primaries.size(); ++p)
     message.routes->terms.push_back(in.get<Epoch>());
   return in.ok() ? std::optional(std::move(message)) : std::nullopt;
 }

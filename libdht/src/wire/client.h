@@ -61,7 +61,7 @@ struct Routes {
   std::string partitioner{};
   std::vector<Member> members{};           ///< only those that serve, in ascending order of id
   std::vector<std::uint32_t> primaries{};  ///< by partition: an index into `members`, or kNoPrimary
-  /// By partition: the primary term, or zero without a backup. Empty unless `RoutesReply::takes_attempts`.
+  /// By partition: the primary term, or zero without a backup.
   std::vector<Epoch> terms{};
 
   bool operator==(const Routes&) const = default;
@@ -85,7 +85,6 @@ struct RoutesReply {
   NodeId node{};
   ClusterId table{};
   std::optional<Routes> routes{};  ///< only if they are newer than the client's
-  bool takes_attempts = false;     ///< the server knows the messages of kOutcomeProtocol
 
   bool operator==(const RoutesReply&) const = default;
 };

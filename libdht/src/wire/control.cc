@@ -125,7 +125,7 @@ static void visit_fields(FieldVisitor visit, Call& call) {
 }
 
 static void visit_fields(FieldVisitor visit, Answer& answer) {
-  // Never use 7 and 8 again.
+  // Never use 7, 8 and 34 again.
   visit({
       {1, answer.id, kAlways},
       {2, answer.error, NonZeroErrc{}},
@@ -157,7 +157,6 @@ static void visit_fields(FieldVisitor visit, Answer& answer) {
       {30, answer.checks_process},
       {31, answer.symptoms, KnownKinds{}},
       {32, answer.sync_median_ms, CappedMs{}},
-      {34, answer.common_protocol},
       {35, answer.expiring_elsewhere},
       {33, answer.write_pressure},
       {36, answer.warnings, KnownKinds{}},
@@ -180,6 +179,8 @@ static void visit_fields(FieldVisitor visit, Answer& answer) {
       {53, answer.age},
       {54, answer.has_seeds},
       {55, answer.is_stopping},
+      {56, answer.protocol_raise_in_s},
+      {57, answer.allowed_protocol},
   });
 }
 

@@ -71,8 +71,7 @@ enum class CallKind : std::uint8_t {
   step_aside,
   goodbye,  ///< the caller has given its lease back and stops. The answer comes when the map marks the caller as down
   /// Answer: statistics. With `wanted_protocol` it asks to raise the map's least protocol version instead. Answer: map.
-  /// With `requested.min_copies` it asks to set that and `requested.replicas`. Answer: map. These requests have no kind
-  /// of their own, because an older leader would close the connection.
+  /// With `requested.min_copies` it asks to set that and `requested.replicas`. Answer: map.
   statistics,
 };
 inline constexpr CallKind kLastCallKind = CallKind::statistics;
@@ -169,13 +168,11 @@ struct Answer {
   std::uint32_t reopened = 0;     ///< for `forget`: number of partitions that continue with an old copy
   std::uint32_t begun_empty = 0;  ///< for `forget`: number of partitions that begin empty, because no member had a copy
   bool is_padded = false;         ///< see `Call::is_padded`
-  /// For `heartbeat`: true if the leader grants a lease only to the process whose claim it has stored. Only then does
-  /// a grant count for a heartbeat of a durable node that had no claim.
+  /// For `heartbeat`: always true. Without it, a durable node of release 0.7.0 discards the leases of some answers.
   bool checks_process = false;
   std::vector<Symptom> symptoms{};       ///< for `heartbeat`: of all members
   std::uint64_t sync_median_ms = 0;      ///< for `heartbeat`: the median of the members' `NodeReport::sync_recent_ms`
   std::uint32_t write_pressure = 0;      ///< for `heartbeat`: see MembershipView
-  std::uint16_t common_protocol = 0;     ///< the same; zero means no news
   std::uint64_t expiring_elsewhere = 0;  ///< those of `entries_elsewhere` that have an expiry
   std::vector<Warning> warnings{};       ///< for `heartbeat`: without the full members
   std::optional<std::uint64_t> least_room_bytes{};  ///< for `heartbeat`: see MembershipView
@@ -190,7 +187,7 @@ struct Answer {
   std::optional<TableUse> use{};
   bool lacks_reports = false;    ///< for `heartbeat`: `use` lacks a member that is down or has not reported yet
   bool has_left = false;         ///< for `hello`: the answering node has left its cluster or was removed, and is alone
-  bool serves_old_copy = false;  ///< replaces `has_entries` if the node has left, so that no member of 0.5.0 follows it
+  bool serves_old_copy = false;  ///< replaces `has_entries` if the node has left
   bool compares_copies = false;  ///< for `heartbeat`: see MembershipView
   std::vector<RetainedCopy> confirmed_copies{};  ///< the same
   std::optional<bool> may_replace{};             ///< see `Call::replacement_obstacle`
@@ -198,6 +195,8 @@ struct Answer {
   std::optional<ClusterAge> age{};  ///< for `hello`
   bool has_seeds = false;           ///< for `hello`: after a restart, the answering node finds its cluster by itself
   bool is_stopping = false;         ///< for `hello`: the answering process is about to end
+  std::optional<std::uint32_t> protocol_raise_in_s{};  ///< for `heartbeat`: see MembershipView
+  std::uint16_t allowed_protocol = 0;  ///< with `seeker`: the least version that a first map may have, if above 4
 };
 
 std::string encode(const Call& call);

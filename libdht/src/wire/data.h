@@ -21,8 +21,6 @@ namespace dht::wire {
 
 using WriteAttempt = dht::detail::WriteAttempt;
 
-/// The version that has attempts, write records, and the question for an outcome (libdht/doc/internals/outcomes.md).
-inline constexpr std::uint16_t kOutcomeProtocol = 5;
 /// Refuses a write whose attempt names another term than the primary's. A write has no other use for this code.
 inline constexpr Errc kWrongTerm = Errc::conflict;
 

@@ -14,6 +14,7 @@
 #include <string>
 #include <string_view>
 
+#include <dht/cluster_map.h>
 #include <dht/transport.h>
 #include <dht/types.h>
 
@@ -21,9 +22,9 @@
 
 namespace dht::wire {
 
-/// The newest version of the wire format. A node also speaks each released version before it.
-inline constexpr std::uint16_t kProtocolVersion = 5;
-inline constexpr std::uint16_t kMinProtocolVersion = 2;
+/// The newest version of the wire format, and the oldest that a node speaks: that of release 0.7.0.
+inline constexpr std::uint16_t kProtocolVersion = kNewestProtocol;
+inline constexpr std::uint16_t kMinProtocolVersion = 5;
 
 inline constexpr std::uint16_t kHelloType = kFirstTransportType + 1;
 inline constexpr std::uint16_t kHelloReplyType = kFirstTransportType + 2;

@@ -18,9 +18,6 @@
 
 namespace dht::wire {
 
-/// The version from which on nodes know GroupPoll and `JournalState::is_delta`.
-inline constexpr std::uint16_t kGroupPollProtocol = 4;
-
 /// The stamp is zero for a change that is not recorded.
 struct JournalMark {
   ChangeStamp stamp{};

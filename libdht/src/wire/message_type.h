@@ -37,7 +37,6 @@ enum class MessageType : std::uint16_t {
   publication_ack = 19,
   census = 20,
   census_reply = 21,
-  // the same, in any version; older releases drop them
   query = 22,
   query_reply = 23,
   grant_ask = 26,

@@ -93,7 +93,7 @@ struct StreamPiece {
   /// Only where a copy or a comparison begins: see `WriteRecords::snapshot`.
   std::shared_ptr<const std::string> past_records{};
 
-  /// What a connection of kOutcomeProtocol carries beside the changes.
+  /// What a stream carries beside the changes.
   WriteRecord record() const noexcept { return past_records ? WriteRecord(*past_records) : changes.record(); }
 
   bool operator==(const StreamPiece&) const = default;

@@ -17,7 +17,7 @@ namespace dht::wire {
 
 std::string encode(const StreamPiece& message);
 std::string encode(const StreamAck& message);
-/// Like `encode`, but faster. Pass `message.record()` if the peer speaks kOutcomeProtocol.
+/// Like `encode`, but faster. A stream passes `message.record()`.
 EncodedMessage encode_briefly(const StreamPiece& message, const WriteRecord& record = std::nullopt);
 /// Encodes the piece without `changes.encoded()`, which the caller sends after the result. `ends_with_changes` must be
 /// true for the piece.

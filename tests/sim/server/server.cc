@@ -17,7 +17,7 @@ Server::Server(Parts parts, std::uint64_t seed)
       http_requests_("http", dhtd::http_operation_labels(), {.now = clock()}),
       redis_requests_("redis", dhtd::redis::command_labels(), {.now = clock()}),
       admin_(parts_.node, ""),
-      table_(parts_.node, admin_, state_),
+      table_(parts_.node, state_),
       access_(table_, audit_, {.has_tokens = true}),
       activity_({.now = clock(), .wall_ms = [this] { return static_cast<std::int64_t>(parts_.scheduler.wall_ms()); }}),
       reporter_(activity_, parts_.node.inspection().large_values, parts_.scheduler, {}),

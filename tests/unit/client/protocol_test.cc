@@ -139,10 +139,7 @@ TEST_CASE("a result that does not fit the steps of its transaction is an unknown
 }
 
 TEST_CASE("damaged routes are refused, or have only valid indices") {
-  wire::RoutesReply reply{.routes = wire::routes_in(*map_of(1)), .takes_attempts = true};
-  CHECK((wire::decode_routes_reply(wire::encode(reply) + "a later field") == reply));
-  reply.takes_attempts = false;
-  reply.routes->terms.clear();
+  const wire::RoutesReply reply{.routes = wire::routes_in(*map_of(1))};
   const std::string bytes = wire::encode(reply);
   CHECK((wire::decode_routes_reply(bytes + "a later field") == reply));
   std::mt19937 random(1);
@@ -165,9 +162,8 @@ TEST_CASE("the response to the upgrade has the same meaning wherever it is split
       CHECK(read_upgrade_response(response.substr(0, size), true).value_or(UpgradeResult{}).refusal);
     }
   }
-  CHECK(read_upgrade_response(refusal, false)
-            .value_or(UpgradeResult{})
-            .refusal.message.starts_with("runs release 0.2.0"));
+  CHECK(
+      read_upgrade_response(refusal, false).value_or(UpgradeResult{}).refusal.message.starts_with("is no dht server"));
   CHECK(read_upgrade_response("HTTP/1." + std::string(20'000, 'x'), false).value_or(UpgradeResult{}).refusal);
 }
 

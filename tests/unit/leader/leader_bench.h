@@ -18,6 +18,7 @@
 #include "../map/maps.h"
 #include "leader/leader.h"
 #include "lease/rules.h"
+#include "wire/handshake.h"
 
 namespace dht::testing {
 
@@ -177,7 +178,7 @@ class LeaderBench {
     call.kind = wire::CallKind::heartbeat;
     call.node.id = NodeId{node};
     call.report = reports[node];
-    call.protocol = upgraded.contains(node) ? kWatchProtocol : kBaseProtocol;
+    call.protocol = upgraded.contains(node) ? kNewestProtocol : wire::kMinProtocolVersion;
     if (know_newest_map) call.revision = map().revision;
     call.lease_ask = {.number = ++asked_[node], .echo = heard_[node], .boot = boots[node]};
     const Ticket ticket = heartbeat(call);

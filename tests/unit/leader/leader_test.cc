@@ -175,7 +175,7 @@ TEST_CASE("the answer to a heartbeat calls the table unused only if each member 
   CHECK(answer_for(1, TableUse::unused).lacks_reports);
   const wire::Answer of_all = answer_for(2, TableUse::unused);
   CHECK((of_all.use == TableUse::unused && !of_all.lacks_reports));
-  for (const TableUse use : {TableUse::unknown, TableUse::used}) {  // release 0.5.0 reports `unknown`
+  for (const TableUse use : {TableUse::unknown, TableUse::used}) {
     CHECK(answer_for(2, use).use == use);
     const wire::Answer news = answer_for(2, TableUse::unused, true);
     CHECK((news.use == use && !news.lacks_reports));

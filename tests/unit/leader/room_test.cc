@@ -45,15 +45,6 @@ TEST_CASE("room counts compression, and the copies in flight") {
   CHECK(room(halfway) == plain - 20'000);
 }
 
-TEST_CASE("a durable member of release 0.4.0 keeps room to rewrite all its data") {
-  const ClusterMap map = durable(even_map(1, 4));
-  NodeReport report{.statistics = {.bytes = 10'000}, .usage = {.release = 4000, .free_disk_bytes = 90'000}};
-  CHECK(survey_with(map, report).room(NodeId{1}, CopyPurpose::repair) == 48'750 - 48'750 / 16 - 10'000);
-  report.usage.free_disk_bytes = 0;
-  CHECK(survey_with(map, report).room(NodeId{1}, CopyPurpose::repair) == 0);
-  CHECK(survey_with(map, report).room(NodeId{1}, CopyPurpose::rescue) == kUnlimitedRoom);
-}
-
 TEST_CASE("after a member has ended a copy, the leader waits for clearly more room") {
   LeaderBench bench(copied_map(3, 2, 1));
   bench.reports[1] = report_of_disk(60'000, 60'000, 1);

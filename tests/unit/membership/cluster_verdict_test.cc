@@ -58,7 +58,7 @@ TEST_CASE("the verdict of the ClusterWatch on another cluster") {
       {"a leaver with entries", report_leaver, [](Case& c) { c.peer.has_left = c.peer.has_entries = true; }},
       {"both have left", report, [](Case& c) { c.own.has_left = c.peer.has_left = c.peer.has_entries = true; }},
       {"a former member among others", ask_others, [](Case& c) { c.make_peer_former(); }},
-      {"a leaver of 0.5.0", ignore,
+      {"a leaver that does not say so", ignore,
        [](Case& c) {
          c.make_peer_former();
          c.peer.map = foreign(1);

@@ -212,16 +212,17 @@ TEST_CASE("an acceptor tells a peer of another version about that, and closes th
 TEST_CASE("once the least version is raised, an older peer gets no further frame and no new connection") {
   TcpWorld world;
   Party bert(world, kBert);
+  bert.transport().set_least_protocol(kCopiesProtocol);
   wire::Hello hello = hello_to(bert);
-  hello.version = kBaseProtocol;
+  hello.version = wire::kMinProtocolVersion;
   const std::string old_opening = std::string(kPeerRequest) + frame(wire::kHelloType, wire::encode(hello));
   auto before = RawStream::connect(world.loop, bert.identity.address);
   before->write(old_opening);
-  CHECK(reply_of(world, *before).version == kBaseProtocol);
+  CHECK(reply_of(world, *before).version == wire::kMinProtocolVersion);
   before->write(confirm(world, *before) + frame(5, "question"));
   REQUIRE(world.run_until([&] { return bert.heard.count(Kind::request) == 1; }));
 
-  bert.transport().set_least_protocol(kWatchProtocol);
+  bert.transport().set_least_protocol(kNewestProtocol);
   CHECK_FALSE(bert.transport().reply(bert.heard.events.back().link.link, {6, "a newer map"}));
   REQUIRE(world.run_until([&] { return before->closed; }));
   CHECK(before->received.find("a newer map") == std::string::npos);

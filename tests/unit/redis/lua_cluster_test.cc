@@ -1,4 +1,4 @@
-// Scripts and sorted sets in a cluster on virtual time: hot keys, crashes, pauses, and members of release 0.3.0.
+// Scripts and sorted sets in a cluster on virtual time: hot keys, crashes and pauses.
 #include <algorithm>
 #include <array>
 #include <chrono>
@@ -11,7 +11,6 @@
 
 #include <dht/testing/cluster.h>
 
-#include "../../scenario/support/old_transport.h"
 #include "../../tenant_partitioner.h"
 #include "admin/node_cluster_admin.h"
 #include "node/member_queries.h"
@@ -44,11 +43,8 @@ struct LuaNode {
 
 /// Three nodes with a round trip of 2 ms. Node 0 is the primary of `key`, unless the partitioner is custom.
 struct LuaCluster {
-  explicit LuaCluster(std::uint64_t seed = 1, dht::testing::ProcessHook hook = {}, const SharedOptions& options = {},
-                      bool keep_protocol = false)
-      : cluster({.seed = seed,
-                 .node = {.partitions = 16, .keep_protocol = keep_protocol},
-                 .on_new_process = std::move(hook)}) {
+  explicit LuaCluster(std::uint64_t seed = 1, dht::testing::ProcessHook hook = {}, const SharedOptions& options = {})
+      : cluster({.seed = seed, .node = {.partitions = 16}, .on_new_process = std::move(hook)}) {
     cluster.network().set_latency(900us, 1100us);
     for (std::size_t number = 0; number < 3; ++number)
       nodes.emplace_back(cluster, number, options).clients.emplace_back(nodes.back().service);
@@ -219,17 +215,6 @@ TEST_CASE("a loaded script is known to all members, and runs here if the primary
   CHECK(lab.ask(2, {"EVALSHA", sha1, "1", lab.key}) == ":2\r\n");
   lab.ask(1, {"SCRIPT", "FLUSH"});
   CHECK(lab.ask(2, {"EVALSHA", sha1, "1", lab.key}).starts_with("-NOSCRIPT"));
-}
-
-TEST_CASE("a primary of release 0.3.0 gets neither a script nor an edit of a sorted set") {
-  LuaCluster lab(1, scenario::old_transport_towards([](const dht::Peer&) { return true; }, dht::kWatchProtocol), {},
-                 /*keep_protocol=*/true);
-  lab.cluster.node(0).inspection().queries.set_answerer([](const std::string&, auto) { FAIL_CHECK("a question"); });
-  CHECK(lab.ask(1, {"ZADD", lab.key, "5", "hits", "1", "other"}) == ":2\r\n");
-  CHECK(lab.ask(1, {"EVAL", kCount, "1", lab.key}) == ":6\r\n");
-  CHECK(lab.ask(2, {"ZPOPMIN", lab.key}) == resp_command({"other", "1"}));
-  CHECK(lab.ask(2, {"ZSCORE", lab.key, "hits"}) == "$1\r\n6\r\n");
-  CHECK(lab.cluster.node(1).map()->least_protocol == dht::kBaseProtocol);
 }
 
 TEST_CASE("a script across the partitions of a slot changes nothing, and the other scripts of the slot run") {

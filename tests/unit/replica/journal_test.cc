@@ -231,12 +231,13 @@ TEST_CASE("journal: a delta names only the feeds that were opened or closed") {
   Bench primary;
   primary.journal.open("b/", kFeed + 2, kStart + 1h);
   Journal follower{nullptr, 1};
-  follower.follow(primary.journal.take_unsent_feeds());
+  primary.journal.take_unsent_feeds();
+  follower.follow(primary.journal.state(0));
   primary.journal.open("c/", kFeed + 4, kStart + 1h);
   primary.journal.close_idle_feeds(kStart + 1h);
   wire::JournalMark mark;
   std::optional<wire::JournalState> delta;
-  REQUIRE(wire::decode_journal_part(wire::encode({}, primary.journal.take_unsent_feeds(true)), mark, delta));
+  REQUIRE(wire::decode_journal_part(wire::encode({}, primary.journal.take_unsent_feeds()), mark, delta));
   CHECK(delta.value_or(wire::JournalState{}).feeds.size() == 2);
   follower.follow(delta);
   CHECK((follower.state(0) == primary.journal.state(0)));

@@ -63,29 +63,35 @@ class Locker {
 TEST_CASE("a directory of another format is refused") {
   Trial trial;
   fill(trial);
-  for (const std::string_view other : {"3", "7"}) {
+  for (const std::string_view other : {"3", "8"}) {
     write_file(trial.path() / "format", fmt::format("dht-rocksdb {}\n", other));
     const Refusal refusal = trial.require_refused();
     CHECK(refusal.code == Errc::incompatible);
     CHECK(
-        refusal.says(fmt::format("has format {}, and this version reads formats 4 to 6. Nothing was changed.", other)));
+        refusal.says(fmt::format("has format {}, and this version reads formats 4 to 7. Nothing was changed.", other)));
   }
 }
 
-TEST_CASE("a directory keeps format 4 until it is raised, and opens whole afterwards") {
+TEST_CASE("a directory has format 6 until the protocol version is raised, and opens whole in each format") {
   Trial trial;
   fill(trial);
-  CHECK(files_in(trial.path()).at("format") == "dht-rocksdb 4\n");
-  REQUIRE_FALSE(trial.open().raise_format());
-  trial.close();
-  CHECK(files_in(trial.path()).at("format") == "dht-rocksdb 5\n");
+  CHECK(files_in(trial.path()).at("format") == "dht-rocksdb 6\n");
+  for (const int older : {4, 5}) {
+    write_file(trial.path() / "format", fmt::format("dht-rocksdb {}\n", older));
+    REQUIRE(trial.open().is_durable());
+    CHECK(scan(*trial.partition()).chunk.entries.size() == 1);
+    trial.close();
+    CHECK(files_in(trial.path()).at("format") == "dht-rocksdb 6\n");
+  }
   REQUIRE_FALSE(trial.open().raise_format_for(kCopiesProtocol));
   trial.close();
-  REQUIRE_FALSE(trial.open().raise_format());
-  trial.close();
   CHECK(files_in(trial.path()).at("format") == "dht-rocksdb 6\n");
-  trial.open();
+  REQUIRE_FALSE(trial.open().raise_format_for(kNewestProtocol));
+  trial.close();
+  REQUIRE_FALSE(trial.open().raise_format());
   CHECK(scan(*trial.partition()).chunk.entries.size() == 1);
+  trial.close();
+  CHECK(files_in(trial.path()).at("format") == "dht-rocksdb 7\n");
 }
 
 TEST_CASE("a malformed format file counts as damage") {

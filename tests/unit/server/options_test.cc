@@ -262,13 +262,14 @@ TEST_CASE("what a full cluster does is left open, or is refuse or evict") {
 }
 
 TEST_CASE("a minimum of copies that another option prevents is a usage error") {
-  for (const std::string other : {"--replicas=2", "--keep-protocol", "--sync=none"}) {
+  for (const std::string other : {"--replicas=2", "--sync=none"}) {
     const auto parsed = parse({"--data-dir=/d", other.c_str()}, {{"DHTD_MIN_COPIES", "2"}});
     CHECK(parsed.exit_code == 2);
     CHECK_MESSAGE(parsed.err.starts_with("DHTD_MIN_COPIES 2 needs"), parsed.err);
     CHECK(parsed.err.find(other.substr(0, other.find('='))) != std::string::npos);
   }
   CHECK(parse({"--min-copies=2", "--replicas=3", "--sync=none"}).options);
+  CHECK(parse({"--min-copies=2", "--keep-protocol"}).options);
 }
 
 TEST_CASE("options with which no node can start are a usage error") {

@@ -286,9 +286,8 @@ TEST_CASE("a second signal says that data is lost only while this node still has
 
 TEST_CASE("while serving, the table passes all calls on") {
   dht::testing::FakeTable inner;
-  FakeAdmin admin;
   SharedServiceState state{ServiceState::serving};
-  ClosableTable table(inner, admin, state);
+  ClosableTable table(inner, state);
   table.put("k", "v");
   CHECK(table.get("k")->value.view() == "v");
   CHECK(table.erase("k").existed);
@@ -296,18 +295,16 @@ TEST_CASE("while serving, the table passes all calls on") {
 
 TEST_CASE("the table has the clock of the table that it wraps") {
   dht::testing::FakeTable inner;
-  FakeAdmin admin;
   SharedServiceState state{ServiceState::serving};
-  ClosableTable table(inner, admin, state);
+  ClosableTable table(inner, state);
   REQUIRE(inner.time_source() != nullptr);
   CHECK(table.time_source() == inner.time_source());
 }
 
 TEST_CASE("after the leave all requests fail without a call of the table") {
   HeldTable inner;
-  FakeAdmin admin;
   SharedServiceState state{ServiceState::left};
-  ClosableTable table(inner, admin, state);
+  ClosableTable table(inner, state);
   std::error_code error;
   CHECK_FALSE(table.get("k", error).has_value());
   CHECK(error == dht::Errc::stopped);

@@ -139,7 +139,6 @@ struct SilentBackup {
     return map;
   }
   explicit SilentBackup(std::uint64_t primary) : one(1, map_with({primary}), TwoNodes::kOptions) {
-    one.transport.protocol = wire::kOutcomeProtocol;
     // A primary serves only after its backups have answered once.
     const std::vector<SentFrame> first_pieces = one.transport.sent;
     for (const std::uint64_t id : {3U, 4U, 5U}) {

@@ -158,7 +158,7 @@ TEST_CASE("Forwarder: a peer that is out of reach is reported, and tried again a
   CHECK(one.transport.sent.size() == 2);
 }
 
-TEST_CASE("Forwarder: an edit waits for its connection, and falls back only if the primary may be old") {
+TEST_CASE("Forwarder: the first edit goes to its primary at once, also if the transport tells no version") {
   SessionBench one(1, even_map(2, 2));
   SessionBench two(2, even_map(2, 2));
   const std::string key = one.key_in(1);
@@ -167,18 +167,9 @@ TEST_CASE("Forwarder: an edit waits for its connection, and falls back only if t
   std::optional<std::error_code> answer;
   TransactionHandler handler = [&answer](std::error_code error, const TransactionResult&) { answer = error; };
   one.session.requests().submit(request::Transact{{&step, 1}}, 5s, handler, {});
-  CHECK(one.fallbacks == 0);
-  CHECK(one.transport.sent.at(0).type == static_cast<std::uint16_t>(wire::MessageType::list));
-  SUBCASE("a new primary") { one.transport.protocol = kWatchProtocol; }
-  SUBCASE("one of release 0.2.0") { one.transport.protocol = kBaseProtocol; }
-  SUBCASE("a transport that does not tell") {}
+  CHECK(one.transport.sent.at(0).type == static_cast<std::uint16_t>(wire::MessageType::transact));
   one.deliver_to(two);
-  const bool is_new = one.transport.protocol == kWatchProtocol;
-  CHECK(one.fallbacks == (is_new ? 0 : 1));
-  CHECK((answer == std::error_code()) == is_new);
-  handler = [](std::error_code, const TransactionResult&) {};
-  one.session.requests().submit(request::Transact{{&step, 1}}, 5s, handler, {});
-  CHECK(one.fallbacks == (is_new ? 0 : 2));
+  CHECK((answer == std::error_code()));
 }
 
 TEST_CASE("Forwarder: a malformed reply to a write is an unknown outcome") {

@@ -40,7 +40,6 @@ struct RecordingTransport final : Transport {
     replies.push_back({static_cast<Lane>(link), frame.type, all_bytes_of(frame)});
     return {};
   }
-  std::uint16_t protocol_of(const Peer& /*peer*/, Lane /*lane*/) override { return protocol; }
   bool is_congested(const Peer& /*peer*/, Lane /*lane*/) override { return has_full_queues; }
   void close_link(LinkId /*link*/) override { ++closed_links; }
   void start(const LocalIdentity& /*identity*/, TransportReceiver& /*receiver*/) override {}
@@ -53,7 +52,6 @@ struct RecordingTransport final : Transport {
   bool is_unreachable = false;
   bool has_full_queues = false;
   int closed_links = 0;
-  std::uint16_t protocol = 0;
 };
 
 struct LeaseSwitch final : Membership {
@@ -125,7 +123,6 @@ struct SessionBench final : node::SessionHost {
 
   void route_in_current_session(OperationId id) override { routed_elsewhere.push_back(id); }
   void route_in(ClusterId /*cluster*/, OperationId id) override { session.requests().route(id); }
-  void run_edit_fallback(OperationId /*id*/) override { ++fallbacks; }
   void wake_housekeeping() override {}
   void wake_eviction() override {}
   void wake_placement() override {}
@@ -204,7 +201,6 @@ struct SessionBench final : node::SessionHost {
   node::SessionView view;
   std::vector<std::string> index_prefixes;
   std::vector<OperationId> routed_elsewhere;
-  int fallbacks = 0;
   node::ClusterSession session;
 };
 

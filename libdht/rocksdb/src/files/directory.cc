@@ -72,11 +72,11 @@ bool is_format_damaged(const std::string& directory) {
   std::error_code error;
   const std::string text = base::read_file(fs::path(directory) / kFormatFile, error, kLongestLineBytes);
   if (error) return error == std::errc::no_such_file_or_directory || error == std::errc::io_error;
-  if (const std::optional<std::uint32_t> format = read_format(directory)) return *format < kFormat;
+  if (const std::optional<std::uint32_t> format = read_format(directory)) return *format < kOldestFormat;
   if (!text.starts_with(kFormatWord)) return true;
   const std::string rest = text.substr(kFormatWord.size());
   const std::string digits = rest.substr(0, rest.find_first_not_of("0123456789"));
-  return digits.empty() || base::parse_decimal<std::uint32_t>(digits).value_or(UINT32_MAX) <= kCopiesFormat;
+  return digits.empty() || base::parse_decimal<std::uint32_t>(digits).value_or(UINT32_MAX) <= kNewestFormat;
 }
 
 /// See `OpenError::damage`. Without the files that only this storage makes, the directory may be another program's.
@@ -95,12 +95,12 @@ void check_format(const std::string& directory, const std::vector<std::string>& 
                     directory),
         damage_of_format(directory, names));
   }
-  if (*format >= kFormat && *format <= kCopiesFormat) return;
+  if (*format >= kOldestFormat && *format <= kNewestFormat) return;
   throw OpenError(
       Errc::incompatible,
       fmt::format("The data in {} has format {}, and this version reads formats {} to {}. Nothing was changed. Use "
                   "the version that wrote the data, or name another directory.",
-                  directory, *format, kFormat, kCopiesFormat),
+                  directory, *format, kOldestFormat, kNewestFormat),
       damage_of_format(directory, names));
 }
 

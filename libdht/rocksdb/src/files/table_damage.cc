@@ -38,7 +38,7 @@ std::uint64_t table_number_in(std::string_view text) noexcept {
   return base::parse_decimal<std::uint64_t>(text.substr(text.find_last_not_of("0123456789") + 1)).value_or(0);
 }
 
-/// Puts the file's name first, where release 0.5.0 expects it. Shortens the wordings that it knows.
+/// Puts the file's name first, and shortens the wordings that it knows.
 std::string describe_damage(std::string cause, std::uint64_t file_number) {
   erase_each(cause, "Corruption: ");
   // RocksDB blames the MANIFEST for each table file that a start cannot open.

@@ -59,7 +59,6 @@ class AllDatabasesTable final : public dht::TableDecorator {
     if (!may_widen(query.prefix)) return inner().read_changes(query, std::move(handler));
     dht::ChangeQuery whole = query;
     whole.prefix = {};
-    whole.may_raise_protocol = query.may_raise_protocol && account_.has_role(Role::write);
     return unchecked_.read_changes(whole, [prefix = std::string(query.prefix), handler = std::move(handler)](
                                               std::error_code error, dht::ChangePage page) mutable {
       keep_prefix(page.events, prefix);
@@ -253,7 +252,6 @@ dht::OperationId Account::do_list(dht::TableCursor from, const dht::ListOptions&
 dht::OperationId Account::do_read_changes(const dht::ChangeQuery& query, dht::ChangePageHandler handler) {
   dht::ChangeQuery narrowed = query;
   if (token_.prefix.starts_with(query.prefix)) narrowed.prefix = token_.prefix;
-  narrowed.may_raise_protocol = query.may_raise_protocol && has_role(Role::write);
   return authorize(Role::read, narrowed.prefix) ? inner().read_changes(narrowed, std::move(handler)) : deny(handler);
 }
 

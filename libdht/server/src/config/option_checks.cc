@@ -61,7 +61,6 @@ void check_min_copies(const dht::ServerOptions& options, const OptionSources& so
   const auto conflict =
       dht::node::find_copy_conflict({.replicas = options.replicas,
                                      .min_copies = options.min_copies,
-                                     .keeps_protocol = options.keep_protocol,
                                      .skips_syncs = !options.sync_answers && !options.data_dir.empty()});
   if (!conflict) return;
   const std::string option = fmt::format("{} {}", source_of("--min-copies", sources), *options.min_copies);

@@ -3,8 +3,6 @@
 #include <memory>
 #include <utility>
 
-#include "access/account.h"
-#include "base/accounting/flow.h"
 #include "base/handler_scope.h"
 #include "pubsub/broker.h"
 
@@ -33,22 +31,8 @@ dht::OperationId ClosableTable::do_list(dht::TableCursor from, const dht::ListOp
   return inner().list(from, options, std::move(handler));
 }
 
-/// The first watch raises the protocol, which is an action on the cluster.
-dht::ChangePageHandler ClosableTable::audited(dht::ChangePageHandler handler) const {
-  const dht::base::Flow* const flow = dht::base::Flow::current();
-  if (flow == nullptr || admin_.map()->least_protocol >= dht::kWatchProtocol) return handler;
-  return [&account = *static_cast<const access::Account*>(flow->tenant), address = flow->address,
-          handler = std::move(handler)](std::error_code error, dht::ChangePage page) mutable {
-    if (!error)
-      account.audit().log_result(
-          access::AuditLog::subject_of("raise-protocol (by a watch)", account.client_name(address)));
-    handler(error, std::move(page));
-  };
-}
-
 dht::OperationId ClosableTable::do_read_changes(const dht::ChangeQuery& query, dht::ChangePageHandler handler) {
   if (is_closed()) return dht::base::refuse(dht::Errc::stopped, std::move(handler));
-  if (query.may_raise_protocol) handler = audited(std::move(handler));
   return inner().read_changes(query, std::move(handler));
 }
 

@@ -10,16 +10,14 @@
 
 #include <dht/table_decorator.h>
 
-#include "admin/cluster_admin.h"
 #include "admin/service_state.h"
 
 namespace dhtd {
 
 class ClosableTable final : public dht::TableDecorator {
  public:
-  /// `table`, `admin` and `state` must outlive this object.
-  ClosableTable(dht::Table& table, const ClusterAdmin& admin, const SharedServiceState& state) noexcept
-      : TableDecorator(table), admin_(admin), state_(state) {}
+  /// `table` and `state` must outlive this object.
+  ClosableTable(dht::Table& table, const SharedServiceState& state) noexcept : TableDecorator(table), state_(state) {}
 
  private:
   dht::OperationId do_get(std::string_view key, const dht::ReadOptions& options, dht::GetHandler handler) override;
@@ -36,9 +34,7 @@ class ClosableTable final : public dht::TableDecorator {
   }
 
   bool is_closed() const noexcept { return state_.load(std::memory_order_acquire) == ServiceState::left; }
-  dht::ChangePageHandler audited(dht::ChangePageHandler handler) const;
 
-  const ClusterAdmin& admin_;
   const SharedServiceState& state_;
 };
 

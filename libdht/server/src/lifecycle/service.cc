@@ -107,8 +107,8 @@ Service::Service(const dht::ServerOptions& options, const dht::ServerParts& part
   admin->read_lease_from(node_->inspection().lease);
   admin->set_partitioner(parts.partitioner);
   admin_ = std::move(admin);
-  table_ = std::make_unique<ClosableTable>(*node_, *admin_, state_);
-  closable_own_table_.emplace(own_table_.emplace(*node_), *admin_, state_);
+  table_ = std::make_unique<ClosableTable>(*node_, state_);
+  closable_own_table_.emplace(own_table_.emplace(*node_), state_);
   program_routes_.emplace(parts.routes, *table_, audit_, log_);
   ProgramRoutes* const added = parts.routes.empty() ? nullptr : &*program_routes_;
   if (added != nullptr)

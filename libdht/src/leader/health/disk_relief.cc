@@ -59,7 +59,7 @@ void DiskRelief::measure(const LeaderContext& at) {
   std::vector<std::pair<std::uint64_t, NodeId>> waits_ms;
   for (const auto& [node, member] : at.members.all()) {
     if (!at.map->is_durable(node) || !at.is_alive(node) || !member.reported_at) continue;
-    // Release 0.5.0 reports only its longest wait. That may clear another member, but does not show a slow disk.
+    // Until a member has a usual wait, its longest one counts. That may clear another member, but shows no slow disk.
     waits_ms.emplace_back(member.report.sync_usual_ms != 0 ? member.report.sync_usual_ms : member.report.sync_recent_ms,
                           node);
   }

@@ -35,6 +35,12 @@ std::optional<Answer> judge_call(const wire::Call& join, std::uint64_t wall_ms, 
   if (const auto conflict = wire::find_conflict(join.requested, map.settings, map.copies)) {
     return refusal_of(*conflict, node.name);
   }
+  if (join.protocol < map.least_protocol) {
+    return refusal(Errc::incompatible,
+                   fmt::format("node {} runs an older release, and the cluster uses protocol version {}. Upgrade the "
+                               "node, and join again",
+                               node.name, map.least_protocol));
+  }
   if (join.skips_syncs && map.copies.wanted_minimum > 1) {
     return refusal(Errc::incompatible, fmt::format("node {} cannot join: {}. Start it without that option", node.name,
                                                    wire::kMinimumNeedsSyncs));

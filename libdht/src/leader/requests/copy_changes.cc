@@ -10,7 +10,6 @@
 #include <fmt/format.h>
 
 #include "leader/refusal.h"
-#include "leader/requests/protocol_gate.h"
 #include "leader/room/room.h"
 #include "map/copy_rules.h"
 #include "map/node_roles.h"
@@ -48,9 +47,6 @@ std::optional<wire::Answer> find_copies_obstacle(CopyChanges::Counts counts, con
   const ClusterMap& map = *context.map;
   if (const auto reason = why_impossible(counts.replicas, counts.minimum))
     return refusal(Errc::invalid_argument, fmt::format("Nothing was changed: {}.", *reason));
-  if (map.least_protocol < kCopiesProtocol) {
-    if (auto refused = find_protocol_obstacle(kCopiesProtocol, context)) return refused;
-  }
   // Lower numbers must work with any members, because they end an outage.
   const bool raises_minimum = counts.minimum > map.copies.wanted_minimum;
   if (!raises_minimum && counts.replicas <= map.replicas()) return std::nullopt;
@@ -91,7 +87,6 @@ wire::Answer CopyChanges::ask(Counts counts, const LeaderContext& context) {
 void CopyChanges::set_requested(const LeaderContext& context, MapChange& change) {
   const std::optional<Counts> counts = std::exchange(requested_, std::nullopt);
   if (!counts || has_counts(*context.map, *counts) || find_copies_obstacle(*counts, context)) return;
-  if (change.map().least_protocol < kCopiesProtocol) change.raise_protocol(kCopiesProtocol);
   change.set_copies(counts->replicas, counts->minimum);
 }
 

@@ -1,7 +1,9 @@
 #include "leader/requests/protocol_gate.h"
 
 #include <algorithm>
+#include <string>
 #include <utility>
+#include <vector>
 
 #include <fmt/format.h>
 
@@ -10,69 +12,86 @@
 namespace dht::cluster {
 namespace {
 
-constexpr std::size_t kMostNamedMembers = 10;
+/// The names of the nodes that hold the version down.
+struct ProtocolObstacles {
+  std::vector<std::string> old{};
+  std::vector<std::string> keeping{};
+  std::vector<std::string> down{};  ///< such a member may come back with an older release
+  bool lacks_reports = false;
 
-wire::Answer protocol_refusal(std::uint16_t version, std::string_view advice) {
+  bool is_empty() const noexcept { return old.empty() && keeping.empty() && down.empty() && !lacks_reports; }
+};
+
+ProtocolObstacles find_protocol_obstacles(const LeaderContext& context) {
+  ProtocolObstacles found;
+  for (const NodeRecord& node : context.map->nodes) {
+    const TrackedMember& member = context.members.of(node.id);
+    if (node.state == NodeState::down) {
+      found.down.push_back(node.name);
+    } else if (member.protocol == 0) {
+      found.lacks_reports = true;
+    } else if (member.protocol < kNewestProtocol) {
+      found.old.push_back(node.name);
+    } else if (member.keeps_protocol) {
+      found.keeping.push_back(node.name);
+    }
+  }
+  return found;
+}
+
+wire::Answer refusal_for(const ProtocolObstacles& obstacles) {
+  if (obstacles.lacks_reports)
+    return refusal_for_now(Errc::not_applied, "a member has not told its protocol version yet");
   return refusal(Errc::incompatible,
-                 fmt::format("{} need protocol version {} in the whole cluster. Nothing was changed.{}",
-                             version >= kCopiesProtocol ? "Changes of the copies" : "Watches and consistent exports",
-                             version, advice));
+                 fmt::format("Nothing was changed: not all members are ready for protocol version {}.{}{}{}",
+                             kNewestProtocol, advice_on("Upgrade these members", obstacles.old),
+                             advice_on("Restart these members without --keep-protocol", obstacles.keeping),
+                             advice_on("Start or forget these members, which are down", obstacles.down)));
 }
 
 }  // namespace
 
-std::string advice_on(std::string_view action, std::vector<std::string> names) {
-  if (names.empty()) return {};
-  std::ranges::sort(names);
-  const std::size_t named = std::min(names.size(), kMostNamedMembers);
-  std::string advice = fmt::format(" {}: {}", action, names.front());
-  for (std::size_t index = 1; index < named; ++index)
-    advice += ", " + names[index];
-  if (named < names.size()) advice += fmt::format(" and {} more", names.size() - named);
-  return advice + ".";
-}
-
-std::optional<wire::Answer> find_protocol_obstacle(std::uint16_t version, const LeaderContext& context) {
-  std::vector<std::string> old;
-  std::vector<std::string> keeping;
-  std::vector<std::string> down;
-  bool awaits_heartbeat = false;
-  for (const NodeRecord& node : context.map->nodes) {
-    const TrackedMember& member = context.members.of(node.id);
-    // A member that is down may come back with an older release.
-    if (node.state == NodeState::down) {
-      down.push_back(node.name);
-    } else if (member.protocol == 0) {
-      awaits_heartbeat = true;
-    } else if (member.protocol < version) {
-      old.push_back(node.name);
-    } else if (member.keeps_protocol) {
-      keeping.push_back(node.name);
-    }
-  }
-  if (awaits_heartbeat) return refusal_for_now(Errc::not_applied, "a member has not told its protocol version yet");
-  const std::string advice = advice_on("Upgrade these members", std::move(old)) +
-                             advice_on("Restart these members without --keep-protocol", std::move(keeping)) +
-                             advice_on("Start or forget these members, which are down", std::move(down));
-  return advice.empty() ? std::nullopt : std::optional(protocol_refusal(version, advice));
+ProtocolGate::ProtocolGate(std::optional<Duration> time_left, Instant now) {
+  if (time_left) due_ = now + *time_left;
 }
 
 wire::Answer ProtocolGate::ask(std::uint16_t version, const LeaderContext& context) {
   if (context.map->least_protocol >= version) return {.map = context.map};
-  if (auto refused = find_protocol_obstacle(version, context)) return *std::move(refused);
-  wanted_ = version;
+  if (version > kNewestProtocol)
+    return refusal(Errc::incompatible, "Nothing was changed: the leader runs an older release. Upgrade all members.");
+  // A member of release 0.7.0 asks for the version of its watches, which must not open the gate.
+  if (version == kNewestProtocol) {
+    const ProtocolObstacles obstacles = find_protocol_obstacles(context);
+    if (!obstacles.is_empty()) return refusal_for(obstacles);
+    is_requested_ = true;
+  }
   return refusal_for_now(Errc::not_applied, "the protocol version is being raised");
 }
 
-void ProtocolGate::raise(const LeaderContext& context, MapChange& change) {
-  const std::uint16_t version = std::exchange(wanted_, 0);
-  if (version > context.map->least_protocol && !find_protocol_obstacle(version, context))
-    change.raise_protocol(version);
+bool ProtocolGate::update(const LeaderContext& context) {
+  if (context.map->least_protocol >= kNewestProtocol) {
+    due_.reset();
+    return false;
+  }
+  // A restart of a member does not begin a new day, unless it brings an older release or the option.
+  const ProtocolObstacles obstacles = find_protocol_obstacles(context);
+  if (!obstacles.old.empty() || !obstacles.keeping.empty()) due_.reset();
+  if (!due_ && obstacles.is_empty()) due_ = context.now + kUntilProtocolIsRaised;
+  const bool is_due = time_left(context.now) == Duration::zero() && obstacles.is_empty();
+  return is_due || context.map->least_protocol < kCopiesProtocol;
 }
 
-wire::Answer refusal_by_old_leader(std::string_view name) {
-  return protocol_refusal(kWatchProtocol,
-                          fmt::format(" Upgrade the leader {}, and all other members of release 0.2.0.", name));
+void ProtocolGate::raise(const LeaderContext& context, MapChange& change) {
+  const bool is_wanted = std::exchange(is_requested_, false) || time_left(context.now) == Duration::zero();
+  const bool opens = is_wanted && find_protocol_obstacles(context).is_empty();
+  // Members of release 0.7.0 refuse watches and exports of one instant below kCopiesProtocol.
+  const std::uint16_t version = opens ? kNewestProtocol : kCopiesProtocol;
+  if (version > context.map->least_protocol) change.raise_protocol(version);
+}
+
+std::optional<Duration> ProtocolGate::time_left(Instant now) const {
+  if (!due_) return std::nullopt;
+  return std::max(*due_ - now, Duration::zero());
 }
 
 }  // namespace dht::cluster

@@ -1,14 +1,13 @@
-// ProtocolGate: decides when the map's least protocol version is raised. That ends the option of going back to an older
-// release, so the leader does it only on request, and only while every node of the map is known to be ready for it.
+// ProtocolGate: decides when the map's least protocol version is raised to kNewestProtocol. That ends the option of
+// going back to release 0.7.0, so the leader does it on request, or a day after the last member was upgraded, and only
+// while every node of the map is known to be ready for it.
 //
 // Thread rule: that of the Leader.
 #pragma once
 
+#include <chrono>
 #include <cstdint>
 #include <optional>
-#include <string>
-#include <string_view>
-#include <vector>
 
 #include "leader/leader_context.h"
 #include "map/map_change.h"
@@ -16,22 +15,26 @@
 
 namespace dht::cluster {
 
+inline constexpr Duration kUntilProtocolIsRaised = std::chrono::hours(24);
+
 class ProtocolGate {
  public:
+  /// `time_left`: what the former leader has told. Without it, each change of the leader would begin a new day.
+  ProtocolGate(std::optional<Duration> time_left, Instant now);
+
   /// The answer has the map once its version is high enough. Until then it says "try later", or names the obstacles.
   wire::Answer ask(std::uint16_t version, const LeaderContext& context);
-  /// Raises the version, if that was requested and is still possible.
+  /// Follows the members' reports. Returns true if the map must change. Call this regularly.
+  bool update(const LeaderContext& context);
+  /// Raises the version, if that is requested or due, and still possible.
   void raise(const LeaderContext& context, MapChange& change);
 
- private:
-  std::uint16_t wanted_ = 0;
-};
+  /// The time until the version is raised without a request. Empty while the day is not being counted.
+  std::optional<Duration> time_left(Instant now) const;
 
-/// Returns nullopt if every node of the map is ready for `version`.
-std::optional<wire::Answer> find_protocol_obstacle(std::uint16_t version, const LeaderContext& context);
-/// Returns " ACTION: NAMES.", or nothing if there are no names.
-std::string advice_on(std::string_view action, std::vector<std::string> names);
-/// For a leader that does not know the request.
-wire::Answer refusal_by_old_leader(std::string_view name);
+ private:
+  bool is_requested_ = false;
+  std::optional<Instant> due_;
+};
 
 }  // namespace dht::cluster

@@ -46,8 +46,6 @@ bool do_copies_advance(NodeId node, const std::set<NodeId>& fit, const LeaderCon
   std::uint64_t sent_bytes = 0;
   for (const NodeId sender : senders)
     sent_bytes += context.members.of(sender).report.copies.sent_bytes;
-  for (const NodeId receiver : fit)  // a sender of release 0.4.0 does not tell
-    sent_bytes += context.members.of(receiver).report.copies.incoming_bytes;
   TrackedMember::PlannedRestart& request = *member->step_aside;
   // A request that is repeated while no copy can be made begins its wait when a member returns.
   if (sent_bytes > request.sent_bytes || needed_for < request.needed_for || request.needed_for == 0)

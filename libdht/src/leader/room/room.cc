@@ -10,44 +10,23 @@
 namespace dht::cluster {
 namespace {
 
-constexpr std::uint64_t kFirstReleaseWithFreeBytes = 4000;
-constexpr std::uint64_t kOldCompactionBytes = 1'600'000'000;
 /// The leader stays this part of a level below it, so that small errors of the estimate end no copy.
 constexpr std::uint64_t kPlanningMargin = 128;
-/// A member of release 0.4.0 cannot end a copy.
-constexpr std::uint64_t kOldPlanningMargin = 16;
 constexpr double kBestCompression = 1.0 / 64;
 /// More than any real room, and far from an overflow.
 constexpr double kMostRoomBytes = 1e18;
 
 struct MemberLoad {
   const TrackedMember* member = nullptr;
-  std::uint64_t primaries = 0;
   std::uint64_t held = 0;
   std::optional<std::uint64_t> usual_bytes{};  ///< of one of its copies
   std::uint64_t held_bytes = 0;
   std::uint64_t learned_bytes = 0;
 };
 
-/// Derives the space of a member of release 0.4.0 or an older one from what that release reports.
-Space space_of(const NodeRecord& node, const NodeReport& report, std::uint64_t held_bytes, WhenFull when_full) {
-  const NodeUsage& usage = report.usage;
-  if (usage.space) return *usage.space;
-  if (!node.is_durable) {
-    const std::uint64_t limit = when_full == WhenFull::evict ? 0 : usage.memory_limit_bytes;
-    return space_in_memory(usage.memory_bytes, limit - limit / 10, limit);
-  }
-  if (usage.release < kFirstReleaseWithFreeBytes && !report.is_full) return {};
-  const std::uint64_t most = held_bytes + usage.free_disk_bytes;
-  Space space = space_on_disk({held_bytes, most - std::min(most / 2, kOldCompactionBytes), most});
-  if (usage.free_disk_bytes == 0) space.rescue_level_bytes = 0;  // zero may also mean that it is not known
-  return space;
-}
-
-std::optional<std::uint64_t> usual_size(const NodeReport& report, std::uint64_t primaries) {
-  std::uint64_t bytes = report.usage.space ? report.copies.held_bytes : footprint_bytes(report.statistics);
-  const std::uint64_t count =
-      report.usage.space ? saturating_sub(report.copies.held, report.copies.largest.size()) : primaries;
+std::optional<std::uint64_t> usual_size(const NodeReport& report) {
+  std::uint64_t bytes = report.copies.held_bytes;
+  const std::uint64_t count = saturating_sub(report.copies.held, report.copies.largest.size());
   for (const PartitionSize& large : report.copies.largest)
     bytes = saturating_sub(bytes, large.bytes);
   return count == 0 ? std::nullopt : std::optional((bytes + count - 1) / count);
@@ -57,7 +36,7 @@ std::vector<std::uint64_t> usual_sizes(const ClusterMap& map, std::vector<Member
   std::uint64_t sum = 0;
   std::uint64_t count = 0;
   for (MemberLoad& load : loads) {
-    if (load.member->reported_at) load.usual_bytes = usual_size(load.member->report, load.primaries);
+    if (load.member->reported_at) load.usual_bytes = usual_size(load.member->report);
     sum += load.usual_bytes.value_or(0) * load.held;
     count += load.usual_bytes ? load.held : 0;
   }
@@ -99,7 +78,7 @@ std::uint64_t estimate_room(const MemberLoad& load, const Space& space, CopyPurp
   const std::uint64_t level = level_bytes(space, purpose);
   if (level == 0) return member.room_doubt.exists() ? 0 : kUnlimitedRoom;
   if (member.report.is_full && purpose == CopyPurpose::rebalance) return 0;
-  const std::uint64_t margin = level / (member.report.usage.space ? kPlanningMargin : kOldPlanningMargin);
+  const std::uint64_t margin = level / kPlanningMargin;
   const double bytes = static_cast<double>(saturating_sub(room_bytes(space, purpose), margin)) / cost;
   const auto room = static_cast<std::uint64_t>(std::min(bytes, kMostRoomBytes));
   const bool is_doubted = purpose != CopyPurpose::rescue || member.room_doubt.concerns_rescue();
@@ -115,7 +94,7 @@ bool is_limited(const TrackedMember& member, const Space& space) {
 bool has_limits(const ClusterMap& map, const MemberTracker& members) {
   return std::ranges::any_of(map.nodes, [&](const NodeRecord& node) {
     const TrackedMember& member = members.of(node.id);
-    return is_limited(member, space_of(node, member.report, 0, map.settings.when_full));
+    return is_limited(member, member.report.usage.space.value_or(Space{}));
   });
 }
 
@@ -155,7 +134,6 @@ RoomSurvey::RoomSurvey(const ClusterMap& map, const MemberTracker& members) {
     loads.push_back({.member = &members.of(node.id)});
   const auto load_of = [&](NodeId node) -> MemberLoad& { return loads[map.index_of(node)]; };
   for (const PartitionRecord& record : map.partitions) {
-    ++load_of(record.primary).primaries;
     ++load_of(record.primary).held;
     for (const NodeId backup : record.backups)
       ++load_of(backup).held;
@@ -176,7 +154,7 @@ RoomSurvey::RoomSurvey(const ClusterMap& map, const MemberTracker& members) {
   for (const NodeRecord& node : map.nodes) {
     const MemberLoad& load = load_of(node.id);
     in_flight_bytes_ += std::min(load.learned_bytes, awaited_bytes(load));
-    const Space space = space_of(node, load.member->report, load.held_bytes, map.settings.when_full);
+    const Space space = load.member->report.usage.space.value_or(Space{});
     if (!is_limited(*load.member, space)) continue;
     // A storage that does not tell the size of its disk counts entries, and not files.
     const double cost = space.is_on_disk && space.total_bytes != 0 ? compression : 1;

@@ -56,7 +56,7 @@ ClusterVerdict judge_cluster(const OwnCluster& own, const FoundPeer& peer, const
   if (may_follow && is_restarted_alone(own)) return ClusterVerdict::yield;
   if (!is_recovered(*own.map, own.self) && is_younger(own, peer))
     return can_dissolve(*own.map) ? ClusterVerdict::yield : ClusterVerdict::stop;
-  // A node that has left is a second cluster only if it serves entries. Release 0.5.0 does not tell that it has left.
+  // A node that has left is a second cluster only if it serves entries. A restarted one may not know that it has left.
   const bool is_lone = is_alone(*peer.map, peer.node);
   const bool has_left = peer.has_left || (is_former && is_lone);
   const bool may_have_left = is_lone && peer.use == TableUse::unknown && own.use == TableUse::used;

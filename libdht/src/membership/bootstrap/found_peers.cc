@@ -25,7 +25,8 @@ std::optional<FoundPeer> to_found_peer(const wire::Answer& answer, Instant asked
                    .is_joining = answer.try_later,
                    .has_left = answer.has_left,
                    .use = answer.has_entries ? TableUse::used : answer.use.value_or(TableUse::unknown),
-                   .asked_at = asked_at};
+                   .asked_at = asked_at,
+                   .allows_newest_protocol = answer.allowed_protocol >= kNewestProtocol};
 }
 
 FoundPeers::FoundPeers(const NodeRecord& self, const std::vector<NamedAddress>& list, std::uint32_t expected)
@@ -189,7 +190,9 @@ bool FoundPeers::is_complete() const {
 FoundPeers::Seekers FoundPeers::seekers() const {
   Seekers seekers;
   for (const auto& [address, place] : places_) {
-    if (place.peer && place.peer->seeker) seekers.try_emplace(place.peer->node, Seeker{*place.peer->seeker, address});
+    const std::optional<FoundPeer>& peer = place.peer;
+    if (peer && peer->seeker)
+      seekers.try_emplace(peer->node, Seeker{*peer->seeker, address, peer->allows_newest_protocol});
   }
   return seekers;
 }

@@ -46,7 +46,8 @@ struct FoundPeer {
   bool has_left = false;               ///< true if the peer is alone, because it has left its cluster
   TableUse use = TableUse::unknown;
   Instant asked_at{};
-  ClusterOrigin origin{};  ///< `is_from_seeds` only if the peer has the same seeds as this node
+  ClusterOrigin origin{};               ///< `is_from_seeds` only if the peer has the same seeds as this node
+  bool allows_newest_protocol = false;  ///< of a seeker
 };
 
 /// A node that has a cluster, and the address at which it answers. Valid until the next answer.
@@ -60,6 +61,7 @@ class FoundPeers {
   struct Seeker {
     NodeRecord record{};
     Address found_at{};
+    bool allows_newest_protocol = false;
   };
   using Seekers = std::map<NodeId, Seeker>;
 

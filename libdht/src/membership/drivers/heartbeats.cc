@@ -16,8 +16,6 @@ namespace {
 /// How long an extra heartbeat waits, so that it can carry further reports.
 constexpr Duration kSpacing = std::chrono::milliseconds(1);
 constexpr std::uint64_t kMostClaimsInFlight = 4;
-/// A leader that never tells the common protocol version runs release 0.3.0 or an older one.
-constexpr std::uint64_t kMostAnswersWithoutProtocol = 34;
 
 /// Sets `Warning::peer` in the warnings about room for which a member's old files may be the cause.
 void name_old_files(std::vector<Warning>& warnings) {
@@ -64,8 +62,6 @@ void Heartbeats::start() {
 
 void Heartbeats::begin() {
   logged_loss_ = false;
-  common_protocol_ = 0;
-  answers_without_protocol_ = 0;
   forget_report();
   drop_lease();
 }
@@ -246,21 +242,17 @@ void Heartbeats::send_own() {
 
 void Heartbeats::send_call(const ClusterMapPtr& map, wire::Call call, std::uint64_t claims) {
   const Instant asked = member_.scheduler().now();
-  auto on_word = [this, map, claims, asked](std::error_code error, wire::Answer answer) {
+  auto on_word = [this, map, claims, asked](std::error_code error, const wire::Answer& answer) {
     // If the leader remembers exactly `claims`, or more claims than this process has made, another process of this node
     // runs. Otherwise a later heartbeat of this process arrived first.
     const bool is_from_another = answer.remembered == claims || answer.remembered > rollbacks_.claims();
     if (!error && answer.error && answer.remembered != 0) return is_from_another ? on_superseded_() : void();
-    // A leader of release 0.2.0 takes a heartbeat without a claim for that of a node without a disk, and checks
-    // nothing.
-    const bool is_unchecked = claims == 0 && member_.is_durable() && !answer.checks_process;
-    if (answer.grant && is_unchecked) answer.grant->length_ms = 0;
     on_answer(map, asked, error, answer);
   };
   if (map->leader == member_.id()) {
     // If this leader has no lease, another node may lead already: ask another member for the newest map.
     if (!leader_.holds_lease()) on_word(Errc::not_applied, {});
-    return leader_.on_call(std::move(call), [on_word](wire::Answer answer) { on_word({}, std::move(answer)); });
+    return leader_.on_call(std::move(call), [on_word](const wire::Answer& answer) { on_word({}, answer); });
   }
   member_.calls().call(*map, map->leader, std::move(call), member_.lease(), std::move(on_word));
 }
@@ -311,9 +303,7 @@ void Heartbeats::on_own_answer(const wire::Answer& answer) {
   if (!answer.error) {
     for (const auto& [node, claims] : answer.member_claims)
       rollbacks_.remember(node, claims);
-    // A leader tells the use whenever it tells the protocol, unless it runs release 0.5.0 or an older one.
-    if (answer.use || answer.common_protocol != 0)
-      use_.on_answer(member_.map()->table(), answer.use.value_or(TableUse::unknown), answer.lacks_reports);
+    if (answer.use) use_.on_answer(member_.map()->table(), *answer.use, answer.lacks_reports);
     update_view(answer);
   }
   if (!answer.grant || has_given_lease_back_) return;
@@ -342,10 +332,7 @@ void Heartbeats::update_view(const wire::Answer& answer) {
   }
   MembershipView view{.entries_elsewhere = answer.entries_elsewhere, .write_pressure = answer.write_pressure};
   view.expiring_elsewhere = answer.expiring_elsewhere;
-  answers_without_protocol_ = answer.common_protocol != 0 ? 0 : answers_without_protocol_ + 1;
-  if (answer.common_protocol != 0) common_protocol_ = answer.common_protocol;
-  if (answers_without_protocol_ > kMostAnswersWithoutProtocol) common_protocol_ = kBaseProtocol;
-  view.common_protocol = common_protocol_;
+  if (answer.protocol_raise_in_s) view.protocol_raise_in = std::chrono::seconds(*answer.protocol_raise_in_s);
   for (const auto& [node, member] : members)
     view.members.push_back(member);
   for (const MemberView& member : view.members) {
@@ -358,7 +345,7 @@ void Heartbeats::update_view(const wire::Answer& answer) {
     if (known != view.warnings.end()) *known = warning;
     if (std::ranges::count(view.warnings, warning) == 0) view.warnings.push_back(warning);
   }
-  member_.identity().filter.add_warnings(view.warnings);  // a leader of release 0.6.0 does not pass them on
+  member_.identity().filter.add_warnings(view.warnings);  // the leader hears of them only later
   std::stable_partition(view.warnings.begin(), view.warnings.end(),
                         [](const Warning& one) { return one.kind == Warning::Kind::forked_member; });
   name_old_files(view.warnings);

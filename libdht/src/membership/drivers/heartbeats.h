@@ -51,7 +51,7 @@ class KnownUse {
     return use_;
   }
 
-  /// Takes the answer of the leader of `table`. A leader of release 0.5.0 always answers `unknown`.
+  /// Takes the answer of the leader of `table`.
   void on_answer(ClusterId table, TableUse told, bool lacks_reports) noexcept {
     if (table != table_) return;
     use_ = wire::merged(use_, told);
@@ -174,8 +174,6 @@ class Heartbeats {
   SymptomMonitor symptoms_{member_, [this] { send_soon(); }};
   KnownUse use_{member_.has_past() ? member_.map()->table() : ClusterId{}};
   bool has_own_entries_ = false;
-  std::uint16_t common_protocol_ = 0;
-  std::uint64_t answers_without_protocol_ = 0;
   bool has_told_symptoms_ = false;  ///< the last view for the node had symptoms
   bool is_running_ = false;
   bool logged_loss_ = false;

@@ -44,7 +44,8 @@ void LeaderDriver::begin_leading(ClusterMapPtr map, Duration wait, bool is_elect
                               .symptoms = member_.view().symptoms,
                               .cluster_time = member_.clock().at(now),
                               .warnings = member_.view().warnings,
-                              .balances_bytes = member_.options().balances_bytes};
+                              .balances_bytes = member_.options().balances_bytes,
+                              .protocol_raise_in = member_.view().protocol_raise_in};
   leads_since_ = now;
   is_looking_ = false;
   claimants_.clear();

@@ -124,7 +124,7 @@ void SymptomMonitor::publish() {
   if (told_.empty() && shown_.empty() && disk_.recent() < member_.lease()) return;
   const ClusterMapPtr map = member_.map();
   // The list outlasts an election, but not a lost majority. A wrong MTU stays listed, because it causes that loss
-  // among nodes of 0.2.0, and with a transport that does not use small segments.
+  // with a transport that does not use small segments.
   const bool is_current = has_heard_leader_within(3 * member_.lease());
   std::vector<Symptom> symptoms = told_;
   std::erase_if(symptoms, [&](const Symptom& symptom) {

@@ -171,8 +171,8 @@ bool DirectoryReplacement::is_removed_from(const ClusterMap& map) const {
 /// An empty `state` means that no leader has answered.
 void DirectoryReplacement::tell_wait(const std::string& state, bool names_damage) {
   constexpr const char* kLeaderIsMissing =
-      "No leader confirms that the directory may be replaced. Keep it, start the members that are down, check --join, "
-      "and upgrade a leader of release 0.5.0.";
+      "No leader confirms that the directory may be replaced. Keep it, start the members that are down, and check "
+      "--join.";
   const bool is_missing = member_.scheduler().now() - leader_heard_ > kUntilLeaderIsMissing;
   const char* const otherwise = is_missing ? kLeaderIsMissing : "It looks for the leader.";
   on_wait_(fmt::format("This node cannot open its data directory{}. {}", names_damage ? "" : ": " + storage().damage(),

@@ -14,7 +14,7 @@ constexpr Duration kPauseBetweenPasses = std::chrono::seconds(1);
 constexpr Duration kRollCallTimeout = std::chrono::seconds(3);
 constexpr Duration kOutageLogInterval = std::chrono::seconds(30);
 /// A node leaves this many passes to each node with a smaller id. It does not wait for ever, because that node may have
-/// no `join` list, miss an address, or run an older release.
+/// no `join` list, or miss an address.
 constexpr std::size_t kPassesPerRank = 3;
 
 }  // namespace

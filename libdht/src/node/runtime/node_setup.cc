@@ -125,10 +125,8 @@ NodeOptions completed(NodeOptions options, const Address& address, const Partiti
         "a node that keeps its entries on disk cannot ask for eviction: a delete frees no disk space at once. Start it "
         "without this option, or without the directory");
   }
-  const auto conflict = find_copy_conflict({.replicas = options.replicas,
-                                            .min_copies = options.min_copies,
-                                            .keeps_protocol = options.keep_protocol,
-                                            .skips_syncs = skips_syncs(storage)});
+  const auto conflict = find_copy_conflict(
+      {.replicas = options.replicas, .min_copies = options.min_copies, .skips_syncs = skips_syncs(storage)});
   if (conflict) throw std::invalid_argument(conflict->message);
   check_name_of("partitioner", partitioner.name());
   return options;

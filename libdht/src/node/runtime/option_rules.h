@@ -18,7 +18,6 @@ namespace dht::node {
 struct CopyOptions {
   std::optional<std::uint32_t> replicas{};
   std::optional<std::uint32_t> min_copies{};
-  bool keeps_protocol = false;
   bool skips_syncs = false;  ///< the storage is durable, but acknowledges a write before its sync
 };
 
@@ -32,11 +31,6 @@ inline std::optional<CopyConflict> find_copy_conflict(const CopyOptions& options
   const std::uint32_t replicas = options.replicas.value_or(cluster::default_replicas(minimum));
   if (const auto reason = cluster::why_impossible(replicas, minimum)) return CopyConflict{"--replicas", *reason};
   if (minimum == 1) return std::nullopt;
-  if (options.keeps_protocol) {
-    return CopyConflict{"--keep-protocol",
-                        "a minimum of more than one copy needs protocol version 4, which --keep-protocol prevents. "
-                        "Remove one of these options"};
-  }
   if (options.skips_syncs)
     return CopyConflict{"--sync", std::string(wire::kMinimumNeedsSyncs) + ". Remove one of these options"};
   return std::nullopt;

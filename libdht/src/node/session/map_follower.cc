@@ -239,8 +239,7 @@ void MapFollower::log_lost_changes() {
   if (partitions == 0 || parts_.storage.syncs_answers()) return;
   parts_.log(LogLevel::error,
              fmt::format("acknowledged writes of {} partitions are lost: this node had not synced "
-                         "them before its restart (--sync none), and the leader has removed the backup that had them. "
-                         "A leader that is newer than release 0.4.0 would have waited",
+                         "them before its restart (--sync none), and the leader has removed the backup that had them",
                          partitions));
 }
 

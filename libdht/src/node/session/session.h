@@ -123,7 +123,6 @@ class ClusterSession final : private EffectRunner {
   void after_unlock(ReplicaActions& effects) override;
   void rerun(Parked parked) override;
   bool has_congested_backup(PartitionId partition) override { return streams_.has_congested_backup(partition); }
-  bool takes_feed_deltas(NodeId follower) override { return streams_.speaks(follower, wire::kGroupPollProtocol); }
   bool admits_to_copy(const replica::PartitionCopy& copy, const wire::Changes& changes) override {
     return gate_.admits(copy, changes);
   }

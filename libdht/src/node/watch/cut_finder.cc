@@ -19,7 +19,6 @@ class CutFinder final : public std::enable_shared_from_this<CutFinder> {
 
   void start() {
     map_ = parts_.current_session()->map();
-    if (map_->least_protocol < kWatchProtocol) return finish(Errc::incompatible);
     for (const PartitionRecord& record : map_->partitions) {
       // Holding the other nodes would delay their clients in vain.
       if (map_->find(record.primary)->state == NodeState::down) return finish(Errc::not_applied);

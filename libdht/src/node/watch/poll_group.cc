@@ -31,15 +31,6 @@ constexpr std::size_t kMemberOverheadBytes = 40;
 /// So the first of many new members need not wait for all others.
 constexpr std::size_t kMostOpenedByPoll = 128;
 
-/// Turns the answer to a Poll into that to a GroupPoll with one member.
-wire::PollAnswer as_group_answer(wire::PollAnswer answer, bool has_added) {
-  if (!has_added) return answer;
-  const bool is_refused = answer.status > PollStatus::has_more;
-  answer.added = {{is_refused ? answer.status : PollStatus::complete, answer.feed}};
-  if (is_refused) answer.status = PollStatus::complete;
-  return answer;
-}
-
 }  // namespace
 
 PollGroup::MemberId PollGroup::add(PrefixBuffer& member) {
@@ -137,21 +128,13 @@ void PollGroup::send(Sent sent, wire::GroupPoll request) {
 
   const PartitionId partition = range_.first_partition + sent.slot;
   const Instant deadline = parts_.strand.now() + kPollDeadline;
-  const PrefixBuffer& first = *members_.begin()->second;
-  const wire::PollRequest alone{.prefix = first.prefix(),
-                                .feed = first.feed_of(sent.slot),
-                                .after = request.after,
-                                .page_bytes = request.page_bytes,
-                                .wait_ms = request.wait_ms};
   auto take = [weak = weak_from_this(), sent = std::move(sent)](std::error_code error, wire::PollAnswer answer) {
     const auto self = weak.lock();
     if (!self || sent.generation != self->slots_[sent.slot].generation) return;
-    if (!self->is_shared_) answer = as_group_answer(std::move(answer), !sent.added.empty());
     const bool is_malformed = answer.status != PollStatus::gone && answer.added.size() != sent.added.size();
     if (error || is_malformed) return self->on_failure(sent);
     self->on_answer(sent, std::move(answer));
   };
-  if (!is_shared_) return parts_.poll(range_.cluster, partition, request::Poll{alone}, deadline, std::move(take));
   parts_.poll(range_.cluster, partition, request::GroupPoll{std::move(request)}, deadline, std::move(take));
 }
 

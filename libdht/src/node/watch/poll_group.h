@@ -36,9 +36,7 @@ class PollGroup final : public std::enable_shared_from_this<PollGroup> {
   };
   using MemberId = std::uint64_t;
 
-  /// Unless the group `is_shared`, it may have only one member, and sends the polls that release 0.3.0 knows.
-  PollGroup(const WatchParts& parts, Range range, bool is_shared)
-      : parts_(parts), range_(range), is_shared_(is_shared), slots_(range.partitions) {}
+  PollGroup(const WatchParts& parts, Range range) : parts_(parts), range_(range), slots_(range.partitions) {}
 
   const Range& range() const noexcept { return range_; }
   /// No other member may have the same prefix.
@@ -99,7 +97,6 @@ class PollGroup final : public std::enable_shared_from_this<PollGroup> {
 
   const WatchParts& parts_;
   const Range range_;
-  const bool is_shared_;
   const std::uint64_t id_ = parts_.strand.random();
   std::map<MemberId, PrefixBuffer*> members_;
   std::map<std::string_view, PrefixBuffer*> by_prefix_;

@@ -14,8 +14,8 @@ namespace {
 
 constexpr std::size_t kMostWatchers = 16384;
 constexpr std::size_t kWatchersKeptForBackups = 16;
-/// A prefix without a hash tag has a feed in each partition. So many always fit, and no more if each needs a poll.
-constexpr std::size_t kMostPolls = 65536;
+/// A prefix without a hash tag has a feed in each partition. So many feeds always fit.
+constexpr std::size_t kFeedsThatAlwaysFit = 65536;
 constexpr std::size_t kMostPrefixes = 4096;
 constexpr std::size_t kWokenTogether = 16;
 constexpr std::size_t kBytesOfPagesTogether = std::size_t{256} << 10U;
@@ -64,7 +64,6 @@ OperationId WatchService::read(const ChangeQuery& query, ChangePageHandler handl
   auto call = std::make_unique<Call>(Call{.id = id,
                                           .cluster = parts_.current_session()->cluster(),
                                           .page = PageReader(query, cursor),
-                                          .may_raise_protocol = query.may_raise_protocol,
                                           .wait_until = now + wait,
                                           .fail_at = now + std::clamp(query.deadline, wait, kLongestTime),
                                           .handler = std::make_shared<ChangePageHandler>(std::move(handler))});
@@ -96,42 +95,17 @@ Function<void()> WatchService::later(OperationId id, void (WatchService::*step)(
   };
 }
 
-void WatchService::raise_protocol(Call& call) {
-  if (!std::exchange(call.may_raise_protocol, false)) {
-    return finish(
-        call, {Errc::incompatible,
-               "The cluster is not prepared for watches. That ends the option of going back to release 0.2.0, "
-               "so a token that may only read, a foreign web page and HEAD cannot do it. Run 'dht raise-protocol'."});
-  }
-  raising_.insert(call.id);
-  parts_.membership.raise_protocol([this, id = call.id](Status status) {
-    parts_.strand.post([this, id, status = std::move(status)] {
-      if (const auto found = calls_.find(id); raising_.erase(id) != 0 && found != calls_.end())
-        status ? finish(*found->second, status) : advance(*found->second);
-    });
-  });
-}
-
-/// The map comes sooner than the leader's answer.
-void WatchService::on_map(const ClusterMap& map) {
-  if (map.least_protocol < kWatchProtocol) return;
-  for (const OperationId id : std::exchange(raising_, {}))
-    parts_.strand.post(later(id, &WatchService::advance));
-}
-
 void WatchService::advance(Call& call) {
   const auto session = parts_.current_session();
   if (session->cluster() != call.cluster)
     return finish(call, {Errc::not_applied, "This node has joined or left a cluster meanwhile. Try again."});
-  if (!call.has_prefix && session->map()->least_protocol < kWatchProtocol) return raise_protocol(call);
   const std::string& text = call.page.prefix();
   if (prefixes_.size() >= kMostPrefixes && !prefixes_.contains(text) && !replica::has_reserved_place(text))
     return finish(call, too_many("watched prefixes on one node", kMostPrefixes));
   if (prefixes_.empty()) close_timer_ = parts_.strand.call_later(kPrefixLinger, [this] { close_unused(); });
   Prefix* const prefix = &prefixes_[text];
   if (!std::exchange(call.has_prefix, true)) ++prefix->calls;
-  if (const Status refusal = open(text, *prefix, *session))
-    return refusal.code == Errc::not_applied ? wait(call, *prefix, call.fail_at) : finish(call, refusal);
+  if (const Status refusal = open(text, *prefix, *session)) return finish(call, refusal);
   PrefixBuffer& buffer = *prefix->buffer;
   if (buffer.state() == PrefixBuffer::State::too_many_feeds) {
     return finish(call, too_many("watched prefixes of this length in one partition",
@@ -220,18 +194,11 @@ Status WatchService::open(const std::string& text, Prefix& prefix, ClusterSessio
       prefix.buffer->range().cluster == session.cluster())
     return {};
   close(prefix);
-  update_sharing();
   const PollGroup::Range range = range_of(text, session);
   const std::uint64_t bytes = range.partitions * replica::bytes_of_feed(text);
-  const bool is_many = feeds_ + range.partitions > kMostPolls && !replica::has_reserved_place(text);
+  const bool is_many = feeds_ + range.partitions > kFeedsThatAlwaysFit && !replica::has_reserved_place(text);
   if (is_many && feed_bytes_ + bytes > most_feed_bytes_)
     return too_many("MiB for the watched prefixes of one node", most_feed_bytes_ >> 20U);
-  if (is_many && !shares_polls_ && common_protocol_ == 0) return unanswered();
-  if (is_many && !shares_polls_) {
-    return too_many(
-        "watched partitions on one node while a member runs release 0.3.0 (a prefix without a hash tag watches all)",
-        kMostPolls);
-  }
   std::shared_ptr<PollGroup> group = group_for(range);
   prefix.buffer = std::make_unique<PrefixBuffer>(std::move(group), text, parts_.strand.random(), budget_,
                                                  [this, &prefix] { wake(prefix); });
@@ -242,9 +209,8 @@ Status WatchService::open(const std::string& text, Prefix& prefix, ClusterSessio
 }
 
 std::shared_ptr<PollGroup> WatchService::group_for(const PollGroup::Range& range) {
-  if (!shares_polls_) return std::make_shared<PollGroup>(parts_, range, false);
   SharedGroup& group = groups_[range];
-  if (!group.polls) group.polls = std::make_shared<PollGroup>(parts_, range, true);
+  if (!group.polls) group.polls = std::make_shared<PollGroup>(parts_, range);
   group.used_at = parts_.strand.now();
   return group.polls;
 }
@@ -254,22 +220,6 @@ void WatchService::close(Prefix& prefix) {
   feeds_ -= prefix.buffer->range().partitions;
   feed_bytes_ -= prefix.buffer->range().partitions * replica::bytes_of_feed(prefix.buffer->prefix());
   prefix.buffer.reset();
-}
-
-void WatchService::set_common_protocol(std::uint16_t version) {
-  if (std::exchange(common_protocol_, version) != version) update_sharing();
-}
-
-/// The watchers that still fit go on with new buffers, without a reset, because the feeds stay.
-void WatchService::update_sharing() {
-  const ClusterMapPtr map = parts_.current_session()->map();
-  const bool may_share =
-      std::max(common_protocol_, map->least_protocol) >= wire::kGroupPollProtocol || map->nodes.size() == 1;
-  if (std::exchange(shares_polls_, may_share) == may_share) return;
-  for (auto& [text, prefix] : prefixes_) {
-    close(prefix);
-    wake(prefix);
-  }
 }
 
 void WatchService::wake(Prefix& prefix) {
@@ -293,7 +243,6 @@ void WatchService::advance_woken() {
 
 void WatchService::close_unused() {
   const Instant now = parts_.strand.now();
-  update_sharing();
   close_unused_groups(now);
   for (auto at = prefixes_.begin(); at != prefixes_.end();) {
     const bool is_unused = at->second.calls == 0 && now - at->second.used_at >= kPrefixLinger;

@@ -24,16 +24,12 @@ class WatchService {
 
   /// If `refusal` is set, the call only fails with it.
   OperationId read(const ChangeQuery& query, ChangePageHandler handler, Status refusal);
-  void on_map(const ClusterMap& map);
-  /// See `MembershipView::common_protocol`.
-  void set_common_protocol(std::uint16_t version);
 
  private:
   struct Call {
     OperationId id = 0;
     ClusterId cluster{};  ///< in which the call began
     PageReader page;
-    bool may_raise_protocol = false;
     Instant wait_until{};
     Instant fail_at{};
     std::shared_ptr<ChangePageHandler> handler{};  ///< shared with the operation; called by whoever takes that
@@ -55,7 +51,6 @@ class WatchService {
   void begin(std::unique_ptr<Call> call);
   /// Returns a task that runs `step` for the call, unless the call has ended by then.
   Function<void()> later(OperationId id, void (WatchService::*step)(Call&));
-  void raise_protocol(Call& call);
   void advance(Call& call);
   void poll(Call& call, const PrefixBuffer& buffer);
   void wait(Call& call, Prefix& prefix, Instant until);
@@ -63,12 +58,10 @@ class WatchService {
   void finish(Call& call, const Status& status = {});
   void forget(Call& call);
 
-  /// Gives the prefix a buffer, unless it has one that works. Fails if there are too many, with Errc::not_applied if
-  /// that is not certain yet.
+  /// Gives the prefix a buffer, unless it has one that works. Fails if there are too many.
   Status open(const std::string& text, Prefix& prefix, ClusterSession& session);
   std::shared_ptr<PollGroup> group_for(const PollGroup::Range& range);
   void close(Prefix& prefix);
-  void update_sharing();
   void wake(Prefix& prefix);
   void advance_woken();
   void close_unused();
@@ -78,15 +71,12 @@ class WatchService {
   const WatchParts& parts_;
   const std::uint64_t most_feed_bytes_;
   BufferBudget budget_;
-  std::uint16_t common_protocol_ = kBaseProtocol;
-  bool shares_polls_ = false;
   std::map<PollGroup::Range, SharedGroup> groups_;
   std::size_t feeds_ = 0;  ///< one for each partition of each buffer
   std::uint64_t feed_bytes_ = 0;
   std::size_t polling_calls_ = 0;
   std::map<OperationId, std::unique_ptr<Call>> calls_;
   std::map<std::string, Prefix> prefixes_;
-  std::set<OperationId> raising_;  ///< the calls that wait for the protocol of watches
   base::RingQueue<OperationId> woken_;
   std::size_t given_bytes_ = 0;  ///< in the pages since `advance_woken` began
   std::unique_ptr<Scheduler::Timer> close_timer_;

@@ -92,12 +92,6 @@ bool Followers::are_counted_level() const noexcept {
                              [this](const StreamSender& stream) { return !stream.is_counted() || is_level(stream); });
 }
 
-bool Followers::know_feed_deltas() const {
-  return std::ranges::all_of(streams_, [this](const StreamSender& stream) {
-    return !stream.is_flowing() || copy_.storage.runner().takes_feed_deltas(stream.follower());
-  });
-}
-
 void Followers::send_change(const ReplicationLog::LoggedChange& change, const std::optional<wire::JournalState>& feeds,
                             ReplicaActions& effects) {
   for (StreamSender& stream : streams_) {

@@ -40,7 +40,6 @@ class Followers {
   /// True if a backup has later changes than this primary, which then never opens with that backup.
   bool has_backup_ahead() const noexcept { return static_cast<bool>(ahead_.backup); }
   bool are_counted_level() const noexcept;
-  bool know_feed_deltas() const;
   /// Sends the last change of the history.
   void send_change(const ReplicationLog::LoggedChange& change, const std::optional<wire::JournalState>& feeds,
                    ReplicaActions& effects);

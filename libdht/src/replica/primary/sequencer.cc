@@ -65,7 +65,7 @@ UnsyncedChanges::Ticket Sequencer::number_and_send(std::span<const StorageChange
   if (followers_.is_counting() || !stored_.is_idle() || !pending_.empty()) pending_.add(copy_.history.seq(), changes);
   if (!waiting_reads_.empty()) wake_readers(changes, effects);
   const std::optional<wire::JournalState> feeds =
-      copy_.journal.has_unsent_feeds() ? copy_.journal.take_unsent_feeds(followers_.know_feed_deltas()) : std::nullopt;
+      copy_.journal.has_unsent_feeds() ? copy_.journal.take_unsent_feeds() : std::nullopt;
   const bool is_recorded = copy_.journal.has_feeds() && cause && copy_.journal.covers(changes);
   if (followers_.empty() && !is_recorded) return ticket;
   ReplicationLog::LoggedChange logged{copy_.history.seq(), std::move(merges), wire::Changes(changes, record)};

@@ -1,5 +1,5 @@
 // MixedVersions: a transport that tells versions as a real one does during an upgrade. A version is unknown until the
-// connection has answered, and some connections have the version before outcomes.
+// connection has answered, and some connections have the oldest version.
 //
 // Thread rule: that of the timeline.
 #pragma once
@@ -14,7 +14,7 @@
 #include <dht/transport_decorator.h>
 
 #include "dice.h"
-#include "wire/data.h"
+#include "wire/handshake.h"
 
 namespace dht::testing::simulation {
 
@@ -35,7 +35,7 @@ class MixedVersions final : public TransportDecorator {
   std::uint16_t protocol_of(const Peer& peer, Lane lane) override {
     const auto found = is_old_.find({peer, lane});
     if (found == is_old_.end()) return 0;
-    return found->second ? wire::kOutcomeProtocol - 1 : inner().protocol_of(peer, lane);
+    return found->second ? wire::kMinProtocolVersion : inner().protocol_of(peer, lane);
   }
 
  private:

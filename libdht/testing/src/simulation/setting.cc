@@ -20,7 +20,6 @@ constexpr std::size_t kDuelsPercent = 15;
 constexpr std::size_t kMovesPercent = 10;
 constexpr std::size_t kMinimumPercent = 20;
 constexpr std::size_t kUnsyncedPercent = 5;
-constexpr unsigned kOldVotersPercent = 25;
 
 FaultSet draw_each(Dice& dice, FaultSet allowed, FaultSet meant, unsigned meant_percent, unsigned others_percent) {
   FaultSet drawn;
@@ -228,7 +227,6 @@ Setting draw_setting(Dice& dice, FaultSet allowed, std::size_t nodes, bool has_d
   draw_clients(setting, dice);
   draw_replicas(setting, dice);
   draw_zones(setting, dice);
-  setting.has_old_voters = dice.percent(kOldVotersPercent);
   // Only a node that serves after its leave can bring entries when it joins again.
   setting.node.refuse_after_leave = dice.percent(setting.moves ? 40 : 75);
   if (setting.is_large()) scale_up(setting);
@@ -269,8 +267,7 @@ std::string describe(const Setting& setting) {
       setting.duels   ? ", duels"
       : setting.moves ? ", moves"
                       : "",
-      std::string(setting.has_two_loops ? ", two loops" : "") + (setting.has_old_voters ? ", old voters" : "") +
-          (setting.has_tcp_backoff ? ", growing back-off" : "") +
+      std::string(setting.has_two_loops ? ", two loops" : "") + (setting.has_tcp_backoff ? ", growing back-off" : "") +
           (setting.node.refuse_after_leave ? "" : ", leavers serve") +
           (setting.first_minimum > 1 ? fmt::format(", a minimum of {} copies", setting.first_minimum) : ""),
       faults.empty() ? " none" : faults);

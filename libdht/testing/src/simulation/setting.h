@@ -31,7 +31,6 @@ struct Setting {
   std::int64_t drift = 0;  ///< millionths that a clock gains or loses at most
 
   bool has_two_loops = false;      ///< see LaggingLoops
-  bool has_old_voters = false;     ///< see old_election_rule.h
   bool has_tcp_backoff = false;    ///< see tcp_backoff.h
   bool has_default_sizes = false;  ///< see RunSizes::defaults
   bool is_liveness = false;        ///< a liveness or room run, which uses no field from `faults` to `ballast`

@@ -54,7 +54,7 @@ void WatchClient::act(std::size_t place) {
   if (dice_.percent(4)) {
     // Other prefixes join and leave the polls of the watched one.
     const std::string other = fleeting.substr(0, dice_.between(1, fleeting.size()));
-    table.read_changes({.prefix = other, .may_raise_protocol = false}, [](std::error_code, const ChangePage&) {});
+    table.read_changes({.prefix = other}, [](std::error_code, const ChangePage&) {});
   }
   const std::size_t drawn = dice_.below(20);
   if (drawn == 0) {

@@ -6,7 +6,6 @@
 
 #include <fmt/format.h>
 
-#include "old_election_rule.h"
 #include "tcp_backoff.h"
 #include "watched_keys.h"
 
@@ -78,10 +77,9 @@ ProcessHook World::listening(const Setting& setting, ProcessHook hook) {
     const std::shared_ptr<void> backoff =
         setting.has_tcp_backoff ? use_tcp_backoff(process, setting.network.backoff) : nullptr;
     const std::shared_ptr<void> loops = loops_.give_to(process);
-    const std::shared_ptr<void> old_rule = setting.has_old_voters ? use_old_election_rule(process) : nullptr;
     // The last is destroyed first, and may use the others.
-    return std::make_shared<std::array<std::shared_ptr<void>, 5>>(
-        std::array{backoff, loops, old_rule, hook(process), partitions_.learn_from(process)});
+    return std::make_shared<std::array<std::shared_ptr<void>, 4>>(
+        std::array{backoff, loops, hook(process), partitions_.learn_from(process)});
   };
 }
 

@@ -139,9 +139,7 @@ const char* const kForcedLeaveHint =
 const char* const kOtherNode =
     "Nothing was changed: this request is meant for another node. Use that node's own address, and not a load "
     "balancer.";
-const char* const kRaised =
-    "The cluster uses protocol version 3 or later: it has watches and consistent exports, and no member can go back to "
-    "release 0.2.0.";
+const char* const kRaised = "The cluster uses protocol version 6. No member can go back to release 0.7.0.";
 
 const char* const kPrefixedOperator =
     "Nothing was changed: this request acts on the whole cluster. Use a token without a prefix.";

@@ -265,6 +265,10 @@ std::string to_json(const dht::NodeStatus& status, const dht::ClusterStatistics&
     json["wanted_min_copies"] = map.copies.wanted_minimum;
     json["lease_ms"] = map.settings.lease_ms;
     json["protocol"] = map.least_protocol;
+    if (map.least_protocol < dht::kNewestProtocol && !status.search) {
+      json["protocol_raise"] = {{"to", dht::kNewestProtocol}, {"in_s", nullptr}};
+      if (const auto left = status.protocol_raise_in) json["protocol_raise"]["in_s"] = *left / std::chrono::seconds(1);
+    }
   }
   json["ready"] = status.ready;
   json["health"] = health_to_json(doctor::assess_health(status, statistics, observed));

@@ -14,7 +14,6 @@
 #include "routes/entries/entry_listing.h"
 #include "routes/long_answer.h"
 #include "routes/table_errors.h"
-#include "routes/web_pages.h"
 
 namespace dhtd {
 namespace {
@@ -49,7 +48,6 @@ class WatchSource final : public http::BodySource {
       : account_(*request.account),
         admin_(admin),
         is_event_stream_(accepts_event_stream(request)),
-        may_raise_protocol_(request.method == http::Method::get && !is_cross_site(request)),
         hides_reserved_keys_(request.hides_reserved_keys()),
         is_resumed_(!options.from.empty() || begins_with_reset),
         watch_(std::move(options), account_.table().time_source()),
@@ -58,11 +56,10 @@ class WatchSource final : public http::BodySource {
   }
 
   void next(http::BodyPieceHandler handler) override {
-    dht::ChangeQuery query = watch_.query();
-    query.may_raise_protocol = may_raise_protocol_;
-    request_.send(query, [this, handler = std::move(handler)](std::error_code error, dht::ChangePage page) mutable {
-      handler(take(error, std::move(page)));  // may destroy this object
-    });
+    request_.send(watch_.query(),
+                  [this, handler = std::move(handler)](std::error_code error, dht::ChangePage page) mutable {
+                    handler(take(error, std::move(page)));  // may destroy this object
+                  });
   }
   bool is_endless() const noexcept override { return true; }
   void cancel() override { request_.cancel(); }
@@ -111,7 +108,6 @@ class WatchSource final : public http::BodySource {
   access::Account& account_;
   const ClusterAdmin& admin_;
   const bool is_event_stream_;
-  const bool may_raise_protocol_;
   const bool hides_reserved_keys_;
   const bool is_resumed_;
   const bool had_left_ = admin_.has_left();

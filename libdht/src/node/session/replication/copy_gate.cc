@@ -37,7 +37,7 @@ bool CopyGate::admits(const replica::PartitionCopy& copy, const wire::Changes& c
   const Space space = memory_.space();
   if (bytes <= cluster::room_bytes(space, CopyPurpose::rebalance)) return true;
   const ClusterMapPtr map = table_.map();
-  // A leader of release 0.4.0 would repeat the copy for ever, and no leave would end. Only a disk is worth that.
+  // A leader that plans no room would repeat the copy for ever, and no leave would end. Only a disk is worth that.
   const bool is_planned = space.is_on_disk || memory_.does_leader_plan_room();
   if (bytes <=
       cluster::room_bytes(space, is_planned ? purpose_of(copy, *map, table_.self(), memory_) : CopyPurpose::rescue))

@@ -39,7 +39,7 @@ SendResult ReplicationStreams::send_piece(NodeId follower, const wire::StreamPie
   if (!peer.node) return {Errc::unreachable};
   constexpr auto kType = static_cast<std::uint16_t>(wire::MessageType::stream_piece);
   const std::string_view changes = piece.changes.encoded();
-  const wire::WriteRecord record = protocols_.of(peer) >= wire::kOutcomeProtocol ? piece.record() : std::nullopt;
+  const wire::WriteRecord record = piece.record();
   if (changes.size() < kLeastSharedBytes || !wire::ends_with_changes(piece)) {
     return transport_.send(peer, Lane::replication, {kType, wire::encode_briefly(piece, record).bytes()});
   }
@@ -53,14 +53,6 @@ bool ReplicationStreams::has_congested_backup(PartitionId partition) const {
   return std::ranges::any_of(map->partitions[partition].backups, [&](NodeId backup) {
     return transport_.is_congested({map->find(backup)->address, map->cluster, backup}, Lane::replication);
   });
-}
-
-bool ReplicationStreams::speaks(NodeId follower, std::uint16_t protocol) const {
-  const ClusterMapPtr map = table_.map();
-  if (map->least_protocol >= protocol) return true;
-  const NodeRecord* const record = map->find(follower);
-  return record != nullptr &&
-         transport_.protocol_of({record->address, map->cluster, follower}, Lane::replication) >= protocol;
 }
 
 void ReplicationStreams::watch_followers(PartitionId partition) {
@@ -151,7 +143,6 @@ void ReplicationStreams::on_ack(const Peer& peer, std::string_view payload) {
 }
 
 void ReplicationStreams::on_broken(NodeId follower) {
-  protocols_.forget(follower);
   progress_.note_break(follower);
   step_primaries([follower](PrimaryRole& primary, ReplicaActions& effects) {
     primary.followers().on_follower_unreachable(follower, effects);

@@ -14,7 +14,6 @@
 #include "base/mutex.h"
 #include "node/session/table/copy_origins.h"
 #include "node/session/table/partition_table.h"
-#include "node/session/table/peer_protocols.h"
 #include "node/session/table/session_host.h"
 #include "wire/stream.h"
 
@@ -74,8 +73,6 @@ class ReplicationStreams {
   void send_pieces(PartitionSlot& slot, ReplicaActions& effects);
   /// See `Transport::is_congested`.
   bool has_congested_backup(PartitionId partition) const;
-  /// False also if the version is not known.
-  bool speaks(NodeId follower, std::uint16_t protocol) const;
   void send_ack(LinkId link, const wire::StreamAck& ack);
   /// Returns false if the piece is malformed.
   bool on_piece(const LinkInfo& from, std::string_view payload);
@@ -107,7 +104,6 @@ class ReplicationStreams {
   CopyOrigins& origins_;
   Transport& transport_;
   SessionHost& host_;
-  PeerProtocols protocols_{transport_, Lane::replication};
   std::set<NodeId> silent_followers_;
   BackupProgress progress_;
   PartitionSet awaiting_{table_.size()};  ///< the primaries that may wait for a follower

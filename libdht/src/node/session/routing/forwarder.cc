@@ -19,7 +19,6 @@ namespace {
 
 /// The number of a request has the operation's id, and its round in the highest byte.
 constexpr unsigned kRoundShift = 56;
-constexpr std::uint64_t kProbeNumber = 0;
 
 std::uint64_t number_of(const Operation& operation) {
   return operation.id | std::uint64_t{operation.round} << kRoundShift;
@@ -112,7 +111,7 @@ void Forwarder::update_peers(auto change) {
   bool has_barred = false;
   for (auto& [node, record] : peers_) {
     change(node, record);
-    has_barred |= record.is_out_of_reach || record.is_cut_off || record.hides_protocol;
+    has_barred |= record.is_out_of_reach || record.is_cut_off;
   }
   has_barred_peers_ = has_barred;
   std::erase_if(peers_, [](const auto& item) { return item.second == PeerRecord{}; });
@@ -125,12 +124,8 @@ std::optional<Forwarder::Destination> Forwarder::destination_of(NodeId primary, 
     const NodeRecord* const record = map.find(primary);
     if (record == nullptr) return std::nullopt;
     const PartitionRecord& holders = map.partitions[partition];
-    return Destination{{record->address, map.cluster, primary},
-                       map.revision,
-                       now,
-                       map.least_protocol,
-                       holders.primary_term,
-                       !holders.backups.empty()};
+    return Destination{
+        {record->address, map.cluster, primary}, map.revision, now, holders.primary_term, !holders.backups.empty()};
   });
 }
 
@@ -149,28 +144,20 @@ bool Forwarder::add_and_send(const Destination& way, OperationPtr& operation) {
   return is_added;
 }
 
-std::error_code Forwarder::prepare(const Destination& way, Operation& operation) {
-  const std::uint16_t protocol = protocols_.of(way.peer);
-  const std::uint16_t needed = operation.is_relayed ? wire::kOutcomeProtocol : operation.facts.protocol;
-  if (protocol == 0 && (needed > way.least_protocol || way.has_backups)) {
-    if (!is_barred(way.peer.node, &PeerRecord::hides_protocol)) return std::make_error_code(std::errc::not_connected);
-    if (operation.traits.type == wire::MessageType::group_poll) return {};  // the leader has told that all know it
-  }
-  if (needed > std::max(protocol, way.least_protocol)) return Errc::incompatible;
-  if (operation.is_relayed) return operation.attempt.term < way.term ? wire::kWrongTerm : std::error_code();
-  if (std::exchange(operation.inquiry, request::Inquiry::none) != request::Inquiry::none) ++operation.round;
-  operation.attempt = {};
+std::error_code Forwarder::begin_attempt(const Destination& way, Operation& write) const {
+  if (write.is_relayed) return write.attempt.term < way.term ? wire::kWrongTerm : std::error_code();
+  if (std::exchange(write.inquiry, request::Inquiry::none) != request::Inquiry::none) ++write.round;
+  write.attempt = {};
   // Without a backup nobody could tell the outcome after a crash, and the caller would wait in vain.
-  if (!operation.is_repeatable() && has_terms_ && protocol >= wire::kOutcomeProtocol)
-    operation.attempt = {.id = way.has_backups ? first_attempt_id_ + number_of(operation) : 0, .term = way.term};
+  if (has_terms_) write.attempt = {.id = way.has_backups ? first_attempt_id_ + number_of(write) : 0, .term = way.term};
   return {};
 }
 
 std::error_code Forwarder::send_under_lock(const Destination& way, Operation& operation) {
   if (is_barred(way.peer.node, &PeerRecord::is_cut_off)) return Errc::not_applied;
   const bool writes = !operation.is_repeatable();
-  if (writes || operation.facts.protocol > way.least_protocol) {
-    if (const std::error_code error = prepare(way, operation)) return error;
+  if (writes) {
+    if (const std::error_code error = begin_attempt(way, operation)) return error;
   }
   const wire::RequestHeader header{number_of(operation), milliseconds_left(way.now, operation.deadline),
                                    operation.partition, writes ? std::max(way.revision, down_in_.load()) : way.revision,
@@ -194,16 +181,10 @@ void Forwarder::set_cut_off_peers(const std::set<NodeId>& peers) {
 }
 
 void Forwarder::end_unsent(const Destination& way, OperationId id, std::error_code error) {
-  if (error == std::errc::not_connected) error = probe(way);
-  if (!error) return retries_.add(id);
-  bool is_edit = false;
   bool is_question = false;
-  parts_.operations.visit(id, [&](const Operation& one) {
-    is_question = one.traits.type == wire::MessageType::outcome;
-    is_edit = one.traits.type == wire::MessageType::transact && one.facts.protocol > kBaseProtocol && !one.is_relayed;
-  });
+  parts_.operations.visit(id,
+                          [&](const Operation& one) { is_question = one.traits.type == wire::MessageType::outcome; });
   if (error == Errc::overloaded && is_question) return retries_.add(id);
-  if (error == Errc::incompatible && is_edit) return parts_.host.run_edit_fallback(id);
   if (error != Errc::unreachable) {
     if (auto operation = parts_.operations.take(id)) operation->fail(error);
     return;
@@ -216,41 +197,10 @@ void Forwarder::end_unsent(const Destination& way, OperationId id, std::error_co
   retries_.add(id);
 }
 
-std::error_code Forwarder::probe(const Destination& way) {
-  {
-    const base::Lock lock(mutex_);
-    std::optional<Instant>& probed_at = peers_[way.peer.node].probed_at;
-    if (probed_at) return {};
-    probed_at = way.now;
-  }
-  // The peer refuses the partition of another primary at once, whatever its disk and its backups do.
-  const ClusterMapPtr map = table_.map();
-  PartitionId partition = 0;
-  while (partition + 1 < table_.size() && map->partitions[partition].primary == way.peer.node)
-    ++partition;
-  const std::string count = request::encode_request(
-      {kProbeNumber, 1, partition}, request::ListPartition{.page_bytes = 1, .page_entries = 1, .only_counts = true});
-  const SendResult sent =
-      parts_.transport.send(way.peer, Lane::request, {static_cast<std::uint16_t>(wire::MessageType::list), count});
-  if (sent.error) note_failed_connection(way.peer.node);
-  return sent.error;
-}
-
-void Forwarder::on_probed(const Peer& peer) {
-  const bool is_hidden = protocols_.of(peer) == 0;
-  const base::Lock lock(mutex_);
-  peers_[peer.node].probed_at.reset();
-  if (is_hidden) has_barred_peers_ = peers_[peer.node].hides_protocol = true;
-}
-
 void Forwarder::note_failed_connection(NodeId node) {
   const Instant now = table_.now();
   const base::Lock lock(mutex_);
-  PeerRecord& record = peers_[node];
-  record.failed_at = now;
-  record.probed_at.reset();
-  record.hides_protocol = false;
-  protocols_.forget(node);
+  peers_[node].failed_at = now;
 }
 
 void Forwarder::forget_failed_sends() {
@@ -262,7 +212,7 @@ void Forwarder::add_unresponsive_peers(Instant now, std::set<NodeId>& peers) {
   parts_.operations.add_nodes_awaited_since(now - lease / 4, peers);
   update_peers([&](NodeId node, PeerRecord& record) {
     if (record.failed_at && now - *record.failed_at > lease) record.failed_at.reset();
-    if (record.failed_at || now - record.probed_at.value_or(now) >= lease / 4) peers.insert(node);
+    if (record.failed_at) peers.insert(node);
   });
 }
 
@@ -277,10 +227,6 @@ std::vector<OperationId> Forwarder::on_reply(const Peer& peer, Frame frame) {
   if (!header || !request::PeerKinds::has_reply(type)) {
     warn();
     return {};
-  }
-  if (header->request == kProbeNumber) {
-    on_probed(peer);
-    return retries_.take();
   }
   const OperationId id = id_in(*header);
   if (header->code >= wire::ReplyHeader::Code::wrong_node)

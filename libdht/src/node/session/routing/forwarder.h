@@ -17,7 +17,6 @@
 
 #include "node/session/operations/operation_table.h"
 #include "node/session/operations/retry_list.h"
-#include "node/session/table/peer_protocols.h"
 #include "node/session/table/session_host.h"
 
 namespace dht::node {
@@ -73,7 +72,6 @@ class Forwarder {
     Peer peer{};
     Revision revision = 0;
     Instant now{};
-    std::uint16_t least_protocol = kBaseProtocol;
     Epoch term = 0;
     bool has_backups = false;
   };
@@ -115,8 +113,6 @@ class Forwarder {
   struct PeerRecord {
     bool is_out_of_reach = false;
     bool is_cut_off = false;
-    bool hides_protocol = false;          ///< the connection is open, but the transport does not tell its version
-    std::optional<Instant> probed_at{};   ///< while a probe opens the connection
     std::optional<Instant> failed_at{};   ///< kept for a lease
     std::optional<Instant> down_since{};  ///< while writes may still wait for this member
     std::optional<Peer> former{};         ///< set from its removal until it is disconnected
@@ -127,12 +123,8 @@ class Forwarder {
   /// Call this under the operation table's lock: `on_broken` must find every operation that was sent over a connection.
   std::error_code send_under_lock(const Destination& way, Operation& operation);
   void end_unsent(const Destination& way, OperationId id, std::error_code error);
-  /// Checks that the peer knows the request, and gives a write its attempt. Fails with std::errc::not_connected if the
-  /// connection must be opened first, to learn its version.
-  std::error_code prepare(const Destination& way, Operation& operation);
-  /// Opens the connection with a read that every version knows.
-  std::error_code probe(const Destination& way);
-  void on_probed(const Peer& peer);
+  /// Gives a write its attempt. Fails for a relayed write of a former term.
+  std::error_code begin_attempt(const Destination& way, Operation& write) const;
   /// For `wrong_node` and `sender_down`. Returns true if the operation must be routed again at once.
   bool on_refusal(const wire::ReplyHeader& header);
   /// True if the peer's record has this mark.
@@ -147,7 +139,6 @@ class Forwarder {
   std::array<std::atomic<ConnectionId>, 64> answering_{};
   OutcomeResolver outcomes_{retries_,
                             {parts_.operations, parts_.host, parts_.metrics.writes_in_doubt, parts_.scheduler}};
-  PeerProtocols protocols_{parts_.transport, Lane::request};
   const bool has_terms_ = !parts_.membership.origin().is_static;  ///< static members do not agree on them
   const std::uint64_t first_attempt_id_ = parts_.scheduler.random();
   std::atomic<Revision> down_in_ = 0;  ///< the revision of the last `sender_down`

@@ -139,7 +139,7 @@ std::optional<replica::TransactionOutcome> Primary::transact(std::span<const Tra
                                                              const wire::WriteAttempt& attempt,
                                                              TransactionHandler& handler) {
   ++slot_.operations;
-  // The node that began the transaction may be of an older release, or may have joined another cluster since.
+  // The node that began the transaction may have joined another cluster since.
   if (!table_.share_partition(steps)) return replica::TransactionOutcome{.error = Errc::different_slots};
   if (role_.waits_for_storage() && !reserve_for_wait(bytes_of(steps), handler))
     return replica::TransactionOutcome{.error = Errc::overloaded};

@@ -18,7 +18,7 @@ constexpr double kCheckedPerWrittenByte = 64;
 /// The hand's speed for an excess is limited, so that a primary whose entries are all in use keeps them.
 constexpr double kCheckedPerExcessByte = 8;
 constexpr double kLeastTurnsPerLease = 0.25;
-/// A member of release 0.2.0 reports a multiple of its excess, which must not empty the cache.
+/// A backup's report of a large excess must not empty the cache at once.
 constexpr double kLargestPartPerLease = 0.5;
 /// A node whose own partitions have less than this part of an even share of its limit evicts only if it is urgent.
 constexpr double kLeastShare = 0.3;

@@ -108,7 +108,6 @@ class EffectRunner {
   virtual void after_unlock(ReplicaActions& effects) = 0;
   virtual void rerun(Parked parked) = 0;
   virtual bool has_congested_backup(PartitionId partition) = 0;
-  virtual bool takes_feed_deltas(NodeId follower) = 0;
   virtual bool admits_to_copy(const replica::PartitionCopy& copy, const wire::Changes& changes) = 0;
 
  protected:
@@ -207,7 +206,6 @@ class PartitionTable final : public replica::ReplicaRunner {
   }
   void reenter(PartitionId partition, replica::Step run) override;
   bool has_congested_backup(PartitionId partition) override { return runner_.has_congested_backup(partition); }
-  bool takes_feed_deltas(NodeId follower) override { return runner_.takes_feed_deltas(follower); }
   bool admits_to_copy(const replica::PartitionCopy& copy, const wire::Changes& changes) override {
     return runner_.admits_to_copy(copy, changes);
   }

@@ -5,6 +5,7 @@
 // the first new message, which removes the entry.
 #pragma once
 
+#include <algorithm>
 #include <array>
 #include <atomic>
 #include <cstdint>
@@ -19,11 +20,12 @@ class PeerProtocols {
  public:
   PeerProtocols(Transport& transport, Lane lane) noexcept : transport_(transport), lane_(lane) {}
 
+  /// The oldest version that a node speaks, if the transport does not tell.
   std::uint16_t of(const Peer& peer) {
     if (place_of(peer.node) == peer.node.value) return wire::kProtocolVersion;
     const std::uint16_t protocol = transport_.protocol_of(peer, lane_);
     if (protocol == wire::kProtocolVersion) place_of(peer.node) = peer.node.value;
-    return protocol;
+    return std::max(protocol, wire::kMinProtocolVersion);
   }
   /// Call this when a connection has ended: the peer may return with another release.
   void forget(NodeId node) noexcept { place_of(node) = 0; }

@@ -15,8 +15,6 @@ class SessionHost {
   virtual void route_in_current_session(OperationId id) = 0;
   /// The same in the session of `cluster`, if the node still has it.
   virtual void route_in(ClusterId cluster, OperationId id) = 0;
-  /// Passes a parked transaction to the EditFallback.
-  virtual void run_edit_fallback(OperationId id) = 0;
   /// Makes the node call `ClusterSession::tick` soon.
   virtual void wake_housekeeping() = 0;
   /// Makes the node call `Evictor::evict` soon, and regularly until no member must evict.
