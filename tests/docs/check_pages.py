@@ -124,14 +124,13 @@ def main():
     limits |= dict.fromkeys([*manual, root / "tests/bench/RESULTS.md", root / "examples/README.md"], MOST_LINES)
     faults = [(page, fault) for page, most in limits.items() for fault in faults_of(page, examples, most)]
     listed = {file for file, _ in links_of(index)} | {index}
-    listed |= {file for file, _ in links_of(root / "CHANGELOG.md") if file.parent.name == "releases"}
     faults += [(page, "the index does not list it") for page in manual if page not in listed]
     faults += [(index.parent / "internals/simulator.md", f"guarantees.md does not say: {quote}")
                for quote in unfounded_cases(index.parent)]
     faults += [*missing_pages(root, list(limits)), *unlisted_examples(root / "examples")]
     old = old_releases(root)
     for_users = [root / "README.md", index, *(page for page in manual if page.parent.name in USER_FOLDERS)]
-    faults += [(page, f"it names the old release {release}: move this fact to releases/")
+    faults += [(page, f"it names the old release {release}: move this fact to upgrades.md")
                for page in for_users if page.name not in MAY_NAME_OLD_RELEASES
                for release in sorted(releases_named(page) & old)]
     for page, fault in faults:
