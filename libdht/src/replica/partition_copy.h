@@ -7,13 +7,9 @@
 // Thread rule: guarded by the replica's lock.
 #pragma once
 
-#include <algorithm>
-#include <array>
-#include <atomic>
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
-#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -26,112 +22,18 @@
 #include <dht/storage.h>
 
 #include "base/accounting/large_values.h"
-#include "base/mutex.h"
 #include "model/hybrid_clock.h"
 #include "replica/collection_cache.h"
+#include "replica/given_grants.h"
 #include "replica/journal.h"
 #include "replica/replica_actions.h"
 #include "replica/replication_log.h"
+#include "replica/scan_meter.h"
 #include "replica/storage_calls.h"
 #include "replica/stored_replica_state.h"
 #include "replica/write_records.h"
 
 namespace dht::replica {
-
-/// Notices a listing that reads a thousand times more entries than it returns, so that the node can advise an index
-/// once.
-/// Thread rule: all methods may be called from any thread.
-class ScanMeter {
- public:
-  void note(std::string_view prefix, PartitionId partition, ScanCursor from, const ScanChunk& chunk) {
-    if (prefix.empty() || chunk.entries.empty() || has_found_) return;
-    const std::size_t hash = std::hash<std::string_view>()(prefix);
-    const base::Lock lock(mutex_);
-    Listing& listing = listings_[hash % listings_.size()];
-    if (listing.hash != hash || (listing.first == partition && from == 0)) listing = {hash, partition};
-    listing.read += chunk.entries.size();
-    listing.returned += static_cast<std::uint64_t>(
-        std::ranges::count_if(chunk.entries, [prefix](const auto& found) { return found.key.starts_with(prefix); }));
-    if (listing.read < kWasteFactor * std::max(listing.returned, kLeastReturned) || has_found_.exchange(true)) return;
-    // The rest of a prefix may be a secret, such as a session's id.
-    found_ = prefix.substr(0, prefix.substr(0, kLongestShownBytes).find_first_of("/:") + 1);
-  }
-  /// Returns the first part of the wasteful prefix, which may be empty. Returns it only once.
-  std::optional<std::string> take_found() {
-    if (!has_found_) return std::nullopt;
-    const base::Lock lock(mutex_);
-    return std::exchange(found_, std::nullopt);
-  }
-
- private:
-  static constexpr std::uint64_t kWasteFactor = 1000;
-  static constexpr std::uint64_t kLeastReturned = 20;
-  static constexpr std::size_t kLongestShownBytes = 32;
-
-  struct Listing {
-    std::size_t hash = 0;
-    PartitionId first = 0;
-    std::uint64_t read = 0;
-    std::uint64_t returned = 0;
-  };
-
-  std::atomic<bool> has_found_ = false;
-  base::Mutex mutex_;
-  std::array<Listing, 16> listings_ DHT_GUARDED_BY(mutex_){};
-  std::optional<std::string> found_ DHT_GUARDED_BY(mutex_);
-};
-
-/// The backups that may answer reads of one partition, as their primary knows them. The copy keeps them, because a
-/// grant outlasts the streams and the term in which it was given.
-/// A recall lasts until the backup has returned its grant, or the grant has expired. Meanwhile that backup may lack new
-/// changes, so the primary commits nothing, does not open, and does not report that it has stopped.
-/// Thread rule: guarded by the replica's lock. Pure.
-class GivenGrants {
- public:
-  struct Grant {
-    NodeId backup{};
-    std::uint64_t ask_number = 0;
-    Instant until{};
-    bool is_recalled = false;
-    bool is_recall_sent = false;
-  };
-
-  bool is_recalling() const noexcept { return is_recalling_; }
-  /// No recall may be open.
-  void give(NodeId backup, std::uint64_t ask_number, Instant until) {
-    const auto known = std::ranges::find(grants_, backup, &Grant::backup);
-    Grant& grant = known != grants_.end() ? *known : grants_.emplace_back(Grant{.backup = backup, .until = until});
-    grant.ask_number = ask_number;
-    grant.until = std::max(grant.until, until);
-  }
-  void recall_if(const auto& is_concerned, ReplicaActions& effects) {
-    for (Grant& grant : grants_) {
-      if (!grant.is_recalled && is_concerned(grant.backup)) grant.is_recalled = is_recalling_ = effects.recalls = true;
-    }
-  }
-  void recall_all(ReplicaActions& effects) {
-    recall_if([](NodeId) { return true; }, effects);
-  }
-  /// Calls `send` once for each recalled grant. Returns when the first of these expires.
-  std::optional<Instant> send_recalls(const auto& send) {
-    std::optional<Instant> first;
-    for (Grant& grant : grants_) {
-      if (!grant.is_recalled) continue;
-      if (!std::exchange(grant.is_recall_sent, true)) send(grant);
-      first = std::min(first.value_or(grant.until), grant.until);
-    }
-    return first;
-  }
-  /// Returns true if this has ended the last recall.
-  bool end_if(const auto& has_ended) {
-    std::erase_if(grants_, has_ended);
-    return std::exchange(is_recalling_, std::ranges::any_of(grants_, &Grant::is_recalled)) && !is_recalling_;
-  }
-
- private:
-  std::vector<Grant> grants_;
-  bool is_recalling_ = false;
-};
 
 struct ReplicaOptions {
   std::size_t chunk_bytes = 16 * 1024;  ///< size of the keys and values in one chunk of a scan

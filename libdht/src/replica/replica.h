@@ -18,6 +18,7 @@
 #include <span>
 
 #include "replica/follower/follower_role.h"
+#include "replica/given_grants.h"
 #include "replica/primary/primary_role.h"
 
 namespace dht::replica {

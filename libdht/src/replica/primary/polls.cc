@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/assert.h"
+#include "replica/scan_meter.h"
 
 namespace dht::replica {
 namespace {

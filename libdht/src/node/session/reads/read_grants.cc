@@ -9,6 +9,7 @@
 
 #include "lease/rules.h"
 #include "model/transaction_run.h"
+#include "replica/given_grants.h"
 #include "wire/message_type.h"
 
 namespace dht::node {

@@ -29,6 +29,7 @@
 #include "node/session/table/member_mask.h"
 #include "node/session/table/partition_dropper.h"
 #include "replica/replica.h"
+#include "replica/scan_meter.h"
 
 namespace dht::node {
 
