@@ -10,6 +10,8 @@ dht_replica_sources = files(
   'partition_copy.cc',
   'prefix_index.cc',
   'primary/chunk_reader.cc',
+  'primary/comparison.cc',
+  'primary/eviction.cc',
   'primary/expiry.cc',
   'primary/followers.cc',
   'primary/join_writes.cc',

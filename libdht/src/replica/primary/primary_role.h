@@ -14,77 +14,17 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
-#include <memory>
 #include <optional>
-#include <vector>
 
 #include "replica/primary/chunk_reader.h"
+#include "replica/primary/comparison.h"
+#include "replica/primary/eviction.h"
 #include "replica/primary/join_writes.h"
 #include "replica/primary/key_operations.h"
 #include "replica/primary/polls.h"
 #include "replica/primary/sequencer.h"
 
 namespace dht::replica {
-
-struct ComparedChunk {
-  std::error_code error{};  ///< Errc::not_applied if another attempt may soon succeed
-  ScanCursor next = kScanEnd;
-  StorageStatistics size{};
-  std::vector<NodeId> differing{};
-  std::size_t backups = 0;  ///< how many were asked
-};
-
-/// Compares one chunk of a primary's entries with its backups, for the scrub. It changes no copy.
-/// The chunk's digest travels in the stream, so each backup reads its entries at the primary's position. Every release
-/// answers such a piece, because old copies catch up in the same way (chunk_reader.h).
-/// Thread rule: guarded by the replica's lock.
-class Comparison {
- public:
-  using Handler = Function<void(ComparedChunk)>;
-
-  Comparison(PartitionCopy& copy, Followers& followers, Sequencer& sequencer) noexcept
-      : copy_(copy), followers_(followers), sequencer_(sequencer) {}
-
-  /// `handler` is never called if a stream ends first, or if a later call replaces this one.
-  void begin(ScanCursor from, std::size_t max_bytes, Handler handler, ReplicaActions& effects);
-  void on_ack(NodeId backup, const wire::StreamAck& ack, ReplicaActions& effects) {
-    if (job_) take_ack(backup, ack, effects);
-  }
-
- private:
-  struct SentPiece {
-    NodeId backup{};
-    wire::StreamId stream{};
-    std::uint64_t index = 0;
-  };
-  struct Job {
-    Handler handler{};
-    ComparedChunk result{};
-    std::vector<SentPiece> awaited{};
-  };
-
-  void send_digest(ScanCursor from, const StorageScanResult& scanned, Job& job, ReplicaActions& effects);
-  void take_ack(NodeId backup, const wire::StreamAck& ack, ReplicaActions& effects);
-  void end_if_answered(ReplicaActions& effects);
-
-  PartitionCopy& copy_;
-  Followers& followers_;
-  Sequencer& sequencer_;
-  std::unique_ptr<Job> job_;
-};
-
-// Eviction at a primary. An evicted entry ends by an erase that is ordered and replicated like every other change, so
-// no copy keeps the entry, and no later primary shows it again.
-// Thread rule: guarded by the replica's lock.
-
-struct Eviction {
-  double checked_bytes = 0;  ///< about how many bytes of keys and values were checked
-  bool ends_pass = false;    ///< the last entry was checked, or none can be checked now
-};
-
-/// Checks about `most_bytes` of the entries, and erases those that `PartitionStorage::scan_unread` finds. The next
-/// call goes on from there.
-Eviction evict(PartitionCopy& copy, Sequencer& sequencer, std::size_t most_bytes, ReplicaActions& effects);
 
 class PrimaryRole {
  public:
