@@ -1,8 +1,8 @@
 // UnsyncedChanges: which of a primary's changes its own storage has.
 
-#include <doctest/doctest.h>
+#include "replica/primary/unsynced_changes.h"
 
-#include "replica/primary/sequencer.h"
+#include <doctest/doctest.h>
 
 namespace dht::replica {
 

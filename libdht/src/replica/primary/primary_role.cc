@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "base/assert.h"
+#include "replica/primary/waiting_reads.h"
 
 namespace dht::replica {
 

@@ -15,112 +15,19 @@
 #include <span>
 #include <string>
 #include <string_view>
-#include <unordered_map>
 #include <utility>
 #include <vector>
 
 #include <dht/table.h>
 #include <dht/types.h>
 
-#include "base/assert.h"
-#include "base/ring_queue.h"
 #include "replica/primary/followers.h"
 #include "replica/primary/operation_queue.h"
 #include "replica/primary/pending_writes.h"
+#include "replica/primary/unsynced_changes.h"
+#include "replica/primary/waiting_reads.h"
 
 namespace dht::replica {
-
-/// The reads that wait until their entry changes.
-/// Thread rule: guarded by the replica's lock.
-class WaitingReads {
- public:
-  struct WaitingRead {
-    Version known = 0;           ///< the version that the client has; zero if it knows that the key is absent
-    std::uint64_t until_ms = 0;  ///< the steady clock's time at which the read ends without a change
-    GetHandler handler{};
-    OperationId operation = 0;
-  };
-
-  bool empty() const noexcept { return reads_.empty(); }
-  void add(std::string_view key, WaitingRead read) {
-    auto found = reads_.find(key);
-    if (found == reads_.end()) found = reads_.emplace(key, std::vector<WaitingRead>{}).first;
-    found->second.push_back(std::move(read));
-  }
-  /// Removes and returns the reads of `key`.
-  std::vector<WaitingRead> take(std::string_view key) {
-    const auto found = reads_.find(key);
-    if (found == reads_.end()) return {};
-    std::vector<WaitingRead> taken = std::move(found->second);
-    reads_.erase(found);
-    return taken;
-  }
-  /// Removes the reads whose time has passed at `now_ms`, and calls `end(key, read)` for each.
-  template <typename End>
-  void end_reads(std::uint64_t now_ms, End end) {
-    for (auto at = reads_.begin(); at != reads_.end();) {
-      std::erase_if(at->second, [&](WaitingRead& read) {
-        const bool has_ended = read.until_ms <= now_ms;
-        if (has_ended) end(at->first, std::move(read));
-        return has_ended;
-      });
-      at = at->second.empty() ? reads_.erase(at) : std::next(at);
-    }
-  }
-  std::vector<std::string> keys() const {
-    std::vector<std::string> keys;
-    for (const auto& [key, reads] : reads_)
-      keys.push_back(key);
-    return keys;
-  }
-
- private:
-  std::unordered_map<std::string, std::vector<WaitingRead>, StringHash, std::equal_to<>> reads_;
-};
-
-/// Numbered changes that are not yet durable in the primary's own storage. The storage may complete them in any order.
-/// `reached` returns the number up to which all changes are stored.
-/// Thread rule: guarded by the replica's lock. Pure.
-class UnsyncedChanges {
- public:
-  /// Identifies a change. `end` ignores tickets that are older than the last `clear`.
-  struct Ticket {
-    Seq seq = 0;
-    std::uint64_t generation = 0;
-  };
-
-  bool is_idle() const noexcept { return stored_.empty(); }
-  /// Notes that change `seq` is being stored. If other changes are not stored yet, `seq` must follow the last of them.
-  Ticket begin(Seq seq) {
-    if (is_idle()) first_ = seq;
-    DHT_ASSERT(seq == first_ + stored_.size());
-    stored_.push_back(false);
-    return {seq, generation_};
-  }
-  /// The ticket of the change that was begun last.
-  Ticket last() const noexcept {
-    DHT_ASSERT(!is_idle());
-    return {first_ + stored_.size() - 1, generation_};
-  }
-  void end(const Ticket& ticket) noexcept {
-    if (ticket.generation != generation_) return;
-    DHT_ASSERT(ticket.seq >= first_ && ticket.seq < first_ + stored_.size());
-    stored_[ticket.seq - first_] = true;
-    for (; !is_idle() && stored_.front(); ++first_)
-      stored_.pop_front();
-  }
-  /// The number up to which all changes are stored. `last` is the number of the newest change.
-  Seq reached(Seq last) const noexcept { return is_idle() ? last : first_ - 1; }
-  void clear() noexcept {
-    stored_.clear();
-    ++generation_;
-  }
-
- private:
-  Seq first_ = 0;  ///< seq of stored_.front()
-  base::RingQueue<bool> stored_;
-  std::uint64_t generation_ = 0;
-};
 
 /// How far a primary has come in its term.
 struct TermStatus {

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "base/assert.h"
+#include "replica/primary/waiting_reads.h"
 #include "request/transact.h"
 #include "request/write.h"
 
