@@ -32,6 +32,7 @@ dht_node_sources = files(
   'session/operations/woken_reads.cc',
   'session/partition_hold.cc',
   'session/replication/copy_gate.cc',
+  'session/replication/copy_queue.cc',
   'session/replication/copy_sender.cc',
   'session/reads/read_grants.cc',
   'session/replication/replication_streams.cc',

@@ -1,5 +1,7 @@
 // CopyQueue and CopyWatchdog: which copy goes on next, and when copies count as stalled.
 
+#include "node/session/replication/copy_queue.h"
+
 #include <chrono>
 #include <cstddef>
 #include <map>
@@ -9,7 +11,8 @@
 
 #include <doctest/doctest.h>
 
-#include "node/session/replication/copy_sender.h"
+#include "node/session/replication/copy_watchdog.h"
+#include "node/session/replication/least_round_trip.h"
 
 namespace dht::node {
 namespace {
