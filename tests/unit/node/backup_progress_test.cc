@@ -1,6 +1,6 @@
-#include <doctest/doctest.h>
+#include "node/session/replication/backup_progress.h"
 
-#include "node/session/replication/replication_streams.h"
+#include <doctest/doctest.h>
 
 namespace {
 

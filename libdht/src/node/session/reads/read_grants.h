@@ -12,6 +12,7 @@
 
 #include <dht/metrics.h>
 
+#include "node/session/table/partition_set.h"
 #include "node/session/table/partition_table.h"
 #include "node/session/table/session_host.h"
 #include "wire/read_grant.h"
