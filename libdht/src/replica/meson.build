@@ -1,4 +1,5 @@
 dht_replica_sources = files(
+  'change_index.cc',
   'collection_cache.cc',
   'copies.cc',
   'follower/backup_reader.cc',

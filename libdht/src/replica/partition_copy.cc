@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "model/collection.h"
+#include "replica/change_index.h"
 
 namespace dht::replica {
 

@@ -27,6 +27,7 @@
 #include "replica/given_grants.h"
 #include "replica/journal.h"
 #include "replica/replica_actions.h"
+#include "replica/replica_runner.h"
 #include "replica/replication_log.h"
 #include "replica/scan_meter.h"
 #include "replica/storage_calls.h"

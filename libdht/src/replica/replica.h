@@ -20,6 +20,7 @@
 #include "replica/follower/follower_role.h"
 #include "replica/given_grants.h"
 #include "replica/primary/primary_role.h"
+#include "replica/replica_runner.h"
 
 namespace dht::replica {
 

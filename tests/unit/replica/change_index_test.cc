@@ -1,5 +1,7 @@
 // ChangeIndex, held against a plain list of all changes.
 
+#include "replica/change_index.h"
+
 #include <algorithm>
 #include <cstddef>
 #include <random>
@@ -8,8 +10,6 @@
 #include <vector>
 
 #include <doctest/doctest.h>
-
-#include "replica/replication_log.h"
 
 namespace dht::replica {
 namespace {

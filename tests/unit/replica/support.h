@@ -23,6 +23,7 @@
 
 #include "replica/changes.h"
 #include "replica/replica.h"
+#include "replica/replica_runner.h"
 
 namespace dht::replica::testing {
 

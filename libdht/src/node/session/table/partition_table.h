@@ -29,6 +29,7 @@
 #include "node/session/table/partition_dropper.h"
 #include "node/session/table/partition_set.h"
 #include "replica/replica.h"
+#include "replica/replica_runner.h"
 #include "replica/scan_meter.h"
 
 namespace dht::node {
