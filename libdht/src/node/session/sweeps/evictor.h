@@ -21,6 +21,7 @@
 
 #include "node/runtime/memory_limit.h"
 #include "node/session/table/partition_table.h"
+#include "replica/primary/eviction.h"
 
 namespace dht::node {
 
