@@ -42,9 +42,13 @@ struct Get {
   static std::size_t touched_bytes(const Result& entry) noexcept { return entry ? entry->value.size() : 0; }
 
   auto run(auto& primary, Duration wait, GetHandler& handler) { return primary.get(key, changed_from, wait, handler); }
+  /// Only a primary can wait for a change.
+  bool run_at_backup(const auto& read_entry, Result& entry) const { return !changed_from && read_entry(entry); }
   OperationId start(Table& table, std::chrono::milliseconds deadline, GetHandler handler) const {
     return table.get(key, {deadline, changed_from}, std::move(handler));
   }
 };
+
+static_assert(RunsAtBackup<Get>);
 
 }  // namespace dht::request

@@ -1,6 +1,6 @@
 // RequestRouter: takes the operations of this node's clients. It runs each one on this node, forwards it to its
-// primary, or parks it. A backup on this node may answer a plain read. An operation that is answered inside the call
-// allocates nothing. The operations of a base::Flow pass the Admission first.
+// primary, or parks it. A backup on this node may answer a `request::RunsAtBackup`. An operation that is answered
+// inside the call allocates nothing. The operations of a base::Flow pass the Admission first.
 //
 // Thread rule: all methods may be called from any thread.
 #pragma once
@@ -116,6 +116,19 @@ class RequestRouter {
     return add(operation) ? nullptr : std::move(operation);
   }
 
+  /// Returns true, and sets `result`, if this node's backup can answer. Call it under the lock of a slot whose primary
+  /// is another node.
+  template <request::RunsAtBackup Kind>
+  bool run_at_backup(const Call<Kind>& call, PartitionSlot& slot, typename Kind::Result& result) {
+    const auto read_entry = [&](std::optional<Entry>& entry) {
+      const bool awaits_write = operations_.may_await_write(call.partition);
+      return grants_.read(call.partition, slot, call.request.facts().key, awaits_write, entry);
+    };
+    if (!call.request.run_at_backup(read_entry, result)) return false;
+    if (call.flow != nullptr) note_cost(call, static_cast<std::int64_t>(Kind::touched_bytes(result)), true);
+    return true;
+  }
+
   /// Runs the call on this node's replica. If that is not possible now, admits or dispatches it.
   template <typename Kind>
   OperationId run_or_dispatch(const Call<Kind>& call, std::chrono::milliseconds time);
@@ -188,19 +201,17 @@ OperationId RequestRouter::run_or_dispatch(const Call<Kind>& call, std::chrono::
   };
   NodeId remote;
   MemberMask followers = 0;
-  const auto find_holders = [&](PartitionSlot& slot) {
+  const auto when_not_serving = [&](PartitionSlot& slot) {
     remote = remote_primary(slot);
     followers = slot.followers;
-    if constexpr (std::is_same_v<Kind, request::Get>) {
-      if (!remote || call.request.changed_from) return;
-      std::optional<Entry>& entry = outcome.emplace().entry;
-      has_run =
-          grants_.read(call.partition, slot, call.request.key, operations_.may_await_write(call.partition), entry);
-      if (has_run && call.flow != nullptr) note_cost(call, static_cast<std::int64_t>(Kind::touched_bytes(entry)), true);
+    if constexpr (request::RunsAtBackup<Kind>) {
+      if (!remote) return;
+      auto& [error, result] = outcome.emplace();
+      has_run = run_at_backup(call, slot, result);
     }
   };
   const bool is_open = call.flow == nullptr || admission_.is_open_here(*call.flow, call.writes);
-  if (is_open) with_primary(parts_, call.partition, serve, find_holders);
+  if (is_open) with_primary(parts_, call.partition, serve, when_not_serving);
   if (!has_run || (outcome && outcome->error && table_.awaits_hand_over(call.partition, outcome->error, time))) {
     OperationPtr operation = operation_of(call, table_.now());
     call.flow != nullptr ? admit(std::move(operation), *call.flow, claim_of(call, followers, remote))
