@@ -18,7 +18,7 @@ void TwinWatch::on_frame(const Address& from, const Address& to, Frame frame) {
   const auto type = static_cast<wire::MessageType>(frame.type);
   if (type == wire::MessageType::answer) {
     const auto answer = wire::decode_answer(frame.payload);
-    if (answer && answer->grant && answer->grant->length_ms != 0) grantors_[to] = from;
+    if (answer && answer->grant && answer->grant->length_ms != 0) lease_issuers_[to] = from;
   } else if (is_drill_ && site_.is_original(from) != site_.is_original(to)) {
     const auto call = type == wire::MessageType::call ? wire::decode_call(frame.payload) : std::nullopt;
     if (call && call->wants_no_map && call->node.address == Address{}) return;
@@ -34,7 +34,7 @@ void TwinWatch::look() {
     for (std::size_t b = 0; b < cluster.size(); ++b) {
       if (has_new_map) check_chains(a, b);
       const bool are_twins = b < a && cluster.is_running(b) && cluster.node(a).id() == cluster.node(b).id();
-      if (are_twins && site_.is_ready(a) && site_.is_ready(b) && grantor_of(a) == grantor_of(b))
+      if (are_twins && site_.is_ready(a) && site_.is_ready(b) && lease_issuer_of(a) == lease_issuer_of(b))
         findings_.add("one process", fmt::format("node{} and node{} serve as one member under one leader", a, b));
     }
   }
@@ -68,10 +68,10 @@ void TwinWatch::check_chains(std::size_t a, std::size_t b) {
   }
 }
 
-Address TwinWatch::grantor_of(std::size_t place) {
+Address TwinWatch::lease_issuer_of(std::size_t place) {
   const Node& node = site_.cluster().node(place);
   const Address& own = site_.cluster().address(place);
-  return node.map()->leader == node.id() ? own : grantors_.try_emplace(own, own).first->second;
+  return node.map()->leader == node.id() ? own : lease_issuers_.try_emplace(own, own).first->second;
 }
 
 }  // namespace dht::testing::simulation

@@ -31,12 +31,12 @@ class TwinWatch {
   void on_frame(const Address& from, const Address& to, Frame frame);
   bool note_map(std::size_t place);
   void check_chains(std::size_t a, std::size_t b);
-  Address grantor_of(std::size_t place);
+  Address lease_issuer_of(std::size_t place);
 
   TwinSite& site_;
   Findings& findings_;
   bool is_drill_ = false;
-  std::map<Address, Address> grantors_;  ///< where the last lease of each machine came from
+  std::map<Address, Address> lease_issuers_;  ///< where the last lease of each machine came from
   std::map<std::size_t, Directory> directories_;
 };
 
