@@ -10,9 +10,9 @@
 #include <doctest/doctest.h>
 
 #include "base/backoff.h"
-#include "net/peer_connection.h"
 #include "net/printable.h"
 #include "net/read_buffer.h"
+#include "net/received_frames.h"
 #include "net/send_queue.h"
 #include "wire/fragment.h"
 
