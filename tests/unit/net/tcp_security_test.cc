@@ -3,7 +3,7 @@
 
 #include <dht/gnutls.h>
 
-#include "net/peer_connection.h"
+#include "net/secret_proof.h"
 #include "raw_stream.h"
 #include "tcp_world.h"
 
