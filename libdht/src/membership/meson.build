@@ -24,6 +24,7 @@ dht_membership_sources = files(
   'survey.cc',
   'bootstrap/bootstrap.cc',
   'bootstrap/cluster_search.cc',
+  'bootstrap/cluster_verdict.cc',
   'bootstrap/cluster_watch.cc',
   'bootstrap/found_peers.cc',
   'bootstrap/homecoming.cc',

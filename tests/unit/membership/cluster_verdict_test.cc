@@ -1,4 +1,5 @@
 // What the ClusterWatch makes of a node of another cluster.
+#include "membership/bootstrap/cluster_verdict.h"
 
 #include <chrono>
 #include <string>
@@ -7,7 +8,6 @@
 #include <doctest/doctest.h>
 
 #include "../map/maps.h"
-#include "membership/bootstrap/cluster_watch.h"
 #include "verdict_maps.h"
 
 namespace dht::testing::cluster_verdict_test {

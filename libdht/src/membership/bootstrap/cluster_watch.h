@@ -22,40 +22,10 @@
 
 #include <dht/membership.h>
 
-#include "membership/bootstrap/found_peers.h"
+#include "membership/bootstrap/cluster_verdict.h"
 #include "membership/drivers/membership_parts.h"
-#include "membership/former_members.h"
 
 namespace dht::cluster {
-
-/// What the judging member knows about itself.
-struct OwnCluster {
-  NodeId self{};
-  ClusterMapPtr map{};
-  TableUse use = TableUse::unknown;
-  bool has_left = false;
-  bool is_moving = false;          ///< it has decided to join another cluster, and may have left its own for that
-  ClusterMapPtr restarted_with{};  ///< the stored map, during the first minute after a restart; or null
-  ClusterOrigin origin{};
-  ClusterId older_table{};  ///< see StoredMembership
-};
-
-enum class ClusterVerdict {
-  ignore,
-  split_brain,    ///< the peer serves another cluster of the same origin
-  join,           ///< this node joins the peer's cluster
-  yield,          ///< the same, and it refuses clients meanwhile, because its entries may differ
-  stop,           ///< this node refuses clients, and an operator must choose one of the two clusters
-  report,         ///< an operator must choose one of the two clusters
-  report_leaver,  ///< the peer has left a cluster, and serves an old copy
-  ask_others,     ///< like `report`, but the answer of another node of that cluster may allow a join
-};
-
-/// `peer` must have a map.
-ClusterVerdict judge_cluster(const OwnCluster& own, const FoundPeer& peer, const FormerMembers& former);
-
-/// After a forced recovery, the list names the lost members. A join to one of them would bring deleted entries back.
-inline bool is_recovered(const ClusterMap& own, NodeId self) { return !own.former.empty() && own.is_durable(self); }
 
 class ClusterWatch {
  public:
