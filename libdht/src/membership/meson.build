@@ -49,6 +49,7 @@ dht_membership_sources = files(
   'recovery/majority_loss_recovery.cc',
   'recovery/old_files.cc',
   'recovery/possible_loss.cc',
+  'recovery/recovery_verdict.cc',
   'recovery/roll_call.cc',
   'recovery/roll_call_verdict.cc',
 )

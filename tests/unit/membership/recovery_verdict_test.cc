@@ -1,11 +1,11 @@
 // When a member may recover its cluster by force, and when it can follow a recovery.
+#include "membership/recovery/recovery_verdict.h"
 
 #include <string>
 
 #include <doctest/doctest.h>
 
 #include "../map/maps.h"
-#include "membership/recovery/majority_loss_recovery.h"
 #include "verdict_maps.h"
 
 namespace dht::testing::recovery_verdict_test {
