@@ -1,7 +1,6 @@
+#include "membership/known_use.h"
 
 #include <doctest/doctest.h>
-
-#include "membership/drivers/heartbeats.h"
 
 namespace dht::testing {
 
