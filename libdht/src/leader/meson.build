@@ -28,6 +28,7 @@ dht_leader_sources = files(
   'requests/protocol_gate.cc',
   'integrity/replacements.cc',
   'room/room.cc',
+  'room_doubt.cc',
   'room/room_outlook.cc',
   'moves/target_layout.cc',
   'requests/step_aside.cc',
