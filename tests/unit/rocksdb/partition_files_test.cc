@@ -6,7 +6,7 @@
 
 #include "copy_source.h"
 #include "rocksdb_version.h"
-#include "upkeep/disk_space_reclaimer.h"
+#include "upkeep/partition_compaction.h"
 
 namespace dht::testing {
 namespace {

@@ -16,31 +16,17 @@
 #include <map>
 #include <mutex>
 #include <optional>
-#include <span>
 #include <vector>
-
-#include <rocksdb/db.h>
 
 #include <dht/storage.h>
 
 #include "database.h"
-#include "files/file_boundaries.h"
 #include "reclaim_policy.h"
 #include "thread_pool.h"
 #include "upkeep/disk_meter.h"
 #include "upkeep/mutable_options.h"
 
 namespace dht::rocks {
-
-/// Brings the tombstones and deleted ranges of some partitions down to their entries, without rewriting the files of
-/// other partitions on the last level. No file is deleted directly, so a crash needs no care.
-/// Before 8.1, RocksDB puts a deleted range into the file of the key before it, and so would rewrite the neighbours. So
-/// each partition gets a *boundary key*, at which a file can begin. Such a key that a crash leaves behind is harmless.
-/// Thread rule: one call at a time, and none beside a StepwiseCompaction. Waits for the disk.
-/// `partitions` must be sorted. One is skipped unless it `is_due` at its turn. Returns false if the compaction was
-/// cancelled, or has failed.
-bool compact_partitions(rocksdb::DB& database, FileBoundaries& boundaries, const rocksdb::CompactRangeOptions& options,
-                        std::span<const StoredPartitionId> partitions, Function<bool(StoredPartitionId)> is_due);
 
 class DiskSpaceReclaimer {
  public:
