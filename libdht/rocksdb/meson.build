@@ -50,6 +50,7 @@ if rocksdb_dep.found()
     'src/files/table_damage.cc',
     'src/files/unsynced_marker.cc',
     'src/upkeep/partition_compaction.cc',
+    'src/partition/ingester.cc',
     'src/partition/partition_staging.cc',
     'src/partition/staged_copy.cc',
     'src/upkeep/count_check.cc',
