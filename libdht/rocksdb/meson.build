@@ -48,6 +48,7 @@ if rocksdb_dep.found()
     'src/files/log_order.cc',
     'src/files/table_checks.cc',
     'src/files/table_damage.cc',
+    'src/upkeep/table_verification.cc',
     'src/files/unsynced_marker.cc',
     'src/upkeep/partition_compaction.cc',
     'src/partition/ingester.cc',

@@ -2,7 +2,7 @@
 #include <cerrno>
 
 #include "damaged_files.h"
-#include "upkeep/file_scrubber.h"
+#include "upkeep/table_verification.h"
 
 namespace dht::testing {
 namespace {

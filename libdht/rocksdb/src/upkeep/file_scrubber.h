@@ -11,12 +11,10 @@
 #include <cstdint>
 #include <memory>
 #include <mutex>
-#include <string>
 
 #include <rocksdb/file_system.h>
 #include <rocksdb/metadata.h>
 
-#include <dht/function.h>
 #include <dht/storage.h>
 
 #include "base/accounting/pacer.h"
@@ -24,15 +22,6 @@
 #include "thread_pool.h"
 
 namespace dht::rocks {
-
-/// Gets the size of each read, and may wait. Returns false to end the verification, whose result then means nothing.
-using ReadPacer = Function<bool(std::size_t bytes)>;
-
-/// Reads a table file from the disk, past all caches, and checks each of its checksums.
-/// `size` is the size that the MANIFEST has for the file.
-/// Thread rule: may be called from any thread. Waits for the disk.
-rocksdb::Status verify_table(const std::shared_ptr<rocksdb::FileSystem>& files, const std::string& path,
-                             std::uint64_t size, ReadPacer pace);
 
 class FileScrubber {
  public:
