@@ -1,6 +1,7 @@
 dht_agreement_sources = files(
   'acceptor.cc',
   'founding.cc',
+  'operation.cc',
   'quorum.cc',
   'quorum_register.cc',
   'round.cc',

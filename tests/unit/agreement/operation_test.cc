@@ -1,9 +1,10 @@
+#include "agreement/operation.h"
+
 #include <optional>
 #include <vector>
 
 #include <doctest/doctest.h>
 
-#include "agreement/quorum_register.h"
 #include "maps.h"
 
 namespace dht::testing {
