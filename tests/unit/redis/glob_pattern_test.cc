@@ -10,7 +10,7 @@
 #include <doctest/doctest.h>
 #include <fnmatch.h>
 
-#include "pubsub/subscriber_table.h"
+#include "pubsub/pattern_index.h"
 #include "support/redis_wire.h"
 
 namespace dhtd::redis {
