@@ -3,7 +3,7 @@
 // receives replies.
 //
 // If the addresses of the peer's name fail or are slow, a second socket tries the peer's source address
-// (SourceAddresses). The first socket that connects gets the usual handshake, which checks name and identity.
+// (source_addresses.h). The first socket that connects gets the usual handshake, which checks name and identity.
 //
 // A guest connection also repeats an unanswered attempt on a further socket. A stopping or booting peer drops the first
 // packet, and TCP repeats that only after a second, but the peer's next process must be greeted at once.

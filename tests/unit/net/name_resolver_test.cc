@@ -19,8 +19,8 @@
 #include <asio/steady_timer.hpp>
 #include <doctest/doctest.h>
 
+#include "net/source_addresses.h"
 #include "net/tcp_transport.h"
-#include "net/transport_context.h"
 #include "tcp_world.h"
 
 namespace dht::testing {
