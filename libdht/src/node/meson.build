@@ -50,6 +50,7 @@ dht_node_sources = files(
   'session/sweeps/journal_sweep.cc',
   'session/table/partition_dropper.cc',
   'session/table/partition_table.cc',
+  'takeover_wait.cc',
   'watch/cut_finder.cc',
   'watch/page_reader.cc',
   'watch/poll_group.cc',

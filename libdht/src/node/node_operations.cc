@@ -1,10 +1,7 @@
 // Node::Impl: the operations of clients, and the timer for their deadlines.
 
 #include <algorithm>
-#include <cstddef>
-#include <memory>
 #include <utility>
-#include <vector>
 
 #include <dht/error.h>
 
@@ -12,9 +9,7 @@
 #include "model/transaction_run.h"
 #include "node/list_call.h"
 #include "node/node_impl.h"
-#include "node/session/routing/request_operation.h"
-#include "node/session/session.h"
-#include "request/list.h"
+#include "node/takeover_wait.h"
 #include "table/blocking_call.h"
 
 namespace dht {
@@ -22,50 +17,6 @@ namespace {
 
 /// The time between two runs of `evict`, while members must evict.
 constexpr Duration kEvictionInterval = std::chrono::milliseconds(10);
-
-struct TakeoverParts {
-  Scheduler& strand;
-  node::OperationTable& operations;
-  std::weak_ptr<node::ClusterSession> session;  ///< weak, because a posted task may outlive the node
-  std::size_t most_in_flight = 1;
-};
-
-/// Waits until the new primaries of some partitions serve. A primary answers a read only then. Posts `done` to the
-/// strand when each of `partitions` has answered or failed, by `deadline` at the latest.
-/// The reads in flight own this object. It is used only on the strand.
-class TakeoverWait final : public std::enable_shared_from_this<TakeoverWait> {
- public:
-  TakeoverWait(TakeoverParts parts, std::vector<PartitionId> partitions, Instant deadline, Function<void()> done)
-      : parts_(std::move(parts)), unasked_(std::move(partitions)), deadline_(deadline), done_(std::move(done)) {}
-
-  void go_on() {
-    const std::shared_ptr<node::ClusterSession> session = parts_.session.lock();
-    if (!session || parts_.strand.now() >= deadline_) unasked_.clear();
-    for (; !unasked_.empty() && in_flight_ < parts_.most_in_flight; unasked_.pop_back())
-      ask(*session, unasked_.back());
-    if (in_flight_ == 0) parts_.strand.post(std::move(done_));
-  }
-
- private:
-  void ask(node::ClusterSession& session, PartitionId partition) {
-    const request::ListPartition count{.page_bytes = 1, .page_entries = 1, .with_values = false, .only_counts = true};
-    auto on_answer = [self = shared_from_this()](std::error_code, const request::PartitionPage&) {
-      self->parts_.strand.post([self] {
-        --self->in_flight_;
-        self->go_on();
-      });
-    };
-    ++in_flight_;
-    session.requests().begin(
-        node::make_operation(count, std::move(on_answer), parts_.operations.next_id(), deadline_, partition));
-  }
-
-  const TakeoverParts parts_;
-  std::vector<PartitionId> unasked_;
-  const Instant deadline_;
-  Function<void()> done_;
-  std::size_t in_flight_ = 0;
-};
 
 }  // namespace
 
@@ -173,9 +124,8 @@ OperationId Node::Impl::list(TableCursor from, const ListOptions& options, Table
 
 void Node::Impl::await_takeovers(std::vector<PartitionId> partitions, Duration patience, Function<void()> done) {
   const std::size_t window = std::min<std::size_t>(node::kWidestWindow, widest_window());
-  TakeoverParts parts{strand_, operations_, current(), window};
-  const Instant deadline = strand_.now() + patience;
-  std::make_shared<TakeoverWait>(std::move(parts), std::move(partitions), deadline, std::move(done))->go_on();
+  node::await_takeovers({strand_, operations_, current(), window}, std::move(partitions), strand_.now() + patience,
+                        std::move(done));
 }
 
 OperationId Node::Impl::read_changes(const ChangeQuery& query, ChangePageHandler handler) {
