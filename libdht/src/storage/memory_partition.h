@@ -7,12 +7,9 @@
 #pragma once
 
 #include <cstddef>
-#include <mutex>
 #include <optional>
 #include <span>
 #include <string_view>
-#include <utility>
-#include <vector>
 
 #include <dht/storage.h>
 
@@ -21,39 +18,9 @@
 #include "storage/index.h"
 #include "storage/key_hash.h"
 #include "storage/memory_total.h"
-#include "storage/record.h"
+#include "storage/moved_records.h"
 
 namespace dht::storage {
-
-/// The old blocks of records that were moved, until there are enough to free them together.
-///
-/// When the sizes of values change, the entries that stay in use are scattered over pages that the allocator cannot use
-/// for other sizes. So a cache moves these entries to new blocks, which the allocator takes from few pages. A block
-/// that was freed at once would be the next one that the allocator hands out, and nothing would be gained.
-/// Thread rule: may be used from any thread.
-class MovedRecords {
- public:
-  /// A larger record has pages of its own.
-  static constexpr std::size_t kLargestMovedBytes = 4096;
-
-  void add(Record::Owner record) {
-    std::vector<Record::Owner> freed;
-    const std::lock_guard lock(mutex_);
-    bytes_ += record->memory_bytes();
-    records_.push_back(std::move(record));
-    if (bytes_ < kFreedTogetherBytes && records_.size() < kFreedTogether) return;
-    freed.swap(records_);
-    bytes_ = 0;
-  }
-
- private:
-  static constexpr std::size_t kFreedTogether = 4096;
-  static constexpr std::size_t kFreedTogetherBytes = std::size_t{2} << 20;
-
-  std::mutex mutex_;
-  std::vector<Record::Owner> records_;
-  std::size_t bytes_ = 0;
-};
 
 class MemoryPartition : public PartitionStorage {
  public:
