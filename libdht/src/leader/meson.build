@@ -30,6 +30,7 @@ dht_leader_sources = files(
   'room/room.cc',
   'room_doubt.cc',
   'room/room_outlook.cc',
+  'health/slow_disks.cc',
   'moves/target_layout.cc',
   'requests/step_aside.cc',
   'integrity/suspect_partitions.cc',
