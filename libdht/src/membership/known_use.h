@@ -30,7 +30,7 @@ class KnownUse {
     return use_;
   }
 
-  /// Takes the answer of the leader of `table`. A leader of release 0.5.0 always answers `unknown`.
+  /// Takes the answer of the leader of `table`.
   void on_answer(ClusterId table, TableUse told, bool lacks_reports) noexcept {
     if (table != table_) return;
     use_ = wire::merged(use_, told);
