@@ -5,4 +5,5 @@ dht_plan_sources = files(
   'plan.cc',
   'seat_balancer.cc',
   'seat_table.cc',
+  'spread_pairs.cc',
 )
