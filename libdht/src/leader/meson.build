@@ -8,6 +8,7 @@ dht_leader_sources = files(
   'requests/copy_changes.cc',
   'integrity/copy_faults.cc',
   'moves/copy_placement.cc',
+  'integrity/copy_warnings.cc',
   'health/disk_relief.cc',
   'moves/disks_first.cc',
   'integrity/eligible_copies.cc',
