@@ -1,52 +1,18 @@
 // Leader: takes the members' reports, and tells them the state of the cluster.
 #include <algorithm>
-#include <chrono>
-#include <cstdint>
-#include <cstdlib>
 #include <functional>
 #include <utility>
-#include <vector>
 
-#include <dht/space.h>
-
+#include "leader/health/wrong_clocks.h"
 #include "leader/integrity/copy_faults.h"
 #include "leader/integrity/copy_warnings.h"
 #include "leader/leader.h"
-#include "leader/leader_context.h"
 #include "leader/member_addresses.h"
 #include "leader/refusal.h"
 #include "leader/requests/step_aside.h"
 #include "leader/room/room.h"
 
 namespace dht::cluster {
-namespace {
-
-/// Names the members whose wall clocks are more than a minute from the median of all members.
-/// `cluster_time` only decides a tie, because it may be far from every wall clock: nothing ever corrects it.
-std::vector<Warning> warn_of_clocks(const LeaderContext& context, Duration cluster_time) {
-  constexpr std::int64_t kMostOffMs = 60'000;
-  constexpr std::uint64_t kLatestWallMs = std::uint64_t{1} << 48U;
-  constexpr std::size_t kMostClockWarnings = 8;
-  std::vector<Warning> clocks;
-  for (const auto& [node, member] : context.members.all()) {
-    if (member.wall_ms == 0 || is_down(*context.map, node)) continue;
-    const std::int64_t then_ms = (cluster_time - (context.now - member.reported_time)) / std::chrono::milliseconds(1);
-    clocks.push_back({.kind = Warning::Kind::wrong_clock,
-                      .node = node,
-                      .clock_ahead_ms = static_cast<std::int64_t>(std::min(member.wall_ms, kLatestWallMs)) - then_ms});
-  }
-  if (clocks.empty()) return clocks;
-  std::ranges::sort(clocks, {}, &Warning::clock_ahead_ms);
-  const std::int64_t lower_ms = clocks[(clocks.size() - 1) / 2].clock_ahead_ms;
-  const std::int64_t upper_ms = clocks[clocks.size() / 2].clock_ahead_ms;
-  for (Warning& clock : clocks)
-    clock.clock_ahead_ms -= std::abs(lower_ms) < std::abs(upper_ms) ? lower_ms : upper_ms;
-  std::erase_if(clocks, [](const Warning& clock) { return std::abs(clock.clock_ahead_ms) <= kMostOffMs; });
-  clocks.resize(std::min(clocks.size(), kMostClockWarnings));
-  return clocks;
-}
-
-}  // namespace
 
 void Leader::on_heartbeat(Ticket ticket, const wire::Call& call, Instant now, LeaderActions& effects, bool may_grant) {
   advance_clock(now);

@@ -37,4 +37,5 @@ dht_leader_sources = files(
   'requests/step_aside.cc',
   'integrity/suspect_partitions.cc',
   'waiting_calls.cc',
+  'health/wrong_clocks.cc',
 )
