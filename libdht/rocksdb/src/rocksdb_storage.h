@@ -21,6 +21,7 @@
 #include "database.h"
 #include "files/set_aside.h"
 #include "partition/durable_partition.h"
+#include "partition/ingester.h"
 #include "partition/syncer.h"
 #include "thread_pool.h"
 #include "upkeep/disk_meter.h"

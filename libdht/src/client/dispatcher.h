@@ -15,6 +15,7 @@
 #include <utility>
 #include <vector>
 
+#include "client/link.h"
 #include "client/request.h"
 #include "client/server_pool.h"
 

@@ -10,6 +10,7 @@
 #include "net/accepted_connections.h"
 #include "net/printable.h"
 #include "net/socket_options.h"
+#include "net/source_addresses.h"
 #include "wire/handshake.h"
 
 namespace dht::net {

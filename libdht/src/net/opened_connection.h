@@ -25,6 +25,7 @@
 
 #include "net/name_resolver.h"
 #include "net/peer_connection.h"
+#include "net/source_addresses.h"
 
 namespace dht::net {
 

@@ -25,6 +25,7 @@
 #include <dht/transport.h>
 
 #include "pubsub/broker.h"
+#include "pubsub/effects.h"
 #include "pubsub/frames.h"
 #include "pubsub/outbox.h"
 

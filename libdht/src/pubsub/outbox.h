@@ -21,6 +21,7 @@
 #include <dht/transport.h>
 
 #include "base/accounting/request_memory.h"
+#include "pubsub/effects.h"
 #include "pubsub/frames.h"
 #include "pubsub/subscriber_table.h"
 

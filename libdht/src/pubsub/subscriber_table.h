@@ -16,6 +16,7 @@
 #include <vector>
 
 #include "base/glob_pattern.h"
+#include "pubsub/effects.h"
 #include "pubsub/inbox.h"
 #include "pubsub/pattern_index.h"
 

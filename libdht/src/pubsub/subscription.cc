@@ -7,6 +7,7 @@
 #include <dht/subscription.h>
 
 #include "pubsub/broker.h"
+#include "pubsub/effects.h"
 #include "table/table_user.h"
 #include "table/time_budget.h"
 

@@ -10,6 +10,7 @@
 #include "storage/key_hash.h"
 #include "storage/memory_partition.h"
 #include "storage/memory_total.h"
+#include "storage/moved_records.h"
 
 namespace dht {
 namespace {

@@ -3,6 +3,7 @@
 
 #include <doctest/doctest.h>
 
+#include "leader/room_doubt.h"
 #include "leader_bench.h"
 
 namespace dht::testing {

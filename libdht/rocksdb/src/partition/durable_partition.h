@@ -36,6 +36,7 @@
 #include "open_batch.h"
 #include "partition/entry_cache.h"
 #include "partition/expiry_bound.h"
+#include "partition/ingester.h"
 #include "partition/staged_copy.h"
 #include "partition/syncer.h"
 #include "partition/write_batch_builder.h"
