@@ -64,7 +64,7 @@ ALLOWED = {
     "gnutls": {"contracts"},
     # The simulator reads what nodes have stored, and counts majorities, to know which faults the cluster must survive.
     # Its disk runs the group commit of `storage`.
-    "testing": {"base", "model", "contracts", "facade", "wire", "agreement", "membership", "storage", "pubsub",
+    "testing": {"base", "model", "contracts", "facade", "map", "wire", "agreement", "membership", "storage", "pubsub",
                 "client_server", "coordination"},
     "server": {"contracts", "facade"},
     "admin": {"base", "contracts", "facade"},

@@ -5,6 +5,7 @@
 
 #include "base/assert.h"
 #include "map/copy_rules.h"
+#include "map/node_roles.h"
 #include "map/voters.h"
 #include "model/hybrid_clock.h"
 
@@ -14,10 +15,6 @@ namespace {
 
 auto is_learner(NodeId node) {
   return [node](const LearnerRecord& learner) { return learner.node == node; };
-}
-
-bool has_role(const PartitionRecord& partition, NodeId node) {
-  return partition.is_held_by(node) || partition.has_learner(node);
 }
 
 }  // namespace
@@ -39,7 +36,7 @@ void MapChange::remove_node(NodeId id) {
   DHT_ASSERT(map_.find(id) != nullptr && map_.leader != id);
   DHT_ASSERT(!map_.is_voter(id));
   DHT_ASSERT(std::none_of(map_.partitions.begin(), map_.partitions.end(),
-                          [id](const PartitionRecord& partition) { return has_role(partition, id); }));
+                          [id](const PartitionRecord& partition) { return holds_or_learns(partition, id); }));
   map_.nodes.erase(map_.index_of(id));
   changed_ = true;
 }
@@ -148,7 +145,7 @@ void MapChange::end_raise() {
 void MapChange::add_learner(PartitionId partition, NodeId node, bool has_old_copy) {
   PartitionRecord& record = partition_record(partition);
   DHT_ASSERT(state_of(node) == NodeState::active);
-  DHT_ASSERT(!has_role(record, node));
+  DHT_ASSERT(!holds_or_learns(record, node));
   record.learners.push_back({node, map_.revision, has_old_copy});
 }
 
@@ -176,7 +173,7 @@ void MapChange::remove_backup(PartitionId partition, NodeId node) {
 void MapChange::hand_over(PartitionId partition, NodeId to, std::vector<NodeId> backups) {
   PartitionRecord& record = partition_record(partition);
   DHT_ASSERT(state_of(to) == NodeState::active || state_of(to) == NodeState::leaving);
-  DHT_ASSERT(record.primary != to && has_role(record, to));
+  DHT_ASSERT(record.primary != to && holds_or_learns(record, to));
   take_over(record, to, std::move(backups));
 }
 
@@ -216,7 +213,7 @@ void MapChange::begin_empty(PartitionId partition, NodeId to, Version floor) {
 
 void MapChange::reopen_from_copy(PartitionId partition, NodeId to, Version floor) {
   PartitionRecord& record = partition_record(partition);
-  DHT_ASSERT(state_of(to) == NodeState::active && !has_role(record, to));
+  DHT_ASSERT(state_of(to) == NodeState::active && !holds_or_learns(record, to));
   DHT_ASSERT(state_of(record.primary) == NodeState::down && record.backups.empty() && record.learners.empty());
   take_over(record, to, {});
   DHT_ASSERT(floor >= record.floor);

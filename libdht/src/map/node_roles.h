@@ -1,4 +1,4 @@
-// What a cluster map says about one node.
+// What a cluster map says about the roles of its nodes.
 //
 // Thread rule: pure functions.
 #pragma once
@@ -57,12 +57,24 @@ inline bool holds_any_partition(const ClusterMap& map, NodeId node) {
   return std::ranges::any_of(map.partitions, [node](const PartitionRecord& record) { return record.is_held_by(node); });
 }
 
+/// True if the node is the partition's primary, a backup or a learner.
+inline bool holds_or_learns(const PartitionRecord& record, NodeId node) {
+  return record.is_held_by(node) || record.has_learner(node);
+}
+
+inline bool holds_or_learns_any_partition(const ClusterMap& map, NodeId node) {
+  return std::ranges::any_of(map.partitions,
+                             [node](const PartitionRecord& record) { return holds_or_learns(record, node); });
+}
+
+/// True if any partition has a learner, so a copy is in flight.
+inline bool has_learners(const ClusterMap& map) {
+  return std::ranges::any_of(map.partitions, [](const PartitionRecord& record) { return !record.learners.empty(); });
+}
+
 /// True if the node can be removed from the map: it has no role in any partition, and no vote.
 inline bool is_removable(const ClusterMap& map, NodeId node) {
-  const auto has_role = [&](const PartitionRecord& record) {
-    return record.is_held_by(node) || record.has_learner(node);
-  };
-  return !map.is_voter(node) && std::ranges::none_of(map.partitions, has_role);
+  return !map.is_voter(node) && !holds_or_learns_any_partition(map, node);
 }
 
 }  // namespace dht::cluster

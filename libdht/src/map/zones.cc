@@ -105,10 +105,9 @@ std::string advise_on_shares(const std::vector<ZoneStatus>& zones, const Cluster
       copies += (is_in_zone(partition.primary) ? 1 : 0) + std::ranges::count_if(partition.backups, is_in_zone);
     return copies / zone.members;
   };
-  const auto is_moving = [](const PartitionRecord& partition) { return !partition.learners.empty(); };
   const std::size_t members = cluster::count_members(map);
   const bool is_too_large = largest->members * map.replicas() > members && largest->members > smallest->members;
-  if (!is_too_large || smallest->down > 0 || std::ranges::any_of(map.partitions, is_moving)) return {};
+  if (!is_too_large || smallest->down > 0 || cluster::has_learners(map)) return {};
   const std::ptrdiff_t most = copies_per_member(*smallest);
   const std::ptrdiff_t least = copies_per_member(*largest);
   if (most <= least + least / 4 + 1) return {};

@@ -11,8 +11,6 @@
 namespace dht::cluster {
 namespace {
 
-bool has_learners(const PartitionRecord& partition) { return !partition.learners.empty(); }
-
 /// Describes what happens to the partitions of a primary that is down.
 std::string fate_of_partitions(NodeId primary, const ClusterMap& map) {
   const std::uint64_t all = primaries_of(map, primary);
@@ -84,8 +82,8 @@ std::vector<MapLogLine> describe_changes(const ClusterMap& before, const Cluster
     events.push_back({.line = describe_copies(after)});
   if (after.copies.minimum > 1 || before.copies.minimum > 1) add_shortage(before, after, events);
   if (after.partitions == before.partitions) return events;
-  const bool was_moving = std::ranges::any_of(before.partitions, has_learners);
-  const bool is_moving = std::ranges::any_of(after.partitions, has_learners);
+  const bool was_moving = has_learners(before);
+  const bool is_moving = has_learners(after);
   if (is_moving && !was_moving) events.push_back({.line = "partitions begin to move"});
   if (was_moving && !is_moving) {
     events.push_back({.line = fmt::format("partitions have moved: this node is primary for {} of {}",

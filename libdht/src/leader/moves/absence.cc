@@ -96,7 +96,7 @@ void note_released_copies(const ClusterMap& chosen, const ClusterMap& next, Memb
     const auto p = static_cast<PartitionId>(changed);
     const auto note = [&](NodeId node, bool is_old_copy) {
       TrackedMember* member = members.find(node);
-      if (member == nullptr || next.partitions[p].is_held_by(node) || next.partitions[p].has_learner(node)) return;
+      if (member == nullptr || holds_or_learns(next.partitions[p], node)) return;
       const bool is_kept =
           is_old_copy || member->is_damaged() || !member->report.old_copies.empty() || must_keep_copy(next, p, node);
       if (is_kept) member->released_at[p] = next.revision;

@@ -4,6 +4,7 @@
 #include <chrono>
 
 #include "leader/room/room.h"
+#include "map/node_roles.h"
 
 namespace dht::cluster {
 namespace {
@@ -40,7 +41,7 @@ MoveSample sample_moves(const ClusterMap& map, const MemberTracker& members,
   const RoomSurvey survey(map, members);
   std::uint64_t footprint = survey.in_flight_bytes();
   for (const auto& [p, node] : planned) {
-    if (map.partitions[p].is_held_by(node) || map.partitions[p].has_learner(node)) continue;
+    if (holds_or_learns(map.partitions[p], node)) continue;
     if (members.of(node).old_copy(p)) {
       sample.has_catch_ups = true;
     } else {

@@ -192,7 +192,7 @@ void MoveDriver::begin_partition(PartitionId p, const PartitionReport* report, c
                                  MapChange& change, std::map<NodeId, std::uint32_t>& under_way) {
   const PartitionRecord& record = change.map().partitions[p];
   const PartitionHolders& target = plan_.target()[p];
-  const auto is_missing = [&](NodeId node) { return !record.is_held_by(node) && !record.has_learner(node); };
+  const auto is_missing = [&](NodeId node) { return !holds_or_learns(record, node); };
   std::vector<NodeId> wanted = everybody(target);
   std::erase_if(wanted, [&](NodeId node) { return !is_missing(node); });
   if (wanted.empty()) {

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "map/copy_rules.h"
+#include "map/node_roles.h"
 
 namespace dht::cluster {
 
@@ -372,8 +373,7 @@ bool TargetLayout::leads_to_target(PartitionId p, const PartitionRecord& record)
   // The plan leaves out each partition whose primary is silent. If such a partition has changed, make a new plan.
   if (std::ranges::binary_search(silent_, target.primary) && record != begin) return false;
   const auto is_expected = [&](NodeId node) {
-    return begin.is_held_by(node) || begin.has_learner(node) || target.primary == node ||
-           contains(target.backups, node);
+    return holds_or_learns(begin, node) || target.primary == node || contains(target.backups, node);
   };
   return std::ranges::all_of(record.backups, is_expected) &&
          std::ranges::all_of(record.learners, is_expected, &LearnerRecord::node);

@@ -10,6 +10,7 @@
 #include "leader/refusal.h"
 #include "leader/room/room.h"
 #include "map/copy_rules.h"
+#include "map/node_roles.h"
 
 namespace dht::cluster {
 
@@ -42,8 +43,7 @@ std::string why_needed(const ClusterMap& map, NodeId leaving, const LeaderContex
 std::string why_no_room(const ClusterMap& map, NodeId leaving, const LeaderContext& context) {
   if (!context.members.of(leaving).leave_checks_room.value_or(false) || !holds_any_partition(map, leaving)) return {};
   // Clients may take the room during the leave. It is cancelled only when nothing moves any more.
-  const auto is_moving = [](const PartitionRecord& record) { return !record.learners.empty(); };
-  if (!is_active(map, leaving) && std::ranges::any_of(map.partitions, is_moving)) return {};
+  if (!is_active(map, leaving) && has_learners(map)) return {};
   std::vector<NodeId> others = staying_members(map, context);
   std::erase(others, leaving);
   return RoomSurvey(map, context.members).why_too_small(others, map.replicas(), map);

@@ -13,21 +13,12 @@
 #include "../properties/rest.h"
 #include "../verdict.h"
 #include "exchange_watch.h"
+#include "map/node_roles.h"
 #include "room_members.h"
 #include "room_watch.h"
 
 namespace dht::testing::simulation {
 namespace {
-
-bool has_learners(const ClusterMap& map) {
-  return std::ranges::any_of(map.partitions, [](const PartitionRecord& record) { return !record.learners.empty(); });
-}
-
-bool has_role(const ClusterMap& map, NodeId node) {
-  return std::ranges::any_of(map.partitions, [node](const PartitionRecord& record) {
-    return record.is_held_by(node) || record.has_learner(node);
-  });
-}
 
 class RoomRun {
  public:
@@ -175,7 +166,7 @@ class RoomRun {
 
   /// Runs until a copy has begun, or the leader sees no need for one.
   void await_copy() {
-    run_for(kBeyondWindow, [this] { return last_map_at_ == now() && has_learners(*world_.newest_map()); });
+    run_for(kBeyondWindow, [this] { return last_map_at_ == now() && cluster::has_learners(*world_.newest_map()); });
   }
 
   /// Another program takes space, so that the disk is at `percent` of its limit. It never takes the reserve.
@@ -229,7 +220,7 @@ class RoomRun {
       const ClusterMapPtr map = world_.newest_map();
       if (now() - last_map_at_ < plan_.lease() * kRestLeases)
         return fmt::format("the map keeps changing, and has reached revision {}", map->revision);
-      return has_learners(*map) ? "a copy does not end" : members_.unfinished(Standing::joining);
+      return cluster::has_learners(*map) ? "a copy does not end" : members_.unfinished(Standing::joining);
     });
   }
 
@@ -266,10 +257,12 @@ class RoomRun {
 
   /// Members in memory get their shares only when a disk is full. That is a join, so the watch begins anew after it.
   void watch_exchanges(const ClusterMapPtr& map) {
-    const bool join_begins = std::erase_if(idle_in_memory_, [&](NodeId node) { return has_role(*map, node); }) != 0;
+    const bool join_begins = std::erase_if(idle_in_memory_, [&](NodeId node) {
+                               return cluster::holds_or_learns_any_partition(*map, node);
+                             }) != 0;
     const bool has_rested = !had_learners_ && now() - last_map_at_ >= kRestBeforeExchange;
     is_join_in_flight_ = join_begins || (is_join_in_flight_ && !has_rested);
-    had_learners_ = has_learners(*map);
+    had_learners_ = cluster::has_learners(*map);
     if (!exchange_watch_) return;
     if (is_join_in_flight_) exchange_watch_.emplace(map, plan_, clients_.ballast(), findings_);
     exchange_watch_->on_new_map(map);
@@ -281,7 +274,8 @@ class RoomRun {
     if (!await_rest() || !await("progress", [this] { return lack_of_health(); })) return false;
     const ClusterMapPtr map = world_.newest_map();
     for (const NodeRecord& node : map->nodes) {
-      if (!node.is_durable && !has_role(*map, node.id)) idle_in_memory_.push_back(node.id);
+      if (!node.is_durable && !cluster::holds_or_learns_any_partition(*map, node.id))
+        idle_in_memory_.push_back(node.id);
     }
     for (std::size_t changes = dice_.between(1, 3); changes > 0; --changes)
       change_tag();
