@@ -200,10 +200,10 @@ void JoinUpload::add(PartitionId target, Batch batch) {
 
 void JoinUpload::send_next(PartitionId target) {
   Target& state = targets_[target];
-  state.is_checking = phase_ == Phase::checking;
+  if (phase_ != Phase::checking) ++state.number;
   request::Merge merge{{.joiner = attempt_,
                         .from = own_.cluster(),
-                        .number = state.is_checking ? 0 : ++state.number,
+                        .number = state.number,
                         .changes = state.waiting.front().changes,
                         .by = target_.map()->revision,
                         .mode = mode_of(options_.conflicts),
@@ -231,7 +231,7 @@ bool JoinUpload::waits_for_room(PartitionId target) {
   if (refused_.size() > 1) return true;
   room_timer_ = scheduler_.call_later(lease / 4, [this] {
     for (const PartitionId refused : std::exchange(refused_, {})) {
-      if (!targets_[refused].is_checking) --targets_[refused].number;
+      if (!targets_[refused].is_checking()) --targets_[refused].number;
       if (phase_ != Phase::done) send_next(refused);
     }
   });
@@ -248,7 +248,7 @@ void JoinUpload::on_batch_done(PartitionId target, std::error_code error) {
   state.waiting.pop_front();
   --batches_under_way_;
   bytes_under_way_ -= batch.bytes;
-  if (!state.is_checking) note_acknowledged(batch);
+  if (!state.is_checking()) note_acknowledged(batch);
   if (phase_ == Phase::done) return;
   if (!state.waiting.empty()) send_next(target);
   if (is_scanning()) {

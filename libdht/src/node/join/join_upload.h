@@ -60,7 +60,9 @@ class JoinUpload {
   struct Target {
     std::uint64_t number = 0;
     std::deque<Batch> waiting{};  ///< the first batch is in flight
-    bool is_checking = false;     ///< that batch is only compared
+
+    /// True if that batch is only compared. `phase_` cannot tell, because a failure ends the phase before the answer.
+    bool is_checking() const noexcept { return number == 0; }
   };
   struct Acknowledged {
     std::string key;
