@@ -244,12 +244,13 @@ void ClusterSearch::join(const FoundMember& host) {
     is_joining_ = false;
     watch_.note_join(status);
     if (!status) return;
+    const bool has_cluster = !is_seeking();
+    if (!has_cluster) publish(fmt::format("The cluster refused the join: {}", status.message), {});
     // A copy that does not fit would keep the other cluster full.
-    const bool is_full = status.code == Errc::out_of_memory && !is_seeking();
-    if (is_seeking()) publish(fmt::format("The cluster refused the join: {}", status.message), {});
+    const bool is_full = status.code == Errc::out_of_memory && has_cluster;
     // After a final refusal, try again only rarely: an operator must first correct the settings or a clock.
     const bool is_final = status.code == Errc::incompatible || status.code == Errc::invalid_argument || is_full;
-    const bool is_busy = status.code == Errc::conflict && is_seeking();
+    const bool is_busy = status.code == Errc::conflict && !has_cluster;
     next_join_ = member_.scheduler().now() + (is_final ? kLogInterval : is_busy ? 5 * kSearchInterval : Duration{});
   });
 }
