@@ -10,7 +10,7 @@
 namespace dht::cluster {
 namespace {
 
-constexpr Duration kBetweenGreetings = std::chrono::milliseconds(200);
+constexpr Duration kJoinRetryDelay = std::chrono::milliseconds(200);
 constexpr std::string_view kWasMemberHere = "This node was restarted without its entries, and its cluster has found it";
 
 }  // namespace
@@ -84,7 +84,7 @@ void Homecoming::wait(std::string_view reason) {
                     "new cluster instead, run 'dht recover --force' here.",
                     kWasMemberHere, reason.ends_with('.') ? reason.substr(0, reason.size() - 1) : reason));
   }
-  member_.later(kBetweenGreetings, [this] { ask_next(); });
+  member_.later(kJoinRetryDelay, [this] { ask_next(); });
 }
 
 }  // namespace dht::cluster
