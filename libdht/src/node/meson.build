@@ -8,6 +8,7 @@ dht_node_sources = files(
   'node.cc',
   'node_impl.cc',
   'node_operations.cc',
+  'node_session_switch.cc',
   'node_status.cc',
   'own_table.cc',
   'runtime/departure.cc',
