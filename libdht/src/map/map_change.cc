@@ -35,8 +35,7 @@ void MapChange::add_joining(NodeRecord node) {
 void MapChange::remove_node(NodeId id) {
   DHT_ASSERT(map_.find(id) != nullptr && map_.leader != id);
   DHT_ASSERT(!map_.is_voter(id));
-  DHT_ASSERT(std::none_of(map_.partitions.begin(), map_.partitions.end(),
-                          [id](const PartitionRecord& partition) { return holds_or_learns(partition, id); }));
+  DHT_ASSERT(!holds_or_learns_any_partition(map_, id));
   map_.nodes.erase(map_.index_of(id));
   changed_ = true;
 }

@@ -257,9 +257,8 @@ class RoomRun {
 
   /// Members in memory get their shares only when a disk is full. That is a join, so the watch begins anew after it.
   void watch_exchanges(const ClusterMapPtr& map) {
-    const bool join_begins = std::erase_if(idle_in_memory_, [&](NodeId node) {
-                               return cluster::holds_or_learns_any_partition(*map, node);
-                             }) != 0;
+    const auto has_role = [&](NodeId node) { return cluster::holds_or_learns_any_partition(*map, node); };
+    const bool join_begins = std::erase_if(idle_in_memory_, has_role) != 0;
     const bool has_rested = !had_learners_ && now() - last_map_at_ >= kRestBeforeExchange;
     is_join_in_flight_ = join_begins || (is_join_in_flight_ && !has_rested);
     had_learners_ = cluster::has_learners(*map);
