@@ -10,6 +10,7 @@
 
 #include "base/assert.h"
 #include "node/node_impl.h"
+#include "node/session/operations/admission.h"
 
 namespace dht {
 
