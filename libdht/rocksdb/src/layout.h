@@ -2,7 +2,7 @@
 // numbers.
 //
 //   'e' cluster(8) partition(4) position(8) key  an entry: form(1) version(8) [copy_of(8)] [expires_at_ms(8)] value
-//   'e' cluster(8) partition(4)                 a boundary key, which no read meets (see disk_space_reclaimer.h)
+//   'e' cluster(8) partition(4)                 a boundary key, which no read meets (see partition_compaction.h)
 //   'x' cluster(8) partition(4) expires_at_ms(8) position(8) key   for each entry that expires: nothing
 //   'p' cluster(8) partition(4)                 a partition: form(1) entries(8) bytes(8) state
 //   's'                                         the number of the last sync (see sync_number_file.h)

@@ -64,7 +64,7 @@ class RoomRun {
 
   /// Longer than `return_patience`, and than the leader's pause after a failed copy.
   static constexpr int kRestLeases = 10;
-  /// The leader tries a member that has ended a copy again after 30, 60, ... leases (leader/member_tracker.h).
+  /// The leader tries a member that has ended a copy again after 30, 60, ... leases (leader/room_doubt.h).
   static constexpr int kPatienceLeases = 250;
   /// The leader judges the sizes of each whole minute, so it acts on a change within two.
   static constexpr Duration kBeyondWindow = std::chrono::seconds(150);
