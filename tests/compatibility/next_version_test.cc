@@ -9,7 +9,7 @@
 
 #include "map/map_difference.h"
 #include "map/map_head.h"
-#include "membership/map_history.h"
+#include "membership/context/map_history.h"
 #include "message_fields.h"
 #include "samples.h"
 

@@ -98,8 +98,9 @@ FACADE_HEADERS = ("libdht/include/dht/node.h", "libdht/include/dht/cluster_membe
 LAYERS = {
     "leader": ("room", "health", "requests", "moves", "integrity",
                ("leader", "leader_heartbeats", "leader_voters", "member_addresses")),
-    "membership": ("probes", "drivers", "join", "bootstrap", "recovery",
-                   ("cluster_membership", "cluster_membership_impl", "membership_calls", "membership_requests")),
+    "membership": ("store", "context", "data_plane", "member", "probes", "drivers", "join", "bootstrap", "recovery",
+                   ("cluster_membership", "cluster_membership_impl", "membership_calls", "membership_requests"),
+                   "static"),
     "rocksdb": ("files", ("database", "open_batch"), "upkeep", "partition", ("rocksdb_storage",)),
     "routes": ("entries", "cluster", ("http_router",)),
 }
@@ -107,6 +108,7 @@ LAYERS = {
 # The subfolders that a subfolder may include besides itself. "" stands for the files directly in the part's folder.
 SUBFOLDERS = {
     "base": {"": set(), "accounting": {""}},
+    "membership": {"static": {"store", "data_plane"}},
     "node": {
         "session/table": {"join"},
         "session/operations": {"session/table"},

@@ -261,7 +261,7 @@ struct StoredPartitionId {
 /// A partition without entries. Its state is the node's own record: the node's id, newest cluster map and votes.
 inline constexpr StoredPartitionId kNodeRecord{};
 /// A partition without entries. Its state counts each node's votes and lease requests
-/// (libdht/src/membership/rollback_detector.h).
+/// (libdht/src/membership/store/rollback_detector.h).
 inline constexpr StoredPartitionId kClaimsRecord{.partition = 1};
 /// A partition without entries. Its state is the progress of the node's scrub. All further partitions without a
 /// cluster are reserved for such records.

@@ -7,7 +7,7 @@
 
 #include <dht/membership.h>
 
-#include "membership/member_context.h"
+#include "membership/context/member_context.h"
 
 namespace dht::cluster {
 

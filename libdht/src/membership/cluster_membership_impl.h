@@ -26,7 +26,7 @@
 #include "membership/join/join_procedure.h"
 #include "membership/join/leave_procedure.h"
 #include "membership/join/rejoin_procedure.h"
-#include "membership/local_member.h"
+#include "membership/member/local_member.h"
 #include "membership/recovery/directory_check.h"
 #include "membership/recovery/directory_replacement.h"
 #include "membership/recovery/majority_loss_recovery.h"

@@ -52,7 +52,7 @@ struct LeaseRequest {
   std::uint64_t echo = 0;    ///< number of the newest request that was answered; zero for none
   std::uint64_t boot = 0;    ///< random id of the process, because a restarted process begins with number 1 again
   /// How many claims the node has made so far: its promises as a voter and its requests for a lease
-  /// (membership/rollback_detector.h).
+  /// (membership/store/rollback_detector.h).
   std::uint64_t claims = 0;
   bool holds_lease = false;  ///< so no other process of the node holds one
 
@@ -75,7 +75,7 @@ struct ClaimGap {
   bool operator==(const ClaimGap&) const = default;
 };
 
-/// See membership/peer_filter.h.
+/// See membership/member/peer_filter.h.
 struct Sender {
   NodeId node{};
   // The next three fields belong to the sender's newest chosen map.

@@ -79,7 +79,7 @@ inline constexpr CallKind kLastCallKind = CallKind::statistics;
 /// More than any usual MTU, so that a padded message needs packets of the full size.
 inline constexpr std::size_t kPaddingBytes = std::size_t{16} * 1024;
 
-/// See membership/cluster_origin.h.
+/// See membership/context/cluster_origin.h.
 struct ClusterAge {
   std::uint64_t least_ms = 0;
   bool is_exact = false;
@@ -114,7 +114,7 @@ struct Call {
   bool skips_syncs = false;  ///< see `Storage::syncs_answers`
   bool checks_room = false;  ///< for `leave`: refuse it if the other members lack the room
   std::optional<Sender> sender{};
-  std::set<Address> fenced{};  ///< the addresses in `map` that the caller avoids (membership/confinement.h)
+  std::set<Address> fenced{};  ///< the addresses in `map` that the caller avoids (membership/member/confinement.h)
   std::optional<StaticList> static_list{};  ///< for `hello`, from a node with a static membership
   /// For `hello`: the caller has `report.damage`, and asks whether it may replace its directory; see CopyFault. A
   /// leader answers with `may_replace`, a `message`, and all `copy_faults` if the caller has one.
@@ -147,8 +147,8 @@ struct Answer {
   /// Set if the `map_update` of the call could not be applied: the digest of the answering node's map.
   std::optional<std::uint64_t> known_digest{};
   std::optional<ConditionUpdate> conditions{};
-  NodeNumbers eviction_ppm{};           ///< of the members that must evict and are backups of the caller's partitions
-  NodeNumbers member_claims{};          ///< the counts that the caller must store (membership/rollback_detector.h)
+  NodeNumbers eviction_ppm{};   ///< of the members that must evict and are backups of the caller's partitions
+  NodeNumbers member_claims{};  ///< the counts that the caller must store (membership/store/rollback_detector.h)
   std::uint64_t entries_elsewhere = 0;  ///< the number of entries of all members except the caller
   ClusterStatisticsPtr statistics{};
   std::optional<VoterReply> reply{};

@@ -17,7 +17,7 @@
 #include <dht/function.h>
 
 #include "leader/leader.h"
-#include "membership/map_history.h"
+#include "membership/context/map_history.h"
 
 namespace dht::growth {
 

@@ -1,5 +1,5 @@
 // What lies between the membership's strand and the node's: DataPlane and LoopWatchdog.
-#include "membership/data_plane.h"
+#include "membership/data_plane/data_plane.h"
 
 #include <chrono>
 #include <string>
@@ -9,7 +9,7 @@
 
 #include <dht/testing/manual_scheduler.h>
 
-#include "membership/loop_watchdog.h"
+#include "membership/data_plane/loop_watchdog.h"
 
 namespace dht::cluster::data_plane_test {
 namespace {

@@ -1,5 +1,5 @@
 // DurableRecord: when a change is written, and when `when_durable` runs its callbacks.
-#include "membership/durable_record.h"
+#include "membership/store/durable_record.h"
 
 #include <chrono>
 #include <memory>

@@ -1,4 +1,4 @@
-#include "membership/known_use.h"
+#include "membership/drivers/known_use.h"
 
 #include <doctest/doctest.h>
 

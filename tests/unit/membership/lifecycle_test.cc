@@ -1,5 +1,5 @@
 // Lifecycle: each request in each state, and where events and failures lead.
-#include "membership/lifecycle.h"
+#include "membership/member/lifecycle.h"
 
 #include <algorithm>
 #include <array>

@@ -1,5 +1,5 @@
 // LocalMember: at which address a node looks for the others.
-#include "membership/local_member.h"
+#include "membership/member/local_member.h"
 
 #include <memory>
 
@@ -9,7 +9,7 @@
 #include <dht/testing/memory_network.h>
 
 #include "../map/maps.h"
-#include "membership/survey.h"
+#include "membership/member/survey.h"
 
 namespace dht::testing {
 namespace {

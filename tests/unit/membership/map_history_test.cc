@@ -1,4 +1,4 @@
-#include "membership/map_history.h"
+#include "membership/context/map_history.h"
 
 #include <doctest/doctest.h>
 

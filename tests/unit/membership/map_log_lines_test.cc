@@ -1,4 +1,4 @@
-#include "membership/map_log_lines.h"
+#include "membership/context/map_log_lines.h"
 
 #include <doctest/doctest.h>
 

@@ -1,5 +1,5 @@
 // MembershipStore: the record of a node's membership that survives a restart.
-#include "membership/membership_store.h"
+#include "membership/store/membership_store.h"
 
 #include <memory>
 #include <optional>

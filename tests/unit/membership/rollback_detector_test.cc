@@ -1,5 +1,5 @@
 // RollbackDetector: counts of claims, on disk and remembered from other nodes.
-#include "membership/rollback_detector.h"
+#include "membership/store/rollback_detector.h"
 
 #include <chrono>
 #include <cstdint>

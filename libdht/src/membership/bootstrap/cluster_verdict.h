@@ -4,8 +4,8 @@
 #pragma once
 
 #include "membership/bootstrap/found_peers.h"
-#include "membership/cluster_origin.h"
-#include "membership/former_members.h"
+#include "membership/context/cluster_origin.h"
+#include "membership/context/former_members.h"
 
 namespace dht::cluster {
 

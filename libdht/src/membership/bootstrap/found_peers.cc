@@ -6,7 +6,7 @@
 
 #include "base/sip_hash.h"
 #include "map/node_roles.h"
-#include "membership/address_book.h"
+#include "membership/context/address_book.h"
 #include "membership/join/peer_search.h"
 
 namespace dht::cluster {

@@ -28,7 +28,7 @@
 #include <dht/scheduler.h>
 #include <dht/types.h>
 
-#include "membership/cluster_origin.h"
+#include "membership/context/cluster_origin.h"
 #include "wire/control.h"
 
 namespace dht::cluster {

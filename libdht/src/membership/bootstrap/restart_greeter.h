@@ -12,7 +12,7 @@
 #include <map>
 
 #include "membership/drivers/membership_parts.h"
-#include "membership/survey.h"
+#include "membership/member/survey.h"
 
 namespace dht::cluster {
 

@@ -20,10 +20,10 @@
 #include "base/mutex.h"
 #include "leader/health/condition_list.h"
 #include "lease/node_lease.h"
+#include "membership/drivers/known_use.h"
 #include "membership/drivers/leader_driver.h"
-#include "membership/known_use.h"
+#include "membership/member/survey.h"
 #include "membership/probes/symptom_monitor.h"
-#include "membership/survey.h"
 
 namespace dht::cluster {
 

@@ -14,7 +14,7 @@
 #include "lease/election_policy.h"
 #include "lease/leader_lease.h"
 #include "membership/drivers/voter_driver.h"
-#include "membership/local_member.h"
+#include "membership/member/local_member.h"
 
 namespace dht::cluster {
 

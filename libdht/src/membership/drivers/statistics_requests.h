@@ -10,7 +10,7 @@
 #include <dht/membership.h>
 
 #include "membership/drivers/leader_driver.h"
-#include "membership/local_member.h"
+#include "membership/member/local_member.h"
 
 namespace dht::cluster {
 

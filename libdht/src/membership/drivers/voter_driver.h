@@ -9,7 +9,7 @@
 
 #include "agreement/quorum_register.h"
 #include "lease/election_timer.h"
-#include "membership/local_member.h"
+#include "membership/member/local_member.h"
 
 namespace dht::cluster {
 

@@ -11,7 +11,7 @@
 
 #include <dht/membership.h>
 
-#include "membership/survey.h"
+#include "membership/member/survey.h"
 
 namespace dht::cluster {
 

@@ -27,7 +27,7 @@
 #include <dht/symptom.h>
 #include <dht/types.h>
 
-#include "membership/local_member.h"
+#include "membership/member/local_member.h"
 
 namespace dht::cluster {
 

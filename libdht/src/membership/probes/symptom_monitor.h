@@ -14,7 +14,7 @@
 #include <dht/symptom.h>
 
 #include "lease/disk_monitor.h"
-#include "membership/local_member.h"
+#include "membership/member/local_member.h"
 #include "membership/probes/link_probes.h"
 #include "wire/control.h"
 

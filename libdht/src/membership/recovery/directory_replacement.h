@@ -12,8 +12,8 @@
 #include <vector>
 
 #include "membership/bootstrap/found_peers.h"
-#include "membership/local_member.h"
-#include "membership/survey.h"
+#include "membership/member/local_member.h"
+#include "membership/member/survey.h"
 
 namespace dht::cluster {
 

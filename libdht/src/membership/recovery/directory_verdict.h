@@ -8,7 +8,7 @@
 #include <optional>
 #include <set>
 
-#include "membership/survey.h"
+#include "membership/member/survey.h"
 
 namespace dht::cluster {
 

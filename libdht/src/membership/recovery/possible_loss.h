@@ -2,7 +2,7 @@
 // of a majority. Some loss is always possible, because the lost members may have gone on without the survivors.
 //
 // The same holds for partitions that continue with a suspect copy (leader/integrity/suspect_partitions.h), and for a
-// member that has followed another chain of maps (membership/peer_filter.h).
+// member that has followed another chain of maps (membership/member/peer_filter.h).
 //
 // Each member that lives through one of these tells this until its process ends or it moves to another cluster.
 //
@@ -20,7 +20,7 @@
 #include <dht/cluster_map.h>
 #include <dht/space.h>
 
-#include "membership/member_context.h"
+#include "membership/context/member_context.h"
 
 namespace dht::cluster {
 

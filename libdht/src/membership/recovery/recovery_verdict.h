@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "membership/survey.h"
+#include "membership/member/survey.h"
 
 namespace dht::cluster {
 

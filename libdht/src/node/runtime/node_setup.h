@@ -7,8 +7,8 @@
 
 #include <dht/node.h>
 
-#include "membership/local_member.h"
-#include "membership/membership_store.h"
+#include "membership/member/local_member.h"
+#include "membership/store/membership_store.h"
 
 namespace dht::node {
 

@@ -10,9 +10,9 @@
 #include <dht/cluster_membership.h>
 
 #include "base/mutex.h"
-#include "membership/durable_record.h"
-#include "membership/member_clock.h"
-#include "membership/static_record.h"
+#include "membership/context/member_clock.h"
+#include "membership/store/durable_record.h"
+#include "membership/store/static_record.h"
 #include "node/runtime/stored_partitions.h"
 #include "wire/message_type.h"
 

@@ -8,7 +8,7 @@
 
 #include <dht/membership.h>
 
-#include "membership/list_check.h"
+#include "membership/static/list_check.h"
 
 namespace dht::node {
 

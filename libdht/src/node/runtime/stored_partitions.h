@@ -11,7 +11,7 @@
 #include <dht/membership.h>
 #include <dht/storage.h>
 
-#include "membership/static_record.h"
+#include "membership/store/static_record.h"
 
 namespace dht::node {
 

@@ -12,7 +12,7 @@
 #include <dht/node.h>
 
 #include "base/mutex.h"
-#include "membership/durable_record.h"
+#include "membership/store/durable_record.h"
 #include "node/scrub/scrub_pass.h"
 #include "node/session/reads/read_grants.h"
 

@@ -2,9 +2,9 @@
 
 #include <algorithm>
 
-#include "membership/local_member.h"
-#include "membership/membership_store.h"
-#include "membership/rollback_detector.h"
+#include "membership/member/local_member.h"
+#include "membership/store/membership_store.h"
+#include "membership/store/rollback_detector.h"
 
 namespace dht::testing::simulation {
 namespace {

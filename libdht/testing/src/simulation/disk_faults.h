@@ -2,8 +2,8 @@
 // a copy of the directory.
 //
 // A node recognizes an old directory if the other nodes remember more of its claims than the directory has
-// (membership/rollback_detector.h). So an old directory is put back only if all others remember more. Until the node
-// has recognized the old directory, no other disk may lose anything.
+// (membership/store/rollback_detector.h). So an old directory is put back only if all others remember more. Until the
+// node has recognized the old directory, no other disk may lose anything.
 //
 // A second process with a copy of a directory must notice this in the same way, and end. It must never serve while the
 // first process does.

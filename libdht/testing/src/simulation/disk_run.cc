@@ -10,7 +10,7 @@
 
 #include <fmt/format.h>
 
-#include "membership/membership_store.h"
+#include "membership/store/membership_store.h"
 #include "observer.h"
 #include "properties/copies.h"
 #include "properties/rest.h"

@@ -1,0 +1,69 @@
+// ListCheck: compares the list of a static membership with those of the peers, and decides whether the node may serve.
+// Nodes with different lists would keep one key in two places. The rules are in libdht/doc/internals/membership.md.
+//
+// Thread rule: the membership's strand.
+#pragma once
+
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <string_view>
+
+#include <dht/log.h>
+#include <dht/membership.h>
+
+#include "membership/data_plane/fenced_transport.h"
+#include "wire/static_list.h"
+
+namespace dht::cluster {
+
+class ListCheck {
+ public:
+  struct Parts {
+    NodeId self;
+    Membership& membership;
+    Scheduler& strand;
+    Transport& transport;
+    FencedTransport& data_lanes;
+    const LogSink& log;
+  };
+
+  explicit ListCheck(const Parts& parts);
+
+  /// Call this at the start, and then every second. The second call ends the wait for silent peers.
+  void ask_peers();
+  void on_call(LinkId link, std::string_view payload);
+  void on_answer(std::string_view payload);
+  void on_broken(const Peer& peer, std::error_code reason);
+
+  /// Why the node must not serve, and what to do. Empty if it may serve.
+  std::string outage() const;
+  void note_serving() noexcept { own_.has_served = true; }
+  void note_entries() noexcept { own_.has_entries = true; }
+  bool has_entries() const noexcept { return own_.has_entries; }
+
+ private:
+  struct Conflict {
+    wire::StaticList list{};
+    Instant renewed{};
+  };
+
+  /// Empty if a wrapper of the membership has replaced the first map.
+  std::optional<wire::StaticList> own_list() const;
+  void compare(NodeId peer, const std::optional<wire::StaticList>& list);
+  void stop_awaiting(NodeId peer);
+  bool has_expired(NodeId peer, const Conflict& conflict) const;
+  /// No request goes to a peer whose list is awaited or differs.
+  void update_fence();
+  std::string describe_conflict(NodeId peer) const;
+
+  const Parts parts_;
+  const ClusterMapPtr map_;
+  wire::StaticList own_;
+  bool has_asked_ = false;
+  std::set<NodeId> awaited_;
+  std::map<NodeId, Conflict> conflicts_;
+};
+
+}  // namespace dht::cluster
