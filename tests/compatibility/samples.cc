@@ -310,12 +310,12 @@ void add_messages(WireSamples& all, MessageType type) {
                     {71, pubsub::CensusReplyFrame::Status::complete, {72, 73}, {{"a", 74}}}),
           Lane::replication);
       break;
-    case MessageType::grant_ask:
-    case MessageType::grant:
-    case MessageType::grant_recall:
-    case MessageType::grant_return:
+    case MessageType::read_grant_ask:
+    case MessageType::read_grant:
+    case MessageType::read_grant_recall:
+    case MessageType::read_grant_return:
       add("grant_message." + std::to_string(static_cast<int>(type)),
-          sample_of(decode_grant_message, {71, 7200, {{kStream, 73}, {}}}), Lane::replication);
+          sample_of(decode_read_grant_message, {71, 7200, {{kStream, 73}, {}}}), Lane::replication);
       break;
     case MessageType::query:
     case MessageType::query_reply:

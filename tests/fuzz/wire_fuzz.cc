@@ -128,7 +128,7 @@ void fuzz_kinds(request::KindList<Kinds...> /*list*/, std::string_view bytes) {
 void fuzz_data(std::string_view bytes) {
   require_stable(decode_stream_piece, bytes);
   require_stable(decode_stream_ack, bytes);
-  require_stable(decode_grant_message, bytes);
+  require_stable(decode_read_grant_message, bytes);
 }
 
 /// Each kind of request is fuzzed as soon as it is in one of the lists. Most inputs would fail in the header, so they

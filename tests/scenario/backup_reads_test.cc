@@ -31,7 +31,7 @@ struct ReadingCluster {
     scenario::fill(cluster, 0, "k", kKeys);
     cluster.network().set_filter([this](const Address&, const Address&, Lane lane, Frame frame) {
       const wire::MessageType type{frame.type};
-      if (lane == Lane::replication && type >= wire::MessageType::grant_ask) ++grant_frames;
+      if (lane == Lane::replication && type >= wire::MessageType::read_grant_ask) ++grant_frames;
       return true;
     });
   }

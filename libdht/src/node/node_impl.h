@@ -147,7 +147,7 @@ class Node::Impl final : public detail::OutcomeFinder,
   void wake_housekeeping() override;
   void wake_eviction() override;
   void wake_copies() override { copies_.wake(); }
-  void wake_grants() override;
+  void wake_read_grants() override;
   void wake_placement() override { placement_.wake(); }
   bool limits_copies(Instant now) const override { return copies_.is_at_rate_limit(now); }
   void hold(ClusterId cluster, request::Hold request, node::PartitionHold::Handler handler) override;
@@ -178,7 +178,7 @@ class Node::Impl final : public detail::OutcomeFinder,
   void run_housekeeping();
   /// Evicts entries, and schedules its next run until no member must evict. On the strand.
   void evict();
-  void run_grants();
+  void run_read_grants();
   void found_kept(StatusHandler done);
   void on_entered();
   /// Lets the first operations wait; see `NodeOptions::greeting_wait`.
@@ -242,13 +242,13 @@ class Node::Impl final : public detail::OutcomeFinder,
 
   node::Scrubber scrubber_{{options_, strand_, *parts_.storage, *membership_,
                             std::bind_front(&Impl::current_table, this),
-                            [this]() -> node::ReadGrants& { return current()->grants(); }}};
+                            [this]() -> node::ReadGrants& { return current()->read_grants(); }}};
   std::unique_ptr<node::JoinUpload> copy_;
   std::unique_ptr<node::FoundingCopy> founding_copy_;
   std::unique_ptr<Scheduler::Timer> listening_timer_;  ///< null when the time is over
   std::unique_ptr<Scheduler::Timer> house_timer_;
   std::unique_ptr<Scheduler::Timer> eviction_timer_;
-  std::unique_ptr<Scheduler::Timer> grants_timer_;
+  std::unique_ptr<Scheduler::Timer> read_grants_timer_;
   node::Standing standing_{membership_->origin(), options_.refuse_after_leave};
   std::atomic<bool> is_excluded_ = false;
   std::atomic<bool> housekeeping_sleeps_ = false;  ///< `run_housekeeping` runs after 1 s, or earlier if it is woken

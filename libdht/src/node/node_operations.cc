@@ -212,14 +212,14 @@ void Node::Impl::on_view(const MembershipView& view) {
   if (!memory_.parts_of_members().empty()) wake_eviction();
 }
 
-void Node::Impl::wake_grants() {
-  strand_.post([this] { run_grants(); });
+void Node::Impl::wake_read_grants() {
+  strand_.post([this] { run_read_grants(); });
 }
 
-void Node::Impl::run_grants() {
-  const std::optional<Instant> next = current()->grants().run(strand_.now());
+void Node::Impl::run_read_grants() {
+  const std::optional<Instant> next = current()->read_grants().run(strand_.now());
   const auto wait = [&] { return std::max(*next - strand_.now(), Duration{0}); };
-  grants_timer_ = next ? strand_.call_later(wait(), [this] { run_grants(); }) : nullptr;
+  read_grants_timer_ = next ? strand_.call_later(wait(), [this] { run_read_grants(); }) : nullptr;
 }
 
 void Node::Impl::wake_eviction() {

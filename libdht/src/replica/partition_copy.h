@@ -136,7 +136,7 @@ struct PartitionCopy {
   WriteRecords records{options.record_budget};
   CollectionCache collections{options.collection_budget};  ///< valid only in the term in which it was filled
   Seq committed = 0;  ///< of the present term, because an accepted loss can bring an older history
-  GivenGrants grants;
+  GivenGrants read_grants;
   ScanCursor next_to_evict = 0;
   /// A primary notes the key of each change that it numbers, whatever its cause, in `ReplicaActions::written_keys`. A
   /// joining node must copy these keys again.

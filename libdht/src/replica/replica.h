@@ -38,7 +38,7 @@ class Replica final : public CopyOwner {
   bool is_serving() const noexcept { return primary_ && primary_->is_serving(); }
   /// May be null unless the role is `backup`.
   BackupReader* reader() noexcept { return follower_ ? &follower_->reader() : nullptr; }
-  GivenGrants& grants() noexcept { return copy_.grants; }
+  GivenGrants& read_grants() noexcept { return copy_.read_grants; }
 
   bool takes_joins() const noexcept { return primary_ && primary_->takes_joins(); }
   PartitionId partition() const noexcept { return copy_.partition; }

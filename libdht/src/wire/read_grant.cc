@@ -17,7 +17,7 @@ bool take_number(std::string_view& bytes, Number& number) {
 
 }  // namespace
 
-std::string encode(const GrantMessage& message) {
+std::string encode(const ReadGrantMessage& message) {
   std::string bytes;
   const auto put = [&bytes](auto... numbers) { (append_varint(bytes, numbers), ...); };
   put(message.ask_number, message.length_us);
@@ -26,9 +26,9 @@ std::string encode(const GrantMessage& message) {
   return bytes;
 }
 
-std::optional<GrantMessage> decode_grant_message(std::string_view bytes) {
+std::optional<ReadGrantMessage> decode_read_grant_message(std::string_view bytes) {
   const auto take = [&bytes](auto&... numbers) { return (take_number(bytes, numbers) && ...); };
-  GrantMessage message;
+  ReadGrantMessage message;
   if (!take(message.ask_number, message.length_us)) return std::nullopt;
   while (!bytes.empty()) {
     auto& [stream, committed] = message.items.emplace_back();

@@ -1,4 +1,4 @@
-// GrantMessage: the payload of all four frames about reads at backups (libdht/doc/internals/backup_reads.md). Its
+// ReadGrantMessage: the payload of all four frames about reads at backups (libdht/doc/internals/backup_reads.md). Its
 // fields are varints, because an ask may name thousands of partitions.
 //
 // Thread rule: plain values and functions.
@@ -14,7 +14,7 @@
 
 namespace dht::wire {
 
-struct GrantMessage {
+struct ReadGrantMessage {
   struct Item {
     StreamId stream{};            ///< a recall and a return set only the partition
     std::uint64_t committed = 0;  ///< only in a grant
@@ -26,11 +26,11 @@ struct GrantMessage {
   std::uint32_t length_us = 0;  ///< only in a grant
   std::vector<Item> items{};
 
-  bool operator==(const GrantMessage&) const = default;
+  bool operator==(const ReadGrantMessage&) const = default;
 };
 
-std::string encode(const GrantMessage& message);
+std::string encode(const ReadGrantMessage& message);
 /// Returns nullopt if the bytes are not exactly one such message.
-std::optional<GrantMessage> decode_grant_message(std::string_view bytes);
+std::optional<ReadGrantMessage> decode_read_grant_message(std::string_view bytes);
 
 }  // namespace dht::wire

@@ -34,7 +34,7 @@ struct GrantPair {
 
   BackupReader& reader() { return *backup.replica().reader(); }
   void ask() { stream = reader().ask(++number, now).value_or(wire::StreamId{}); }
-  std::optional<Seq> answer() { return primary.primary().grant(kBackup, stream, number, now + 250ms); }
+  std::optional<Seq> answer() { return primary.primary().give_read_grant(kBackup, stream, number, now + 250ms); }
   void accept(Seq committed) { reader().on_grant(number, stream, committed, 225ms); }
   void grant() {
     ask();
@@ -51,7 +51,7 @@ struct GrantPair {
   }
   void end_recall() {
     primary.reenter(Host::kPartition, [this](CopyOwner&, ReplicaActions& effects) {
-      REQUIRE(primary.replica().grants().end_if([](const GivenGrants::Grant&) { return true; }));
+      REQUIRE(primary.replica().read_grants().end_if([](const GivenGrants::Grant&) { return true; }));
       primary.primary().after_recall(effects);
     });
   }
@@ -158,7 +158,7 @@ TEST_CASE_FIXTURE(GrantPair, "grants: a stream that begins again recalls its gra
   primary.on_follower_unreachable(kBackup);
   primary.check_followers(now, 1s);
   deliver(primary, backup);
-  CHECK(primary.replica().grants().is_recalling());
+  CHECK(primary.replica().read_grants().is_recalling());
 }
 
 TEST_CASE("grants: a learner gets none") {
@@ -166,7 +166,7 @@ TEST_CASE("grants: a learner gets none") {
   Host learner;
   primary.serve(1, {{kBackup, 1}});
   const wire::StreamId stream = primary.pieces.front().piece.stream;
-  CHECK_FALSE(primary.primary().grant(kBackup, stream, 1, Instant{1s}));
+  CHECK_FALSE(primary.primary().give_read_grant(kBackup, stream, 1, Instant{1s}));
   deliver(primary, learner);
   CHECK_FALSE(learner.replica().reader()->ask(1, Instant{}));
 }
@@ -213,7 +213,7 @@ TEST_CASE_FIXTURE(GrantPair, "grants: a short partition recalls all") {
   grant();
   primary.replica().set_min_copies(3);
   primary.configure_as(with_backup());
-  CHECK(primary.replica().grants().is_recalling());
+  CHECK(primary.replica().read_grants().is_recalling());
 }
 
 TEST_CASE_FIXTURE(GrantPair, "grants: a former primary forgets what was committed in a history that was replaced") {

@@ -25,7 +25,7 @@ struct GrantedBackup {
   }
 
   void renew() {
-    two.session.grants().run(two.scheduler.now());
+    two.session.read_grants().run(two.scheduler.now());
     one.deliver_to(two);
   }
   void pass(Duration time) {
@@ -82,9 +82,9 @@ TEST_CASE_FIXTURE(GrantedBackup, "ReadGrants: a recall ends with its return or w
   CHECK_FALSE(put->has_value());
   SUBCASE("returned") { one.deliver_to(two); }
   SUBCASE("lost") {
-    CHECK(one.session.grants().run(one.scheduler.now()) == one.scheduler.now() + 250ms);
+    CHECK(one.session.read_grants().run(one.scheduler.now()) == one.scheduler.now() + 250ms);
     pass(250ms);
-    CHECK_FALSE(one.session.grants().run(one.scheduler.now()));
+    CHECK_FALSE(one.session.read_grants().run(one.scheduler.now()));
   }
   CHECK(has_succeeded(put));
   CHECK_FALSE(reads());
@@ -93,11 +93,11 @@ TEST_CASE_FIXTURE(GrantedBackup, "ReadGrants: a recall ends with its return or w
 TEST_CASE_FIXTURE(GrantedBackup, "ReadGrants: the return of another grant ends no recall") {
   remove_backup();
   const auto put = one.put(key);
-  wire::GrantMessage other =
-      wire::decode_grant_message(one.transport.sent.back().payload).value_or(wire::GrantMessage{});
+  wire::ReadGrantMessage other =
+      wire::decode_read_grant_message(one.transport.sent.back().payload).value_or(wire::ReadGrantMessage{});
   --other.ask_number;
   one.session.on_reply({.cluster = one.session.cluster(), .node = two.self}, Lane::replication,
-                       {static_cast<std::uint16_t>(wire::MessageType::grant_return), encode(other)});
+                       {static_cast<std::uint16_t>(wire::MessageType::read_grant_return), encode(other)});
   CHECK_FALSE(put->has_value());
 }
 
@@ -119,10 +119,10 @@ TEST_CASE_FIXTURE(GrantedBackup, "ReadGrants: a backup that acknowledges nothing
 }
 
 TEST_CASE_FIXTURE(GrantedBackup, "ReadGrants: a malformed frame closes its connection") {
-  const wire::GrantMessage unknown{.items = {{{.partition = 4}}}};
-  for (const std::string& payload : {std::string(), encode(unknown), encode(wire::GrantMessage{}) + "\x01"}) {
+  const wire::ReadGrantMessage unknown{.items = {{{.partition = 4}}}};
+  for (const std::string& payload : {std::string(), encode(unknown), encode(wire::ReadGrantMessage{}) + "\x01"}) {
     two.session.on_request({1, one.self, one.session.cluster(), Lane::replication},
-                           {static_cast<std::uint16_t>(wire::MessageType::grant), payload});
+                           {static_cast<std::uint16_t>(wire::MessageType::read_grant), payload});
   }
   CHECK(two.transport.closed_links == 3);
 }

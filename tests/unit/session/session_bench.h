@@ -127,7 +127,7 @@ struct SessionBench final : node::SessionHost {
   void wake_eviction() override {}
   void wake_placement() override {}
   void wake_copies() override {}
-  void wake_grants() override {}
+  void wake_read_grants() override {}
   bool limits_copies(Instant /*now*/) const override { return false; }
   void hold(ClusterId /*cluster*/, request::Hold /*hold*/, node::PartitionHold::Handler /*handler*/) override {}
 

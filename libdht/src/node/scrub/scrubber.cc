@@ -57,18 +57,18 @@ void Scrubber::on_view(const MembershipView& view) {
 }
 
 /// The own record covers the times in which the leader's list is incomplete, as after an election.
-void Scrubber::update_grants() {
-  parts_.grants().set_suspended(leader_lists_difference_ || !record_.differences.empty());
+void Scrubber::update_read_grants() {
+  parts_.read_grants().set_suspended(leader_lists_difference_ || !record_.differences.empty());
 }
 
 void Scrubber::on_new_differences() {
   stored_.note_change(kDifferencesTogether);
   parts_.membership.report_within(kDifferencesTogether);
-  update_grants();
+  update_read_grants();
 }
 
 void Scrubber::run(ScrubRequest told) {
-  update_grants();
+  update_read_grants();
   const Instant now = parts_.strand.now();
   if (!parts_.membership.may_serve(now)) return;  // the cluster time may be wrong
   const PartitionTable& table = parts_.table();

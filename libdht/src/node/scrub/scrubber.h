@@ -25,8 +25,8 @@ class Scrubber {
     Scheduler& strand;
     Storage& storage;
     Membership& membership;
-    Function<PartitionTable&()> table;  ///< of the node's current session
-    Function<ReadGrants&()> grants;     ///< the same
+    Function<PartitionTable&()> table;    ///< of the node's current session
+    Function<ReadGrants&()> read_grants;  ///< the same
   };
 
   explicit Scrubber(Parts parts);
@@ -49,7 +49,7 @@ class Scrubber {
   void begin_due_pass(ScrubRequest newest);
   void end_pass();
   void on_new_differences();
-  void update_grants();
+  void update_read_grants();
 
   Parts parts_;
   const std::uint64_t interval_ms_;  ///< zero without regular passes

@@ -36,7 +36,7 @@ void ClusterSession::on_request(const LinkInfo& from, Frame frame) {
     return;
   }
   if (!has_type(frame, wire::MessageType::stream_piece)) {
-    if (!is_of_former_cluster && !grants_.on_request(from, frame)) close_malformed(from, "grant");
+    if (!is_of_former_cluster && !read_grants_.on_request(from, frame)) close_malformed(from, "grant");
     return;
   }
   evictor_.note_copy(frame.payload.size());
@@ -63,7 +63,7 @@ void ClusterSession::on_reply(const Peer& peer, Lane lane, Frame frame) {
   } else if (has_type(frame, wire::MessageType::stream_ack)) {
     streams_.on_ack(peer, frame.payload);
   } else if (peer.cluster == table_.cluster()) {
-    grants_.on_reply(peer, frame);
+    read_grants_.on_reply(peer, frame);
   }
 }
 
@@ -73,7 +73,7 @@ void ClusterSession::on_broken(const Peer& peer, Lane lane, ConnectionId connect
 }
 
 void ClusterSession::before_unlock(PartitionSlot& slot, ReplicaActions& effects) {
-  if (effects.recalls) grants_.recall(slot, effects);
+  if (effects.recalls) read_grants_.recall(slot, effects);
   if (effects.ack) streams_.send_ack(slot.stream_link, *std::exchange(effects.ack, std::nullopt));
   if (effects.opened) slot.as_primary()->expiry().begin_grace(parts_.scheduler.now());
   if (effects.opened || effects.is_due_earlier) {

@@ -81,7 +81,7 @@ class ClusterSession final : private EffectRunner {
   RequestRouter& requests() noexcept { return requests_; }
   Forwarder& forwarder() noexcept { return forwarder_; }
   CopySender& copies() noexcept { return copies_; }
-  ReadGrants& grants() noexcept { return grants_; }
+  ReadGrants& read_grants() noexcept { return read_grants_; }
   PartitionHold& hold() noexcept { return hold_; }
   Evictor& evictor() noexcept { return evictor_; }
   RetainedCopies& retained() noexcept { return retained_; }
@@ -144,9 +144,9 @@ class ClusterSession final : private EffectRunner {
       table_,
       retries_,
       {parts_.operations, parts_.transport, parts_.membership, parts_.host, parts_.metrics, log_, parts_.scheduler}};
-  ReadGrants grants_{table_,
-                     {parts_.transport, parts_.membership, parts_.host, parts_.metrics, parts_.reads_at_backups}};
-  RequestRouter requests_{primaries_,      forwarder_, grants_, retries_, parts_.operations, parts_.request_memory,
+  ReadGrants read_grants_{table_,
+                          {parts_.transport, parts_.membership, parts_.host, parts_.metrics, parts_.reads_at_backups}};
+  RequestRouter requests_{primaries_,      forwarder_, read_grants_, retries_, parts_.operations, parts_.request_memory,
                           parts_.admission};
   PeerServer peers_{primaries_, parts_.transport, parts_.membership, parts_.request_memory};
   CopyGate gate_{table_, parts_.memory, parts_.membership};

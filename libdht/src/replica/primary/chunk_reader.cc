@@ -17,7 +17,7 @@ void ChunkReader::give_chunk(const ReplicaActions::ChunkRequest& ask, ReplicaAct
   const std::uint64_t mean_bytes =
       stream->is_comparing() ? 0 : stored.bytes / std::max<std::uint64_t>(stored.entries, 1);
   const std::uint64_t large_bytes = std::min<std::uint64_t>(kEntriesOfLargeChunk * mean_bytes, most_bytes);
-  stream->grant_chunk(std::max<std::uint64_t>(copy_.options.chunk_bytes, large_bytes));
+  stream->allow_chunk(std::max<std::uint64_t>(copy_.options.chunk_bytes, large_bytes));
   // The scan must see all changes that are in the stream, so it waits for the writes in flight.
   sequencer_.turns().wait(
       kWholePartition, [this, ask](ReplicaActions& later) { read_chunk(ask.learner, ask.stream, later); }, effects);

@@ -66,7 +66,7 @@ StreamSender* Followers::find_stream(NodeId follower, const wire::StreamId& id) 
 
 bool Followers::is_counting() const noexcept {
   return std::ranges::any_of(streams_, [](const StreamSender& stream) { return stream.is_counted(); }) ||
-         copy_.grants.is_recalling();
+         copy_.read_grants.is_recalling();
 }
 
 Seq Followers::confirmed_up_to(Seq stored) const noexcept {
@@ -152,7 +152,7 @@ void Followers::take_up(StreamSender& stream, ReplicaActions& effects) {
 /// Sends the backup the changes after its `position`. If this is not possible, asks the leader to remove the backup.
 void Followers::bring_level(StreamSender& stream, const ReplicaPosition& position, ReplicaActions& effects) {
   // Another process of the backup may have answered, whose acknowledgements say nothing about the holder of the grant.
-  copy_.grants.recall_if([&](NodeId backup) { return backup == stream.follower(); }, effects);
+  copy_.read_grants.recall_if([&](NodeId backup) { return backup == stream.follower(); }, effects);
   if (position > std::max(copy_.history.position(), ahead_.at)) ahead_ = {stream.follower(), position};
   if (copy_.pending_check != PendingCheck::none && position <= copy_.history.position()) {
     copy_.pending_check = PendingCheck::none;

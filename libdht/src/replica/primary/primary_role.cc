@@ -10,7 +10,7 @@
 namespace dht::replica {
 
 void PrimaryRole::add_to(PartitionReport& report) const {
-  report.stopped = status_.is_drained && !copy_.grants.is_recalling();
+  report.stopped = status_.is_drained && !copy_.read_grants.is_recalling();
   followers_.add_to(report);
 }
 
@@ -20,7 +20,7 @@ void PrimaryRole::fetch_ahead(unsigned step) const noexcept {
 }
 
 void PrimaryRole::take_over(const PartitionRecord& record, ReplicaActions& effects) {
-  copy_.grants.recall_all(effects);
+  copy_.read_grants.recall_all(effects);
   status_ = {.is_deposed = status_.is_deposed, .is_short = status_.is_short};
   followers_.clear();  // acknowledgements of an earlier term do not count, even if this node was primary
   to_activate_ = record;
@@ -52,7 +52,7 @@ void PrimaryRole::activate(ReplicaActions& effects) {
 
 void PrimaryRole::open_when_level(ReplicaActions& effects) {
   if (status_.is_open || to_activate_ || !status_.is_begun || !followers_.are_backups_level()) return;
-  if (copy_.pending_check != PendingCheck::none || copy_.grants.is_recalling()) return;
+  if (copy_.pending_check != PendingCheck::none || copy_.read_grants.is_recalling()) return;
   status_.is_open = true;
   effects.opened = true;
 }
@@ -81,7 +81,7 @@ void PrimaryRole::configure(const PartitionRecord& record, ReplicaActions& effec
   if (std::exchange(copy_.epoch, record.epoch) != record.epoch) effects.report_changed = true;
   // Before the streams go: otherwise the removal of the last backup would commit all pending writes.
   set_short(record.holders() < copy_.min_copies, effects);
-  copy_.grants.recall_if([&](NodeId backup) { return status_.is_short || !record.has_backup(backup); }, effects);
+  copy_.read_grants.recall_if([&](NodeId backup) { return status_.is_short || !record.has_backup(backup); }, effects);
   followers_.configure(record, effects);
   sequencer_.commit_what_is_acknowledged(effects);
   open_when_level(effects);
@@ -103,12 +103,13 @@ void PrimaryRole::on_ack(NodeId follower, const wire::StreamAck& ack, ReplicaAct
   check_drained(effects);
 }
 
-std::optional<Seq> PrimaryRole::grant(NodeId backup, const wire::StreamId& id, std::uint64_t ask_number,
-                                      Instant until) {
+std::optional<Seq> PrimaryRole::give_read_grant(NodeId backup, const wire::StreamId& id, std::uint64_t ask_number,
+                                                Instant until) {
   const StreamSender* const stream = followers_.find_stream(backup, id);
-  if (!is_serving() || copy_.grants.is_recalling() || stream == nullptr || !stream->is_backup()) return std::nullopt;
+  if (!is_serving() || copy_.read_grants.is_recalling() || stream == nullptr || !stream->is_backup())
+    return std::nullopt;
   if (!stream->is_flowing() || stream->confirmed() < copy_.committed) return std::nullopt;
-  copy_.grants.give(backup, ask_number, until);
+  copy_.read_grants.give(backup, ask_number, until);
   return copy_.committed;
 }
 
@@ -123,7 +124,7 @@ void PrimaryRole::after_recall(ReplicaActions& effects) {
 void PrimaryRole::stop(Epoch epoch, ReplicaActions& effects) {
   if (epoch != copy_.epoch) return;
   status_.is_stopping = true;
-  copy_.grants.recall_all(effects);
+  copy_.read_grants.recall_all(effects);
   send_readers_back(effects);
   check_drained(effects);
 }
@@ -131,7 +132,7 @@ void PrimaryRole::stop(Epoch epoch, ReplicaActions& effects) {
 void PrimaryRole::stop_alone(ReplicaActions& effects) {
   status_.is_deposed = status_.is_stopping = true;
   to_activate_.reset();
-  copy_.grants.recall_all(effects);
+  copy_.read_grants.recall_all(effects);
   followers_.clear();
   sequencer_.fail_pending(effects);
   send_readers_back(effects);

@@ -71,7 +71,7 @@ class PrimaryRole {
   void on_backup_down(NodeId backup, bool may_return, ReplicaActions& effects);
   void on_ack(NodeId follower, const wire::StreamAck& ack, ReplicaActions& effects);
   /// Lets the backup of stream `id` answer reads, if no change can commit without it. Returns the committed position.
-  std::optional<Seq> grant(NodeId backup, const wire::StreamId& id, std::uint64_t ask_number, Instant until);
+  std::optional<Seq> give_read_grant(NodeId backup, const wire::StreamId& id, std::uint64_t ask_number, Instant until);
   /// Call it when the last recall of the copy's `GivenGrants` has ended.
   void after_recall(ReplicaActions& effects);
 

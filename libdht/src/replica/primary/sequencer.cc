@@ -106,7 +106,7 @@ bool Sequencer::fence(std::uint64_t id) {
 }
 
 void Sequencer::commit_what_is_acknowledged(ReplicaActions& effects) {
-  if (!status_.is_begun || is_frozen_ || copy_.grants.is_recalling()) return;
+  if (!status_.is_begun || is_frozen_ || copy_.read_grants.is_recalling()) return;
   const Seq everywhere = followers_.confirmed_up_to(stored_.reached(copy_.history.seq()));
   copy_.committed = std::max(copy_.committed, everywhere);
   pending_.commit(everywhere, effects);

@@ -92,7 +92,7 @@ class StreamSender {
   }
   ChunksInFlight chunks_in_flight() const noexcept {
     return {.sent_bytes = unacknowledged_chunk_bytes_,
-            .reading_bytes = chunk_under_way_ ? granted_bytes_ : 0,
+            .reading_bytes = chunk_under_way_ ? allowed_bytes_ : 0,
             .reads_range = !differing_.empty()};
   }
   /// True from the beginning of a copy or a comparison until its last piece is sent.
@@ -100,10 +100,10 @@ class StreamSender {
   ScanCursor cursor() const noexcept { return cursor_; }
   void begin_chunk() noexcept {
     chunk_under_way_ = true;
-    granted_bytes_ = 0;
+    allowed_bytes_ = 0;
   }
   /// Notes that the node lets the chunk of `begin_chunk` be read now.
-  void grant_chunk(std::size_t bytes) noexcept { granted_bytes_ = bytes; }
+  void allow_chunk(std::size_t bytes) noexcept { allowed_bytes_ = bytes; }
   /// Collects the keys of all changes that are sent from now on, until `take_changed_keys`.
   void collect_changed_keys() noexcept { collects_keys_ = true; }
   std::set<std::string> take_changed_keys() noexcept {
@@ -222,7 +222,7 @@ class StreamSender {
   std::size_t unacknowledged_chunk_bytes_ = 0;
   ScanCursor cursor_ = 0;
   bool chunk_under_way_ = false;
-  std::size_t granted_bytes_ = 0;
+  std::size_t allowed_bytes_ = 0;
   std::deque<wire::ScanRange> differing_;
   std::uint64_t last_digests_ = 0;  ///< index of the last piece with digests
   std::uint64_t scan_end_ = 0;      ///< index of the piece that ended the scan; zero before

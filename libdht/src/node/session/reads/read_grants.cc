@@ -72,13 +72,13 @@ void ReadGrants::ask_soon(PartitionId partition) {
 }
 
 void ReadGrants::wake() {
-  if (!is_woken_.exchange(true)) parts_.host.wake_grants();
+  if (!is_woken_.exchange(true)) parts_.host.wake_read_grants();
 }
 
 void ReadGrants::ask(PartitionSet& partitions, bool is_round, Instant now) {
   const std::uint64_t number = ++last_number_;
   const bool may_ask = !table_.is_damaged() && parts_.membership.reserve_lease(now, now + longest_grant()) > now;
-  std::map<LinkId, wire::GrantMessage> asks;
+  std::map<LinkId, wire::ReadGrantMessage> asks;
   bool wants_more = false;
   partitions.take_each([&](PartitionId partition) {
     table_.with_slot(partition, [&](PartitionSlot& slot) {
@@ -92,28 +92,28 @@ void ReadGrants::ask(PartitionSet& partitions, bool is_round, Instant now) {
   });
   for (auto& [link, message] : asks) {
     message.ask_number = number;
-    static_cast<void>(parts_.transport.reply(link, frame_of(MessageType::grant_ask, encode(message))));
+    static_cast<void>(parts_.transport.reply(link, frame_of(MessageType::read_grant_ask, encode(message))));
   }
   if (wants_more && !next_round_) next_round_ = now + (longest_grant() / 2);
 }
 
 bool ReadGrants::on_request(const LinkInfo& from, const Frame& frame) {
   const MessageType type{frame.type};
-  if (type != MessageType::grant && type != MessageType::grant_recall) return true;
-  const std::optional<wire::GrantMessage> message = decode(frame);
+  if (type != MessageType::read_grant && type != MessageType::read_grant_recall) return true;
+  const std::optional<wire::ReadGrantMessage> message = decode(frame);
   if (!message) return false;
   const Duration usable = lease::with_margin(std::chrono::microseconds(message->length_us));
-  for (const wire::GrantMessage::Item& item : message->items) {
+  for (const wire::ReadGrantMessage::Item& item : message->items) {
     table_.with_slot(item.stream.partition, [&](const PartitionSlot& slot) {
       replica::BackupReader* const reader = reader_of(slot);
       if (reader == nullptr) return;
-      type == MessageType::grant ? reader->on_grant(message->ask_number, item.stream, item.committed, usable)
-                                 : reader->on_recall();
+      type == MessageType::read_grant ? reader->on_grant(message->ask_number, item.stream, item.committed, usable)
+                                      : reader->on_recall();
     });
   }
   const bool is_own = message->ask_number > first_number_ && message->ask_number <= last_number_;
-  if (type == MessageType::grant_recall && is_own)
-    static_cast<void>(parts_.transport.reply(from.link, frame_of(MessageType::grant_return, frame.payload)));
+  if (type == MessageType::read_grant_recall && is_own)
+    static_cast<void>(parts_.transport.reply(from.link, frame_of(MessageType::read_grant_return, frame.payload)));
   return true;
 }
 
@@ -121,41 +121,41 @@ bool ReadGrants::on_request(const LinkInfo& from, const Frame& frame) {
 
 void ReadGrants::on_reply(const Peer& backup, const Frame& frame) {
   const MessageType type{frame.type};
-  if (type != MessageType::grant_ask && type != MessageType::grant_return) return;
-  std::optional<wire::GrantMessage> message = decode(frame);
+  if (type != MessageType::read_grant_ask && type != MessageType::read_grant_return) return;
+  std::optional<wire::ReadGrantMessage> message = decode(frame);
   if (!message) return;
-  if (type == MessageType::grant_ask) return grant(backup, *std::move(message));
+  if (type == MessageType::read_grant_ask) return grant(backup, *std::move(message));
   const auto is_returned = [&](const replica::GivenGrants::Grant& given) {
     return given.is_recalled && given.backup == backup.node && given.ask_number == message->ask_number;
   };
-  for (const wire::GrantMessage::Item& item : message->items) {
+  for (const wire::ReadGrantMessage::Item& item : message->items) {
     table_.step(item.stream.partition, [&](PartitionSlot& slot, ReplicaActions& effects) {
-      if (slot.replica && slot.replica->grants().end_if(is_returned) && slot.as_primary() != nullptr)
+      if (slot.replica && slot.replica->read_grants().end_if(is_returned) && slot.as_primary() != nullptr)
         slot.as_primary()->after_recall(effects);
     });
   }
 }
 
-void ReadGrants::grant(const Peer& backup, wire::GrantMessage ask) {
-  if (!gives_grants_) return;
+void ReadGrants::grant(const Peer& backup, wire::ReadGrantMessage ask) {
+  if (!gives_read_grants_) return;
   const Instant now = table_.now();
   const Instant until = parts_.membership.reserve_lease(now, now + longest_grant());
   if (until <= now) return;
   ask.length_us = static_cast<std::uint32_t>((until - now) / std::chrono::microseconds(1));
   const Instant silent_since = now - longest_grant();
-  std::vector<wire::GrantMessage::Item> asked = std::exchange(ask.items, {});
-  for (const wire::GrantMessage::Item& item : asked) {
+  std::vector<wire::ReadGrantMessage::Item> asked = std::exchange(ask.items, {});
+  for (const wire::ReadGrantMessage::Item& item : asked) {
     table_.with_slot(item.stream.partition, [&](const PartitionSlot& slot) {
       if (table_.is_retired() || !table_.serves_unless_held(slot, now)) return;
       // The grant of a backup that is about to be removed should have expired by then.
       const replica::StreamSender* const stream = slot.as_primary()->followers().find_stream(backup.node, item.stream);
       if (stream == nullptr || stream->waits_since().value_or(now) < silent_since) return;
-      if (const auto committed = slot.as_primary()->grant(backup.node, item.stream, ask.ask_number, until))
+      if (const auto committed = slot.as_primary()->give_read_grant(backup.node, item.stream, ask.ask_number, until))
         ask.items.push_back({item.stream, *committed});
     });
   }
   if (ask.items.empty()) return;
-  static_cast<void>(parts_.transport.send(backup, Lane::replication, frame_of(MessageType::grant, encode(ask))));
+  static_cast<void>(parts_.transport.send(backup, Lane::replication, frame_of(MessageType::read_grant, encode(ask))));
 }
 
 void ReadGrants::recall(PartitionSlot& slot, ReplicaActions& effects) {
@@ -165,7 +165,7 @@ void ReadGrants::recall(PartitionSlot& slot, ReplicaActions& effects) {
 /// Returns when the next recalled grant expires.
 std::optional<Instant> ReadGrants::advance_recalls(PartitionSlot& slot, ReplicaActions& effects) {
   const PartitionId partition = slot.replica->partition();
-  replica::GivenGrants& grants = slot.replica->grants();
+  replica::GivenGrants& grants = slot.replica->read_grants();
   const auto has_expired = [now = table_.now()](const replica::GivenGrants::Grant& given) {
     return given.until <= now;
   };
@@ -176,9 +176,9 @@ std::optional<Instant> ReadGrants::advance_recalls(PartitionSlot& slot, ReplicaA
     const NodeRecord* const backup = map->find(given.backup);
     if (backup == nullptr) return;
     const std::string bytes =
-        encode(wire::GrantMessage{.ask_number = given.ask_number, .items = {{{.partition = partition}}}});
+        encode(wire::ReadGrantMessage{.ask_number = given.ask_number, .items = {{{.partition = partition}}}});
     static_cast<void>(parts_.transport.send({backup->address, map->cluster, backup->id}, Lane::replication,
-                                            frame_of(MessageType::grant_recall, bytes)));
+                                            frame_of(MessageType::read_grant_recall, bytes)));
   });
   if (first) recalling_.add(partition);
   return first;
@@ -187,13 +187,15 @@ std::optional<Instant> ReadGrants::advance_recalls(PartitionSlot& slot, ReplicaA
 // At both.
 
 void ReadGrants::set_suspended(bool is_suspended) {
-  gives_grants_ = parts_.is_enabled && !is_suspended;
-  reads_here_ = gives_grants_ && !evicts_;
+  gives_read_grants_ = parts_.is_enabled && !is_suspended;
+  reads_here_ = gives_read_grants_ && !evicts_;
 }
 
-std::optional<wire::GrantMessage> ReadGrants::decode(const Frame& frame) const {
-  std::optional<wire::GrantMessage> message = wire::decode_grant_message(frame.payload);
-  const auto is_known = [this](const wire::GrantMessage::Item& item) { return item.stream.partition < table_.size(); };
+std::optional<wire::ReadGrantMessage> ReadGrants::decode(const Frame& frame) const {
+  std::optional<wire::ReadGrantMessage> message = wire::decode_read_grant_message(frame.payload);
+  const auto is_known = [this](const wire::ReadGrantMessage::Item& item) {
+    return item.stream.partition < table_.size();
+  };
   return message && std::ranges::all_of(message->items, is_known) ? std::move(message) : std::nullopt;
 }
 

@@ -55,16 +55,16 @@ class ReadGrants {
                                        std::optional<Entry>& entry);
   void ask_soon(PartitionId partition);
   void ask(PartitionSet& partitions, bool is_round, Instant now);
-  void grant(const Peer& backup, wire::GrantMessage ask);
+  void grant(const Peer& backup, wire::ReadGrantMessage ask);
   std::optional<Instant> advance_recalls(PartitionSlot& slot, ReplicaActions& effects);
-  std::optional<wire::GrantMessage> decode(const Frame& frame) const;
+  std::optional<wire::ReadGrantMessage> decode(const Frame& frame) const;
   void wake();
   Duration longest_grant() const { return table_.lease() / 4; }
 
   PartitionTable& table_;
   const Parts parts_;
   const bool evicts_ = table_.map()->settings.when_full == WhenFull::evict;
-  std::atomic<bool> gives_grants_ = parts_.is_enabled;
+  std::atomic<bool> gives_read_grants_ = parts_.is_enabled;
   std::atomic<bool> reads_here_ = parts_.is_enabled && !evicts_;
   PartitionSet wanted_{table_.size()};     ///< the slots with `rounds_to_ask`
   PartitionSet urgent_{table_.size()};     ///< these should not wait for the next round

@@ -18,11 +18,11 @@ namespace dht::node {
 
 class RequestRouter {
  public:
-  RequestRouter(const Primary::Parts& primaries, Forwarder& forwarder, ReadGrants& grants, RetryList& retries,
+  RequestRouter(const Primary::Parts& primaries, Forwarder& forwarder, ReadGrants& read_grants, RetryList& retries,
                 OperationTable& operations, RequestMemory& request_memory, Admission& admission)
       : parts_(primaries),
         forwarder_(forwarder),
-        grants_(grants),
+        read_grants_(read_grants),
         retries_(retries),
         operations_(operations),
         request_memory_(request_memory),
@@ -122,7 +122,7 @@ class RequestRouter {
   bool run_at_backup(const Call<Kind>& call, PartitionSlot& slot, typename Kind::Result& result) {
     const auto read_entry = [&](std::optional<Entry>& entry) {
       const bool awaits_write = operations_.may_await_write(call.partition);
-      return grants_.read(call.partition, slot, call.request.facts().key, awaits_write, entry);
+      return read_grants_.read(call.partition, slot, call.request.facts().key, awaits_write, entry);
     };
     if (!call.request.run_at_backup(read_entry, result)) return false;
     if (call.flow != nullptr) note_cost(call, static_cast<std::int64_t>(Kind::touched_bytes(result)), true);
@@ -151,7 +151,7 @@ class RequestRouter {
   const Primary::Parts& parts_;
   PartitionTable& table_ = parts_.table;
   Forwarder& forwarder_;
-  ReadGrants& grants_;
+  ReadGrants& read_grants_;
   RetryList& retries_;
   OperationTable& operations_;
   RequestMemory& request_memory_;

@@ -22,7 +22,7 @@ class SessionHost {
   /// Makes the node call `CopySender::give_chunk` soon.
   virtual void wake_copies() = 0;
   /// Makes the node call `ReadGrants::run` soon, and again when that asks for it.
-  virtual void wake_grants() = 0;
+  virtual void wake_read_grants() = 0;
   /// Tells the node that it may have gained or lost a partition.
   virtual void wake_placement() = 0;
   /// True if a fixed rate holds the copies back.
