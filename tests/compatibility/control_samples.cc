@@ -109,7 +109,6 @@ Call sample_call() {
                         .partitioner = "own-rule"},
           .is_trial = true,
           .wall_ms = 1'798'156'800'000,
-          .revision = 104,
           .report = sample_report(),
           .hand_overs = {{.partition = 105, .epoch = 106}},
           .map = std::make_shared<const ClusterMap>(sample_map()),
@@ -119,13 +118,14 @@ Call sample_call() {
                                 .election = true,
                                 .known = 110,
                                 .leader_term = 111},
-          .lease_ask = LeaseRequest{.number = 112, .echo = 113, .boot = 114, .claims = 115},
           .name = "b,c",
           .boot = 116,
           .map_update = sample_update(),
           .known_digest = 117,
-          .wants_no_map = true,
-          .conditions_version = 118};
+          .hello = {.wants_no_map = true},
+          .heartbeat = {.revision = 104,
+                        .lease_ask = LeaseRequest{.number = 112, .echo = 113, .boot = 114, .claims = 115},
+                        .conditions_version = 118}};
 }
 
 Answer sample_answer() {
@@ -146,24 +146,25 @@ Answer sample_answer() {
           .map = std::make_shared<const ClusterMap>(sample_map()),
           .map_update = sample_update(),
           .known_digest = 102,
-          .conditions = ConditionUpdate{.base = 103, .version = 104, .changes = {{kB, MemberCondition::full}}},
-          .eviction_ppm = {{kA, 105}, {kB, 106}},
-          .member_claims = {{kC, 107}},
-          .entries_elsewhere = 108,
           .statistics = std::make_shared<const ClusterStatistics>(sample_statistics()),
           .reply = reply,
-          .grant = LeaseGrant{.number = 109, .length_ms = 110},
           .cluster_time_ns = 111,
-          .who = kD,
-          .boot = 112,
-          .claims = 113,
           .remembered = 114,
-          .seeker = sample_node(),
-          .holds_lease = true,
-          .has_entries = true,
-          .recovers = true,
           .reopened = 115,
-          .begun_empty = 116};
+          .begun_empty = 116,
+          .hello = {.who = kD,
+                    .boot = 112,
+                    .claims = 113,
+                    .seeker = sample_node(),
+                    .holds_lease = true,
+                    .has_entries = true,
+                    .recovers = true},
+          .heartbeat = {
+              .conditions = ConditionUpdate{.base = 103, .version = 104, .changes = {{kB, MemberCondition::full}}},
+              .eviction_ppm = {{kA, 105}, {kB, 106}},
+              .member_claims = {{kC, 107}},
+              .entries_elsewhere = 108,
+              .grant = LeaseGrant{.number = 109, .length_ms = 110}}};
 }
 
 Call sample_call_with_health() {
@@ -176,16 +177,16 @@ Call sample_call_with_health() {
                      .sync_recent_ms = 10,
                      .write_pressure = 11},
           .voter = VoterRequest{.cluster = ClusterId{12}, .voter = kB, .allows_early_election = true},
-          .lease_ask = LeaseRequest{.number = 13, .holds_lease = true},
-          .skips_syncs = true};
+          .skips_syncs = true,
+          .heartbeat = {.lease_ask = LeaseRequest{.number = 13, .holds_lease = true}}};
 }
 
 Answer sample_answer_with_health() {
-  return {.checks_process = true,
-          .symptoms = {{Symptom::Kind::excluded, kA, kB, 1}},
-          .sync_median_ms = 2,
-          .write_pressure = 3,
-          .expiring_elsewhere = 5};
+  return {.heartbeat = {.checks_process = true,
+                        .symptoms = {{Symptom::Kind::excluded, kA, kB, 1}},
+                        .sync_median_ms = 2,
+                        .write_pressure = 3,
+                        .expiring_elsewhere = 5}};
 }
 
 Call sample_call_with_room() {
@@ -197,9 +198,8 @@ Call sample_call_with_room() {
 
 Answer sample_answer_with_room() {
   return {.statistics = std::make_shared<ClusterStatistics>(ClusterStatistics{{{.node = kA, .room_bytes = 1}}}),
-          .warnings = {{Warning::Kind::no_room_for_share, kB, 2, 3}},
-          .least_room_bytes = 4,
-          .draining = {kC}};
+          .heartbeat = {
+              .warnings = {{Warning::Kind::no_room_for_share, kB, 2, 3}}, .least_room_bytes = 4, .draining = {kC}}};
 }
 
 Call sample_call_with_integrity() {
@@ -214,18 +214,20 @@ Call sample_call_with_integrity() {
 }
 
 Answer sample_answer_with_integrity() {
-  return {.warnings = {{.kind = Warning::Kind::wrong_clock, .node = kB, .clock_ahead_ms = -1}},
-          .copy_faults = {{CopyFault::Kind::damaged, CopyFault::Stage::last_copy, kA, kC, 2, {3, 4}, "000005.sst"}},
-          .scrub_request = 6,
+  return {.copy_faults = {{CopyFault::Kind::damaged, CopyFault::Stage::last_copy, kA, kC, 2, {3, 4}, "000005.sst"}},
           .sender = Sender{.node = kB},
           .fenced = {{"c.example", 7}},
-          .is_forked = true};
+          .is_forked = true,
+          .heartbeat = {.warnings = {{.kind = Warning::Kind::wrong_clock, .node = kB, .clock_ahead_ms = -1}},
+                        .scrub_request = 6}};
 }
 
 Call sample_call_with_use() { return {.node = {.id = kA}, .report = {.use = TableUse::unused}}; }
 
 Answer sample_answer_with_use() {
-  return {.use = TableUse::used, .lacks_reports = true, .has_left = true, .serves_old_copy = true};
+  return {.use = TableUse::used,
+          .hello = {.has_left = true, .serves_old_copy = true},
+          .heartbeat = {.lacks_reports = true}};
 }
 
 Call sample_call_with_bad_disk() {
@@ -234,34 +236,35 @@ Call sample_call_with_bad_disk() {
                          {{.partition = 1, .epoch = 2, .uncompared = SuspectCopy{{3, 4}, 5}, .differing_digest = 6}},
                      .sync_usual_ms = 7,
                      .warnings = {{Warning::Kind::no_disk_reserve, kA, 8, 9}}},
-          .replacement_obstacle = "no room"};
+          .hello = {.replacement_obstacle = "no room"}};
 }
 
 Call sample_call_with_eligible_copies() {
   return {.node = {.id = kA},
           .report = {.old_copies = {{1, {2, 3}, true}}, .warnings = {{Warning::Kind::forked_member, kB}}},
-          .eligible_copies = {{4, 5, 6, {kB, kC}}}};
+          .heartbeat = {.eligible_copies = {{4, 5, 6, {kB, kC}}}}};
 }
 
 Call sample_call_to_seed() {
-  return {.node = {.id = kA}, .wants_call_back = true, .seeds_digest = 1, .is_returning = true};
+  return {
+      .node = {.id = kA}, .hello = {.wants_call_back = true, .seeds_digest = 1}, .heartbeat = {.is_returning = true}};
 }
 
-Answer sample_answer_with_known_map() { return {.knows_map = true}; }
+Answer sample_answer_with_known_map() { return {.hello = {.knows_map = true}}; }
 
 Call sample_call_to_forget() {
   return {.kind = CallKind::forget, .node = {.id = kA}, .name = "b", .keeps_last_copies = true};
 }
 
 Call sample_call_to_restarted() {
-  return {.node = {.id = kA}, .missed_name = "b", .table = ClusterId{1}, .missed = kB};
+  return {.node = {.id = kA}, .hello = {.missed_name = "b", .table = ClusterId{1}, .missed = kB}};
 }
 
 Answer sample_answer_with_age() {
-  return {.age = ClusterAge{.least_ms = 1, .is_exact = true, .seeds_digest = 2}, .has_seeds = true};
+  return {.hello = {.age = ClusterAge{.least_ms = 1, .is_exact = true, .seeds_digest = 2}, .has_seeds = true}};
 }
 
-Answer sample_answer_of_stopping() { return {.age = ClusterAge{}, .is_stopping = true}; }
+Answer sample_answer_of_stopping() { return {.hello = {.age = ClusterAge{}, .is_stopping = true}}; }
 
 Answer sample_answer_with_move() {
   return {.statistics = std::make_shared<ClusterStatistics>(ClusterStatistics{.move = MoveProgress{1, 0, 2}})};
@@ -269,18 +272,18 @@ Answer sample_answer_with_move() {
 
 Answer sample_answer_with_sizes() {
   return {.statistics = std::make_shared<ClusterStatistics>(ClusterStatistics{.largest = {{1, 2}}}),
-          .warnings = {{.node = kA, .largest = {{3, 4}}, .outlook = Warning::Outlook::too_large}}};
+          .heartbeat = {.warnings = {{.node = kA, .largest = {{3, 4}}, .outlook = Warning::Outlook::too_large}}}};
 }
 
 Answer sample_answer_with_bad_disk() {
-  return {.warnings = {{Warning::Kind::slow_disk, kA, 1, 2, 3, kB, 4, 5, Warning::Relief::copies},
-                       {Warning::Kind::copies_differ, kA},
-                       {Warning::Kind::directory_replaced, kB},
-                       {Warning::Kind::last_copy_down, kC}},
-          .copy_faults = {{.kind = CopyFault::Kind::different, .node = kA, .outlier = kB, .replacement_obstacle = ""}},
-          .compares_copies = true,
-          .confirmed_copies = {{6, {7, 8}}},
-          .may_replace = false};
+  return {.copy_faults = {{.kind = CopyFault::Kind::different, .node = kA, .outlier = kB, .replacement_obstacle = ""}},
+          .hello = {.may_replace = false},
+          .heartbeat = {.warnings = {{Warning::Kind::slow_disk, kA, 1, 2, 3, kB, 4, 5, Warning::Relief::copies},
+                                     {Warning::Kind::copies_differ, kA},
+                                     {Warning::Kind::directory_replaced, kB},
+                                     {Warning::Kind::last_copy_down, kC}},
+                        .compares_copies = true,
+                        .confirmed_copies = {{6, {7, 8}}}}};
 }
 
 ClusterMap sample_map_with_copies() {

@@ -58,22 +58,34 @@ inline auto fields(const VoterReply& m) {
                   m.confirmed_ms_ago);
 }
 inline auto fields(const ClusterAge& m) { return std::tie(m.least_ms, m.is_exact, m.seeds_digest); }
+inline auto fields(const HelloCall& m) {
+  return std::tie(m.wants_no_map, m.is_padded, m.static_list, m.replacement_obstacle, m.wants_call_back, m.seeds_digest,
+                  m.missed_name, m.missed, m.table);
+}
+inline auto fields(const HeartbeatCall& m) {
+  return std::tie(m.revision, m.lease_ask, m.conditions_version, m.eligible_copies, m.is_returning);
+}
+inline auto fields(const HelloAnswer& m) {
+  return std::tie(m.who, m.boot, m.claims, m.seeker, m.holds_lease, m.has_entries, m.recovers, m.is_padded,
+                  m.static_list, m.has_left, m.serves_old_copy, m.may_replace, m.knows_map, m.age, m.has_seeds,
+                  m.is_stopping, m.allowed_protocol);
+}
+inline auto fields(const HeartbeatAnswer& m) {
+  return std::tie(m.conditions, m.eviction_ppm, m.member_claims, m.entries_elsewhere, m.grant, m.checks_process,
+                  m.symptoms, m.sync_median_ms, m.write_pressure, m.expiring_elsewhere, m.warnings, m.least_room_bytes,
+                  m.draining, m.scrub_request, m.lacks_reports, m.compares_copies, m.confirmed_copies,
+                  m.protocol_raise_in_s);
+}
 inline auto fields(const Call& m) {
-  return std::tie(m.id, m.kind, m.node, m.from, m.requested, m.is_trial, m.wall_ms, m.revision, m.report, m.hand_overs,
-                  m.map, m.voter, m.lease_ask, m.name, m.boot, m.map_update, m.known_digest, m.wants_no_map,
-                  m.conditions_version, m.protocol, m.keeps_protocol, m.wanted_protocol, m.skips_syncs, m.checks_room,
-                  m.sender, m.fenced, m.static_list, m.replacement_obstacle, m.eligible_copies, m.wants_call_back,
-                  m.seeds_digest, m.is_returning, m.keeps_last_copies, m.missed_name, m.table, m.missed);
+  return std::tie(m.id, m.kind, m.node, m.from, m.requested, m.is_trial, m.wall_ms, m.report, m.hand_overs, m.map,
+                  m.voter, m.name, m.boot, m.map_update, m.known_digest, m.protocol, m.keeps_protocol,
+                  m.wanted_protocol, m.skips_syncs, m.checks_room, m.sender, m.fenced, m.keeps_last_copies, m.hello,
+                  m.heartbeat);
 }
 inline auto fields(const Answer& m) {
   return std::tie(m.id, m.error, m.try_later, m.message, m.drop_copies, m.map, m.map_update, m.known_digest,
-                  m.conditions, m.eviction_ppm, m.member_claims, m.entries_elsewhere, m.statistics, m.reply, m.grant,
-                  m.cluster_time_ns, m.who, m.boot, m.claims, m.remembered, m.seeker, m.holds_lease, m.has_entries,
-                  m.recovers, m.reopened, m.begun_empty, m.checks_process, m.symptoms, m.sync_median_ms,
-                  m.write_pressure, m.expiring_elsewhere, m.warnings, m.least_room_bytes, m.draining, m.copy_faults,
-                  m.scrub_request, m.sender, m.fenced, m.is_forked, m.static_list, m.use, m.lacks_reports, m.has_left,
-                  m.serves_old_copy, m.compares_copies, m.confirmed_copies, m.may_replace, m.knows_map, m.age,
-                  m.has_seeds, m.is_stopping, m.protocol_raise_in_s, m.allowed_protocol);
+                  m.statistics, m.reply, m.cluster_time_ns, m.remembered, m.reopened, m.begun_empty, m.copy_faults,
+                  m.sender, m.fenced, m.is_forked, m.use, m.hello, m.heartbeat);
 }
 
 template <typename T>

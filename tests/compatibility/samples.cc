@@ -237,12 +237,14 @@ void add_messages(WireSamples& all, MessageType type) {
       add("call.forget", sample_of(decode_call, sample_call_to_forget()), Lane::control);
       add("call.to_restarted", sample_of(decode_call, sample_call_to_restarted()), Lane::control);
       add("call.eligible_copies", sample_of(decode_call, sample_call_with_eligible_copies()), Lane::control);
-      add("call.static", sample_of(decode_call, {.node = {.id = NodeId{1}}, .static_list = StaticList{2, true, true}}),
+      add("call.static",
+          sample_of(decode_call, {.node = {.id = NodeId{1}}, .hello = {.static_list = StaticList{2, true, true}}}),
           Lane::control);
       break;
     case MessageType::answer:
       add("answer", sample_of(decode_answer, sample_answer()), Lane::control);
-      add("answer.protocol", sample_of(decode_answer, {.protocol_raise_in_s = 71, .allowed_protocol = 72}),
+      add("answer.protocol",
+          sample_of(decode_answer, {.hello = {.allowed_protocol = 72}, .heartbeat = {.protocol_raise_in_s = 71}}),
           Lane::control);
       add("answer.health", sample_of(decode_answer, sample_answer_with_health()), Lane::control);
       add("answer.room", sample_of(decode_answer, sample_answer_with_room()), Lane::control);
@@ -254,7 +256,7 @@ void add_messages(WireSamples& all, MessageType type) {
       add("answer.sizes", sample_of(decode_answer, sample_answer_with_sizes()), Lane::control);
       add("answer.age", sample_of(decode_answer, sample_answer_with_age()), Lane::control);
       add("answer.stopping", sample_of(decode_answer, sample_answer_of_stopping()), Lane::control);
-      add("answer.static", sample_of(decode_answer, {.static_list = StaticList{1, true}}), Lane::control);
+      add("answer.static", sample_of(decode_answer, {.hello = {.static_list = StaticList{1, true}}}), Lane::control);
       add("answer.defaults", sample_of(decode_answer, {}), Lane::control);
       break;
     case MessageType::poll:

@@ -22,38 +22,40 @@ void Leader::on_heartbeat(Ticket ticket, const wire::Call& call, Instant now, Le
     note_news();
   // A leader without a lease may have been replaced. The error makes the caller look for another leader.
   wire::Answer answer = holds_lease(now) ? wire::Answer{} : no_majority();
-  if (call.revision < map_->revision) answer.map = map_;
-  if (call.lease_ask) answer.grant = grant(call.node.id, *call.lease_ask, may_grant, now);
+  wire::HeartbeatAnswer& told = answer.heartbeat;
+  const std::optional<wire::LeaseRequest>& ask = call.heartbeat.lease_ask;
+  if (call.heartbeat.revision < map_->revision) answer.map = map_;
+  if (ask) told.grant = grant(call.node.id, *ask, may_grant, now);
   // Do not wait for the next tick: until then the member would be marked as active again.
   const bool may_return = is_down(*map_, call.node.id) && !exclusions_.contains(call.node.id);
   if (may_return && !call.report.symptoms.empty()) update_exclusions(now, effects);
-  answer.symptoms = exclusions_.symptoms();
-  answer.sync_median_ms = exclusions_.sync_median_ms();
+  told.symptoms = exclusions_.symptoms();
+  told.sync_median_ms = exclusions_.sync_median_ms();
   constexpr std::uint64_t kRemindedEach = 16;
-  const bool reminds = call.lease_ask && (!call.lease_ask->holds_lease || call.lease_ask->number % kRemindedEach == 0);
+  const bool reminds = ask && (!ask->holds_lease || ask->number % kRemindedEach == 0);
   // The table's use travels only as a reminder, if it is news to the member, or while it is in doubt.
   if (reminds || use_ != call.report.use || (use_ == TableUse::unused && lacks_reports_)) {
     answer.use = use_;
-    answer.lacks_reports = lacks_reports_;
+    told.lacks_reports = lacks_reports_;
   }
-  answer.write_pressure = exclusions_.write_pressure();
+  told.write_pressure = exclusions_.write_pressure();
   if (const NodeRecord* node = map_->find(call.node.id)) note_condition(*node, now);
-  answer.conditions = conditions_.changes_since(call.conditions_version);
-  answer.eviction_ppm = members_.evicting_backups(call.node.id, *map_);
-  answer.entries_elsewhere = members_.entries_besides(call.node.id);
-  answer.expiring_elsewhere = members_.expiring_besides(call.node.id);
-  answer.warnings = moves_.warnings();
-  answer.warnings.insert(answer.warnings.end(), outlook_.warnings().begin(), outlook_.warnings().end());
-  answer.warnings.insert(answer.warnings.end(), warnings_.begin(), warnings_.end());
-  std::ranges::stable_sort(answer.warnings, {}, &Warning::kind);
-  answer.draining = draining_;
+  told.conditions = conditions_.changes_since(call.heartbeat.conditions_version);
+  told.eviction_ppm = members_.evicting_backups(call.node.id, *map_);
+  told.entries_elsewhere = members_.entries_besides(call.node.id);
+  told.expiring_elsewhere = members_.expiring_besides(call.node.id);
+  told.warnings = moves_.warnings();
+  told.warnings.insert(told.warnings.end(), outlook_.warnings().begin(), outlook_.warnings().end());
+  told.warnings.insert(told.warnings.end(), warnings_.begin(), warnings_.end());
+  std::ranges::stable_sort(told.warnings, {}, &Warning::kind);
+  told.draining = draining_;
   answer.copy_faults = copy_faults_;
-  if (scrub_request_ != 0 || call.report.suspect_for_ms != 0) answer.scrub_request = scrub_request_;
-  answer.compares_copies = call.report.suspect_for_ms != 0;
-  answer.confirmed_copies = suspects_.confirmed_copies(call.node.id);
-  answer.least_room_bytes = outlook_.least_room_bytes();
+  if (scrub_request_ != 0 || call.report.suspect_for_ms != 0) told.scrub_request = scrub_request_;
+  told.compares_copies = call.report.suspect_for_ms != 0;
+  told.confirmed_copies = suspects_.confirmed_copies(call.node.id);
+  told.least_room_bytes = outlook_.least_room_bytes();
   if (const std::optional<Duration> left = protocol_.time_left(now))
-    answer.protocol_raise_in_s = static_cast<std::uint32_t>(std::chrono::ceil<std::chrono::seconds>(*left).count());
+    told.protocol_raise_in_s = static_cast<std::uint32_t>(std::chrono::ceil<std::chrono::seconds>(*left).count());
   effects.replies.push_back({ticket, std::move(answer)});
   advance(now, effects);
 }
@@ -63,18 +65,19 @@ void Leader::take_report(const wire::Call& call, TrackedMember& member, Instant 
   member.protocol = call.protocol;
   member.keeps_protocol = call.keeps_protocol;
   member.skips_syncs = call.skips_syncs;
-  if (call.lease_ask) member.is_returning = call.is_returning;
+  if (call.heartbeat.lease_ask) member.is_returning = call.heartbeat.is_returning;
   // Ignore a joining node's report: it is about the node's own cluster.
   if (is_member(&listed)) {
-    if (member.acknowledge(call.revision)) note_news();
+    if (member.acknowledge(call.heartbeat.revision)) note_news();
     if (!member.reported_at || member.room_doubt.update(member.report, call.report, now, lease_)) {
       moves_.note_room_news();
       note_news();
     }
     if (listed.state == NodeState::active) outlook_.note_report(call.report);
     if (member.report.differences != call.report.differences) member.differences_since = now;
-    if (members_.take_report(member, call.report, call.revision)) note_news();
-    if (std::exchange(member.eligible_copies, call.eligible_copies) != call.eligible_copies) note_news();
+    if (members_.take_report(member, call.report, call.heartbeat.revision)) note_news();
+    if (std::exchange(member.eligible_copies, call.heartbeat.eligible_copies) != call.heartbeat.eligible_copies)
+      note_news();
     use_ = wire::merged(use_, call.report.use);
     member.reported_time = now;
     member.wall_ms = call.wall_ms;
@@ -86,15 +89,15 @@ void Leader::take_report(const wire::Call& call, TrackedMember& member, Instant 
     member.take_symptoms(call.report);
   }
   if (note_address(call.node, listed, member)) note_news();
-  if (member.returned_at && call.revision >= *member.returned_at) {
+  if (member.returned_at && call.heartbeat.revision >= *member.returned_at) {
     member.returned_at.reset();
     note_news();
   }
-  if (member.awaited_report && call.revision >= *member.awaited_report) {
+  if (member.awaited_report && call.heartbeat.revision >= *member.awaited_report) {
     member.awaited_report.reset();
     note_news();
   }
-  if (call.lease_ask && end_step_aside(member, call.lease_ask->boot)) note_news();
+  if (call.heartbeat.lease_ask && end_step_aside(member, call.heartbeat.lease_ask->boot)) note_news();
 }
 
 void Leader::survey_members(const LeaderContext& at) {

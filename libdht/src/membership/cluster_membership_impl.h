@@ -206,8 +206,8 @@ class ClusterMembership final : public Membership {
 
   void answer_call(const LinkInfo& from, wire::Call call, LeaderDriver::Answerer answer);
   void admit(wire::Call join, LeaderDriver::Answerer answer);
-  void call_back(const LinkInfo& from, wire::Call hello, LeaderDriver::Answerer answer);
-  wire::Answer greet(const wire::Call& hello);
+  void call_back(const LinkInfo& from, wire::Call call, LeaderDriver::Answerer answer);
+  wire::Answer greet(const wire::Call& call);
   void on_push(const wire::Call& call, LeaderDriver::Answerer answer);
 
   LocalMember member_;

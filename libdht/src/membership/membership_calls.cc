@@ -24,7 +24,7 @@ void ClusterMembership::on_request(const LinkInfo& from, std::uint16_t type, std
   answer_call(from, std::move(*call), [this, link = from.link, id, known_digest, kind](wire::Answer answer) {
     answer.id = id;
     // The most frequent answer stays short, because both nodes have the same map.
-    const bool is_renewal = answer.grant && !answer.error && !answer.map;
+    const bool is_renewal = answer.heartbeat.grant && !answer.error && !answer.map;
     if (!is_renewal || known_digest != member_.history().newest().digest)
       member_.identity().filter.describe(answer, kind);
     member_.shorten_map(answer, known_digest);
@@ -41,11 +41,11 @@ void ClusterMembership::answer_call(const LinkInfo& from, wire::Call call, Leade
   }
   std::optional<wire::Answer> rejected = member_.identity().filter.check_caller(call);
   if (call.kind == hello) {
-    if (call.wants_call_back && !rejected) return call_back(from, std::move(call), std::move(answer));
-    if (call.seeds_digest != 0 && !rejected) search_.on_member_calls(call);
+    if (call.hello.wants_call_back && !rejected) return call_back(from, std::move(call), std::move(answer));
+    if (call.hello.seeds_digest != 0 && !rejected) search_.on_member_calls(call);
     if (!rejected) check_.on_hello(call.node);
-    if (!call.missed_name.empty() && !rejected) homecoming_.on_greeted(call);
-    if (call.replacement_obstacle && !rejected && leader_.holds_lease() && !search_.is_seeking() &&
+    if (!call.hello.missed_name.empty() && !rejected) homecoming_.on_greeted(call);
+    if (call.hello.replacement_obstacle && !rejected && leader_.holds_lease() && !search_.is_seeking() &&
         !member_.store().has_left())
       return leader_.on_call(std::move(call), std::move(answer));
     // Use the caller's address only while there is no leader. Later the map's address counts, because the caller may be
@@ -120,24 +120,24 @@ void ClusterMembership::admit(wire::Call join, LeaderDriver::Answerer answer) {
       });
 }
 
-void ClusterMembership::call_back(const LinkInfo& from, wire::Call hello, LeaderDriver::Answerer answer) {
-  const NodeRecord caller = hello.node;
-  hello.wants_call_back = false;
+void ClusterMembership::call_back(const LinkInfo& from, wire::Call call, LeaderDriver::Answerer answer) {
+  const NodeRecord caller = call.node;
+  call.hello.wants_call_back = false;
   newcomers_.check_address(
       caller, kLeasesForCallBack * member_.lease(),
-      [this, from, hello = std::move(hello), answer = std::move(answer)](std::optional<wire::Answer> refused) mutable {
-        refused ? answer(*std::move(refused)) : answer_call(from, std::move(hello), std::move(answer));
+      [this, from, call = std::move(call), answer = std::move(answer)](std::optional<wire::Answer> refused) mutable {
+        refused ? answer(*std::move(refused)) : answer_call(from, std::move(call), std::move(answer));
       });
 }
 
-wire::Answer ClusterMembership::greet(const wire::Call& hello) {
+wire::Answer ClusterMembership::greet(const wire::Call& call) {
   wire::Answer greeting;
-  greeting.who = member_.id();
-  greeting.boot = member_.boot();
-  greeting.is_padded = hello.is_padded;
-  if (hello.wants_no_map) {
-    greeting.has_seeds = !member_.options().join.empty();
-    greeting.is_stopping = lifecycle_.is_in(MemberState::stopping);
+  greeting.hello.who = member_.id();
+  greeting.hello.boot = member_.boot();
+  greeting.hello.is_padded = call.hello.is_padded;
+  if (call.hello.wants_no_map) {
+    greeting.hello.has_seeds = !member_.options().join.empty();
+    greeting.hello.is_stopping = lifecycle_.is_in(MemberState::stopping);
     greeting.try_later = member_.loops().is_behind();  // see LinkProbes
     return greeting;
   }
@@ -149,22 +149,22 @@ wire::Answer ClusterMembership::greet(const wire::Call& hello) {
     return greeting;
   }
   greeting.map = member_.map();
-  greeting.knows_map = hello.sender && (member_.history().begins_after(hello.sender->revision) ||
-                                        member_.history().digest_at(hello.sender->revision) == hello.sender->digest);
-  greeting.claims = member_.identity().rollbacks.claims();
-  greeting.remembered = member_.identity().rollbacks.remembered(hello.node.id);
-  greeting.recovers = lifecycle_.is_in(MemberState::recovering) || roll_call_.announces_recovery();
+  greeting.hello.knows_map = call.sender && (member_.history().begins_after(call.sender->revision) ||
+                                             member_.history().digest_at(call.sender->revision) == call.sender->digest);
+  greeting.hello.claims = member_.identity().rollbacks.claims();
+  greeting.remembered = member_.identity().rollbacks.remembered(call.node.id);
+  greeting.hello.recovers = lifecycle_.is_in(MemberState::recovering) || roll_call_.announces_recovery();
   greeting.try_later = lifecycle_.is_in(MemberState::joining);
   // No node should join a cluster of one that is about to end.
   const bool is_passing = member_.is_misplaced() && is_alone(*greeting.map, member_.id());
-  greeting.holds_lease = heartbeats_.holds_lease() && !is_passing;
-  greeting.age = age_of(member_.origin(), member_.scheduler().now(), search_.seeds_digest());
-  greeting.has_left = member_.store().has_left();
-  if (!greeting.has_left) {
-    greeting.has_entries = heartbeats_.cluster_has_entries();
+  greeting.hello.holds_lease = heartbeats_.holds_lease() && !is_passing;
+  greeting.hello.age = age_of(member_.origin(), member_.scheduler().now(), search_.seeds_digest());
+  greeting.hello.has_left = member_.store().has_left();
+  if (!greeting.hello.has_left) {
+    greeting.hello.has_entries = heartbeats_.cluster_has_entries();
     greeting.use = heartbeats_.table_use();
   } else {
-    greeting.serves_old_copy = heartbeats_.cluster_has_entries() && serves_old_copy();
+    greeting.hello.serves_old_copy = heartbeats_.cluster_has_entries() && serves_old_copy();
   }
   // Send this voter's accepted map, too: a forced recovery needs it, and perhaps no other node has it.
   const ClusterMapPtr& accepted = voter_.accepted_map();

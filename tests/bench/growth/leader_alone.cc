@@ -87,7 +87,7 @@ void LeaderAlone::at_leader(Event event) {
 
 void LeaderAlone::carry_out(Effects effects) {
   for (const Effects::Reply& reply : effects.replies) {
-    if (reply.answer.conditions) conditions_version_ = reply.answer.conditions->version;
+    if (reply.answer.heartbeat.conditions) conditions_version_ = reply.answer.heartbeat.conditions->version;
     if (reply.ticket != awaited_) continue;
     awaited_.reset();
     if (reply.answer.error) throw std::runtime_error("the leader refuses the join: " + reply.answer.message);
@@ -149,14 +149,14 @@ wire::Call LeaderAlone::heartbeat_of(NodeId node) {
   wire::Call call;
   call.kind = wire::CallKind::heartbeat;
   call.node = *leader_.map()->find(node);
-  call.revision = leader_.map()->revision;
+  call.heartbeat.revision = leader_.map()->revision;
   call.known_digest = history_.newest().digest;
-  call.conditions_version = conditions_version_;
+  call.heartbeat.conditions_version = conditions_version_;
   if (const auto found = reports_.find(node); found != reports_.end()) call.report = found->second;
   // Each node reports some entries and echoes its last lease.
   call.report.statistics = {.entries = 1000, .bytes = 116'000};
   std::uint64_t& last = grants_[node];
-  call.lease_ask = wire::LeaseRequest{.number = ++last_ask_, .echo = last};
+  call.heartbeat.lease_ask = wire::LeaseRequest{.number = ++last_ask_, .echo = last};
   last = last_ask_;
   return call;
 }

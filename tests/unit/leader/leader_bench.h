@@ -179,16 +179,18 @@ class LeaderBench {
     call.node.id = NodeId{node};
     call.report = reports[node];
     call.protocol = upgraded.contains(node) ? kNewestProtocol : wire::kMinProtocolVersion;
-    if (know_newest_map) call.revision = map().revision;
-    call.lease_ask = {.number = ++asked_[node], .echo = heard_[node], .boot = boots[node]};
+    if (know_newest_map) call.heartbeat.revision = map().revision;
+    call.heartbeat.lease_ask = {.number = ++asked_[node], .echo = heard_[node], .boot = boots[node]};
     const Ticket ticket = heartbeat(call);
-    const wire::LeaseGrant grant = answer(ticket).grant.value();
-    CHECK(grant.number == call.lease_ask->number);
+    const wire::LeaseGrant grant = answer(ticket).heartbeat.grant.value();
+    CHECK(grant.number == call.heartbeat.lease_ask->number);
     if (std::count(deaf.begin(), deaf.end(), node) == 0) heard_[node] = grant.number;
     return ticket;
   }
   /// The lease that the node gets for a heartbeat now.
-  Duration granted(std::uint64_t node) { return milliseconds(answer(heartbeat(node)).grant.value().length_ms); }
+  Duration granted(std::uint64_t node) {
+    return milliseconds(answer(heartbeat(node)).heartbeat.grant.value().length_ms);
+  }
   Ticket heartbeat(const wire::Call& call) {
     return ask([&](Ticket ticket, auto& fx) { leader.on_heartbeat(ticket, call, now, fx); });
   }

@@ -304,10 +304,10 @@ TEST_CASE("the answer to a heartbeat tells which members are alive, and grants a
   Bench bench;
   bench.let_die(3);
   const wire::Answer answer = bench.answer(bench.heartbeat(2));
-  CHECK(answer.conditions.value().changes ==
+  CHECK(answer.heartbeat.conditions.value().changes ==
         std::vector{wire::ConditionChange{NodeId{3}, wire::MemberCondition::silent}});
-  REQUIRE(answer.grant.has_value());
-  CHECK(answer.grant->length_ms == 900);
+  REQUIRE(answer.heartbeat.grant.has_value());
+  CHECK(answer.heartbeat.grant->length_ms == 900);
   CHECK_FALSE(answer.error);
 }
 
@@ -318,7 +318,7 @@ TEST_CASE("a leader without a lease answers heartbeats with an error, so that no
   const wire::Answer answer = bench.answer(bench.heartbeat(2));
   CHECK(answer.error == Errc::not_applied);
   CHECK(answer.try_later);
-  CHECK(answer.grant->length_ms == 0);
+  CHECK(answer.heartbeat.grant->length_ms == 0);
 }
 
 TEST_CASE("a node that is no member gets no lease") {

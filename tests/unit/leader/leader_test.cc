@@ -12,7 +12,7 @@ wire::Call heartbeat_call(std::uint64_t node, Revision revision) {
   wire::Call call;
   call.kind = wire::CallKind::heartbeat;
   call.node.id = NodeId{node};
-  call.revision = revision;
+  call.heartbeat.revision = revision;
   return call;
 }
 
@@ -150,11 +150,11 @@ TEST_CASE("the answer to a heartbeat has the other members' number of entries, a
   call.report.statistics = {.entries = 5, .bytes = 77};
   wire::Answer answer = answer_to(bench, call);
   CHECK(answer.map == nullptr);
-  CHECK(answer.entries_elsewhere == 0);
+  CHECK(answer.heartbeat.entries_elsewhere == 0);
   for (const std::uint64_t joining_or_unknown : {3U, 99U}) {
     answer = answer_to(bench, heartbeat_call(joining_or_unknown, 1));
     CHECK(answer.map == bench.leader.map());
-    CHECK(answer.entries_elsewhere == 5);
+    CHECK(answer.heartbeat.entries_elsewhere == 5);
   }
   CHECK(bench.leader.statistics(bench.now).members.at(1) == MemberStatistics{NodeId{2}, call.report.statistics});
 }
@@ -165,7 +165,7 @@ TEST_CASE("the answer to a heartbeat calls the table unused only if each member 
   const auto answer_for = [&](std::uint64_t node, TableUse use, bool holds_lease = false) {
     auto call = heartbeat_call(node, bench.map().revision);
     call.report.use = use;
-    call.lease_ask = {.number = 1, .holds_lease = holds_lease};
+    call.heartbeat.lease_ask = {.number = 1, .holds_lease = holds_lease};
     LeaderActions effects;
     leader.on_heartbeat(1, call, bench.now, effects, true);
     leader.on_tick(bench.now, effects);

@@ -391,13 +391,13 @@ void LeaderWorld::beat(std::uint64_t id) {
   if (node.map == nullptr && !is_joining) return;
   wire::Call call;
   call.node.id = NodeId{id};
-  call.revision = node.map ? node.map->revision : 0;
+  call.heartbeat.revision = node.map ? node.map->revision : 0;
   call.report = report_of(id);
-  call.lease_ask = node.lease.ask(++node.last_ask, timeline_.now());
+  call.heartbeat.lease_ask = node.lease.ask(++node.last_ask, timeline_.now());
   ask_leader(
       id, Step::none,
       [this, id](const wire::Answer& answer) {
-        if (answer.grant) nodes_[id].lease.on_grant(*answer.grant);
+        if (answer.heartbeat.grant) nodes_[id].lease.on_grant(*answer.heartbeat.grant);
         check_leases();
         if (answer.map) adopt(id, answer.map);
       },

@@ -58,7 +58,8 @@ TEST_CASE("after a member has ended a copy, the leader waits for clearly more ro
   bench.choose_all();
   bench.pass(10 * LeaderBench::kLease);
   CHECK(bench.proposed == nullptr);
-  CHECK(bench.answer(bench.heartbeat(1)).warnings.at(0) == Warning{Warning::Kind::no_room_for_copies, {}, 1, 60'000});
+  CHECK(bench.answer(bench.heartbeat(1)).heartbeat.warnings.at(0) ==
+        Warning{Warning::Kind::no_room_for_copies, {}, 1, 60'000});
   bench.reports[3].usage.space = cluster::space_on_disk({0, 110'000, 130'000, 160'000});
   bench.heartbeat(3);
   bench.choose_all();

@@ -26,9 +26,9 @@ struct Case {
   bool has_tried_all = true;
 
   Case() {
-    answer.who = NodeId{1};
+    answer.hello.who = NodeId{1};
     answer.map = map;
-    answer.holds_lease = true;
+    answer.hello.holds_lease = true;
   }
   void hear() { add_evidence(evidence, own, {.error = error, .answer = answer}, stored); }
   /// Node 1 has forgotten claims. The next answer is from node 2, which has not.
@@ -38,9 +38,9 @@ struct Case {
     own.map = ptr(next);
     stored.of_peer = 1;
     hear();
-    answer.who = NodeId{2};
-    answer.claims = 1;
-    answer.knows_map = true;
+    answer.hello.who = NodeId{2};
+    answer.hello.claims = 1;
+    answer.hello.knows_map = true;
   }
   void be_down_at_the_start() {
     ClusterMap next = *map;
@@ -90,11 +90,11 @@ TEST_CASE("the verdict of the DirectoryCheck") {
          c.stored.lacks_own = c.answer.is_forked = true;
          c.error = Errc::conflict;
        }},
-      {"a twin answers", Verdict::superseded, [](Case& c) { c.answer.who = c.own.self; }},
+      {"a twin answers", Verdict::superseded, [](Case& c) { c.answer.hello.who = c.own.self; }},
       {"this process answers", Verdict::no_majority,
        [](Case& c) {
-         c.answer.who = c.own.self;
-         c.answer.boot = c.own.boot;
+         c.answer.hello.who = c.own.self;
+         c.answer.hello.boot = c.own.boot;
        }},
       {"the others were restored", Verdict::ahead, [](Case& c) { c.stored.of_peer = 1; }},
       {"one bad disk", Verdict::current, [](Case& c) { c.hear_of_bad_disk(2); }},
@@ -102,7 +102,7 @@ TEST_CASE("the verdict of the DirectoryCheck") {
       {"one bad disk, and perhaps a forgotten map", Verdict::no_majority,
        [](Case& c) {
          c.hear_of_bad_disk(2);
-         c.answer.knows_map = false;
+         c.answer.hello.knows_map = false;
        }},
       {"one bad disk, and a forgotten map", Verdict::no_majority,
        [](Case& c) {
@@ -113,12 +113,12 @@ TEST_CASE("the verdict of the DirectoryCheck") {
       {"two restored members", Verdict::ahead,
        [](Case& c) {
          c.hear_of_bad_disk(2);
-         c.answer.claims = 0;
+         c.answer.hello.claims = 0;
        }},
       {"a restored node that does not serve", Verdict::current,
        [](Case& c) {
          c.stored.of_peer = 1;
-         c.answer.holds_lease = false;
+         c.answer.hello.holds_lease = false;
        }},
       {"a forced recovery", Verdict::recovered, [](Case& c) { c.answer.map = recovered(); }},
       {"a recovery beside a majority", Verdict::current,

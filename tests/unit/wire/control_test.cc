@@ -25,12 +25,13 @@ bool same_pointee(const Pointer& a, const Pointer& b) {
 }
 
 bool same(const Call& a, const Call& b) {
-  return a.id == b.id && a.kind == b.kind && a.is_padded == b.is_padded && a.node == b.node && a.from == b.from &&
-         a.requested == b.requested && a.wall_ms == b.wall_ms && a.revision == b.revision && a.report == b.report &&
-         a.hand_overs == b.hand_overs && same_pointee(a.map, b.map) && a.voter == b.voter &&
-         a.lease_ask == b.lease_ask && a.name == b.name && a.boot == b.boot && a.is_trial == b.is_trial &&
-         a.map_update == b.map_update && a.known_digest == b.known_digest && a.wants_no_map == b.wants_no_map &&
-         a.conditions_version == b.conditions_version;
+  return a.id == b.id && a.kind == b.kind && a.hello.is_padded == b.hello.is_padded && a.node == b.node &&
+         a.from == b.from && a.requested == b.requested && a.wall_ms == b.wall_ms &&
+         a.heartbeat.revision == b.heartbeat.revision && a.report == b.report && a.hand_overs == b.hand_overs &&
+         same_pointee(a.map, b.map) && a.voter == b.voter && a.heartbeat.lease_ask == b.heartbeat.lease_ask &&
+         a.name == b.name && a.boot == b.boot && a.is_trial == b.is_trial && a.map_update == b.map_update &&
+         a.known_digest == b.known_digest && a.hello.wants_no_map == b.hello.wants_no_map &&
+         a.heartbeat.conditions_version == b.heartbeat.conditions_version;
 }
 
 bool same(const VoterReply& a, const VoterReply& b) {
@@ -40,19 +41,23 @@ bool same(const VoterReply& a, const VoterReply& b) {
 }
 
 bool same(const Answer& a, const Answer& b) {
-  return a.id == b.id && a.error == b.error && a.is_padded == b.is_padded && a.checks_process == b.checks_process &&
-         a.symptoms == b.symptoms && a.warnings == b.warnings && a.least_room_bytes == b.least_room_bytes &&
-         a.sync_median_ms == b.sync_median_ms && a.write_pressure == b.write_pressure && a.try_later == b.try_later &&
+  return a.id == b.id && a.error == b.error && a.hello.is_padded == b.hello.is_padded &&
+         a.heartbeat.checks_process == b.heartbeat.checks_process && a.heartbeat.symptoms == b.heartbeat.symptoms &&
+         a.heartbeat.warnings == b.heartbeat.warnings && a.heartbeat.least_room_bytes == b.heartbeat.least_room_bytes &&
+         a.heartbeat.sync_median_ms == b.heartbeat.sync_median_ms &&
+         a.heartbeat.write_pressure == b.heartbeat.write_pressure && a.try_later == b.try_later &&
          a.message == b.message && a.drop_copies == b.drop_copies && same_pointee(a.map, b.map) &&
-         a.map_update == b.map_update && a.known_digest == b.known_digest && a.conditions == b.conditions &&
-         a.eviction_ppm == b.eviction_ppm && a.member_claims == b.member_claims &&
-         a.entries_elsewhere == b.entries_elsewhere && a.expiring_elsewhere == b.expiring_elsewhere &&
-         same_pointee(a.statistics, b.statistics) && a.grant == b.grant && a.who == b.who && a.boot == b.boot &&
-         a.remembered == b.remembered && a.claims == b.claims && a.recovers == b.recovers &&
-         a.holds_lease == b.holds_lease && a.reopened == b.reopened && a.begun_empty == b.begun_empty &&
-         a.use == b.use && a.lacks_reports == b.lacks_reports && a.has_left == b.has_left &&
-         a.serves_old_copy == b.serves_old_copy && a.reply.has_value() == b.reply.has_value() &&
-         (!a.reply || same(*a.reply, *b.reply));
+         a.map_update == b.map_update && a.known_digest == b.known_digest &&
+         a.heartbeat.conditions == b.heartbeat.conditions && a.heartbeat.eviction_ppm == b.heartbeat.eviction_ppm &&
+         a.heartbeat.member_claims == b.heartbeat.member_claims &&
+         a.heartbeat.entries_elsewhere == b.heartbeat.entries_elsewhere &&
+         a.heartbeat.expiring_elsewhere == b.heartbeat.expiring_elsewhere && same_pointee(a.statistics, b.statistics) &&
+         a.heartbeat.grant == b.heartbeat.grant && a.hello.who == b.hello.who && a.hello.boot == b.hello.boot &&
+         a.remembered == b.remembered && a.hello.claims == b.hello.claims && a.hello.recovers == b.hello.recovers &&
+         a.hello.holds_lease == b.hello.holds_lease && a.reopened == b.reopened && a.begun_empty == b.begun_empty &&
+         a.use == b.use && a.heartbeat.lacks_reports == b.heartbeat.lacks_reports &&
+         a.hello.has_left == b.hello.has_left && a.hello.serves_old_copy == b.hello.serves_old_copy &&
+         a.reply.has_value() == b.reply.has_value() && (!a.reply || same(*a.reply, *b.reply));
 }
 
 bool is_for_voter(CallKind kind) {
@@ -77,7 +82,7 @@ class Maker {
     call.requested.partitioner = text();
     call.wall_ms = number();
     call.boot = number();
-    call.revision = number();
+    call.heartbeat.revision = number();
     if (coin()) call.report = report();
     for (std::size_t n = random_() % 4; n > 0; --n)
       call.hand_overs.push_back({static_cast<PartitionId>(random_() % 16384), number()});
@@ -85,13 +90,13 @@ class Maker {
     if (coin() || is_for_voter(call.kind)) {
       call.voter = {ClusterId{number()}, NodeId{number()}, ballot(), coin(), number(), number()};
     }
-    if (coin()) call.lease_ask = {.number = number(), .echo = number(), .boot = number(), .claims = number()};
+    if (coin()) call.heartbeat.lease_ask = {.number = number(), .echo = number(), .boot = number(), .claims = number()};
     call.name = text();
     call.is_trial = coin();
     if (coin()) call.map_update = map_update();
     call.known_digest = number();
-    call.wants_no_map = coin();
-    call.conditions_version = number();
+    call.hello.wants_no_map = coin();
+    call.heartbeat.conditions_version = number();
     return call;
   }
 
@@ -105,37 +110,37 @@ class Maker {
     if (coin()) answer.map = a_map();
     if (coin()) answer.map_update = map_update();
     if (coin()) answer.known_digest = number();
-    if (coin()) answer.conditions = {number(), number(), {{NodeId{number()}, MemberCondition::full}}};
-    answer.entries_elsewhere = number();
-    answer.expiring_elsewhere = number();
-    if (coin()) answer.warnings = {{Warning::kLastKind, NodeId{number()}, 3, number()}};
-    if (coin()) answer.least_room_bytes = number();
+    if (coin()) answer.heartbeat.conditions = {number(), number(), {{NodeId{number()}, MemberCondition::full}}};
+    answer.heartbeat.entries_elsewhere = number();
+    answer.heartbeat.expiring_elsewhere = number();
+    if (coin()) answer.heartbeat.warnings = {{Warning::kLastKind, NodeId{number()}, 3, number()}};
+    if (coin()) answer.heartbeat.least_room_bytes = number();
     ClusterStatistics statistics;
     for (std::size_t n = random_() % 4; n > 0; --n) {
       statistics.members.push_back(
           {NodeId{number()}, {.entries = number(), .bytes = number()}, {number(), number(), number()}});
       statistics.operations.push_back({coin(), NodeId{number()}, text(), number(), number(), number(), number()});
-      (coin() ? answer.eviction_ppm : answer.member_claims).push_back({NodeId{number()}, number()});
+      (coin() ? answer.heartbeat.eviction_ppm : answer.heartbeat.member_claims).push_back({NodeId{number()}, number()});
     }
     if (coin()) answer.statistics = std::make_shared<ClusterStatistics>(statistics);
     if (coin()) answer.reply = reply();
-    if (coin()) answer.grant = {number(), static_cast<std::uint32_t>(number())};
-    if (coin()) answer.who = NodeId{number()};
-    if (coin()) answer.boot = number();
+    if (coin()) answer.heartbeat.grant = {number(), static_cast<std::uint32_t>(number())};
+    if (coin()) answer.hello.who = NodeId{number()};
+    if (coin()) answer.hello.boot = number();
     if (coin()) answer.remembered = number();
-    if (coin()) answer.claims = number();
-    answer.recovers = coin();
-    answer.has_entries = coin();
+    if (coin()) answer.hello.claims = number();
+    answer.hello.recovers = coin();
+    answer.hello.has_entries = coin();
     if (coin()) answer.use = static_cast<TableUse>(random_() % 3);
-    answer.lacks_reports = coin();
-    answer.has_left = coin();
-    answer.serves_old_copy = coin();
-    if (coin()) answer.seeker = a_map()->nodes.front();
-    answer.holds_lease = coin();
-    answer.checks_process = coin();
-    answer.symptoms = symptoms();
-    answer.sync_median_ms = capped_ms(number());
-    answer.write_pressure = static_cast<std::uint32_t>(answer.sync_median_ms % 1001);
+    answer.heartbeat.lacks_reports = coin();
+    answer.hello.has_left = coin();
+    answer.hello.serves_old_copy = coin();
+    if (coin()) answer.hello.seeker = a_map()->nodes.front();
+    answer.hello.holds_lease = coin();
+    answer.heartbeat.checks_process = coin();
+    answer.heartbeat.symptoms = symptoms();
+    answer.heartbeat.sync_median_ms = capped_ms(number());
+    answer.heartbeat.write_pressure = static_cast<std::uint32_t>(answer.heartbeat.sync_median_ms % 1001);
     if (coin()) answer.reopened = static_cast<std::uint32_t>(number());
     if (coin()) answer.begun_empty = static_cast<std::uint32_t>(number());
     return answer;

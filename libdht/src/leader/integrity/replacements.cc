@@ -33,7 +33,7 @@ bool may_replace_itself(const CopyFault& fault, const LeaderContext& context) {
 wire::Answer Replacements::ask(const wire::Call& call, std::uint64_t now_ms, const LeaderContext& context,
                                bool are_copies_moving) const {
   const ClusterMap& map = *context.map;
-  wire::Answer answer{.may_replace = false};
+  wire::Answer answer{.hello = {.may_replace = false}};
   // A node that cannot read its directory does not know its id.
   const bool asks_by_name = map.find(call.node.id) == nullptr;
   const NodeRecord* const node = asks_by_name ? map.find_name(call.node.name) : map.find(call.node.id);
@@ -63,17 +63,17 @@ wire::Answer Replacements::ask(const wire::Call& call, std::uint64_t now_ms, con
     member.report.usage.scrub = ScrubStatus{.requested = now_ms};
   }
   const Duration validity = std::chrono::seconds(5) + std::chrono::milliseconds(map.settings.lease_ms);
-  member.replacement = {context.now + validity, call.replacement_obstacle.value_or("")};
+  member.replacement = {context.now + validity, call.hello.replacement_obstacle.value_or("")};
 
   answer.copy_faults = list_copy_faults(context, are_copies_moving);
   const auto fault = std::ranges::find_if(answer.copy_faults, [node](const CopyFault& one) {
     return one.node == node->id && one.kind == CopyFault::Kind::damaged;
   });
-  if (fault == answer.copy_faults.end()) return {.may_replace = false};
+  if (fault == answer.copy_faults.end()) return {.hello = {.may_replace = false}};
   answer.message = describe(*fault, map);
-  answer.may_replace = chosen_ == node->id && have_all_reported_after(due_at_, context) && !context.proposal &&
-                       !are_copies_moving && !is_any_member_in_transit(context) && !holds_any_partition(map, chosen_) &&
-                       may_replace_itself(*fault, context);
+  answer.hello.may_replace = chosen_ == node->id && have_all_reported_after(due_at_, context) && !context.proposal &&
+                             !are_copies_moving && !is_any_member_in_transit(context) &&
+                             !holds_any_partition(map, chosen_) && may_replace_itself(*fault, context);
   return answer;
 }
 

@@ -56,13 +56,13 @@ void ClusterSearch::start() {
   });
 }
 
-void ClusterSearch::on_member_calls(const wire::Call& hello) {
-  if (is_stopped_ || member_.map()->find(hello.node.id) != nullptr) return;
+void ClusterSearch::on_member_calls(const wire::Call& call) {
+  if (is_stopped_ || member_.map()->find(call.node.id) != nullptr) return;
   bootstrap_.on_member_calls();
-  last_caller_ = hello.node.address;
+  last_caller_ = call.node.address;
   // A cluster with other seeds may only have a stale address in its list, so an operator decides.
-  if (hello.seeds_digest == peers_.digest() && peers_.add_caller(hello.node, member_.scheduler().now()))
-    greet_sample({hello.node.address});
+  if (call.hello.seeds_digest == peers_.digest() && peers_.add_caller(call.node, member_.scheduler().now()))
+    greet_sample({call.node.address});
 }
 
 void ClusterSearch::on_broken(const Peer& peer) {
@@ -138,9 +138,9 @@ void ClusterSearch::greet_sample(const std::vector<Address>& addresses) {
 }
 
 wire::Call ClusterSearch::make_hello(bool is_to_seed) const {
-  wire::Call hello = member_.make_call(CallKind::hello);
-  if (is_to_seed && !is_seeking() && !member_.store().has_left()) hello.seeds_digest = peers_.digest();
-  return hello;
+  wire::Call call = member_.make_call(CallKind::hello);
+  if (is_to_seed && !is_seeking() && !member_.store().has_left()) call.hello.seeds_digest = peers_.digest();
+  return call;
 }
 
 bool ClusterSearch::may_greet_vacant_seeds() const {
@@ -163,11 +163,11 @@ void ClusterSearch::greet_vacant_seeds() {
 void ClusterSearch::greet_vacant(const Address& address) {
   if (!may_greet_vacant_seeds()) return;
   if (vacant_seeds_.is_greeting(address) || peers_.has_member_at(address, *member_.map())) return;
-  wire::Call hello = make_hello(true);
-  hello.wants_no_map = true;
+  wire::Call call = make_hello(true);
+  call.hello.wants_no_map = true;
   const auto on_answer = [this](const Greeting& greeting) {
     if (!greeting.error) {
-      if (is_member(member_.map()->find(greeting.answer.who))) next_member_look_ = {};
+      if (is_member(member_.map()->find(greeting.answer.hello.who))) next_member_look_ = {};
       return;
     }
     // TCP retransmits ever more rarely, so only a new attempt reaches a new process soon.
@@ -178,7 +178,7 @@ void ClusterSearch::greet_vacant(const Address& address) {
     greet_vacant_seeds();
   };
   // The transport's attempt must end first, or it would take the next greeting with it.
-  vacant_seeds_.greet(address, kAnswerTime + kSearchInterval, on_answer, std::move(hello));
+  vacant_seeds_.greet(address, kAnswerTime + kSearchInterval, on_answer, std::move(call));
 }
 
 void ClusterSearch::resolve(const Address& name) {
@@ -194,7 +194,7 @@ void ClusterSearch::resolve(const Address& name) {
 void ClusterSearch::on_greeted(const Greeting& greeting) {
   const Address& address = greeting.address;
   std::optional<FoundPeer> peer = greeting.error ? std::nullopt : to_found_peer(greeting.answer, greeting.asked_at);
-  if (const std::optional<wire::ClusterAge>& age = greeting.answer.age; peer && age) {
+  if (const std::optional<wire::ClusterAge>& age = greeting.answer.hello.age; peer && age) {
     peer->origin = origin_from(age, greeting.answered_at);
     peer->origin.is_from_seeds = age->seeds_digest == peers_.digest();
   }

@@ -47,7 +47,7 @@ class ClusterSearch {
   /// True while this node has no cluster.
   bool is_seeking() const { return parts_.lifecycle.is_in(MemberState::bootstrapping); }
   /// Takes a `hello` with a `seeds_digest`.
-  void on_member_calls(const wire::Call& hello);
+  void on_member_calls(const wire::Call& call);
   /// Call this when a connection to `peer` has ended, because its process may be gone before the map says so.
   void on_broken(const Peer& peer);
   /// Sets `view.search`, `view.other_cluster` and `view.outage`.

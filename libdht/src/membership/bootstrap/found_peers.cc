@@ -12,21 +12,21 @@
 namespace dht::cluster {
 
 std::optional<FoundPeer> to_found_peer(const wire::Answer& answer, Instant asked_at) {
-  const bool is_seeker =
-      answer.seeker && is_valid_name(answer.seeker->name) && answer.seeker->id && answer.seeker->id == answer.who;
+  const bool is_seeker = answer.hello.seeker && is_valid_name(answer.hello.seeker->name) && answer.hello.seeker->id &&
+                         answer.hello.seeker->id == answer.hello.who;
   if (answer.error || (!answer.map && !is_seeker)) return std::nullopt;
-  return FoundPeer{.node = answer.who,
-                   .seeker = answer.map ? std::nullopt : answer.seeker,
+  return FoundPeer{.node = answer.hello.who,
+                   .seeker = answer.map ? std::nullopt : answer.hello.seeker,
                    .map = answer.map,
                    .accepted = answer.reply ? answer.reply->map : nullptr,
-                   .holds_lease = answer.map && answer.holds_lease,
-                   .has_entries = answer.has_entries || answer.serves_old_copy,
-                   .recovers = answer.recovers,
+                   .holds_lease = answer.map && answer.hello.holds_lease,
+                   .has_entries = answer.hello.has_entries || answer.hello.serves_old_copy,
+                   .recovers = answer.hello.recovers,
                    .is_joining = answer.try_later,
-                   .has_left = answer.has_left,
-                   .use = answer.has_entries ? TableUse::used : answer.use.value_or(TableUse::unknown),
+                   .has_left = answer.hello.has_left,
+                   .use = answer.hello.has_entries ? TableUse::used : answer.use.value_or(TableUse::unknown),
                    .asked_at = asked_at,
-                   .allows_newest_protocol = answer.allowed_protocol >= kNewestProtocol};
+                   .allows_newest_protocol = answer.hello.allowed_protocol >= kNewestProtocol};
 }
 
 FoundPeers::FoundPeers(const NodeRecord& self, const std::vector<NamedAddress>& list, std::uint32_t expected)

@@ -27,12 +27,12 @@ bool Homecoming::is_unchanged() const {
   return map->cluster == first_cluster_ && count_members(*map) == 1;
 }
 
-void Homecoming::on_greeted(const wire::Call& hello) {
-  if (!is_unchanged() || hello.missed_name != member_.options().name) return;
-  if (hello.missed == member_.id()) return;  // this process was a member for a moment, in a join that has failed
-  if (!hello.table || hello.table == first_cluster_ || (is_waiting() && hello.table != table_)) return;
-  is_durable_at_.try_emplace(hello.node.address, hello.node.is_durable);
-  if (std::exchange(table_, hello.table)) return;
+void Homecoming::on_greeted(const wire::Call& call) {
+  if (!is_unchanged() || call.hello.missed_name != member_.options().name) return;
+  if (call.hello.missed == member_.id()) return;  // this process was a member for a moment, in a join that has failed
+  if (!call.hello.table || call.hello.table == first_cluster_ || (is_waiting() && call.hello.table != table_)) return;
+  is_durable_at_.try_emplace(call.node.address, call.node.is_durable);
+  if (std::exchange(table_, call.hello.table)) return;
   member_.set_misplaced(fmt::format("{}. It serves again when it has joined.", kWasMemberHere));
   ask_next();
 }
@@ -55,7 +55,7 @@ void Homecoming::ask_next() {
 void Homecoming::on_answer(const Greeting& greeting) {
   const ClusterMapPtr map = greeting.map();
   if (!map || map->table() != table_) {
-    const bool is_replaced = !greeting.error && greeting.answer.who;
+    const bool is_replaced = !greeting.error && greeting.answer.hello.who;
     if (is_replaced && !is_durable_at_.at(greeting.address)) is_durable_at_.erase(greeting.address);
     return wait({});
   }
@@ -64,7 +64,7 @@ void Homecoming::on_answer(const Greeting& greeting) {
       is_durable_at_.try_emplace(node.address, node.is_durable);
   }
   if (parts_.lifecycle.runs_request()) return wait({});
-  if (!greeting.answer.holds_lease) {
+  if (!greeting.answer.hello.holds_lease) {
     return wait(
         "the cluster has no majority of its voters. Start the missing members. If they are lost for good, run 'dht "
         "recover' at a member that still runs");

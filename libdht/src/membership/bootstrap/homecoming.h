@@ -22,7 +22,7 @@ class Homecoming {
   static bool is_possible(const MemberOptions& options) { return !options.past && options.join.empty(); }
 
   /// Takes a `hello` with a `missed_name`.
-  void on_greeted(const wire::Call& hello);
+  void on_greeted(const wire::Call& call);
   bool is_waiting() const noexcept { return static_cast<bool>(table_); }
   /// Lets the node serve as it is, and ignores further greetings.
   void end();

@@ -60,15 +60,15 @@ void RestartGreeter::greet(NodeId node) {
   Watched& watched = found->second;
   // A new process would wait in vain for a cluster whose last member is stopping.
   if (parts_.lifecycle.is_in(MemberState::stopping) || parts_.lifecycle.is_in(MemberState::ended)) return;
-  wire::Call hello = member_.make_call(wire::CallKind::hello);
-  hello.wants_no_map = true;
+  wire::Call call = member_.make_call(wire::CallKind::hello);
+  call.hello.wants_no_map = true;
   if (watched.process == Process::is_missed) {
-    hello.missed_name = watched.record.name;
-    hello.table = map_->table();
-    hello.missed = node;
+    call.hello.missed_name = watched.record.name;
+    call.hello.table = map_->table();
+    call.hello.missed = node;
   }
   const auto on_answer = [this, node](const Greeting& greeting) { on_greeted(node, greeting); };
-  survey_.greet(watched.record.address, kAnswerTime + kSearchInterval, on_answer, std::move(hello));
+  survey_.greet(watched.record.address, kAnswerTime + kSearchInterval, on_answer, std::move(call));
 }
 
 void RestartGreeter::on_greeted(NodeId node, const Greeting& greeting) {
@@ -79,13 +79,13 @@ void RestartGreeter::on_greeted(NodeId node, const Greeting& greeting) {
   const bool is_gone = !has_joined(*map_, node) || is_down(*map_, node);
   // TCP retransmits ever more rarely, so only a new attempt reaches a new process soon.
   if (greeting.error == Errc::outcome_unknown && is_gone) member_.transport().disconnect({.address = greeting.address});
-  const bool has_answered = !greeting.error && answer.who;
+  const bool has_answered = !greeting.error && answer.hello.who;
   const bool was_named =
       watched.process == Process::is_missed && greeting.asked_at + kGreetingTime >= watched.missed_until;
   // A new process that has not joined yet may end, too, and the next one needs a greeting again.
-  if (has_answered && (answer.has_seeds || (answer.who != node && has_joined(*map_, answer.who)))) {
+  if (has_answered && (answer.hello.has_seeds || (answer.hello.who != node && has_joined(*map_, answer.hello.who)))) {
     watched.process = Process::is_settled;
-  } else if (!has_answered || answer.who != node || answer.is_stopping) {
+  } else if (!has_answered || answer.hello.who != node || answer.hello.is_stopping) {
     miss(watched);
   } else if (was_named) {
     const bool has_left = !has_joined(*map_, node) || watched.record.state == NodeState::leaving;

@@ -212,30 +212,30 @@ void Heartbeats::send_own() {
   const ClusterMapPtr map = member_.map();
   if (!is_running_ || !report_ || report_->map->cluster != map->cluster) return;
   wire::Call call = member_.make_call(wire::CallKind::heartbeat);
-  call.revision = report_->map->revision;
+  call.heartbeat.revision = report_->map->revision;
   call.report = report_->content;
   call.report.use = use_.on_report(map->table(), call.report.use);
   symptoms_.add_to(call.report);
   member_.identity().filter.add_warnings(call.report.warnings);
-  call.eligible_copies = member_.identity().restart_record.content().eligible_copies;
-  call.conditions_version = conditions_.version();
+  call.heartbeat.eligible_copies = member_.identity().restart_record.content().eligible_copies;
+  call.heartbeat.conditions_version = conditions_.version();
   has_own_entries_ = call.report.statistics.entries > 0;
   leader_id_ = map->leader;
   if (has_given_lease_back_ || !symptoms_.may_ask_for_lease()) return send_call(map, std::move(call), 0);
   // Make the request now: the lease counts from this moment, not from the moment when the claim is on disk.
-  call.lease_ask = ask_with(lease_);
-  call.is_returning = symptoms_.is_returning();
-  call.lease_ask->holds_lease = holds_lease();
+  call.heartbeat.lease_ask = ask_with(lease_);
+  call.heartbeat.is_returning = symptoms_.is_returning();
+  call.heartbeat.lease_ask->holds_lease = holds_lease();
   // Make no more claims while the disk hangs. Otherwise this process could outbid one that has replaced it.
   if (rollbacks_.claims() - rollbacks_.stored_claims() < kMostClaimsInFlight) rollbacks_.claim();
   rollbacks_.when_durable_or_after(
       lease::claim_patience(member_.lease()), [this, map, call = std::move(call)]() mutable {
-        if (call.lease_ask->number < last_sent_ask_) return;  // a newer report has overtaken this one
-        last_sent_ask_ = call.lease_ask->number;
+        if (call.heartbeat.lease_ask->number < last_sent_ask_) return;  // a newer report has overtaken this one
+        last_sent_ask_ = call.heartbeat.lease_ask->number;
         // Send each count only once: the leader takes a repeated count for that of another process.
         const std::uint64_t stored = rollbacks_.stored_claims();
         const std::uint64_t claims = std::exchange(sent_claims_, stored) != stored ? stored : 0;
-        call.lease_ask->claims = claims;
+        call.heartbeat.lease_ask->claims = claims;
         send_call(map, std::move(call), claims);
       });
 }
@@ -263,13 +263,14 @@ void Heartbeats::send_to_target(const ClusterMapPtr& target) {
     target_lease_ = lease::NodeLease();
   }
   wire::Call call = member_.make_call(wire::CallKind::heartbeat);
-  call.revision = target->revision;
+  call.heartbeat.revision = target->revision;
   call.report.use = TableUse::unused;  // the leader may have made this node a member already
-  call.lease_ask = ask_with(target_lease_);
+  call.heartbeat.lease_ask = ask_with(target_lease_);
   member_.calls().call(
       *target, target->leader, std::move(call), member_.lease(),
       [this, target, asked = member_.scheduler().now()](std::error_code error, const wire::Answer& answer) {
-        if (!error && answer.grant && target->cluster == target_) target_lease_.on_grant(*answer.grant);
+        if (!error && answer.heartbeat.grant && target->cluster == target_)
+          target_lease_.on_grant(*answer.heartbeat.grant);
         on_answer(target, asked, error, answer);
       });
 }
@@ -301,15 +302,15 @@ void Heartbeats::on_answer(const ClusterMapPtr& map, Instant asked, std::error_c
 
 void Heartbeats::on_own_answer(const wire::Answer& answer) {
   if (!answer.error) {
-    for (const auto& [node, claims] : answer.member_claims)
+    for (const auto& [node, claims] : answer.heartbeat.member_claims)
       rollbacks_.remember(node, claims);
-    if (answer.use) use_.on_answer(member_.map()->table(), *answer.use, answer.lacks_reports);
+    if (answer.use) use_.on_answer(member_.map()->table(), *answer.use, answer.heartbeat.lacks_reports);
     update_view(answer);
   }
-  if (!answer.grant || has_given_lease_back_) return;
+  if (!answer.heartbeat.grant || has_given_lease_back_) return;
   const bool had_ended = !holds_lease();
   log_loss();
-  lease_.on_grant(*answer.grant);
+  lease_.on_grant(*answer.heartbeat.grant);
   if (holds_lease() && std::exchange(logged_loss_, false)) member_.log(LogLevel::info, "this node holds a lease again");
   member_.data().when_applied([this, until = lease_.until(), drops = drops_] {
     if (drops == drops_) publish(until);
@@ -320,19 +321,20 @@ void Heartbeats::on_own_answer(const wire::Answer& answer) {
 }
 
 void Heartbeats::update_view(const wire::Answer& answer) {
-  symptoms_.on_answer(answer);
-  if (answer.conditions) conditions_.apply(*answer.conditions);
+  const wire::HeartbeatAnswer& told = answer.heartbeat;
+  symptoms_.on_answer(told);
+  if (told.conditions) conditions_.apply(*told.conditions);
   std::map<NodeId, MemberView> members;
-  for (const auto& [node, ppm] : answer.eviction_ppm)
+  for (const auto& [node, ppm] : told.eviction_ppm)
     members[node] = {.node = node, .alive = true, .eviction_ppm = static_cast<std::uint32_t>(ppm)};
   for (const auto& [node, condition] : conditions_.members()) {
     MemberView& member = members.try_emplace(node, MemberView{.node = node}).first->second;
     member.alive = condition != wire::MemberCondition::silent;
     member.is_full = condition == wire::MemberCondition::full;
   }
-  MembershipView view{.entries_elsewhere = answer.entries_elsewhere, .write_pressure = answer.write_pressure};
-  view.expiring_elsewhere = answer.expiring_elsewhere;
-  if (answer.protocol_raise_in_s) view.protocol_raise_in = std::chrono::seconds(*answer.protocol_raise_in_s);
+  MembershipView view{.entries_elsewhere = told.entries_elsewhere, .write_pressure = told.write_pressure};
+  view.expiring_elsewhere = told.expiring_elsewhere;
+  if (told.protocol_raise_in_s) view.protocol_raise_in = std::chrono::seconds(*told.protocol_raise_in_s);
   for (const auto& [node, member] : members)
     view.members.push_back(member);
   for (const MemberView& member : view.members) {
@@ -340,7 +342,7 @@ void Heartbeats::update_view(const wire::Answer& answer) {
     if (member.is_full && member_.map()->settings.when_full == WhenFull::refuse)
       view.warnings.push_back({Warning::Kind::puts_refused, member.node});
   }
-  for (const Warning& warning : answer.warnings) {
+  for (const Warning& warning : told.warnings) {
     const auto known = std::ranges::find(view.warnings, Warning{warning.kind, warning.node});
     if (known != view.warnings.end()) *known = warning;
     if (std::ranges::count(view.warnings, warning) == 0) view.warnings.push_back(warning);
@@ -350,12 +352,12 @@ void Heartbeats::update_view(const wire::Answer& answer) {
                         [](const Warning& one) { return one.kind == Warning::Kind::forked_member; });
   name_old_files(view.warnings);
   log_new_warnings(view.warnings);
-  view.draining = answer.draining;
+  view.draining = told.draining;
   view.copy_faults = answer.copy_faults;
-  view.scrub_request = answer.scrub_request;
-  view.compares_copies = answer.compares_copies;
-  view.confirmed_copies = answer.confirmed_copies;
-  view.least_room_bytes = answer.least_room_bytes;
+  view.scrub_request = told.scrub_request;
+  view.compares_copies = told.compares_copies;
+  view.confirmed_copies = told.confirmed_copies;
+  view.least_room_bytes = told.least_room_bytes;
   symptoms_.add_to(view);
   // An exclusion must be in force before the next renewal.
   const bool may_exclude = std::exchange(has_told_symptoms_, !view.symptoms.empty()) || !view.symptoms.empty();

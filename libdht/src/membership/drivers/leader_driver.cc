@@ -102,11 +102,11 @@ void LeaderDriver::set_closed(bool closed) {
 void LeaderDriver::on_call(wire::Call call, Answerer answer) {
   if (!leader_) return answer(not_leading());
   const bool sets_copies = call.kind == wire::CallKind::statistics && call.requested.min_copies;
-  if (call.wanted_protocol != 0 || sets_copies || call.replacement_obstacle) {
+  if (call.wanted_protocol != 0 || sets_copies || call.hello.replacement_obstacle) {
     LeaderActions effects;
     const Instant now = member_.scheduler().now();
     wire::Answer given;
-    if (call.replacement_obstacle) {
+    if (call.hello.replacement_obstacle) {
       given = leader_->on_wanted_replacement(call, now, effects);
     } else if (sets_copies) {
       given = leader_->on_wanted_copies(call.requested.replicas.value_or(0), *call.requested.min_copies, now, effects);
@@ -128,7 +128,8 @@ void LeaderDriver::on_call(wire::Call call, Answerer answer) {
     return answer(refusal(Errc::conflict, "the leader cannot leave before another member leads"));
   }
   if (call.kind == wire::CallKind::join) answer = logged(call.node, std::move(answer));
-  if (call.kind == wire::CallKind::heartbeat && call.lease_ask) return on_heartbeat(std::move(call), std::move(answer));
+  if (call.kind == wire::CallKind::heartbeat && call.heartbeat.lease_ask)
+    return on_heartbeat(std::move(call), std::move(answer));
   pass_to_leader(call, std::move(answer));
 }
 
@@ -176,7 +177,7 @@ void LeaderDriver::dispatch(const wire::Call& call, Ticket ticket, LeaderActions
 /// Each node counts its lease requests, among other claims, and sends the count. If the count has not grown, this
 /// heartbeat comes from an older process, or a later heartbeat has arrived before it.
 bool LeaderDriver::is_superseded(const wire::Call& heartbeat) {
-  const std::uint64_t claims = heartbeat.lease_ask->claims;
+  const std::uint64_t claims = heartbeat.heartbeat.lease_ask->claims;
   return claims != 0 && heartbeat.node.id != member_.id() && claims <= rollbacks_.remembered(heartbeat.node.id);
 }
 
@@ -190,16 +191,16 @@ void LeaderDriver::on_heartbeat(wire::Call heartbeat, Answerer answer) {
     superseded.remembered = rollbacks_.remembered(caller);
     return answer(std::move(superseded));
   }
-  const std::uint64_t claims = heartbeat.lease_ask->claims;
-  const std::uint64_t boot = heartbeat.lease_ask->boot;
+  const std::uint64_t claims = heartbeat.heartbeat.lease_ask->claims;
+  const std::uint64_t boot = heartbeat.heartbeat.lease_ask->boot;
   if (caller != member_.id()) rollbacks_.remember(caller, claims);
   // After an early election, another process with a copy of the directory may still hold a lease of the former leader.
-  const bool must_wait = heartbeat.node.is_durable && !heartbeat.lease_ask->holds_lease &&
+  const bool must_wait = heartbeat.node.is_durable && !heartbeat.heartbeat.lease_ask->holds_lease &&
                          member_.scheduler().now() < voter_.former_leases_end();
   answer = [this, caller, must_wait, answer = std::move(answer)](wire::Answer given) mutable {
-    if (must_wait && given.grant) given.grant->length_ms = 0;
-    given.member_claims = claims_to_store(caller);
-    given.checks_process = true;
+    if (must_wait && given.heartbeat.grant) given.heartbeat.grant->length_ms = 0;
+    given.heartbeat.member_claims = claims_to_store(caller);
+    given.heartbeat.checks_process = true;
     answer(std::move(given));
   };
   const auto known = claimants_.find(caller);
@@ -225,9 +226,10 @@ void LeaderDriver::on_heartbeat(wire::Call heartbeat, Answerer answer) {
 }
 
 bool LeaderDriver::is_verified(const wire::Call& heartbeat) const {
-  if (!heartbeat.node.is_durable || !heartbeat.lease_ask) return true;
+  if (!heartbeat.node.is_durable || !heartbeat.heartbeat.lease_ask) return true;
   const auto found = claimants_.find(heartbeat.node.id);
-  return found != claimants_.end() && found->second.boot == heartbeat.lease_ask->boot && found->second.is_stored;
+  return found != claimants_.end() && found->second.boot == heartbeat.heartbeat.lease_ask->boot &&
+         found->second.is_stored;
 }
 
 /// Returns the counts of claims that `caller` must store. In a large cluster only the voters store all counts, because

@@ -33,9 +33,9 @@ FoundCluster find_cluster(const std::vector<Greeting>& greetings, const ClusterM
       if (!result.home) result.home = own;
     } else if (!result.cluster || is_preferred(*map, *result.cluster)) {
       result.cluster = map;
-      result.peer = greeting.answer.who;
+      result.peer = greeting.answer.hello.who;
       result.is_busy = greeting.answer.try_later;
-      result.origin = origin_from(greeting.answer.age, greeting.answered_at);
+      result.origin = origin_from(greeting.answer.hello.age, greeting.answered_at);
     }
   }
   return result;
@@ -64,7 +64,7 @@ void PeerSearch::greet_next_peer(JoinGoal goal) {
   const std::size_t index = greetings_.size();
   greetings_.emplace_back();
   survey_.greet(peers_[index].address, member_.options().step_timeout, [this, index, goal](const Greeting& greeting) {
-    if (greeting.map()) member_.addresses().note_address(greeting.answer.who, greeting.address);
+    if (greeting.map()) member_.addresses().note_address(greeting.answer.hello.who, greeting.address);
     greetings_[index] = greeting;
     // If one peer is enough, ask the peers one after the other: the first that answers decides.
     if (goal == JoinGoal::one_peer && shows_cluster(greeting, *member_.map(), member_.id())) return;
@@ -79,7 +79,7 @@ void PeerSearch::greet_addresses_of(const Address& name) {
     for (const Address& address : addresses) {
       member_.identity().confinement.release(address);
       survey_.greet(address, kAddressPatience, [this](const Greeting& greeting) {
-        if (greeting.map()) member_.addresses().note_address(greeting.answer.who, greeting.address);
+        if (greeting.map()) member_.addresses().note_address(greeting.answer.hello.who, greeting.address);
         address_greetings_.push_back(greeting);
       });
     }

@@ -61,7 +61,7 @@ std::optional<wire::Sender> PeerFilter::self(wire::CallKind kind) const {
 }
 
 void PeerFilter::describe(wire::Call& call) const {
-  if (!call.wants_no_map) call.sender = self(call.kind);
+  if (!call.hello.wants_no_map) call.sender = self(call.kind);
   confinement_.list_fenced(call.map, call.fenced);
 }
 

@@ -7,7 +7,7 @@
 namespace dht::cluster {
 
 std::string Greeting::fault() const {
-  if (!error) return answer.seeker ? "the node has no cluster yet" : answer.message;
+  if (!error) return answer.hello.seeker ? "the node has no cluster yet" : answer.message;
   if (error == Errc::unreachable) return "no dht node answers there";
   if (error == Errc::outcome_unknown) return "it has not answered in time";
   if (error == Errc::incompatible) return "the node uses another version of the protocol";
@@ -35,9 +35,9 @@ void Survey::resolve(const Address& name, Function<void(std::error_code, const s
   });
 }
 
-void Survey::greet(const Address& address, Duration timeout, Handler handler, std::optional<wire::Call> hello) {
-  if (!hello) hello = member_.make_call(wire::CallKind::hello);
-  send(address, address, *std::move(hello), timeout, std::move(handler));
+void Survey::greet(const Address& address, Duration timeout, Handler handler, std::optional<wire::Call> call) {
+  if (!call) call = member_.make_call(wire::CallKind::hello);
+  send(address, address, *std::move(call), timeout, std::move(handler));
 }
 
 void Survey::greet_any(const ClusterMap& map, Handler handler) {
@@ -51,22 +51,22 @@ void Survey::greet_any(const ClusterMap& map, Handler handler) {
 
 void Survey::check(const NodeRecord& node, const Address& found_at, bool wants_call_back, Duration timeout,
                    CheckHandler handler) {
-  wire::Call hello = member_.make_call(wire::CallKind::hello);
-  hello.wants_no_map = true;
-  hello.wants_call_back = wants_call_back;
+  wire::Call call = member_.make_call(wire::CallKind::hello);
+  call.hello.wants_no_map = true;
+  call.hello.wants_call_back = wants_call_back;
   auto judge = [this, node, wants_call_back, handler = std::move(handler)](const Greeting& greeting) mutable {
     if (wants_call_back && !greeting.error && greeting.answer.error) return handler(greeting.answer);
-    auto refused = judge_address(node, greeting.error ? NodeId{} : greeting.answer.who);
+    auto refused = judge_address(node, greeting.error ? NodeId{} : greeting.answer.hello.who);
     // Disconnect after a refusal, so that the next check resolves the name again: the name may lead to the right node
     // later. Otherwise stay connected, because a call on a closing connection would fail.
     if (refused) member_.transport().disconnect({.address = node.address});
     if (refused && wants_call_back) refused->try_later = true;
     handler(std::move(refused));
   };
-  send(node.address, found_at, std::move(hello), timeout, std::move(judge));
+  send(node.address, found_at, std::move(call), timeout, std::move(judge));
 }
 
-void Survey::send(const Address& address, const Address& counted_as, wire::Call hello, Duration timeout,
+void Survey::send(const Address& address, const Address& counted_as, wire::Call call, Duration timeout,
                   Handler handler) {
   auto on_answer = [this, address, entry = greeted_.insert(counted_as), round = round_,
                     asked_at = member_.scheduler().now(),
@@ -76,7 +76,7 @@ void Survey::send(const Address& address, const Address& counted_as, wire::Call 
     handler({address, asked_at, error, std::move(answer), member_.scheduler().now()});
     finish_if_done();
   };
-  member_.calls().call(Peer{.address = address}, std::move(hello), timeout, std::move(on_answer));
+  member_.calls().call(Peer{.address = address}, std::move(call), timeout, std::move(on_answer));
 }
 
 void Survey::when_done(Function<void()> then) {

@@ -46,7 +46,7 @@ class Survey {
   void resolve(const Address& name, Function<void(std::error_code, const std::vector<Address>&)> handler,
                std::optional<Duration> timeout = {});
   /// Names no node id, because the answer of any node at `address` is of use.
-  void greet(const Address& address, Duration timeout, Handler handler, std::optional<wire::Call> hello = {});
+  void greet(const Address& address, Duration timeout, Handler handler, std::optional<wire::Call> call = {});
   /// Greets a random node of `map` other than this node, if there is one.
   void greet_any(const ClusterMap& map, Handler handler);
   /// Checks that `node` answers at the address that it advertises. If not, other nodes could never connect to `node`,
@@ -71,7 +71,7 @@ class Survey {
  private:
   void check(const NodeRecord& node, const Address& found_at, bool wants_call_back, Duration timeout,
              CheckHandler handler);
-  void send(const Address& address, const Address& counted_as, wire::Call hello, Duration timeout, Handler handler);
+  void send(const Address& address, const Address& counted_as, wire::Call call, Duration timeout, Handler handler);
   void finish_if_done();
 
   LocalMember& member_;

@@ -101,27 +101,27 @@ void LinkProbes::probe(NodeId peer, Link& link) {
   link.is_in_flight = link.is_unanswered = true;
   link.has_small_answer = false;
   const Peer as_member = member_.addresses().peer_of(*member_.map(), peer);
-  wire::Call hello = member_.make_call(wire::CallKind::hello);
-  hello.wants_no_map = true;
-  hello.wants_call_back = is_returning_ && !link.has_succeeded;
-  const Duration timeout = member_.lease() * (hello.wants_call_back ? kLeasesForCallBack + 1 : 1);
-  member_.calls().call(as_member, hello, timeout,
+  wire::Call call = member_.make_call(wire::CallKind::hello);
+  call.hello.wants_no_map = true;
+  call.hello.wants_call_back = is_returning_ && !link.has_succeeded;
+  const Duration timeout = member_.lease() * (call.hello.wants_call_back ? kLeasesForCallBack + 1 : 1);
+  member_.calls().call(as_member, call, timeout,
                        [this, peer, number = link.probe](std::error_code error, const wire::Answer& answer) {
                          if (Link* still = find(peer, number)) still->has_small_answer = !error && !answer.error;
                          if (!error && !answer.error && answer.try_later) on_probed(peer, number, true);
                        });
-  hello.is_padded = true;
+  call.hello.is_padded = true;
   const Peer as_guest{.address = as_member.address};
   // A guest connection that no probe has opened may be from an outage, which has ended it without notice.
   if (connections_.insert_or_assign(peer, as_guest.address).second) member_.transport().disconnect(as_guest);
-  member_.calls().call(as_guest, std::move(hello), timeout,
+  member_.calls().call(as_guest, std::move(call), timeout,
                        [this, peer, as_guest, number = link.probe](std::error_code error, const wire::Answer& answer) {
                          if (error == Errc::stopped) return;
                          // TCP retransmits ever more rarely, so only a new connection sees a repair soon.
                          // And only a new one resolves an outdated name again.
-                         if (error == Errc::outcome_unknown || (answer.who && answer.who != peer))
+                         if (error == Errc::outcome_unknown || (answer.hello.who && answer.hello.who != peer))
                            member_.transport().disconnect(as_guest);
-                         on_probed(peer, number, !error && answer.who == peer);
+                         on_probed(peer, number, !error && answer.hello.who == peer);
                        });
 }
 

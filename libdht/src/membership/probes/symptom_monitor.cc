@@ -65,7 +65,7 @@ void SymptomMonitor::ask_for_unresponsive_peers() {
                      });
 }
 
-void SymptomMonitor::on_answer(const wire::Answer& answer) {
+void SymptomMonitor::on_answer(const wire::HeartbeatAnswer& answer) {
   answered_at_ = member_.scheduler().now();
   if (!may_ask_for_lease() && !std::exchange(has_begun_check_, true)) {
     probes_.set_returning(true);

@@ -16,7 +16,7 @@
 #include "lease/disk_monitor.h"
 #include "membership/member/local_member.h"
 #include "membership/probes/link_probes.h"
-#include "wire/control.h"
+#include "wire/heartbeat_call.h"
 
 namespace dht::cluster {
 
@@ -28,7 +28,7 @@ class SymptomMonitor {
   /// Call this at least every lease::tick_interval.
   void on_tick();
   /// Takes the leader's answer to a heartbeat.
-  void on_answer(const wire::Answer& answer);
+  void on_answer(const wire::HeartbeatAnswer& answer);
 
   /// For a restarted node. While it is marked down, it checks its links as soon as a leader answers. If a link is
   /// broken, the leader then keeps this node out, and no member that serves.

@@ -86,7 +86,7 @@ void DirectoryCheck::ask(const Address& address) {
   if (self != nullptr && self->address == address && member_.identity().confinement.is_fenced(address)) {
     // Only probe for a twin. No release notes an empty address, so the call leaves no trace.
     call.node.address = {};
-    call.wants_no_map = true;
+    call.hello.wants_no_map = true;
   }
   survey_.greet(address, member_.lease(), std::bind_front(&DirectoryCheck::on_greeted, this), std::move(call));
 }
@@ -95,8 +95,9 @@ void DirectoryCheck::on_greeted(const Greeting& greeting) {
   is_tried_[greeting.address] = true;
   const wire::Answer& answer = greeting.answer;
   const RollbackDetector& rollbacks = member_.identity().rollbacks;
-  if (add_evidence(evidence_, own(), greeting, {rollbacks.lacks(answer.remembered), rollbacks.remembered(answer.who)}))
-    member_.addresses().note_address(answer.who, greeting.address);
+  if (add_evidence(evidence_, own(), greeting,
+                   {rollbacks.lacks(answer.remembered), rollbacks.remembered(answer.hello.who)}))
+    member_.addresses().note_address(answer.hello.who, greeting.address);
   if (answer.sender && shows_fork(evidence_, own(), answer)) member_.identity().filter.note_fork(*answer.sender);
   if (evidence_.former_cluster) log_divided(*evidence_.former_cluster);
   look();

@@ -130,7 +130,7 @@ std::string DirectoryReplacement::obstacle(const ClusterMap& map) const {
 void DirectoryReplacement::ask(const ClusterMapPtr& map) {
   wire::Call call = member_.make_call(wire::CallKind::hello);
   call.report.damage = storage().damage().substr(0, wire::kLongestDamageText);
-  call.replacement_obstacle = obstacle(*map);
+  call.hello.replacement_obstacle = obstacle(*map);
   survey_.greet(member_.addresses().peer_of(*map, map->leader).address,
                 std::max<Duration>(member_.lease(), std::chrono::seconds(1)),
                 std::bind_front(&DirectoryReplacement::on_answer, this, map), std::move(call));
@@ -138,12 +138,12 @@ void DirectoryReplacement::ask(const ClusterMapPtr& map) {
 
 void DirectoryReplacement::on_answer(const ClusterMapPtr& map, const Greeting& greeting) {
   const wire::Answer& answer = greeting.answer;
-  const bool is_from_leader = !greeting.error && answer.may_replace.has_value();
+  const bool is_from_leader = !greeting.error && answer.hello.may_replace.has_value();
   const bool is_unreadable = member_.replacement().is_unreadable;
   if (is_from_leader) faults_ = answer.copy_faults;
   const bool is_removed = is_from_leader && is_unreadable && is_removed_from(*map);
   const std::string waits_for = obstacle(*map);
-  if (((is_from_leader && answer.may_replace == true) || is_removed) && join_obstacle_ && waits_for.empty()) {
+  if (((is_from_leader && answer.hello.may_replace == true) || is_removed) && join_obstacle_ && waits_for.empty()) {
     failure_ = storage().request_set_aside();
     if (failure_) return;
     return restart_(fmt::format(

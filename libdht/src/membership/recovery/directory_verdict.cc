@@ -11,12 +11,12 @@ constexpr int kSettling = 2;
 
 /// True if the answering member serves with a directory that lacks claims which this node remembers.
 bool is_restored(const wire::Answer& answer, const ClusterMap& own, std::uint64_t remembered) {
-  if (!answer.map || answer.map->cluster != own.cluster || !answer.holds_lease) return false;
-  return answer.claims < remembered || (answer.sender && answer.sender->gap.contains(remembered));
+  if (!answer.map || answer.map->cluster != own.cluster || !answer.hello.holds_lease) return false;
+  return answer.hello.claims < remembered || (answer.sender && answer.sender->gap.contains(remembered));
 }
 
 bool serves_behind(const wire::Answer& answer, const ClusterMap& own) {
-  return answer.map && answer.holds_lease && is_newer(own, *answer.map);
+  return answer.map && answer.hello.holds_lease && is_newer(own, *answer.map);
 }
 
 /// With a minimum of copies, the cluster makes up for one bad disk, provided that it has forgotten no map.
@@ -28,10 +28,10 @@ void compare_claims(DirectoryEvidence& evidence, const OwnDirectory& own, const 
   const ClusterMap& map = *answer.map;
   if (map.former.size() > evidence.newest->former.size() || is_newer(map, *evidence.newest))
     evidence.newest = answer.map;
-  if (answer.holds_lease && map.cluster == own.map->cluster) evidence.majority_seen = own.elapsed;
-  evidence.compared.insert(answer.who);
+  if (answer.hello.holds_lease && map.cluster == own.map->cluster) evidence.majority_seen = own.elapsed;
+  evidence.compared.insert(answer.hello.who);
   if (lacks_own) evidence.is_outdated = true;
-  const bool is_leader = map.leader == answer.who && answer.holds_lease;
+  const bool is_leader = map.leader == answer.hello.who && answer.hello.holds_lease;
   if (!is_leader || own.elapsed < lease::length_of(own.map->settings) / kSettling) return;
   if (!evidence.baseline) evidence.baseline = answer.remembered;
   if (answer.remembered <= *evidence.baseline || !lacks_own) return;
@@ -46,31 +46,33 @@ bool add_evidence(DirectoryEvidence& evidence, const OwnDirectory& own, const Gr
   // The PeerFilter also rejects the answers that show this process to be superseded.
   const bool counts = answer.map && (!greeting.error || (!answer.is_forked && stored.lacks_own));
   const bool is_behind = serves_behind(answer, *own.map);
-  if (is_behind) evidence.behind_since.try_emplace(answer.who, own.elapsed);
-  if (answer.who == own.self) {
-    if (answer.boot != own.boot) evidence.other_process = greeting.address;
+  if (is_behind) evidence.behind_since.try_emplace(answer.hello.who, own.elapsed);
+  if (answer.hello.who == own.self) {
+    if (answer.hello.boot != own.boot) evidence.other_process = greeting.address;
   } else if (is_restored(answer, *own.map, stored.of_peer)) {
-    evidence.restored.insert(answer.who);
+    evidence.restored.insert(answer.hello.who);
   } else if (is_behind) {
-    evidence.compared.erase(answer.who);
+    evidence.compared.erase(answer.hello.who);
   } else if (counts && answer.map->is_or_was(own.map->cluster)) {
     compare_claims(evidence, own, answer, stored.lacks_own);
-    const bool has_all_claims = stored.of_peer != 0 && answer.claims >= stored.of_peer;
-    if (answer.knows_map && has_all_claims && !evidence.restored.contains(answer.who)) evidence.is_map_known = true;
+    const bool has_all_claims = stored.of_peer != 0 && answer.hello.claims >= stored.of_peer;
+    if (answer.hello.knows_map && has_all_claims && !evidence.restored.contains(answer.hello.who))
+      evidence.is_map_known = true;
     return true;
-  } else if (counts && answer.holds_lease) {
+  } else if (counts && answer.hello.holds_lease) {
     (own.map->is_or_was(answer.map->cluster) ? evidence.former_cluster : evidence.other_cluster) = greeting.address;
   }
   return false;
 }
 
 bool shows_fork(const DirectoryEvidence& evidence, const OwnDirectory& own, const wire::Answer& answer) {
-  if (!answer.map || answer.map->cluster != own.map->cluster || !answer.holds_lease || answer.who == own.self)
+  if (!answer.map || answer.map->cluster != own.map->cluster || !answer.hello.holds_lease ||
+      answer.hello.who == own.self)
     return false;
   const Duration lease = lease::length_of(own.map->settings);
   // A renewed lease comes with the newest map.
-  if (serves_behind(answer, *own.map) && own.elapsed - evidence.behind_since.at(answer.who) > lease) return true;
-  return has_one_bad_disk(evidence, own) && !evidence.is_map_known && !answer.knows_map && own.elapsed > lease;
+  if (serves_behind(answer, *own.map) && own.elapsed - evidence.behind_since.at(answer.hello.who) > lease) return true;
+  return has_one_bad_disk(evidence, own) && !evidence.is_map_known && !answer.hello.knows_map && own.elapsed > lease;
 }
 
 bool has_compared_majority(const DirectoryEvidence& evidence, const OwnDirectory& own) {

@@ -17,13 +17,13 @@ RecoveryVerdict judge_recovery(const RecoverySurvey& survey, const ClusterMap& o
     const bool is_superseded = lacks_claims && !answer.is_forked;
     if ((greeting.error && !is_superseded) || !answer.map || !answer.map->is_or_was(own.cluster)) continue;
     // Two recoveries would make two clusters. This node answers itself if the map also has it under a former id.
-    if (answer.recovers && answer.who != survey.self)
+    if (answer.hello.recovers && answer.hello.who != survey.self)
       return {name + " was asked to recover at the same time; send the request again, to one node only"};
     if (answer.map->cluster != own.cluster)
       return {"the cluster was recovered already, at " + name + ": this node follows by itself"};
-    if (answer.holds_lease && !is_leading) return {name + " holds a lease, so a majority of the voters runs"};
+    if (answer.hello.holds_lease && !is_leading) return {name + " holds a lease, so a majority of the voters runs"};
     if (lacks_claims) return {"the directory of this node is an old copy; recover the cluster at " + name + " instead"};
-    survivors.insert(answer.who);
+    survivors.insert(answer.hello.who);
     // A map counts even if a voter has only accepted it, because nodes may have acted on it.
     for (const ClusterMapPtr& map : {answer.map, answer.reply ? answer.reply->map : nullptr}) {
       if (map && is_newer(*map, *newest)) newest = map;

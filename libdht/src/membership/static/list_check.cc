@@ -37,7 +37,8 @@ std::optional<wire::StaticList> ListCheck::own_list() const {
 
 void ListCheck::ask_peers() {
   if (std::exchange(has_asked_, true)) awaited_.clear();
-  wire::Call call{.node = {.id = parts_.self}, .from = map_->cluster, .wants_no_map = true, .static_list = own_list()};
+  wire::Call call{
+      .node = {.id = parts_.self}, .from = map_->cluster, .hello = {.wants_no_map = true, .static_list = own_list()}};
   for (const NodeRecord& node : map_->nodes) {
     if (node.id == parts_.self) continue;
     call.id = node.id.value;
@@ -56,9 +57,9 @@ void ListCheck::on_call(LinkId link, std::string_view payload) {
   if (!call || call->kind != wire::CallKind::hello || !call->from) return;
   wire::Answer answer{.id = call->id};
   if (call->from == map_->cluster) {
-    compare(call->node.id, call->static_list);
-    answer.who = parts_.self;
-    answer.static_list = own_list();
+    compare(call->node.id, call->hello.static_list);
+    answer.hello.who = parts_.self;
+    answer.hello.static_list = own_list();
   }
   // After an error the peer asks again.
   static_cast<void>(
@@ -68,7 +69,7 @@ void ListCheck::on_call(LinkId link, std::string_view payload) {
 void ListCheck::on_answer(std::string_view payload) {
   const auto answer = wire::decode_answer(payload);
   if (!answer) return;
-  compare(answer->who, answer->static_list);
+  compare(answer->hello.who, answer->hello.static_list);
   stop_awaiting(NodeId{answer->id});
 }
 

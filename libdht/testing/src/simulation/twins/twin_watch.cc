@@ -18,10 +18,10 @@ void TwinWatch::on_frame(const Address& from, const Address& to, Frame frame) {
   const auto type = static_cast<wire::MessageType>(frame.type);
   if (type == wire::MessageType::answer) {
     const auto answer = wire::decode_answer(frame.payload);
-    if (answer && answer->grant && answer->grant->length_ms != 0) lease_issuers_[to] = from;
+    if (answer && answer->heartbeat.grant && answer->heartbeat.grant->length_ms != 0) lease_issuers_[to] = from;
   } else if (is_drill_ && site_.is_original(from) != site_.is_original(to)) {
     const auto call = type == wire::MessageType::call ? wire::decode_call(frame.payload) : std::nullopt;
-    if (call && call->wants_no_map && call->node.address == Address{}) return;
+    if (call && call->hello.wants_no_map && call->node.address == Address{}) return;
     findings_.add("confined drills", fmt::format("{} sends a frame of type {} to {}", from.host, frame.type, to.host));
   }
 }
