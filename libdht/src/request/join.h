@@ -14,6 +14,9 @@ struct Merge {
   /// The mode travels in the two highest bits of the number. A primary that does not know them refuses the batch with
   /// Errc::invalid_argument, and changes nothing.
   static constexpr unsigned kModeShift = 62;
+  /// Set in the number if `replaced` follows. A first batch has none, because release 0.7.0 would close the connection
+  /// instead of refusing the batch.
+  static constexpr std::uint64_t kHasReplaced = std::uint64_t{1} << 61U;
 
   wire::MergeBatch batch{};
 
@@ -22,23 +25,25 @@ struct Merge {
   void put(auto& out) const {
     out.put(batch.joiner.value);
     out.put(batch.from.value);
-    out.put(batch.number | static_cast<std::uint64_t>(batch.mode) << kModeShift);
+    const bool has_replaced = batch.mode != wire::MergeMode::newer_wins && batch.replaced != 0;
+    out.put(batch.number | (has_replaced ? kHasReplaced : 0) | static_cast<std::uint64_t>(batch.mode) << kModeShift);
     out.put(static_cast<std::uint32_t>(batch.changes.size()));
     for (const wire::Change& change : batch.changes)
       wire::put(out, wire::view_of(change));
     out.put(batch.by);
-    if (batch.mode != wire::MergeMode::newer_wins) out.put(batch.replaced);
+    if (has_replaced) out.put(batch.replaced);
   }
   static Merge read(FixedReader& in) {
     wire::MergeBatch batch{{in.get<std::uint64_t>()}, {in.get<std::uint64_t>()}, in.get<std::uint64_t>()};
     batch.mode = static_cast<wire::MergeMode>(batch.number >> kModeShift);
-    batch.number &= (std::uint64_t{1} << kModeShift) - 1;
+    const bool has_replaced = (batch.number & kHasReplaced) != 0;
+    batch.number &= kHasReplaced - 1;
     if (batch.mode > wire::MergeMode::check) in.fail();
     batch.changes.resize(wire::get_change_count(in));
     for (wire::Change& change : batch.changes)
       change = wire::owned(wire::get_change(in));
     batch.by = in.get<Revision>();
-    if (batch.mode != wire::MergeMode::newer_wins) batch.replaced = in.get<Version>();
+    if (has_replaced) batch.replaced = in.get<Version>();
     return {std::move(batch)};
   }
   static void put_result(auto& /*out*/, Result /*none*/) {}
