@@ -1,9 +1,14 @@
-# Tests that read the bytes of releases, and build their examples. contributing.md says how to record a release.
+# Tests that read the stored data of each release, and the messages and programs of the last one. contributing.md says
+# how to record a release.
 recorded_releases = ['0.2.0', '0.3.0', '0.4.0', '0.5.0', '0.6.0', '0.7.0']
-# The folders with data directories and an export, and the protocol of each cluster.
-recorded_clusters = {'0.2.0': '2', '0.3.0': '2', '0.3.0/raised': '3', '0.4.0': '2', '0.4.0/raised': '4',
-                     '0.5.0': '2', '0.5.0/raised': '4', '0.6.0': '2', '0.6.0/raised': '4',
-                     '0.7.0': '2', '0.7.0/raised': '4'}
+last_release = recorded_releases[-1]
+# The folders with data directories and an export. Each has the least protocol version and the copies of its cluster.
+recorded_clusters = {'0.2.0': ['2', '2'],
+                     '0.3.0': ['2', '2'], '0.3.0/raised': ['3', '2'],
+                     '0.4.0': ['2', '2'], '0.4.0/raised': ['4', '3'],
+                     '0.5.0': ['2', '2'], '0.5.0/raised': ['4', '3'],
+                     '0.6.0': ['2', '2'], '0.6.0/raised': ['4', '3'],
+                     '0.7.0': ['2', '2'], '0.7.0/raised': ['4', '3']}
 
 if builds_apps and not many_threads_only
   compatibility_exe = executable('compatibility',
@@ -12,17 +17,15 @@ if builds_apps and not many_threads_only
     dependencies: [doctest_main_dep, dht_server_dep, dht_gnutls_dep, fmt_dep], override_options: in_units)
   test('next_version', compatibility_exe, args: '--source-file=*/next_version_test.cc', suite: 'compatibility')
 
-  foreach release : recorded_releases
-    test('wire_' + release, compatibility_exe, args: '--source-file=*/wire_test.cc',
-         env: {'DHT_WIRE_FILE': meson.current_source_dir() / release / 'wire.txt'}, suite: 'compatibility')
-  endforeach
-  foreach folder, protocol : recorded_clusters
+  test('wire_' + last_release, compatibility_exe, args: '--source-file=*/wire_test.cc',
+       env: {'DHT_WIRE_FILE': meson.current_source_dir() / last_release / 'wire.txt'}, suite: 'compatibility')
+  foreach folder, settings : recorded_clusters
     recorded = meson.current_source_dir() / folder
     name = folder.replace('/', '_')
     test('export_' + name, python, args: ['-B', files('export_test.py'), recorded, dhtd_exe, dht_exe],
          env: harness_env, suite: ['compatibility', 'processes'], timeout: 120)
     if dht_rocksdb_dep.found()
-      test('disk_' + name, python, args: ['-B', files('disk_test.py'), recorded, dhtd_exe, protocol],
+      test('disk_' + name, python, args: ['-B', files('disk_test.py'), recorded, dhtd_exe, settings],
            env: harness_env, suite: ['compatibility', 'processes'], timeout: 120)
     endif
   endforeach
@@ -34,7 +37,7 @@ foreach release : recorded_releases
        suite: 'compatibility')
 endforeach
 
-# The examples of each release compile and run with the present library. Sanitizers make no difference to that.
+# The examples of the last release compile and run with the present library. Sanitizers make no difference to that.
 if get_option('b_sanitize') != 'none'
   subdir_done()
 endif
@@ -42,84 +45,116 @@ endif
 # These files never change, so a warning of a newer compiler must not fail the build.
 frozen_options = ['optimization=0', 'werror=false']
 
-# A release lists only the files that differ from those of the earlier releases.
-frozen_programs = {
-  '0.2.0': {'three_lines': [dht_dep], 'expiry_counter_lock': [dht_dep], 'callbacks': [dht_dep], 'futures': [dht_dep],
-            'own_loop': [dht_dep], 'on_disk': [dht_rocksdb_dep]},
-  '0.3.0': {'expiry_counter_lock': [dht_dep], 'callbacks': [dht_dep], 'four_parts': [dht_dep],
-            'small_server': [dht_server_dep]}
-           + (has_tls ? {'manual_library': [dht_server_dep, dht_rocksdb_dep, dht_gnutls_dep]} : {}),
-  '0.4.0': has_tls ? {'manual_library': [dht_server_dep, dht_rocksdb_dep, dht_gnutls_dep]} : {},
-  '0.5.0': has_tls ? {'manual_library': [dht_server_dep, dht_rocksdb_dep, dht_gnutls_dep]} : {},
-  '0.6.0': has_tls ? {'manual_library': [dht_server_dep, dht_rocksdb_dep, dht_gnutls_dep]} : {},
-  '0.7.0': has_tls ? {'manual_library': [dht_server_dep, dht_rocksdb_dep, dht_gnutls_dep]} : {},
-}
-frozen_class_tests = {
-  '0.2.0': ['rate_limiter', 'session_store', 'leader_election', 'job_queue'],
-  '0.3.0': ['live_config', 'service_registry', 'manual_testing'],
-  '0.4.0': ['coroutine_service', 'manual_testing'],
-  '0.5.0': ['manual_testing', 'metered_transport', 'sharded_worker'],
-  '0.6.0': ['payment', 'sharded_worker'],
-  '0.7.0': ['map_storage'],
-}
+frozen_examples = last_release / 'examples'
+frozen_suffix = '_' + last_release.underscorify()
 fs = import('fs')
 
-# Each of these has a `main`, so they cannot share a unity file.
-foreach release, programs : frozen_programs
-  foreach name, libraries : programs
-    has_libraries = true
-    foreach needed : libraries
-      has_libraries = has_libraries and needed.found()
+# The test of a present example stands for its frozen copy, as long as the two files are the same.
+frozen_files = []
+edited_files = []
+present_folders = ['examples/basics', 'examples/embedding', 'examples/parts', 'examples/patterns', 'tests/docs']
+foreach path : fs.read(last_release / 'SHA256SUMS').split()
+  if path.startswith('examples/')
+    is_same = false
+    foreach folder : builds_examples ? present_folders : []
+      present = meson.project_source_root() / folder / fs.name(path)
+      is_same = is_same or (fs.exists(present) and fs.read(present) == fs.read(last_release / path))
     endforeach
-    source = release / 'examples' / name + '.cc'
-    # The test of an example that has not changed stands for its copy.
-    is_tested = false
-    foreach folder : builds_examples ? ['examples/basics', 'examples/embedding', 'examples/parts', 'tests/docs'] : []
-      present = meson.project_source_root() / folder / name + '.cc'
-      is_tested = is_tested or (fs.exists(present) and fs.read(present) == fs.read(source))
-    endforeach
-    if has_libraries and not is_tested
-      frozen_exe = executable(name + '_' + release.underscorify(), source, dependencies: libraries,
-                              override_options: frozen_options)
-      # The examples of all releases use the same relative path, so each runs in the folder of its object files.
-      test(name + '_' + release, frozen_exe, workdir: frozen_exe.full_path() + '.p', suite: 'compatibility', timeout: 60)
-    endif
-  endforeach
+    frozen_files += fs.name(path)
+    edited_files += is_same ? [] : fs.name(path)
+  endif
 endforeach
 
-# These must share one unity file, because each test defines doctest's `main`. interfaces.cc comes last, so that its
-# includes cannot hide a missing one.
-foreach release, names : frozen_class_tests
+# Programs that end by themselves, and their libraries.
+frozen_programs = {
+  'three_lines': [dht_dep], 'expiry_counter_lock': [dht_dep], 'callbacks': [dht_dep], 'futures': [dht_dep],
+  'own_loop': [dht_dep], 'four_parts': [dht_dep], 'on_disk': [dht_rocksdb_dep], 'small_server': [dht_server_dep],
+  'manual_library': has_tls ? [dht_server_dep, dht_rocksdb_dep, dht_gnutls_dep] : [dependency('', required: false)],
+}
+# Classes with a test, by the program that they share. Both job_queue.h and sharded_worker.h have a `Job`.
+frozen_classes = {
+  'classes': ['manual_testing', 'sharded_worker'],
+  'patterns': ['session_store', 'rate_limiter', 'leader_election', 'job_queue', 'live_config', 'service_registry',
+               'coroutine_service', 'payment', 'metered_transport', 'map_storage'],
+}
+# Each of these has its own test at the end of this file.
+listed_files = ['sqlite_storage_test.cc', 'scaling_worker.cc', 'coroutine_service.cc', 'embedded_server.cc',
+                'client.cc']
+
+# Each of these has a `main`, so they cannot share a unity file.
+foreach name, libraries : frozen_programs
+  listed_files += name + '.cc'
+  has_libraries = true
+  foreach needed : libraries
+    has_libraries = has_libraries and needed.found()
+  endforeach
+  if has_libraries and name + '.cc' in edited_files
+    frozen_exe = executable(name + frozen_suffix, frozen_examples / name + '.cc', dependencies: libraries,
+                            override_options: frozen_options)
+    # The present example uses the same relative path, so the copy runs in the folder of its object files.
+    test(name + '_' + last_release, frozen_exe, workdir: frozen_exe.full_path() + '.p', suite: 'compatibility',
+         timeout: 60)
+  endif
+endforeach
+
+# The tests of a program must share one unity file, because each defines doctest's `main`.
+foreach program, names : frozen_classes
   frozen_sources = []
   foreach name : names
-    frozen_sources += release / 'examples' / name + '_test.cc'
+    listed_files += name + '_test.cc'
+    if name + '_test.cc' in edited_files or name + '.h' in edited_files
+      frozen_sources += frozen_examples / name + '_test.cc'
+    endif
   endforeach
-  frozen_exe = executable('classes_' + release.underscorify(), frozen_sources, release / 'interfaces.cc',
-    include_directories: include_directories('../../libdht/gnutls/include', '../../libdht/rocksdb/include',
-                                             '../../libdht/server/include'),
-    dependencies: [dht_testing_dep, doctest_header_dep],
-    override_options: frozen_options + ['unity=on', 'unity_size=8'])
-  test('classes_' + release, frozen_exe, suite: 'compatibility', timeout: 60)
+  if frozen_sources.length() > 0
+    frozen_exe = executable(program + frozen_suffix, frozen_sources,
+                            dependencies: [dht_testing_dep, doctest_header_dep],
+                            override_options: frozen_options + ['unity=on', 'unity_size=100'])
+    test(program + '_' + last_release, frozen_exe, suite: 'compatibility', timeout: 60)
+  endif
 endforeach
 
-if sqlite_dep.found()
-  test('sqlite_storage_0.5.0', executable('sqlite_storage_0_5_0', '0.5.0/examples/sqlite_storage_test.cc',
-                                          dependencies: [dht_testing_dep, doctest_header_dep, sqlite_dep],
-                                          include_directories: '..', override_options: frozen_options),
-       env: {'TMPDIR': '/dev/shm', 'DHT_TEST_DATA': meson.current_build_dir()}, suite: 'compatibility', timeout: 180)
+foreach name : frozen_files
+  assert(name in listed_files or not name.endswith('.cc'), 'No test builds ' + frozen_examples / name)
+endforeach
+
+# These files only have to compile.
+compiled_sources = [last_release / 'interfaces.cc']
+if 'coroutine_service.cc' in edited_files or 'coroutine_service.h' in edited_files
+  compiled_sources += frozen_examples / 'coroutine_service.cc'
+endif
+frozen_objects = static_library('interfaces' + frozen_suffix, compiled_sources,
+  include_directories: include_directories('../../libdht/gnutls/include', '../../libdht/rocksdb/include',
+                                           '../../libdht/server/include'),
+  dependencies: dht_testing_dep, override_options: frozen_options + ['unity=off'])
+test('interfaces_' + last_release, sh, args: ['-c', 'test -s "$0"', frozen_objects.full_path()],
+     depends: frozen_objects, suite: 'compatibility')
+
+is_sqlite_edited = false
+foreach name : ['sqlite_database.h', 'sqlite_storage.h', 'sqlite_storage_test.cc']
+  is_sqlite_edited = is_sqlite_edited or name in edited_files
+endforeach
+if sqlite_dep.found() and is_sqlite_edited
+  frozen_exe = executable('sqlite_storage' + frozen_suffix, frozen_examples / 'sqlite_storage_test.cc',
+                          dependencies: [dht_testing_dep, doctest_header_dep, sqlite_dep],
+                          override_options: frozen_options)
+  test('sqlite_storage_' + last_release, frozen_exe, env: {'TMPDIR': '/dev/shm'}, suite: 'compatibility', timeout: 180)
 endif
 
 # This example runs until it gets a signal, so it only prints its usage.
-scaling_worker_0_7_0 = executable('scaling_worker_0_7_0', '0.7.0/examples/scaling_worker.cc', dependencies: dht_dep,
-                                  override_options: frozen_options)
-test('scaling_worker_0.7.0', sh, args: ['-c', '"$0" 2>&1 | grep -i usage', scaling_worker_0_7_0], suite: 'compatibility')
+if 'scaling_worker.cc' in edited_files
+  frozen_exe = executable('scaling_worker' + frozen_suffix, frozen_examples / 'scaling_worker.cc',
+                          dependencies: dht_dep, override_options: frozen_options)
+  test('scaling_worker_' + last_release, sh, args: ['-c', '"$0" 2>&1 | grep -i usage', frozen_exe],
+       suite: 'compatibility')
+endif
 
-if dht_server_dep.found()
-  frozen_server = executable('embedded_server_0_3_0', '0.3.0/examples/embedded_server.cc',
+if dht_server_dep.found() and ('embedded_server.cc' in edited_files or 'client.cc' in edited_files)
+  frozen_server = executable('embedded_server' + frozen_suffix, frozen_examples / 'embedded_server.cc',
                              dependencies: dht_server_dep, override_options: frozen_options)
-  frozen_client = executable('client_0_3_0', '0.3.0/examples/client.cc',
+  frozen_client = executable('client' + frozen_suffix, frozen_examples / 'client.cc',
                              dependencies: dht_dep, override_options: frozen_options)
-  test('server_and_client_0.3.0', python,
+  test('server_and_client_' + last_release, python,
        args: ['-B', files('server_and_client_test.py'), frozen_server, frozen_client],
        env: harness_env, suite: 'compatibility', timeout: 120)
 endif

@@ -1,5 +1,5 @@
 """Records the bytes of a release, in a new folder beside this file. The folder has the version of dhtd as its name.
-The cluster has the oldest protocol and two copies, like one that was upgraded from an early release. The subfolder
+The cluster has two copies, and keeps its protocol version like one that was upgraded and not raised. The subfolder
 `raised` has the data of a second cluster, with the newest protocol and disk format, and a minimum of two copies.
 
     python3 -B tests/compatibility/record.py build/release
@@ -107,8 +107,7 @@ def record_cluster(servers, dht, folder, raises_protocol):
     recorder.put(b, b"table/0", b"overwritten")
     recorder.delete(b, b"table/1")
     recorder.put(b, b"ends-soon", b"ended", ttl=5)
-    plain = [] if raises_protocol else ["--plain"]  # the oldest protocol has no snapshots
-    subprocess.run([dht, "export", folder / "export.jsonl", *plain, "--server", f"{b.host}:{b.port}"], check=True)
+    subprocess.run([dht, "export", folder / "export.jsonl", "--server", f"{b.host}:{b.port}"], check=True)
     b.kill()
     c.kill()
     lines = [json.dumps(entry) + "\n" for entry in recorder.entries.values()]

@@ -62,7 +62,7 @@ class LintTest(unittest.TestCase):
 
     def test_without_arguments_new_files_are_found_and_exempt_files_pass(self):
         self.write({"new/a.sh": BAD_SHELL, "build/ignored.sh": BAD_SHELL, "tests/run.sh": BAD_SHELL,
-                    "tests/doctest_main.cc": BAD_CPP, "tests/compatibility/0.2.0/examples/a.cc": BAD_CPP})
+                    "tests/doctest_main.cc": BAD_CPP, "tests/compatibility/0.7.0/examples/a.cc": BAD_CPP})
         findings = [line for line in self.lint([], 1).splitlines() if ": OK" not in line and ": FAILED" not in line]
         self.assertEqual([line.split(":")[0] for line in findings], ["new/a.sh"])
 
