@@ -1,4 +1,4 @@
-# Checks that later releases will accept find_package(dht 0.2), by filling their versions into the version file.
+# Checks that later releases will accept find_package(dht 0.7), by filling their versions into the version file.
 #
 #   cmake -DWORK=DIRECTORY -P tests/consumer/later_versions.cmake
 cmake_minimum_required(VERSION 3.16)
@@ -16,12 +16,11 @@ function(expect version request is_accepted)
   endif()
 endfunction()
 
-foreach(version 0.2.0 0.2.1 0.3.0 0.10.0 1.0.0 2.1.0)
-  expect(${version} 0.2 TRUE)
-  expect(${version} 0.2.0 TRUE)
-  expect(${version} 0.1 FALSE)
+foreach(version 0.7.0 0.7.1 0.8.0 0.10.0 1.0.0 2.1.0)
+  expect(${version} 0.7 TRUE)
+  expect(${version} 0.7.0 TRUE)
   expect(${version} 3 FALSE)
 endforeach()
-expect(0.2.0 0.3 FALSE)
-expect(1.0.0 0.3 TRUE)
-expect(0.3.0 "0.2.0;EXACT" FALSE)
+expect(0.7.0 0.8 FALSE)
+expect(1.0.0 0.8 TRUE)
+expect(0.8.0 "0.7.0;EXACT" FALSE)

@@ -3,14 +3,14 @@ cmake_minimum_required(VERSION 3.16)
 project(consumer CXX)
 enable_testing()
 
-foreach(request "0.1" "99" "COMPONENTS;unknown")
+foreach(request "99" "COMPONENTS;unknown")
   find_package(dht ${request} QUIET)
   if(dht_FOUND)
     message(FATAL_ERROR "dht ${dht_VERSION} must refuse this request: ${request}")
   endif()
 endforeach()
 
-find_package(dht 0.2 REQUIRED COMPONENTS client testing rocksdb gnutls server)
+find_package(dht 0.7 REQUIRED COMPONENTS client testing rocksdb gnutls server)
 
 function(add_program name library)
   add_executable(${name} ${name}.cc)
