@@ -106,7 +106,7 @@ for step in "$@"; do
     redis) more='redis-server redis-tools' ;;
     redis_long) more=$packages_for_redis ;;
     tool) more=openssl ;;
-    upgrade | upgrade_older) more=$packages_for_clang ;;
+    upgrade | upgrade_long) more=$packages_for_clang ;;
     security | security_long) more=$packages_for_security ;;
     ui | ui_long) if [ -n "${CHROMIUM:-}" ]; then more=; else more=$packages_for_ui; fi ;;
     *) more= ;;

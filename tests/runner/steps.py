@@ -55,7 +55,7 @@ EACH_CHANGE = (
     Step("integration", "real processes that crash, fail over, stop and restart"),
     Step("tool", "the command dht, against real nodes"),
     Step("examples", "the examples"),
-    Step("compatibility", "the recorded bytes and the frozen examples of each release"),
+    Step("compatibility", "the stored data of each release; the recorded bytes and the examples of the last one"),
     Step("counts", "the instructions and system calls of a request, compared with the recorded ones"),
     Step("lint", "clang-format on all files; clang-tidy, shellcheck, ruff, eslint and mypy on new ones"),
     Step("manual", "the quickstart, the commands of the README and the tutorial, and the API reference"),
@@ -63,7 +63,7 @@ EACH_CHANGE = (
     Step("redis", "the short form: answers compared with redis-server"),
     Step("security", "the short form: credentials and attacks, on real nodes"),
     Step("ui", "the short form: keys and tokens on the page at /ui/, in Chromium"),
-    Step("upgrade", "a cluster of the last release, upgraded node by node"),
+    Step("upgrade", "the short form: clusters of the last release, upgraded node by node, and the protocol's gate"),
     Step("package", "programs with the installed static libraries; as root, a cluster from the Debian package",
          suites=("package", "consumer")),
     Step("asan", "unit tests, scenarios and the simulator under the address and undefined behaviour sanitizers", ASAN),
@@ -91,7 +91,7 @@ BEFORE_A_RELEASE = (
     Step("arm64", "their unit tests under qemu, with musl and libc++; the server compiles; needs micromamba"),
     Step("rocksdb", "the durable storage with other versions of RocksDB; needs micromamba"),
     Step("newest", "libraries, server and tool compile with the newest g++ and libraries; needs micromamba"),
-    Step("upgrade_older", "clusters of the earlier releases, upgraded node by node"),
+    Step("upgrade_long", "upgrades from each least version, in memory, on disk, and of a cluster of make-cluster"),
     Step("asan_long", "the long tests and scenarios, as in the step asan", ASAN, suites=("long",)),
     Step("asan_processes", "dhtd and dht as real processes, as in the step asan", ASAN,
          suites=("integration", "tool", "processes")),
@@ -109,14 +109,14 @@ GROUPS = {"all": EACH_CHANGE, "prerelease": BEFORE_A_RELEASE}
 # No test of these steps reads a *.md file, so they stay passed when only the manual changes.
 WITHOUT_THE_MANUAL = frozenset({"campaign", "long", "chaos", "redis_long", "security_long", "planted", "fuzz",
                                 "fuzz_long", "files", "debian13", "macos", "arm64", "rocksdb", "newest",
-                                "upgrade_older", "asan_long", "asan_gcc", "tsan_long", "headers", "bench", "disks",
+                                "upgrade_long", "asan_long", "asan_gcc", "tsan_long", "headers", "bench", "disks",
                                 "kubernetes"})
 # These steps need their packages already for their build.
-BUILT_WITH_PACKAGES = frozenset({"upgrade", "upgrade_older"})
+BUILT_WITH_PACKAGES = frozenset({"upgrade", "upgrade_long"})
 
 # The tests of these suites run real processes, and mostly wait for them.
 WAITING_SUITES = frozenset({"integration", "tool", "deploy", "redis", "security", "ui", "chaos", "upgrade",
-                            "upgrade_older", "debian", "deploy_long", "redis_long", "security_long", "ui_long",
+                            "upgrade_long", "debian", "deploy_long", "redis_long", "security_long", "ui_long",
                             "disks"})
 
 

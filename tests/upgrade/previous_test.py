@@ -1,17 +1,18 @@
-"""Upgrades a cluster of an earlier release node by node under load, fails over while the versions are mixed, and
-goes back. Redis clients and the Client of each version use strings, hashes, sets, a database and pub/sub in each mix.
-The nodes that know sorted sets and scripts also serve these.
+"""Upgrades a cluster of the last release node by node under load, fails over while the versions are mixed, and goes
+back. In each mix, Redis clients and the Client of each version use strings, hashes, sets, a database and pub/sub.
+Redis clients also use sorted sets and scripts. line_client has no TLS, so make-cluster is tested without it.
 
-With protocol 3 the old cluster raises its protocol first, and watches run all the time. With protocol 4 it also has a
-minimum of two copies. With protocol 2 the upgrade must keep this protocol, and a mixed cluster raises it in the end.
+The old cluster has the least protocol version 2, 3 or 4. The old leader must keep that version, and the first new
+leader must set it to 4. Watches run all the time, except at version 2: there an old node would raise it for a watch.
 """
 import argparse
 import itertools
 
 from clients import OutcomeUnknownError, RefusedError
 from harness import require, say
-from rolling import COPIES_PROTOCOL, FIRST_PROTOCOL, WATCH_PROTOCOL, old_cluster, set_copies
-from shared_keys import SharedKeys
+from rolling import (FIRST_PROTOCOL, KEPT_PROTOCOL, MAKE_CLUSTER, WATCH_PROTOCOL, old_cluster, post, require_watch,
+                     set_copies)
+from shared_keys import STRING_PREFIX, SharedKeys
 from sorted_sets import SortedSets
 from users import all_users, library_users
 from watchers import Watchers
@@ -43,33 +44,19 @@ class Features:
         self._cluster = cluster
         self._clients = clients
         self._on_disk = on_disk
+        self._copies = cluster.nodes[0].status()["replicas"]
         self._keys = SharedKeys(all_users(clients, cluster.nodes))
-        self._sorted_sets = SortedSets(cluster)
+        self._sorted_sets = SortedSets(cluster.nodes)
         self._subscribers = all_users(clients, cluster.nodes)
         self._channels = (f"channel-{number}" for number in itertools.count())
         self._watchers = None
-        self._protocol = FIRST_PROTOCOL
-
-    def raise_copies(self):
-        say(set_copies(self._cluster.nodes[0], expected=200))
-        self._protocol = COPIES_PROTOCOL
-        self._cluster.wait_until_safe()
-
-    def start_watches(self):
-        say("raise the protocol with a watch")
-        self._protocol = max(self._protocol, WATCH_PROTOCOL)
-        # The history of changes is in memory, so a primary that returns with its disk may reset a watch.
-        self._watchers = Watchers(self._cluster.nodes, library_users(self._clients, self._cluster.nodes),
-                                  may_reset=self._on_disk)
 
     def check(self):
-        self._cluster.wait_for_protocol(self._protocol)
-        self._cluster.wait_for_copies(3 if self._protocol == COPIES_PROTOCOL else 2)
+        self._cluster.wait_for_copies(self._copies)
         self._keys.wait_for_answers()
         self._sorted_sets.check()
         require(any(self._delivers_messages() for _ in range(PUBLISH_ATTEMPTS)), "pub/sub fails each time")
-        if self._watchers:
-            self._watchers.wait_for_counts(self._keys.acknowledged_strings())
+        self._check_watches()
 
     def finish(self):
         self._watchers.finish()
@@ -77,31 +64,74 @@ class Features:
         for user in self._subscribers:
             user.close()
 
+    def _check_watches(self):
+        if self._cluster.protocols() == {FIRST_PROTOCOL}:
+            for node in self._cluster.nodes_with("new"):
+                require_watch(node, STRING_PREFIX)
+            return
+        if not self._watchers:
+            # The history of changes is in memory, so a primary that returns with its disk may reset a watch.
+            self._watchers = Watchers(self._cluster.nodes, library_users(self._clients, self._cluster.nodes),
+                                      may_reset=self._on_disk)
+        self._watchers.wait_for_counts(self._keys.acknowledged_strings())
+
     def _delivers_messages(self):
         self._cluster.wait_until_safe()
         return delivers_messages(self._subscribers, next(self._channels))
 
 
+def set_old_protocol(cluster, protocol):
+    """Takes the steps by which an operator of the old release gets to this version."""
+    if protocol == WATCH_PROTOCOL:
+        post(cluster.nodes[0], "/dht/raise-protocol")
+    elif protocol == KEPT_PROTOCOL:
+        set_copies(cluster.nodes[0])
+        cluster.wait_for_copies(3)
+    cluster.wait_for_protocol(protocol)
+    cluster.wait_until_safe()
+
+
+def upgrade_and_go_back(cluster, protocol, check):
+    """Calls `check` after each step. The leader that crashes leaves one node of each version."""
+    def check_under(leader_version, expected_protocol):
+        leader = cluster.check_mix_under(leader_version, check)
+        cluster.wait_for_protocol(expected_protocol)
+        return leader
+
+    def restart(node, version):
+        cluster.restart(node, version)
+        check()
+        cluster.wait_until_safe()
+
+    cluster.restart(cluster.follower_with("old"), "new")
+    cluster.crash(check_under("old", protocol))
+    check()
+    cluster.restart(cluster.follower_with("old"), "new")
+    cluster.crash(check_under("new", KEPT_PROTOCOL))
+    check()
+    restart(*cluster.nodes_with("old"), "new")
+
+    cluster.restart(cluster.follower_with("new"), "old")
+    check_under("new", KEPT_PROTOCOL)
+    cluster.restart(cluster.follower_with("new"), "old")
+    check_under("old", KEPT_PROTOCOL)
+    restart(*cluster.nodes_with("new"), "old")
+    cluster.wait_for_protocol(KEPT_PROTOCOL)
+
+
 def main():
     parser = argparse.ArgumentParser(description=__doc__)
-    for name in "old_dhtd", "old_client", "new_dhtd", "new_client":
+    for name in "old_dhtd", "new_dhtd", "old_client", "new_client":
         parser.add_argument(name)
-    parser.add_argument("storage", choices=["memory", "disk"])
-    parser.add_argument("protocol", type=int, choices=[FIRST_PROTOCOL, WATCH_PROTOCOL, COPIES_PROTOCOL])
+    parser.add_argument("kind", choices=["memory", "disk", MAKE_CLUSTER])
+    parser.add_argument("protocol", type=int, choices=[FIRST_PROTOCOL, WATCH_PROTOCOL, KEPT_PROTOCOL])
     arguments = parser.parse_args()
-    on_disk = arguments.storage == "disk"
-    with old_cluster(arguments.old_dhtd, arguments.new_dhtd, on_disk) as cluster, cluster.under_load():
-        features = Features(cluster, {"old": arguments.old_client, "new": arguments.new_client}, on_disk)
-        if arguments.protocol == COPIES_PROTOCOL:
-            features.raise_copies()
-        if arguments.protocol >= WATCH_PROTOCOL:
-            features.start_watches()
+    clients = {} if arguments.kind == MAKE_CLUSTER else {"old": arguments.old_client, "new": arguments.new_client}
+    with old_cluster(arguments.old_dhtd, arguments.new_dhtd, arguments.kind) as cluster, cluster.under_load():
+        set_old_protocol(cluster, arguments.protocol)
+        features = Features(cluster, clients, on_disk=arguments.kind != "memory")
         features.check()
-        cluster.upgrade_and_go_back(check_mix=features.check)
-        if arguments.protocol == FIRST_PROTOCOL:
-            cluster.restart(cluster.nodes[0], "new")
-            features.start_watches()
-            features.check()
+        upgrade_and_go_back(cluster, arguments.protocol, features.check)
         features.finish()
 
 

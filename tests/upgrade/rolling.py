@@ -1,13 +1,14 @@
-"""Takes a cluster of three under load through all mixes of an old and a new version."""
+"""A cluster of three under load, whose nodes change between the "old" and the "new" version."""
 import contextlib
-import functools
+import json
 import os
 import re
-import subprocess
 
 import processes
-from clients import HttpClient
-from harness import require, say, wait_for
+from clients import TIMEOUT_S
+from harness import PATIENCE, require, say, wait_for
+from harness.nodes import Servers
+from harness.site import Site
 from probe import Probe, is_steady
 from workload import Workload
 
@@ -16,66 +17,112 @@ LEASE_S = 2
 PARTITIONS = 64
 CLIENT_PAUSE_S = 0.05
 MISUNDERSTANDING = re.compile(r".*(malformed|versions? .*of the protocol|reads format|[Dd]amaged).*")
-# Before 0.4.0, a node that has left answers a peer's new connection with a 503, and then parses its hello as HTTP.
-HELLO_AFTER_LEAVE = re.compile(r"(left the cluster\n(?:(?!.*listening on).*\n)*?).*not a well-formed HTTP request\.\n")
-FIRST_PROTOCOL, WATCH_PROTOCOL, COPIES_PROTOCOL = 2, 3, 4
+MAKE_CLUSTER = "make-cluster"
+# An old cluster has one of the first three least versions. Only the last one shuts the old version out.
+FIRST_PROTOCOL, WATCH_PROTOCOL, KEPT_PROTOCOL, NEWEST_PROTOCOL = 2, 3, 4, 6
+# A busy machine may cause an election, which a node of either version can win.
+LEADER_ATTEMPTS = 6
 
 
-@functools.cache
-def has_lua(program):
-    """True from release 0.4.0 on, which also has sorted sets."""
-    return "--lua" in subprocess.check_output([program, "--help"], text=True)
+def post(node, path, body=b"", expected=200):
+    """Returns the text of the answer. Repeats a request that was not applied."""
+    def attempt():
+        answer = node.request("POST", path, body, timeout=PATIENCE)
+        require(answer.status in (expected, 503), f"POST {path} at {node} gets {answer.status}: {answer.body}")
+        return answer if answer.status == expected else None
+
+    return wait_for(f"{node} answers POST {path}", attempt).body.decode()
 
 
-def start_node(node, program):
-    node.start(*(["--lua"] if has_lua(program) else []), program=program)
+def set_copies(node):
+    post(node, "/dht/set-copies?replicas=3&min=2")
 
 
-def set_copies(node, expected):
-    with contextlib.closing(HttpClient(node)) as client:
-        return client.request("POST", "/dht/set-copies?replicas=3&min=2", expected=(expected,))[2]
+def require_watch(node, prefix):
+    """The cluster must have a key with the prefix."""
+    def first_event():
+        with node.http(timeout=PATIENCE).open(f"/watch?prefix={prefix}") as response:
+            if response.status != 200:
+                require(response.status == 503, f"a watch at {node} gets {response.status}: {response.read()}")
+                return None
+            return json.loads(response.readline())
+
+    event = wait_for(f"{node} answers a watch", first_event)
+    require(event.get("key", "").startswith(prefix), f"a watch at {node} begins with {event}")
+
+
+def wait_for_protocol(nodes, protocol):
+    wait_for(f"{nodes} have protocol {protocol}",
+             lambda: all(node.status().get("protocol") == protocol for node in nodes))
+
+
+def require_none(errors):
+    require(not errors, "\n  ".join([f"{len(errors)} errors", *errors[:12]]))
 
 
 class Cluster:
-    """`programs` has the dhtd of the versions "old" and "new"."""
+    """`programs` has the dhtd of each version."""
 
     def __init__(self, nodes, programs):
         self.nodes = nodes
         self.programs = programs
+        self._added_options = {}
 
-    def upgrade_and_go_back(self, check_mix, before_crash=lambda: None):
-        """Calls `check_mix` after each step, and `before_crash` while the versions are mixed."""
-        first, second, third = self.nodes
-        # The leader's version is in the majority, so the two survivors have different versions.
-        for node, majority in (first, "old"), (second, "new"):
-            self.restart(node, "new")
-            self._check(check_mix)
-            leader = wait_for(f"a node of the {majority} version leads",
-                              lambda version=majority: self._leader_with(version, check_mix))
-            before_crash()
-            self._crash(leader, majority)
-            self._check(check_mix)
-        for node, version in (third, "new"), (first, "old"), (second, "old"), (third, "old"):
-            self.restart(node, version)
-            self._check(check_mix)
+    def version_of(self, node):
+        return "old" if node.program == self.programs["old"] else "new"
 
-    def restart(self, node, version):
-        say(f"restart {node} with the {version} version")
+    def nodes_with(self, version):
+        return [node for node in self.nodes if self.version_of(node) == version]
+
+    def leader(self):
+        return wait_for("the cluster has a leader", lambda: processes.leader_of(self.nodes))
+
+    def follower_with(self, version):
+        leader = self.leader()
+        return next(node for node in self.nodes_with(version) if node is not leader)
+
+    def protocols(self):
+        return {wait_for(f"{node} has a status", node.status)["protocol"] for node in self.nodes}
+
+    def start(self, node, version, *options):
+        """`options` stay until the next call of this function or of `restart`."""
+        self._added_options[node] = options
+        node.start("--lua", *options, program=self.programs[version])
+
+    def restart(self, node, version, *options):
+        say(f"restart {node} with the {version} version {' '.join(options)}")
         node.stop()
-        say(f"{node} has stopped")
-        self.start(node, version)
+        self._return(node, version, options)
 
-    def start(self, node, version):
-        start_node(node, self.programs[version])
-        self.wait_until_safe()
+    def crash(self, node):
+        say(f"kill -9 {node}, which has the {self.version_of(node)} version")
+        node.kill()
+        survivors = [other for other in self.nodes if other is not node]
+        with contextlib.closing(Probe(survivors, len(self.nodes), LEASE_S)) as probe:
+            wait_for(f"{survivors} serve all keys", lambda: all(map(is_steady, probe.rounds.values())))
+        self._return(node, self.version_of(node), self._added_options[node])
+
+    def check_mix_under(self, version, check):
+        """Runs `check` while the versions are mixed and one node of `version` leads. Returns that leader."""
+        require(self.nodes_with("old") and self.nodes_with("new"), "the versions are not mixed")
+        for _ in range(LEADER_ATTEMPTS):
+            leader = self.leader()
+            if self.version_of(leader) != version:
+                self.restart(leader, self.version_of(leader), *self._added_options[leader])
+                continue
+            check()
+            self.wait_until_safe()
+            if self.leader() is leader:
+                say(f"checked: {leader} leads with the {version} version, and {self.nodes_with('new')} are new")
+                return leader
+        raise SystemExit(f"FAILED: no node of the {version} version has stayed the leader of the mixed cluster")
 
     def wait_until_safe(self):
         wait_for("all nodes are safe to stop",
                  lambda: all(n.get("/dht/safe-to-stop") for n in self.nodes) and processes.is_healthy(self.nodes))
 
     def wait_for_protocol(self, protocol):
-        wait_for(f"all nodes have protocol {protocol}",
-                 lambda: all(node.status().get("protocol") == protocol for node in self.nodes))
+        wait_for_protocol(self.nodes, protocol)
 
     def wait_for_copies(self, count):
         wait_for(f"all nodes know of {count} copies",
@@ -89,46 +136,43 @@ class Cluster:
         yield
         errors = workload.finish()
         errors += [f"{node} logs: {match[0]}" for node in self.nodes
-                   for match in MISUNDERSTANDING.finditer(self._log_of(node))
+                   for match in MISUNDERSTANDING.finditer(node.log())
                    if refused_command is None or f" {refused_command} " not in match[0]]
         require_none(errors)
 
-    def _log_of(self, node):
-        return node.log() if has_lua(self.programs["old"]) else HELLO_AFTER_LEAVE.sub(r"\1", node.log())
-
-    def _check(self, check_mix):
-        check_mix()
+    def _return(self, node, version, options):
+        self.start(node, version, *options)
         self.wait_until_safe()
 
-    def _leader_with(self, version, check_mix):
-        """Returns the leader if it has this version. Otherwise restarts it, so that another node takes over."""
-        leader = processes.leader_of(self.nodes)
-        if leader and leader.program != self.programs[version]:
-            self.restart(leader, "new" if version == "old" else "old")
-            self._check(check_mix)
-            return None
-        return leader
 
-    def _crash(self, leader, version):
-        say(f"kill -9 the leader {leader}, which has the {version} version")
-        leader.kill()
-        survivors = [node for node in self.nodes if node is not leader]
-        with contextlib.closing(Probe(survivors, len(self.nodes), LEASE_S)) as probe:
-            wait_for(f"{survivors} serve all keys", lambda: all(map(is_steady, probe.rounds.values())))
-        self.start(leader, version)
-
-
-def require_none(errors):
-    require(not errors, "\n  ".join([f"{len(errors)} errors", *errors[:12]]))
+def both_programs(old_dhtd, new_dhtd):
+    """The paths are absolute, because a node of make-cluster runs in its own folder."""
+    require(not os.path.samefile(old_dhtd, new_dhtd), "the old and the new dhtd are the same file")
+    return {"old": os.path.abspath(old_dhtd), "new": os.path.abspath(new_dhtd)}
 
 
 @contextlib.contextmanager
-def old_cluster(old_dhtd, new_dhtd, on_disk):
-    """Yields a healthy cluster of the old version."""
-    require(not os.path.samefile(old_dhtd, new_dhtd), "the old and the new dhtd are the same file")
-    with processes.running(old_dhtd, LEASE_S * 1000, PARTITIONS, on_disk) as nodes:
+def nodes_of_make_cluster(dhtd):
+    """Yields nodes with the files that this dhtd writes: TLS, a secret, tokens, and a minimum of two copies."""
+    with Servers(dhtd, wrapper=("setpriv", "--pdeathsig=KILL")) as servers:
+        nodes = Site(servers).add_nodes(f"--lease={LEASE_S * 1000}", f"--partitions={PARTITIONS}", "--threads=2",
+                                        "--cache=16M")
         for node in nodes:
-            start_node(node, old_dhtd)
-        cluster = Cluster(nodes, {"old": old_dhtd, "new": new_dhtd})
+            node.access["timeout"] = TIMEOUT_S
+        yield nodes
+
+
+@contextlib.contextmanager
+def old_cluster(old_dhtd, new_dhtd, kind):
+    """Yields a healthy cluster of the old version. `kind` is "memory", "disk" or MAKE_CLUSTER."""
+    programs = both_programs(old_dhtd, new_dhtd)
+    if kind == MAKE_CLUSTER:
+        running = nodes_of_make_cluster(programs["old"])
+    else:
+        running = processes.running(programs["old"], LEASE_S * 1000, PARTITIONS, on_disk=kind == "disk")
+    with running as nodes:
+        cluster = Cluster(nodes, programs)
+        for node in nodes:
+            cluster.start(node, "old")
         cluster.wait_until_safe()
         yield cluster

@@ -1,0 +1,144 @@
+"""Upgrades a cluster of the last release under load, and raises its protocol version.
+
+The raise is refused while a member is old or has --keep-protocol, and no other request makes it. Afterwards the old
+version cannot join, and refuses a data directory without changing it.
+"""
+import argparse
+import hashlib
+import re
+import subprocess
+import time
+
+from harness import PATIENCE, free_port, require, say, wait_for
+from harness.nodes import Servers
+from rolling import (FIRST_PROTOCOL, KEPT_PROTOCOL, LEASE_S, NEWEST_PROTOCOL, old_cluster, post, require_watch,
+                     set_copies)
+
+RAISE = "/dht/raise-protocol"
+KEEP = "--keep-protocol"
+DAY_S = 24 * 3600
+# The workload writes such keys at its start.
+WATCHED_PREFIX = "entry-"
+DISK_FORMATS = {KEPT_PROTOCOL: 6, NEWEST_PROTOCOL: 7}
+
+
+def require_refused_raise(cluster, obstacles, protocol):
+    """Each new node must name exactly the members `obstacles`, and must not count the day."""
+    for node in cluster.nodes_with("new"):
+        refusal = post(node, RAISE, expected=409)
+        say(f"{node} refuses the raise: {refusal.strip()}")
+        require(set(re.findall(r"\bn\d\b", refusal)) == {obstacle.name for obstacle in obstacles},
+                f"the refusal does not name exactly {obstacles}: {refusal}")
+        wait_for(f"{node} does not count the day",
+                 lambda node=node: node.status().get("protocol_raise") == {"to": NEWEST_PROTOCOL, "in_s": None})
+    cluster.wait_for_protocol(protocol)
+
+
+def wait_for_counted_day(node):
+    def seconds_left():
+        return node.status().get("protocol_raise", {}).get("in_s")
+
+    left_s = wait_for(f"{node} counts the day until the raise", seconds_left)
+    require(DAY_S - 2 * PATIENCE < left_s <= DAY_S, f"{node} expects the raise in {left_s} s")
+    require(node.status()["protocol_raise"]["to"] == NEWEST_PROTOCOL, f"{node} expects another version")
+
+
+def require_versions(cluster, protocol, on_disk):
+    cluster.wait_for_protocol(protocol)
+    if not on_disk:
+        return
+    for node in cluster.nodes:
+        written = (node.data_directory / "format").read_text().splitlines()[0]
+        require(written == f"dht-rocksdb {DISK_FORMATS[protocol]}", f"{node} has the format '{written}'")
+
+
+def upgrade_with_closed_gate(cluster):
+    first = cluster.follower_with("old")
+    cluster.restart(first, "new")
+    cluster.check_mix_under("old", lambda: require_refused_raise(cluster, cluster.nodes_with("old"), FIRST_PROTOCOL))
+
+    # Both new nodes keep the protocol, and the one that leads must still set the version to 4.
+    cluster.restart(first, "new", KEEP)
+    second = cluster.follower_with("old")
+    cluster.restart(second, "new", KEEP)
+    cluster.check_mix_under("new", lambda: require_refused_raise(cluster, cluster.nodes, KEPT_PROTOCOL))
+    cluster.restart(first, "new")
+    cluster.restart(second, "new")
+    last, = cluster.nodes_with("old")
+    post(last, RAISE)  # the old version asks for a version that the cluster has
+    cluster.check_mix_under("new", lambda: require_refused_raise(cluster, [last], KEPT_PROTOCOL))
+
+    cluster.restart(last, "new", KEEP)
+    require_refused_raise(cluster, [last], KEPT_PROTOCOL)
+    cluster.restart(last, "new")
+
+
+def use_features_without_raise(cluster):
+    for node in cluster.nodes:
+        wait_for_counted_day(node)
+        require_watch(node, WATCHED_PREFIX)
+        require(WATCHED_PREFIX in post(node, "/dht/snapshot"), f"the export of {node} lacks the entries")
+    set_copies(cluster.nodes[0])
+    cluster.wait_for_copies(3)
+    cluster.wait_until_safe()
+    time.sleep(LEASE_S)  # gives the leader time for a mistake
+
+
+def raise_protocol(cluster):
+    say(post(cluster.follower_with("new"), RAISE).strip())
+    cluster.wait_for_protocol(NEWEST_PROTOCOL)
+    for node in cluster.nodes:
+        post(node, RAISE)  # a second raise does no harm
+        require("protocol_raise" not in node.status(), f"{node} expects another raise")
+
+
+def checksums(directory):
+    return {path: hashlib.sha256(path.read_bytes()).digest() for path in directory.rglob("*") if path.is_file()}
+
+
+def require_refused_directory(cluster):
+    node = cluster.follower_with("new")
+    node.stop()
+    before = checksums(node.data_directory)
+    ended = subprocess.run([cluster.programs["old"], *node.options], capture_output=True, text=True,
+                           timeout=PATIENCE, check=False)
+    require(ended.returncode == 1 and f"has format {DISK_FORMATS[NEWEST_PROTOCOL]}, and this version" in ended.stderr,
+            f"the old version ends with exit code {ended.returncode}: {ended.stderr}")
+    require(before and checksums(node.data_directory) == before, "the old version has changed the directory")
+    cluster.start(node, "new")
+    cluster.wait_until_safe()
+    require_watch(node, WATCHED_PREFIX)
+
+
+def require_refused_member(cluster):
+    with Servers(cluster.programs["old"]) as servers:
+        stranger = servers.launch_node("stranger", free_port(), join=cluster.nodes[0])
+        servers.wait_for_log(stranger, re.compile("versions? of the protocol"))
+        require(not stranger.is_ready(), "the old version is ready")
+        for node in cluster.nodes:
+            require(stranger.name not in node.members(), f"{node} has the old version as a member")
+    cluster.wait_until_safe()
+
+
+def main():
+    parser = argparse.ArgumentParser(description=__doc__)
+    for name in "old_dhtd", "new_dhtd":
+        parser.add_argument(name)
+    parser.add_argument("storage", choices=["memory", "disk"])
+    arguments = parser.parse_args()
+    on_disk = arguments.storage == "disk"
+    with old_cluster(arguments.old_dhtd, arguments.new_dhtd, arguments.storage) as cluster:
+        with cluster.under_load(refused_command="raise-protocol"):
+            upgrade_with_closed_gate(cluster)
+            use_features_without_raise(cluster)
+            require_versions(cluster, KEPT_PROTOCOL, on_disk)
+            raise_protocol(cluster)
+            require_versions(cluster, NEWEST_PROTOCOL, on_disk)
+            cluster.restart(cluster.leader(), "new")
+        if on_disk:
+            require_refused_directory(cluster)
+        require_refused_member(cluster)
+
+
+if __name__ == "__main__":
+    main()

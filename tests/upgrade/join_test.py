@@ -1,0 +1,178 @@
+"""Nodes that start alone, without --join, and are then told to join a cluster with another least protocol version.
+
+The README's cluster is upgraded in this way. A new node begins with the newest version, and must give it up in a
+cluster that is not raised. A cluster with the newest version must refuse an old node, which keeps its entries.
+An old primary cannot compare entries, so a new node that has some joins an old cluster only by force.
+"""
+import argparse
+
+import processes
+from harness import require, say, wait_for
+from harness.nodes import Servers
+from rolling import (FIRST_PROTOCOL, KEPT_PROTOCOL, LEASE_S, NEWEST_PROTOCOL, both_programs, post, require_none,
+                     require_watch, set_copies, wait_for_protocol)
+
+# Enough for every member to be the primary of some.
+KEYS_PER_NODE = 24
+OPTIONS = (f"--lease={LEASE_S * 1000}", "--partitions=16", "--threads=2")
+
+
+class Group:
+    """One cluster, and the entries that it must have."""
+
+    def __init__(self, servers, programs, on_disk):
+        self.nodes = []
+        self._servers = servers
+        self._programs = programs
+        self._on_disk = on_disk
+        self._entries = {}
+
+    def start(self, version, *options):
+        """Starts an empty cluster of one."""
+        self._servers.dhtd = self._programs[version]
+        cache = ["--cache=16M"] if self._on_disk else []
+        node = self._servers.start_node(*OPTIONS, *cache, *options, on_disk=self._on_disk)
+        say(f"{node} has started alone with the {version} version")
+        self.nodes = [node]
+        return self
+
+    def fill(self):
+        self._write(self.nodes[0], "alone")
+        return self
+
+    def absorb(self, other, query=""):
+        node, = other.nodes
+        post(node, f"/dht/join{query}", self.nodes[0].address)
+        say(f"{node} has joined {self.nodes}")
+        self.nodes.append(node)
+        self._entries |= other._entries
+        self._servers.wait_until_safe(self.nodes)
+        self._write(node, "joined")
+        self.check()
+        return node
+
+    def refuse(self, other, reason):
+        """Both clusters must keep their members and entries."""
+        node, = other.nodes
+        answer = node.request("POST", "/dht/join", self.nodes[0].address)
+        say(f"the join of {node} gets {answer.status}: {answer.body.decode().strip()}")
+        require(answer.status >= 400 and reason in answer.body.decode(), f"the answer does not say '{reason}'")
+        other.check()
+        self.check()
+
+    def remove(self, node):
+        if self._on_disk:  # a node in memory leaves when it stops
+            post(node, "/dht/leave")
+        node.stop()
+        self.nodes.remove(node)
+        self._servers.wait_until_safe(self.nodes)
+
+    def restart(self, node):
+        """The node must be on disk."""
+        node.stop()
+        node.start()
+        self._servers.wait_until_safe(self.nodes)
+        self.check()
+
+    def leader(self):
+        return wait_for("the cluster has a leader", lambda: processes.leader_of(self.nodes))
+
+    def check(self):
+        for node in self.nodes:
+            require(node.members() == sorted(member.name for member in self.nodes), f"{node} has other members")
+            for key, value in self._entries.items():
+                answer = self._request(node, "GET", key)
+                require((answer.status, answer.body) == (200, value), f"{node} answers {answer} for {key}")
+
+    def _write(self, node, label):
+        for number in range(KEYS_PER_NODE):
+            key = f"key-{node}-{label}-{number}"
+            self._entries[key] = f"value of {key}".encode()
+            answer = self._request(node, "PUT", key, self._entries[key])
+            require(answer.status == 201, f"{node} answers {answer} to the write of {key}")
+
+    @staticmethod
+    def _request(node, method, key, value=b""):
+        def attempt():
+            answer = node.request(method, f"/kv/{key}", value)
+            return None if answer.status == 503 else answer
+
+        return wait_for(f"{node} answers {method} {key}", attempt)
+
+
+def upgrade_by_joins(start, on_disk):
+    def add_new_node():
+        alone = start("new")
+        wait_for_protocol(alone.nodes, NEWEST_PROTOCOL)
+        node = cluster.absorb(alone)
+        require_watch(node, "key-")
+        return node
+
+    cluster = start("old").fill()
+    for _ in range(2):
+        cluster.absorb(start("old"))
+    leader = cluster.leader()
+    first, second = (node for node in cluster.nodes if node is not leader)
+
+    cluster.remove(first)
+    upgraded = add_new_node()
+    if on_disk:
+        cluster.restart(upgraded)  # its directory has the newest format
+    wait_for_protocol(cluster.nodes, FIRST_PROTOCOL)
+
+    cluster.remove(second)
+    add_new_node()
+    require(cluster.leader() is leader, "the old leader was replaced")
+    set_copies(upgraded)  # the old leader raises the version for this
+    wait_for_protocol(cluster.nodes, KEPT_PROTOCOL)
+
+    # The new node comes first, because three copies need three members.
+    add_new_node()
+    cluster.remove(leader)
+    cluster.check()
+    wait_for_protocol(cluster.nodes, KEPT_PROTOCOL)
+
+    say("the way back is open")
+    cluster.absorb(start("old").fill())
+    wait_for_protocol(cluster.nodes, KEPT_PROTOCOL)
+
+
+def join_new_clusters(start):
+    old = start("old").fill()
+    cluster = start("new").fill()
+    cluster.refuse(old, "version of the protocol")
+    wait_for_protocol(cluster.nodes, NEWEST_PROTOCOL)
+
+    keeping = start("new", "--keep-protocol")
+    keeping.absorb(old)
+    wait_for_protocol(keeping.nodes, KEPT_PROTOCOL)
+
+
+def bring_entries_to_old_cluster(start):
+    cluster = start("old").fill()
+    new = start("new").fill()
+    cluster.refuse(new, "force=true")
+    cluster.absorb(new, "?force=true")
+
+
+def main():
+    parser = argparse.ArgumentParser(description=__doc__)
+    for name in "old_dhtd", "new_dhtd":
+        parser.add_argument(name)
+    parser.add_argument("storage", choices=["memory", "disk"])
+    arguments = parser.parse_args()
+    programs = both_programs(arguments.old_dhtd, arguments.new_dhtd)
+    on_disk = arguments.storage == "disk"
+    with Servers(programs["old"], wrapper=("setpriv", "--pdeathsig=KILL")) as servers:
+        def start(version, *options):
+            return Group(servers, programs, on_disk).start(version, *options)
+
+        upgrade_by_joins(start, on_disk)
+        join_new_clusters(start)
+        bring_entries_to_old_cluster(start)
+        require_none([f"{node} logs: {line}" for node in servers.all for line in node.log().splitlines()
+                      if "malformed" in line])
+
+
+if __name__ == "__main__":
+    main()
