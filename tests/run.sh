@@ -1,10 +1,11 @@
 #!/bin/sh
 # Builds and runs the tests, and installs the Debian packages that they need.
 #
-#   sh tests/run.sh               a first check: unit tests, scenarios, a short campaign, some real processes
-#   sh tests/run.sh all           all that must hold before a change is accepted
-#   sh tests/run.sh prerelease    the checks that are too slow for each change; resumes where it has stopped
-#   sh tests/run.sh --help        the single steps
+#   sh tests/run.sh                 a first check: unit tests, scenarios, a short campaign, some real processes
+#   sh tests/run.sh all             all that must hold before a change is accepted
+#   sh tests/run.sh changed BASE    the same, and the slow checks for the files that differ from the commit BASE
+#   sh tests/run.sh prerelease      the checks that are too slow for each change; resumes where it has stopped
+#   sh tests/run.sh --help          the single steps
 #
 # Everything is built under build/. The last line is "N passed, N failed, N skipped".
 set -u

@@ -10,6 +10,7 @@ from pathlib import Path
 
 import steps
 from batches import Batch, batches_of, read_tests
+from changed_steps import Choice, GitError, changed_files
 from commands import AT_IDLE_PRIORITY, Commands
 from passed_steps import PassedSteps
 from report import Report, Result, Verdict, results_of
@@ -17,6 +18,13 @@ from steps import Build, Step
 
 LOGS = Path("build/logs")
 EXIT_INTERRUPTED = 130
+CHANGED = "changed"
+USAGE = f"""%(prog)s [--list] [STEP ...]
+       %(prog)s [--list] {CHANGED} BASE"""
+DESCRIPTION = f"""{__doc__}
+
+'{CHANGED} BASE' chooses the steps for the files that differ between the commit BASE and the working tree:
+those of 'all', and those of 'prerelease' that tests/runner/change_rules.py names for these files."""
 
 
 class Run:
@@ -116,26 +124,49 @@ class Run:
             self._report.add(results_of(log, steps_of_tests, if_missing))
 
 
-def main() -> int:
+def choose_steps(parser: argparse.ArgumentParser, names: Sequence[str], passed: PassedSteps) -> list[Step]:
+    """A step of the release command that has passed for these sources runs again only if it is named."""
     choices: dict[str, Sequence[Step]] = {**steps.GROUPS, **{step.name: [step] for step in steps.STEPS}}
-    parser = argparse.ArgumentParser(prog="sh tests/run.sh", description=__doc__, epilog=steps.describe(),
-                                     formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("names", nargs="*", metavar="STEP", help="steps, 'all' or 'prerelease'; by default basic")
-    names = parser.parse_args().names or [steps.BASIC.name]
-    if unknown := [name for name in names if name not in choices]:
+    if CHANGED in names:
+        if len(names) != 2 or names[0] != CHANGED:
+            parser.error(f"'{CHANGED}' needs one commit and no step, as in '{CHANGED} main'. Nothing was run.")
+        try:
+            choice = Choice(Path.cwd(), changed_files(Path.cwd(), names[1]))
+        except GitError as error:
+            parser.error(f"{error}. Nothing was run.")
+        print(choice.explain(names[1]), flush=True)
+        needed = choice.steps()
+    elif unknown := [name for name in names if name not in choices]:
         parser.error(f"'{unknown[0]}' is not a step. Nothing was run. Steps: {' '.join(choices)}")
+    else:
+        needed = list(dict.fromkeys(step for name in names for step in choices[name]))
+    missing = passed.missing()
+    named = [] if CHANGED in names else names
+    earlier = [step for step in needed
+               if step in steps.BEFORE_A_RELEASE and step not in missing and step.name not in named]
+    if earlier:
+        print(f"== Already passed for these sources: {' '.join(step.name for step in earlier)}", flush=True)
+    return [step for step in needed if step not in earlier]
+
+
+def main() -> int:
+    parser = argparse.ArgumentParser(prog="sh tests/run.sh", usage=USAGE, description=DESCRIPTION,
+                                     epilog=steps.describe(), formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("names", nargs="*", metavar="STEP", help="steps, 'all' or 'prerelease'; by default basic")
+    parser.add_argument("--list", action="store_true", help="print the chosen steps, and run nothing")
+    arguments = parser.parse_intermixed_args()
+    names = arguments.names or [steps.BASIC.name]
+    passed = PassedSteps(Path.cwd())
+    chosen = choose_steps(parser, names, passed)
+    if arguments.list:
+        print(f"Steps to run: {' '.join(step.name for step in chosen) or 'none'}")
+        return 0
 
     LOGS.mkdir(parents=True, exist_ok=True)
     for number in (signal.SIGTERM, signal.SIGHUP):
         signal.signal(number, signal.default_int_handler)
     started = time.monotonic()
-    passed = PassedSteps(Path.cwd())
-    is_release = "prerelease" in names
-    if is_release:
-        choices["prerelease"] = passed.missing()
-    chosen = list(dict.fromkeys(step for name in names for step in choices[name]))
-    if is_release and (earlier := [step.name for step in steps.BEFORE_A_RELEASE if step not in chosen]):
-        print(f"== Already passed for these sources: {' '.join(earlier)}", flush=True)
+    is_release = "prerelease" in names and CHANGED not in names
     report = Report()
     is_interrupted = False
     try:
@@ -150,7 +181,7 @@ def main() -> int:
     if is_interrupted:
         return EXIT_INTERRUPTED
     # Root can run every check, so a gate that skips one is broken.
-    may_skip = os.geteuid() != 0 or not set(names) & set(steps.GROUPS)
+    may_skip = os.geteuid() != 0 or not set(names) & {*steps.GROUPS, CHANGED}
     return 1 if report.having(Verdict.FAILED) or ((report.having(Verdict.SKIPPED) or missing) and not may_skip) else 0
 
 

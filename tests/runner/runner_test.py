@@ -1,6 +1,7 @@
 """Shows that a check which did not run is never counted as passed, and that a failure reaches the end of the output."""
 import json
 import os
+import re
 import signal
 import socket
 import subprocess
@@ -10,10 +11,15 @@ import unittest
 from pathlib import Path
 
 import steps
+from change_rules import RULES, matches
+from changed_steps import Choice
 from passed_steps import PassedSteps
 from report import Report, Result, Verdict, excerpt, results_of
 
 HERE = Path(__file__).resolve().parent
+ROOT = HERE.parents[1]
+CI_STEPS = [step.name for step in steps.EACH_CHANGE]
+RELEASE_STEPS = [step.name for step in steps.BEFORE_A_RELEASE]
 
 
 def record(name, result, stdout=""):
@@ -93,6 +99,41 @@ class StepTest(unittest.TestCase):
         self.assertIsNone(steps.step_of(steps.FUZZ, frozenset({"unit"})))
 
 
+class RulesTest(unittest.TestCase):
+    def tracked_files(self):
+        if not (ROOT / ".git").exists():
+            self.skipTest("no git repository")
+        return subprocess.check_output(["git", "ls-files", "-z"], cwd=ROOT, text=True).split("\0")[:-1]
+
+    def test_each_rule_names_steps_of_the_release_command(self):
+        self.assertEqual({name for rule in RULES for name in rule.steps} - set(RELEASE_STEPS), set())
+
+    def test_each_rule_and_each_pattern_applies_to_a_tracked_file(self):
+        files = self.tracked_files()
+        self.assertEqual([pattern for rule in RULES for pattern in rule.patterns
+                          if not any(matches(pattern, file) for file in files)], [])
+        self.assertEqual([rule for rule in RULES if not any(rule.applies_to(ROOT, file) for file in files)], [])
+
+    def test_each_tracked_file_has_a_rule(self):
+        self.assertEqual([file for file in self.tracked_files()
+                          if not any(rule.applies_to(ROOT, file) for rule in RULES)], [])
+
+    def test_all_rules_of_a_file_count(self):
+        for file, names in [("README.md", ""),
+                            ("libdht/src/client/a.cc", "planted"),
+                            ("libdht/src/client_server/a.cc", "planted fuzz"),
+                            ("libdht/src/base/task.h", "planted asan_gcc"),
+                            ("libdht/src/base/meson.build", "planted files subproject macos"),
+                            ("libdht/src/membership/a/b/c.cc", "long chaos disks planted upgrade_long"),
+                            ("libdht/src/membership/a/join/c.cc", "long chaos disks kubernetes planted upgrade_long"),
+                            ("apps/dht/commands/restore.cc", "deploy_long asan_processes"),
+                            ("tests/unit/meson.build", ""),
+                            ("tests/new_folder/a.h", " ".join(RELEASE_STEPS)),
+                            ("new_folder/a.md", " ".join(RELEASE_STEPS))]:
+            with self.subTest(file):
+                self.assertEqual([step.name for step in Choice(ROOT, [file]).steps()], CI_STEPS + names.split())
+
+
 # Each test does what the file build/NAME.does says, and then passes unless that has set another result.
 FAKE_MESON = """#!/bin/sh
 if [ "$1" = setup ]; then
@@ -110,11 +151,10 @@ for name; do
     >>"$directory/meson-logs/$log"
 done
 """
-RELEASE_STEPS = [step.name for step in steps.BEFORE_A_RELEASE]
 MISSING = "Steps that have not passed for these sources: "
 
 
-class ResumeTest(unittest.TestCase):
+class RepositoryTest(unittest.TestCase):
     """Runs main.py in a repository of its own, with fakes of Meson and ninja."""
 
     def setUp(self):
@@ -145,15 +185,22 @@ class ResumeTest(unittest.TestCase):
         subprocess.run(["git", "-c", "user.name=a", "-c", "user.email=a@example.org", *words], cwd=self.root,
                        check=True, capture_output=True)
 
+    def run_main(self, *words):
+        self.write("build/ran", "")
+        return subprocess.run([sys.executable, "-B", HERE / "main.py", *words], cwd=self.root, check=False, text=True,
+                              capture_output=True,
+                              env={**os.environ, "PATH": f"{self.root}/build/bin:{os.environ['PATH']}"})
+
+    def ran(self):
+        return (self.root / "build/ran").read_text(encoding="utf-8").split()
+
     def run_steps(self, *names):
         """Returns the exit code, the tests that ran, and the last two lines."""
-        self.write("build/ran", "")
-        result = subprocess.run([sys.executable, "-B", HERE / "main.py", *names], cwd=self.root, check=False, text=True,
-                                capture_output=True,
-                                env={**os.environ, "PATH": f"{self.root}/build/bin:{os.environ['PATH']}"})
-        ran = (self.root / "build/ran").read_text(encoding="utf-8").split()
-        return result.returncode, ran, result.stdout.splitlines()[-2:]
+        result = self.run_main(*names)
+        return result.returncode, self.ran(), result.stdout.splitlines()[-2:]
 
+
+class ResumeTest(RepositoryTest):
     def passed(self):
         return set(RELEASE_STEPS) - {step.name for step in PassedSteps(self.root).missing()}
 
@@ -220,6 +267,78 @@ class ResumeTest(unittest.TestCase):
         self.write(".git", "no repository")
         self.run_steps("chaos")
         self.assertEqual(self.passed(), set())
+
+
+class ChangedTest(RepositoryTest):
+    def setUp(self):
+        super().setUp()
+        self.write("tests/ui/page.js", "a text by which git finds the renamed file")
+        self.write("tests/disks/fault.py", "")
+        self.git("add", ".")
+        self.git("commit", "-m", "base")
+        self.git("tag", "base")
+
+    def listed(self):
+        """Returns the steps beyond those of CI."""
+        code, ran, end = self.run_steps("changed", "base", "--list")
+        self.assertEqual((code, ran), (0, []))
+        names = end[-1].removeprefix("Steps to run: ").split()
+        self.assertEqual(names[:len(CI_STEPS)], CI_STEPS)
+        return names[len(CI_STEPS):]
+
+    def test_each_kind_of_change_counts(self):
+        self.write("tests/chaos/committed ä.py", "")
+        self.git("add", ".")
+        self.git("commit", "-m", "a")
+        self.write("tests/fuzz/staged.cc", "")
+        self.git("add", ".")
+        self.write("tests/ui/page.js", "edited")
+        self.write("tests/redis/untracked.py", "")
+        (self.root / "tests/disks/fault.py").unlink()
+        self.write("build/ignored", "")
+        self.assertEqual(self.listed(), ["chaos", "disks", "redis_long", "ui_long", "fuzz"])
+
+    def test_both_names_of_a_renamed_file_count(self):
+        self.git("mv", "tests/ui/page.js", "tests/disks")
+        self.git("commit", "-m", "a")
+        self.assertEqual(self.listed(), ["disks", "ui_long"])
+
+    def test_the_output_names_the_file_that_needs_a_step(self):
+        self.write("tests/ui/page.js", "edited")
+        self.assertRegex(self.run_main("--list", "changed", "base").stdout, r"\n  ui_long +for tests/ui/page.js\n")
+
+    def test_an_unknown_file_needs_all_steps(self):
+        self.write("a.cc", "edited")
+        self.assertEqual(self.listed(), RELEASE_STEPS)
+        self.assertIn("knows a.cc", self.run_main("changed", "base", "--list").stdout)
+
+    def test_the_steps_run_and_passed_slow_steps_are_kept(self):
+        self.write("tests/ui/page.js", "edited")
+        self.write("tests/disks/fault.py", "edited")
+        self.write("build/disks.does", "result=FAIL")
+        result = self.run_main("changed", "base")
+        timed_steps = re.findall(r"^(\w+) \(\d+\) ", result.stdout, re.MULTILINE)
+        self.assertEqual((result.returncode, set(timed_steps)), (1, {*CI_STEPS, "disks", "ui_long"}))
+        self.assertRegex(result.stdout, r"\nFAILED: disks / disks\n(.*\n)?\d+ passed, \d failed, 0 skipped\n$")
+        self.assertEqual(self.listed(), ["disks"])
+
+    def test_no_change_needs_no_step(self):
+        code, ran, end = self.run_steps("changed", "base")
+        self.assertEqual((code, ran, end[1]), (0, [], "0 passed, 0 failed, 0 skipped"))
+
+    def test_a_bad_base_runs_nothing(self):
+        for words, text in [(["changed", "nowhere"], "'nowhere' is not a commit"),
+                            (["changed", "a.cc"], "'a.cc' is not a commit"),
+                            (["changed", ""], "'' is not a commit"),
+                            (["changed", "base..HEAD"], "is not a commit"),
+                            (["changed", "^base"], "is not a commit"),
+                            (["changed"], "needs one commit"),
+                            (["changed", "base", "lint"], "needs one commit"),
+                            (["lint", "changed"], "needs one commit")]:
+            with self.subTest(words):
+                result = self.run_main(*words)
+                self.assertEqual((result.returncode, self.ran()), (2, []))
+                self.assertIn(text, result.stderr)
 
 
 if __name__ == "__main__":
