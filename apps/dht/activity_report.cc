@@ -8,15 +8,11 @@
 
 namespace dht_tool {
 
-Json fetch_report(HttpClient& client, const NodeRequest& request) try {
+Json fetch_report(HttpClient& client, const NodeRequest& request) {
   const NodeAnswer answer = client.send(request);
   Json report = parse_json(answer.body);
   if (!report.contains("members")) throw to_command_error(answer.status, "");
   return report;
-} catch (const CommandError& error) {
-  if (!error.lacks_route()) throw;
-  throw CommandError(ExitCode::refused,
-                     "The node at --server runs release 0.3.0 or an older one, which has no such report.");
 }
 
 std::vector<std::string> missing_members(const Json& report) {

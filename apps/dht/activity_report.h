@@ -10,7 +10,7 @@
 
 namespace dht_tool {
 
-/// Explains the answer of a node that is too old for reports.
+/// Throws CommandError if the answer is no report.
 Json fetch_report(HttpClient& client, const NodeRequest& request);
 /// Returns a sentence for each member that the report lacks.
 std::vector<std::string> missing_members(const Json& report);

@@ -30,9 +30,6 @@ std::optional<ScrubRow> to_scrub(const Json& json) {
 }
 
 MemberRow to_member(const Json& json) {
-  // A server of version 0.4.0 tells only what members in memory use.
-  const bool uses_memory_bytes =
-      !json.contains("used_bytes") && !json.value("durable", true) && json.at("uptime_ms") != 0;
   return {.name = json.at("name"),
           .id = json.at("id"),
           .address = json.at("address"),
@@ -40,22 +37,22 @@ MemberRow to_member(const Json& json) {
           .state = json.at("state"),
           .waits_for = json.at("waits_for"),
           .lease = json.at("lease"),
-          .excluded = json.value("excluded", false),
-          .dispensable = json.value("dispensable", false),
+          .excluded = json.at("excluded"),
+          .dispensable = json.at("dispensable"),
           .primary = json.at("primary"),
           .backup = json.at("backup"),
           .only_copy = json.at("only_copy"),
-          .needed_for_minimum = json.value("needed_for_minimum", std::uint64_t{0}),
+          .needed_for_minimum = json.at("needed_for_minimum"),
           .entries = json.at("entries"),
           .bytes = json.at("bytes"),
           .memory_bytes = json.at("memory_bytes"),
           .operations_per_s = json.at("operations_per_s"),
           .uptime_ms = json.at("uptime_ms"),
           .weight = number_if_known(json, "weight"),
-          .used_bytes = number_if_known(json, uses_memory_bytes ? "memory_bytes" : "used_bytes"),
+          .used_bytes = number_if_known(json, "used_bytes"),
           .free_bytes = number_if_known(json, "free_bytes"),
           .room_bytes = number_if_known(json, "room_bytes"),
-          .scrub = to_scrub(json.value("scrub", Json()))};
+          .scrub = to_scrub(json.at("scrub"))};
 }
 
 std::string format_time_left(std::uint64_t seconds) {
@@ -127,7 +124,7 @@ std::string ClusterStatus::describe_move() const {
 
 std::vector<std::string> ClusterStatus::messages_in(const char* list, std::string_view kind) const {
   std::vector<std::string> messages;
-  for (const Json& item : json_.value(list, Json::array())) {
+  for (const Json& item : json_.at(list)) {
     if (kind.empty() || item.at("kind").get<std::string>() == kind) messages.push_back(item.at("message"));
   }
   return messages;
@@ -135,7 +132,7 @@ std::vector<std::string> ClusterStatus::messages_in(const char* list, std::strin
 
 std::vector<CopyFaultRow> ClusterStatus::copy_faults(std::string_view kind) const {
   std::vector<CopyFaultRow> faults;
-  for (const Json& fault : json_.value("copy_faults", Json::array())) {
+  for (const Json& fault : json_.at("copy_faults")) {
     if (!kind.empty() && fault.at("kind").get<std::string>() != kind) continue;
     faults.push_back({.kind = fault.at("kind"),
                       .stage = fault.value("stage", ""),
@@ -164,7 +161,7 @@ std::string ClusterStatus::why_not_healthy(std::size_t least_members) const {
 }
 
 std::string ClusterStatus::why_not_healthy_besides_damage(std::size_t least_members) const {
-  std::string fault = json_.contains("health") ? worst_fault() : worst_fault_of_older_server();
+  std::string fault = worst_fault();
   const auto needed = static_cast<std::size_t>(std::ranges::count(members_, false, &MemberRow::dispensable));
   if (fault.empty() && needed < least_members)
     fault = fmt::format("The cluster has {} of {} members.", needed, least_members);
@@ -173,29 +170,10 @@ std::string ClusterStatus::why_not_healthy_besides_damage(std::size_t least_memb
 }
 
 std::string ClusterStatus::worst_fault() const {
-  for (const Json& fault : json_.at("health").at("faults")) {
+  for (const Json& fault : health().at("faults")) {
     if (fault.at("kind") != "damaged_file") return fault.at("message");
   }
   return {};
-}
-
-/// Must find a fault whenever a newer server does, because a rolling upgrade waits for this.
-std::string ClusterStatus::worst_fault_of_older_server() const {
-  if (json_.contains("refusal_cause")) return json_.at("refusal_cause");
-  if (json_.contains("search")) return json_.at("search").at("summary");
-  if (!has_majority()) return fmt::format("\"{}\" has no contact with a majority of the voters.", name());
-  if (const auto suspect = copy_faults("suspect"); !suspect.empty()) return suspect.front().message;
-  if (const auto messages = symptoms(); !messages.empty()) return messages.front() + ".";
-  for (const MemberRow& member : members_) {
-    if (!member.dispensable && (member.state != "active" || !member.lease))
-      return fmt::format("\"{}\" is {}.", member.name, member.state == "active" ? "silent" : member.state);
-  }
-  if (partitions("unserved") + partitions("under_replicated") + partitions("moving") > 0 ||
-      !json_.at("operations").empty())
-    return "Partitions are moving, or lack a copy.";
-  if (json_.at("ready") != true || json_.at("has_statistics") != true)
-    return fmt::format("\"{}\" is not ready, or the leader does not answer.", name());
-  return json_.value("other_cluster", "");
 }
 
 void print_warnings(const std::vector<std::string>& messages) {

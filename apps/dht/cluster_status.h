@@ -56,9 +56,6 @@ struct MemberRow {
   std::optional<std::uint64_t> free_bytes;
   std::optional<std::uint64_t> room_bytes;
   std::optional<ScrubRow> scrub;
-
-  /// True if this member or the leader runs release 0.4.0 or an older one.
-  bool reports_no_scrub() const noexcept { return uptime_ms != 0 && !scrub; }
 };
 
 class ClusterStatus {
@@ -83,22 +80,22 @@ class ClusterStatus {
   std::uint64_t wanted_min_copies() const { return json_.value("wanted_min_copies", min_copies()); }
   /// Such as "up to 3 copies, at least 2".
   std::string describe_copies() const;
-  /// Such as "12.0 MiB/s, 3 min 5 s left". Empty without a rate; a server or leader of 0.6.0 reports none.
+  /// Such as "12.0 MiB/s, 3 min 5 s left". Empty without a rate.
   std::string describe_move() const;
   /// False if the node has no contact with a majority of the voters. Then its view of the members may be old.
   bool has_majority() const;
-  /// The messages of the symptoms, the most important first. A server of version 0.2.0 reports none.
+  /// The messages of the symptoms, the most important first.
   std::vector<std::string> symptoms() const { return messages_in("symptoms"); }
-  /// The messages of the warnings of one kind, or of all. A server of version 0.4.0 reports none.
+  /// The messages of the warnings of one kind, or of all.
   std::vector<std::string> warnings(std::string_view kind = {}) const { return messages_in("warnings", kind); }
-  /// Those of one kind, or all. A server of version 0.4.0 reports none.
+  /// Those of one kind, or all.
   std::vector<CopyFaultRow> copy_faults(std::string_view kind = {}) const;
   std::vector<std::string> copy_fault_messages() const { return messages_in("copy_faults"); }
   bool is_damaged(const std::string& member) const;
   /// The cause and the cure if partitions lack a copy for which no member has room. Otherwise empty.
   std::string why_copies_wait() const;
-  /// The server's ranking of what is wrong. An empty object if the server runs release 0.6.0 or an older one.
-  Json health() const { return json_.value("health", Json::object()); }
+  /// The server's ranking of what is wrong.
+  const Json& health() const { return json_.at("health"); }
   /// Returns a sentence, or an empty text if all members with a copy or a vote are active, all copies exist, nothing
   /// moves, and there is no symptom, no suspect copy and no damaged member.
   std::string why_not_healthy(std::size_t least_members = 1) const;
@@ -108,13 +105,10 @@ class ClusterStatus {
   explicit ClusterStatus(Json json);
   std::vector<std::string> messages_in(const char* list, std::string_view kind = {}) const;
   std::string worst_fault() const;
-  std::string worst_fault_of_older_server() const;
 
   Json json_;
   std::vector<MemberRow> members_;
 };
-
-inline const char* newest_release_without(int protocol) noexcept { return protocol > 3 ? "0.3.0" : "0.2.0"; }
 
 /// Prints to the standard error, because scripts read the standard output.
 void print_warnings(const std::vector<std::string>& messages);

@@ -30,8 +30,7 @@ enum class ExitCode {
 /// What an HTTP answer says beyond its status.
 enum class AnswerKind {
   usual,
-  no_such_route,  ///< the node does not know the path of the request
-  of_proxy,       ///< or of any other server that is no dhtd
+  of_proxy,  ///< from a proxy, or from any other server that is no dhtd
 };
 
 class CommandError : public std::runtime_error {
@@ -41,7 +40,6 @@ class CommandError : public std::runtime_error {
   ExitCode code() const noexcept { return code_; }
   /// Zero if the error is not a node's answer.
   long http_status() const noexcept { return http_status_; }
-  bool lacks_route() const noexcept { return kind_ == AnswerKind::no_such_route; }
   bool is_of_proxy() const noexcept { return kind_ == AnswerKind::of_proxy; }
   bool is_temporary() const noexcept { return code_ == ExitCode::unavailable || code_ == ExitCode::outcome_unknown; }
 

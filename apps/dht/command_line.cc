@@ -436,8 +436,7 @@ void ToolParser::add_cluster_commands() {
           "does the same.");
 
   command("set-copies", run_set_copies, "Change the number of copies, and their minimum",
-          "The command returns when the copies are made. The change continues if dht is interrupted. After the first "
-          "change no member can roll back below protocol version 4.");
+          "The command returns when the copies are made. The change continues if dht is interrupted.");
   option("--replicas", call_.replicas, "N", "Copies of each entry (default: as before)")
       ->check(up_to(dht::kMostReplicas));
   option("--min,--min-copies", call_.min_copies, "N",
@@ -528,8 +527,7 @@ void ToolParser::add_file_commands() {
   option("FILE", call_.file, "", "The file, or - for the standard output")->required()->check(check_not_empty);
   option("--prefix", call_.prefix, "TEXT", "Only keys that begin with this text, in all databases");
   add_plain();
-  flag("--consistent", call_.is_consistent, "Raise the protocol version of an old cluster, if one instant needs that")
-      ->excludes("--plain");
+  last_->add_flag("--consistent")->description("Write the entries of one instant (the default)")->excludes("--plain");
   flag("--salvage", call_.is_salvage,
        "Write only what the damaged member at --server can still read of the\npartitions of which it is the primary")
       ->excludes("--consistent");

@@ -17,31 +17,14 @@ bool is_fragile_in_path(const std::string& key) {
   return std::ranges::any_of(std::array{"//", "/./", "/../", "\\", ";", "%", "?", "#"}, has);
 }
 
-/// A node has no such route, but a proxy that decodes and normalizes the path makes it /healthz.
-bool keeps_paths(HttpClient& client) try {
-  client.send({.target = "/any%2F%2E%2E%2Fhealthz"});
-  return false;
-} catch (const CommandError& error) {
-  if (error.is_temporary()) throw;
-  return error.lacks_route();
-}
-
 }  // namespace
 
 NodeAnswer send_for_key(HttpClient& client, const std::string& key, NodeRequest request) {
   if (is_fragile_in_path(key)) {
-    try {
-      NodeRequest in_query = request;
-      add_parameter(in_query.target, "key", key);
-      return client.send(in_query);
-    } catch (const CommandError& error) {
-      if (std::string_view(error.what()) != "The key is empty.") throw;
-    }
-    if (!keeps_paths(client))
-      throw CommandError(ExitCode::refused,
-                         "Nothing was changed: a proxy would alter this key. Upgrade the node, or ask it directly.");
+    add_parameter(request.target, "key", key);
+  } else {
+    request.target.insert(kEntryPath.size(), percent_encode(key));
   }
-  request.target.insert(kEntryPath.size(), percent_encode(key));
   return client.send(request);
 }
 

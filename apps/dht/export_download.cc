@@ -133,14 +133,6 @@ std::string export_query(const Invocation& call) {
 
 constexpr std::string_view kPlainChoice = "For a file whose keys are from different moments, add --plain.";
 
-/// A snapshot would raise the protocol, which ends the option of a downgrade.
-void check_protocol(const Invocation& call, const ClusterStatus& status) {
-  if (call.is_consistent || status.members().empty() || status.json().value("protocol", 2) >= 3) return;
-  throw CommandError(ExitCode::refused, fmt::format("A file of one instant needs protocol version 3, and the cluster "
-                                                    "uses 2. Run 'dht raise-protocol' once. {}",
-                                                    kPlainChoice));
-}
-
 void download_snapshot(HttpClient& client, const Invocation& call, std::function<void(std::string_view)> take) try {
   client.send({.method = "POST", .target = "/dht/snapshot" + export_query(call), .take_body = std::move(take)});
 } catch (const CommandError& error) {
@@ -164,7 +156,6 @@ void download_export(HttpClient& client, const Invocation& call, const ClusterSt
     bar.show(reader.report().entries, expected);
   };
   if (!call.is_plain && !call.is_salvage) {
-    check_protocol(call, status);
     SnapshotSpool spool(spool_directory);
     download_snapshot(client, call, [&](std::string_view piece) {
       spool.feed(piece);

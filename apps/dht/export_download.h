@@ -9,7 +9,7 @@
 
 namespace dht_tool {
 
-/// Follows `prefix`, `is_plain`, `is_consistent`, `is_salvage` and `quiet` of `call`. Does not commit the file. A
+/// Follows `prefix`, `is_plain`, `is_salvage` and `quiet` of `call`. Does not commit the file. A
 /// snapshot passes through a temporary file in `spool_directory`.
 void download_export(HttpClient& client, const Invocation& call, const ClusterStatus& status, EntryFile& reader,
                      ReplacingFile& file, const std::string& spool_directory = {});

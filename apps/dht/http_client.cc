@@ -376,8 +376,7 @@ CommandError to_command_error(long status, std::string_view json) {
   }
   if (status == 401) message += " dht takes the token from DHT_TOKEN or --token-file.";
   if (error == "tls_required") message += " dht also uses TLS with --tls-authority.";
-  return {exit_code_of(status, error), message, status,
-          error == "no_such_route" ? AnswerKind::no_such_route : AnswerKind::usual};
+  return {exit_code_of(status, error), message, status};
 }
 
 std::string percent_encode(std::string_view bytes) {

@@ -93,7 +93,6 @@ struct Invocation {
   bool is_partial = false;         ///< the user knows that the file lacks entries
   bool lists_differences = false;  ///< print each key that does not get the file's value
   FileReading reading = FileReading::by_look;
-  bool is_consistent = false;  ///< even if that raises the protocol version
   bool is_plain = false;
   bool is_salvage = false;
   bool only_check = false;

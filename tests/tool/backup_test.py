@@ -99,21 +99,6 @@ class BackupTest(ToolTest):
         self.assertEqual(json.loads(backup.read_bytes().splitlines()[-1])["count"], 500)
         self.servers.wait_for_log(b, re.compile("audit: consistent export requested by .* is done"))
 
-    def test_an_old_protocol_is_neither_raised_nor_a_reason_for_a_plain_file(self):
-        node = self.node_at_protocol_2()
-        self.fill(node, 3)
-        file = self.directory / "export"
-        for says in ("dht raise-protocol", "--plain"):
-            self.backup(node, code=REFUSED, says=says)
-            self.dht(node, "export", file, code=REFUSED, says=says)
-        self.assertEqual((self.files(), list(self.directory.glob("export*"))), (set(), []))
-        self.backup(node, "--plain", says="3 entries")
-        self.dht(node, "export", file, "--plain", says="3 entries")
-        self.assertEqual(node.status()["protocol"], 2)
-        self.dht(node, "export", file, "--consistent", says="3 entries")
-        self.assertEqual(node.status()["protocol"], 3)
-        self.backup(node, says="3 entries")
-
     def test_a_new_cluster_exports_one_instant_and_a_prefix_covers_all_databases(self):
         node = self.node()
         self.assertEqual(node.status()["protocol"], 4)

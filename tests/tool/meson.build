@@ -10,8 +10,8 @@ test('tool_incident', python, args: ['-B', files('incident_test.py')],
      env: tool_env + {'SLOW_SYNC': slow_sync.full_path()}, depends: [dht_exe, dhtd_exe, slow_sync], suite: 'tool',
      timeout: 300)
 foreach name : ['advice', 'backup', 'cluster', 'command_line', 'copies', 'databases', 'doctor', 'entries', 'export',
-                'payment', 'prefixes', 'proxy', 'query', 'restart', 'restore', 'room', 'servers', 'surroundings',
-                'symptoms', 'watch', 'input', 'interrupt', 'leave', 'lock_processes', 'options']
+                'payment', 'prefixes', 'protocol', 'proxy', 'query', 'restart', 'restore', 'room', 'servers',
+                'surroundings', 'symptoms', 'watch', 'input', 'interrupt', 'leave', 'lock_processes', 'options']
   test('tool_' + name, python, args: ['-B', files(name + '_test.py')], env: tool_env,
        depends: [dht_exe, dhtd_exe], suite: 'tool', timeout: 300)
 endforeach

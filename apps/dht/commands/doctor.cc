@@ -8,22 +8,10 @@
 #include "output.h"
 
 namespace dht_tool {
-namespace {
-
-Json fetch_doctor_report(HttpClient& client) try {
-  return client.get_json("/dht/doctor");
-} catch (const CommandError& error) {
-  if (error.http_status() != 404) throw;
-  throw CommandError(ExitCode::refused,
-                     "Nothing was checked: the node runs an older release, which has no /dht/doctor. Upgrade it, or "
-                     "ask another member.");
-}
-
-}  // namespace
 
 void run_doctor(const Invocation& call) {
   HttpClient client(call.server);
-  const Json report = fetch_doctor_report(client);
+  const Json report = client.get_json("/dht/doctor");
   const Json& findings = report.at("findings");
   if (call.json) {
     print_line(report.dump());
@@ -43,7 +31,7 @@ void run_doctor(const Invocation& call) {
     throw CommandError(
         ExitCode::unavailable,
         "A part of the cluster is not checked, so its risks are unknown. Check again when all members are "
-        "ready and run this release.");
+        "ready.");
   }
   if (!call.quiet && !call.json) print_line(fmt::format("Checked {}, and found nothing unsafe.", checked));
 }

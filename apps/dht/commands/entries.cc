@@ -9,7 +9,6 @@
 
 #include <dht/entry.h>
 #include <dht/export_format.h>
-#include <dht/redis_database.h>
 #include <dht/text.h>
 
 #include "cluster_status.h"
@@ -74,16 +73,7 @@ NodeAnswer wait_for_change(HttpClient& client, const Invocation& call, const std
   }
 }
 
-/// Replaces the error of a node that does not know the request's method.
-[[noreturn]] void explain_old_node(const CommandError& error, std::string_view command) {
-  if (error.http_status() != 405) throw CommandError(error);
-  throw CommandError(ExitCode::refused,
-                     fmt::format("Nothing was changed: 'dht {}' needs dhtd 0.5.0 or later at --server. Name an "
-                                 "upgraded member, or check that no proxy refuses the request's method.",
-                                 command));
-}
-
-void delete_prefix(const Invocation& call) try {
+void delete_prefix(const Invocation& call) {
   const InterruptNotice notice(
       "The deletion stops, and deleted entries stay deleted. Repeat the command for the rest.");
   NodeRequest request{.method = "DELETE", .target = "/kv"};
@@ -98,8 +88,6 @@ void delete_prefix(const Invocation& call) try {
   if (!call.quiet)
     print_notice(
         fmt::format("Deleted {} in database {}.", counted(deleted, "entry", "entries"), call.database.value_or(0)));
-} catch (const CommandError& error) {
-  explain_old_node(error, "del --prefix");
 }
 
 }  // namespace
@@ -137,12 +125,10 @@ void run_del(const Invocation& call) {
   if (answer.status != 204) throw to_command_error(answer.status, "");
 }
 
-void run_expire(const Invocation& call) try {
+void run_expire(const Invocation& call) {
   HttpClient client(call.server);
   const NodeAnswer answer = ask_for_entry(client, call, entry_request("PATCH", call));
   if (call.json) print_result_of_write(entry_to_json(call.key, answer, /*with_value=*/false));
-} catch (const CommandError& error) {
-  explain_old_node(error, "expire");
 }
 
 void run_add(const Invocation& call) {
@@ -162,7 +148,7 @@ void run_ls(const Invocation& call) {
   const auto take = [&](const JsonLine& entry, std::string_view line) {
     if (call.json) {
       text += dht::escape_controls_as_json(line);
-    } else if (call.database || !dht::RedisDatabase::is_reserved(entry.key)) {
+    } else {
       text += bytes_as_line(entry.key) + (entry.value ? "\t" + value_as_line(*entry.value) : "") + "\n";
     }
   };
@@ -172,15 +158,8 @@ void run_ls(const Invocation& call) {
     write_standard_output(std::exchange(text, {}));
   };
   HttpClient client(call.server);
-  const std::string for_all_databases = target;
   if (call.database || !call.json) add_parameter(target, "db", std::to_string(call.database.value_or(0)));
-  try {
-    read_listing(client, call.server, target, take, print);
-  } catch (const CommandError& error) {
-    // Release 0.3.0 does not know the parameter `db`.
-    if (error.http_status() != 400 || call.database || call.json) throw;
-    read_listing(client, call.server, for_all_databases, take, print);
-  }
+  read_listing(client, call.server, target, take, print);
   if (!has_listed && !call.database && !call.json && !call.quiet && ::isatty(STDOUT_FILENO) == 1)
     print_notice("Database 0 has no such key. --db N lists another database.");
 }

@@ -57,9 +57,7 @@ void require_damage(const ClusterStatus& status) {
   if (status.is_damaged(status.name())) return;
   throw CommandError(
       ExitCode::refused,
-      fmt::format("\"{}\" {}. Give the damaged member's own address as --server.", status.name(),
-                  status.json().contains("copy_faults") ? "has no damaged file"
-                                                        : "runs release 0.4.0 or an older one, which cannot salvage"));
+      fmt::format("\"{}\" has no damaged file. Give the damaged member's own address as --server.", status.name()));
 }
 
 /// Returns where the entries are from.

@@ -31,7 +31,7 @@ std::string target_for_node(std::string target, const std::string& node_id) {
   return target;
 }
 
-/// Asks several times, to notice a load balancer also in front of release 0.5.0, which ignores `node-id`.
+/// Asks several times, because a load balancer may reach the same node twice by chance.
 bool leads_only_to(HttpClient& client, const std::string& node_id) {
   constexpr int kQuestions = 10;
   for (int asked = 0; asked < kQuestions; ++asked) {
@@ -274,9 +274,7 @@ void run_raise_protocol(const Invocation& call) {
   HttpClient client(call.server);
   client.send({.method = "POST", .target = "/dht/raise-protocol"});
   const int version = ClusterStatus::fetch(client).json().at("protocol");
-  if (!call.quiet)
-    write_standard_output(fmt::format("The cluster uses protocol version {}. No member can go back to release {}.\n",
-                                      version, newest_release_without(version)));
+  if (!call.quiet) print_line(fmt::format("The cluster uses protocol version {}.", version));
 }
 
 void run_set_copies(const Invocation& call) {
@@ -285,11 +283,6 @@ void run_set_copies(const Invocation& call) {
   InterruptNotice notice("Nothing was changed.");
   HttpClient client(call.server);
   const ClusterStatus before = ClusterStatus::fetch(client);
-  if (before.json().contains("replicas") && !before.json().contains("min_copies"))
-    throw CommandError(
-        ExitCode::refused,
-        fmt::format("Nothing was changed: \"{}\" runs release 0.3.0 or an older one. Upgrade all members.",
-                    before.name()));
   std::string target = fmt::format("/dht/set-copies?force={}", call.force);
   if (call.replicas) target += fmt::format("&replicas={}", *call.replicas);
   if (call.min_copies) target += fmt::format("&min={}", *call.min_copies);

@@ -45,9 +45,7 @@ std::string describe_state(const ClusterStatus& status, const MemberRow& member)
 }
 
 std::string first_line(const ClusterStatus& status, const std::string& fault) {
-  std::vector<std::string> risks = status.health().value("risks", std::vector<std::string>());
-  if (status.health().empty() && status.warnings().size() + status.copy_faults("different").size() > 0)
-    risks.emplace_back("there are warnings");
+  const std::vector<std::string> risks = status.health().at("risks");
   if (risks.empty()) return fault.empty() ? "Healthy." : "Not healthy: " + fault;
   const std::string risk = fmt::format("{}.", fmt::join(risks, ", and "));
   return fault.empty() ? "Healthy, but " + risk : fmt::format("Not healthy, and {} {}", risk, fault);
@@ -111,11 +109,11 @@ void print_move(const ClusterStatus& status) {
 
 /// A loss that does not fit has a warning.
 void print_room_for_loss(const ClusterStatus& status) {
-  const Json fits = status.json().value("room_for_loss", Json::object());
+  const Json& fits = status.json().at("room_for_loss");
   bool lacks_room = false;
   for (const char* kind : {"puts_refused", "no_room_for_copies", "no_room_for_zone_loss", "no_room_for_share"})
     lacks_room = lacks_room || !status.warnings(kind).empty();
-  if (fits.empty() || fits.at("member") != true || lacks_room) return;
+  if (fits.at("member") != true || lacks_room) return;
   print_paragraph(fmt::format("There is room for the {} of any one member{}.",
                               status.json().at("replicas") == 1 ? "leave" : "loss",
                               fits.at("zone") == true ? " or zone" : ""));
@@ -160,16 +158,6 @@ bool awaits_restart(const MemberRow& member, const Invocation& call) {
   return !call.started_before_s || started_s < *call.started_before_s;
 }
 
-/// The member of release 0.4.0 that keeps a damaged member from becoming replaceable, or null.
-const MemberRow* find_needed_upgrade(const ClusterStatus& status, const CopyFaultRow& damage) {
-  const std::string leader = status.json().at("leader");
-  for (const MemberRow& member : status.members()) {
-    const bool is_awaited = damage.stage == "verifying" || (damage.stage == "unmanaged" && member.name == leader);
-    if (is_awaited && member.reports_no_scrub()) return &member;
-  }
-  return nullptr;
-}
-
 struct NextStop {
   MemberRow member{};
   std::string obstacle{};
@@ -184,31 +172,28 @@ NextStop choose_next_stop(const ClusterStatus& status, const Invocation& call) {
     if (damage.stage == "replaceable" && awaits_restart(status.member(damage.member), call))
       return {.member = status.member(damage.member)};
   }
-  const MemberRow* upgraded = nullptr;
   for (const CopyFaultRow& damage : damages) {
-    if (damage.stage == "replaceable" && status.member(damage.member).backup == 0) continue;
-    upgraded = find_needed_upgrade(status, damage);
-    if (upgraded == nullptr || !awaits_restart(*upgraded, call)) return {.obstacle = damage.message};
+    if (damage.stage != "replaceable" || status.member(damage.member).backup > 0) return {.obstacle = damage.message};
   }
   if (std::string reason = why_none_may_stop(status, call.least_members); !reason.empty()) return {.obstacle = reason};
-  return {.member = upgraded != nullptr ? *upgraded : longest_running(status)};
+  return {.member = longest_running(status)};
 }
 
 /// Only for a cluster with durable members, in which an operator expects every partition on a disk.
 void print_copies_in_memory(const ClusterStatus& status) {
   const Json& members = status.json().at("members");
   const bool has_disks =
-      std::any_of(members.begin(), members.end(), [](const Json& member) { return member.value("durable", false); });
-  const std::uint64_t count = status.json().at("partitions").value("no_durable_copy", std::uint64_t{0});
+      std::any_of(members.begin(), members.end(), [](const Json& member) { return member.at("durable") == true; });
+  const std::uint64_t count = status.partitions("no_durable_copy");
   if (has_disks && count > 0)
     print_paragraph(fmt::format("{} no copy on a disk.", counted(count, "partition has", "partitions have")));
 }
 
 void print_advice(const ClusterStatus& status) {
-  const Json health = status.health();
-  for (const Json& advice : health.value("advice", Json::array()))
+  const Json& health = status.health();
+  for (const Json& advice : health.at("advice"))
     print_paragraph(advice.get<std::string>());
-  const Json faults = health.value("faults", Json::array());
+  const Json& faults = health.at("faults");
   if (!faults.empty() && faults.front().contains("runbook"))
     print_paragraph("Runbook: " + faults.front().value("runbook", ""));
 }

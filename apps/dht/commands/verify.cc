@@ -23,12 +23,6 @@ namespace {
 void require_scrub_reports(const ClusterStatus& status) {
   if (!status.has_majority() || status.json().at("has_statistics") != true)
     throw CommandError(ExitCode::unavailable, "The cluster is not verified. " + status.why_not_healthy());
-  const bool is_old_node = !status.json().contains("copy_faults");
-  const std::string leader = status.json().at("leader");
-  if (!is_old_node && !status.member(leader).reports_no_scrub()) return;
-  throw CommandError(ExitCode::refused,
-                     fmt::format("Nothing was verified: the {} \"{}\" runs release 0.4.0 or an older one. Upgrade it.",
-                                 is_old_node ? "node" : "leader", is_old_node ? status.name() : leader));
 }
 
 bool serves_request(const ScrubRow& scrub) { return scrub.running && scrub.requested != 0; }
@@ -112,7 +106,7 @@ class Verification {
     for (const MemberRow& member : status.members()) {
       const ScrubRow scrub = member.scrub.value_or(ScrubRow{});
       is_repeated = is_repeated || scrub.requested >= request_;
-      if (!member.lease || !may_hold_copies(member) || member.reports_no_scrub()) continue;
+      if (!member.lease || !may_hold_copies(member)) continue;
       Pass& pass = passes_[member.id];
       if (!pass.is_done) advance(pass, scrub);
       // A new leader has a member's findings only with its next report.
@@ -160,14 +154,13 @@ std::vector<std::string> list_unverified(const ClusterStatus& status, const Veri
   for (const MemberRow& member : status.members()) {
     // The status has only the findings of running members.
     if (!may_hold_copies(member) || (member.lease && verification.is_done(member))) continue;
-    messages.push_back(fmt::format("\"{}\" {}.", member.name,
-                                   member.lease ? "runs release 0.4.0 or an older one" : "is down or does not answer"));
+    messages.push_back(fmt::format("\"{}\" is down or does not answer.", member.name));
   }
   const std::uint64_t total = status.partitions("total");
   if (const std::uint64_t compared = verification.compared_partitions(); compared < total) {
-    messages.push_back(fmt::format(
-        "{} of {} partitions were not compared, because they moved, or a holder was away, damaged or too old.",
-        total - compared, total));
+    messages.push_back(
+        fmt::format("{} of {} partitions were not compared, because they moved, or a holder was away or damaged.",
+                    total - compared, total));
   }
   return messages;
 }
@@ -200,9 +193,9 @@ void run_verify(const Invocation& call) {
     throw CommandError(ExitCode::negative_answer,
                        "A file is damaged, or copies differ. 'dht status' shows the next step.");
   if (!is_verified) {
-    throw CommandError(ExitCode::unavailable,
-                       "No damage was found, but a part of the cluster is not verified. Verify again when all members "
-                       "run this release, and the cluster is healthy.");
+    throw CommandError(
+        ExitCode::unavailable,
+        "No damage was found, but a part of the cluster is not verified. Verify again when the cluster is healthy.");
   }
   if (call.quiet || call.json) return;
   print_line(fmt::format("Verified {} in {:.1f} s. No file is damaged, and no copies differ.",
