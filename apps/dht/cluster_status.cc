@@ -122,6 +122,17 @@ std::string ClusterStatus::describe_move() const {
   return dht::format_byte_size(*rate) + "/s" + (seconds ? ", " + format_time_left(*seconds) + " left" : "");
 }
 
+std::string ClusterStatus::describe_protocol_raise() const {
+  if (!json_.contains("protocol_raise")) return {};
+  const Json& raise = json_.at("protocol_raise");
+  const int version = raise.at("to");
+  const auto seconds = number_if_known(raise, "in_s");
+  if (!seconds)
+    return fmt::format("The raise to {} waits until all members run this release without --keep-protocol.", version);
+  const std::string when = *seconds == 0 ? "once all are up" : "in " + format_time_left(*seconds);
+  return fmt::format("The leader raises it to {} {}, ending the way back to 0.7.0.", version, when);
+}
+
 std::vector<std::string> ClusterStatus::messages_in(const char* list, std::string_view kind) const {
   std::vector<std::string> messages;
   for (const Json& item : json_.at(list)) {

@@ -82,6 +82,8 @@ class ClusterStatus {
   std::string describe_copies() const;
   /// Such as "12.0 MiB/s, 3 min 5 s left". Empty without a rate.
   std::string describe_move() const;
+  /// A sentence on when the leader raises the protocol version. Empty if no raise is to come.
+  std::string describe_protocol_raise() const;
   /// False if the node has no contact with a majority of the voters. Then its view of the members may be old.
   bool has_majority() const;
   /// The messages of the symptoms, the most important first.

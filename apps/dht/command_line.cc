@@ -431,9 +431,10 @@ void ToolParser::add_cluster_commands() {
           "If the missing voters still run, there are two clusters afterwards. Read recovery.md in the manual first.");
   flag("--force", call_.force, "Do it. Without this flag the command only says what would happen");
 
-  command("raise-protocol", run_raise_protocol, "Prepare the cluster for watches and consistent exports",
-          "From then on no member can roll back below protocol version 3. The first watch with a token that may write "
-          "does the same.");
+  command("raise-protocol", run_raise_protocol, "Finish an upgrade: raise the protocol version to 6",
+          "From then on no member can go back to release 0.7.0. All members must be up, and run this release without "
+          "--keep-protocol. Without this command the leader raises the version one day after the last member was "
+          "upgraded. 'dht status' shows when.");
 
   command("set-copies", run_set_copies, "Change the number of copies, and their minimum",
           "The command returns when the copies are made. The change continues if dht is interrupted.");

@@ -19,6 +19,24 @@ class Protocol(EditedStatusTest):
         self.posts.append(target.partition("?")[0])
         return self.post_answer
 
+    def test_the_status_says_when_the_version_is_raised(self):
+        self.assertTrue(self.report().endswith("\nThe cluster uses protocol version 4.\n"), self.report())
+        lines = {86000: "The leader raises it to 6 in 23 h 53 min, ending the way back to 0.7.0.",
+                 0: "The leader raises it to 6 once all are up, ending the way back to 0.7.0.",
+                 None: "The raise to 6 waits until all members run this release without --keep-protocol."}
+        for seconds, line in lines.items():
+            self.status["protocol_raise"] = {"to": 6, "in_s": seconds}
+            self.assertEqual(self.report().splitlines()[-2:], ["The cluster uses protocol version 4.", line])
+            self.assertRegex(self.report(), r"^Healthy\.\n")
+
+    def test_a_raise_says_whether_it_has_ended_the_way_back(self):
+        self.assertIn(b"version 4. For version 6, upgrade all members", self.dht(self.server, "raise-protocol"))
+        self.status["protocol"] = 6
+        self.assertEqual(self.dht(self.server, "raise-protocol"),
+                         b"The cluster uses protocol version 6. No member can go back to release 0.7.0.\n")
+        self.assertEqual(self.dht(self.server, "--quiet", "raise-protocol"), b"")
+        self.assertEqual(self.posts, ["/dht/raise-protocol"] * 3)
+
     def test_a_refused_snapshot_leaves_no_file(self):
         self.status["protocol"] = 2
         self.post_answer = (409, json.dumps({"error": "incompatible", "message": "Run 'dht raise-protocol'."}))

@@ -270,11 +270,18 @@ void run_recover(const Invocation& call) {
 }
 
 void run_raise_protocol(const Invocation& call) {
+  constexpr int kRaisedProtocol = 6;
   const InterruptNotice notice("The protocol version may be raised or not. Repeat the command.");
   HttpClient client(call.server);
   client.send({.method = "POST", .target = "/dht/raise-protocol"});
   const int version = ClusterStatus::fetch(client).json().at("protocol");
-  if (!call.quiet) print_line(fmt::format("The cluster uses protocol version {}.", version));
+  if (call.quiet) return;
+  // A node of release 0.7.0 accepts the request, but knows only lower versions.
+  const std::string effect =
+      version >= kRaisedProtocol
+          ? "No member can go back to release 0.7.0."
+          : fmt::format("For version {}, upgrade all members and repeat the command.", kRaisedProtocol);
+  print_line(fmt::format("The cluster uses protocol version {}. {}", version, effect));
 }
 
 void run_set_copies(const Invocation& call) {

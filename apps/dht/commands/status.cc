@@ -189,6 +189,11 @@ void print_copies_in_memory(const ClusterStatus& status) {
     print_paragraph(fmt::format("{} no copy on a disk.", counted(count, "partition has", "partitions have")));
 }
 
+void print_protocol(const ClusterStatus& status) {
+  print_paragraph(fmt::format("The cluster uses protocol version {}.", status.json().at("protocol").get<int>()));
+  if (const std::string raise = status.describe_protocol_raise(); !raise.empty()) print_wrapped(raise);
+}
+
 void print_advice(const ClusterStatus& status) {
   const Json& health = status.health();
   for (const Json& advice : health.at("advice"))
@@ -226,8 +231,7 @@ void run_status(const Invocation& call) {
     if (fault.empty()) print_room_for_loss(status);
   }
   print_copies_in_memory(status);
-  if (const int protocol = status.json().value("protocol", 2); protocol > 2)
-    print_paragraph(fmt::format("The cluster uses protocol version {}.", protocol));
+  print_protocol(status);
   if (!fault.empty() && status.has_majority()) print_risks(status);
   print_advice(status);
 }
