@@ -10,57 +10,23 @@
 #include <vector>
 
 #include <CLI/CLI.hpp>
-#include <fmt/format.h>
 
 #include <dht/cluster_map.h>
 #include <dht/redis_database.h>
-#include <dht/text.h>
 #include <dht/types.h>
-#include <dht/units.h>
 
+#include "argument_checks.h"
 #include "argument_text.h"
 #include "bash_completion.h"
 #include "command_error.h"
 #include "file.h"
 #include "man_flag.h"
+#include "server_list.h"
 #include "token.h"
 #include "usage_error.h"
 
 namespace dht_tool {
 namespace {
-
-// Returns HOST:PORT, followed by the path of a URL.
-std::string address_and_path(const std::string& typed, bool uses_tls) {
-  if (const auto address = dht::parse_address(typed)) return to_string(*address);
-  if (const std::size_t scheme = typed.find("://"); scheme != std::string::npos) {
-    const std::string origin = typed.substr(0, typed.find('/', scheme + 3));
-    std::string path = typed.substr(origin.size());
-    path.erase(path.find_last_not_of('/') + 1);
-    auto address = dht::parse_address(origin);
-    if (!address) address = dht::parse_address(origin + (uses_tls ? ":443" : ":80"));
-    if (address && path.find_first_of("?# ") == std::string::npos) return to_string(*address) + path;
-  }
-  throw CommandError(
-      ExitCode::bad_usage,
-      "'" + typed + "' is not of the form HOST:PORT or https://HOST/PATH. Check --server and DHT_SERVER.");
-}
-
-// Reads the addresses and URLs of --server.
-// Takes the list in `address` as it was typed, and sets `address`, `nodes` and `uses_tls`. Throws CommandError.
-void parse_server_list(ServerOptions& server) {
-  for (const std::string& address : split_at(',', server.address)) {
-    const std::string typed = in_lower_case(without_leading_blanks(address));
-    const bool uses_tls =
-        typed.starts_with("https://") || (!typed.starts_with("http://") && !server.tls_authority_file.empty());
-    if (typed.starts_with("http://")) server.is_plain_chosen = true;
-    std::string node = address_and_path(address, uses_tls);
-    if (std::exchange(server.uses_tls, uses_tls) != uses_tls && !server.nodes.empty())
-      throw CommandError(ExitCode::bad_usage, "Only some nodes of --server would use TLS. Give all the same scheme.");
-    if (std::ranges::count(server.nodes, node) == 0) server.nodes.push_back(std::move(node));
-  }
-  server.address = server.nodes.front();
-  if (server.nodes.size() == 1) server.nodes.clear();
-}
 
 constexpr const char* kDescription =
     "dht: use and operate a cluster of dhtd nodes.\n"
@@ -92,56 +58,7 @@ constexpr const char* kFooter =
     "  75 lock: another holder has the lock, so the command was not started\n"
     "  76 lock: the lock was lost, so the command was ended";
 
-std::string check_not_empty(const std::string& text) { return text.empty() ? "it must not be empty" : ""; }
-
-std::string check_ascii(const std::string& text) {
-  return std::ranges::all_of(text, [](unsigned char c) { return c < 0x80; }) ? "" : "it takes only ASCII characters";
-}
-
-std::string check_address(const std::string& text) {
-  return dht::parse_address(text) ? "" : fmt::format("'{}' is not of the form HOST:PORT", text);
-}
-
-std::string check_version(const std::string& text) {
-  const bool is_number = !text.empty() && text.find_first_not_of("0123456789") == std::string::npos;
-  return is_number ? "" : fmt::format("'{}' is not a version, as --json prints it", text);
-}
-
-std::string check_seconds(const std::string& text) {
-  const double seconds = std::strtod(text.c_str(), nullptr);
-  if (CLI::Number(text).empty() && seconds >= 0 && seconds < 1e11) return "";
-  return fmt::format("'{}' is not a number of seconds", text);
-}
-
-std::string check_lock_ttl(const std::string& text) {
-  const double seconds = std::strtod(text.c_str(), nullptr);
-  return seconds >= 1 && seconds <= 86'400 ? check_seconds(text) : "give a time from 1s to 24h";
-}
-
-std::string check_lock_hold(const std::string& text) {
-  constexpr double kTenYearsS = 10 * 365.25 * 86'400;
-  return std::strtod(text.c_str(), nullptr) <= kTenYearsS ? check_seconds(text) : "give a time of at most ten years";
-}
-
-std::string check_time(const std::string& text) {
-  return text == "0" || dht::parse_duration(text, {}) ? ""
-                                                      : fmt::format("'{}' is no time with a unit, such as 50ms", text);
-}
-
-/// CLI11 reads a negative text into an unsigned number modulo 2^64, so a huge one would pass the check of the range.
-std::string check_not_negative(const std::string& text) {
-  return without_leading_blanks(text).starts_with('-') ? fmt::format("'{}' must not be negative", text) : "";
-}
-
 CLI::Validator up_to(int most) { return CLI::Range(1, most).description(""); }
-
-/// Turns a count or a time, as people type it, into a plain decimal number. Leaves any other text to the checks.
-std::string normalize(std::string_view value_name, std::string text) {
-  const auto count = value_name == "N" ? dht::parse_count(text) : std::nullopt;
-  const auto time = value_name == "SECONDS" ? dht::parse_duration(text, {}) : std::nullopt;
-  if (time) return fmt::format("{}.{:06}", time->count() / 1'000'000, time->count() % 1'000'000);
-  return count ? std::to_string(*count) : text;
-}
 
 class ToolParser {
  public:

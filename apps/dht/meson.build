@@ -3,8 +3,8 @@ curl_dep = dependency('libcurl', version: '>=7.80')
 simdjson_dep = dependency('simdjson', version: '>=3', include_type: 'system')
 
 # CLI11 takes long to optimize, and its speed does not matter.
-dht_command_line_lib = static_library('dht_command_line', 'bash_completion.cc', 'command_line.cc', 'man_flag.cc',
-  'usage_error.cc',
+dht_command_line_lib = static_library('dht_command_line', 'argument_checks.cc', 'bash_completion.cc',
+  'command_line.cc', 'man_flag.cc', 'server_list.cc', 'usage_error.cc',
   include_directories: server_headers, cpp_args: version_args,
   dependencies: [cli11_dep, fmt_dep, man_page_dep], override_options: barely_optimized + in_units)
 
@@ -65,6 +65,7 @@ dht_exe = executable('dht',
     'main.cc',
     'prefix_usage.cc',
     'progress_bar.cc',
+    'snapshot_spool.cc',
     'token.cc',
     'value_text.cc',
   ),

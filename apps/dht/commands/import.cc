@@ -1,6 +1,4 @@
 // The command `import`.
-#include <memory>
-
 #include <fmt/format.h>
 
 #include <dht/entry.h>
@@ -31,6 +29,16 @@ void only_check(const Invocation& call, File& file) {
                            summary));
 }
 
+/// `copy` keeps the bytes of a file that cannot be read twice, and is null for any other file.
+void check_and_import(const Invocation& call, File& file, File* copy, InterruptNotice& notice, const Stopwatch& time) {
+  const CheckedFile checked = check_file(call, file, copy);
+  const ImportCounts counts = write_entries(call, copy != nullptr ? *copy : file, checked, notice);
+  if (!call.quiet)
+    print_counts(counts, call.is_dry_run, call.rule == ImportRule::absent || checked.report.lacks_versions,
+                 time.seconds());
+  throw_if_incomplete(call, counts);
+}
+
 }  // namespace
 
 void run_import(const Invocation& call) {
@@ -38,13 +46,9 @@ void run_import(const Invocation& call) {
   InterruptNotice notice("Nothing was imported.");
   File file = File::open(call.file);
   if (call.only_check) return only_check(call, file);
-  const std::unique_ptr<File> copy(file.size_if_rewindable() > 0 ? nullptr : new File(File::temporary()));
-  const CheckedFile checked = check_file(call, file, copy.get());
-  const ImportCounts counts = write_entries(call, copy ? *copy : file, checked, notice);
-  if (!call.quiet)
-    print_counts(counts, call.is_dry_run, call.rule == ImportRule::absent || checked.report.lacks_versions,
-                 time.seconds());
-  throw_if_incomplete(call, counts);
+  if (file.size_if_rewindable() > 0) return check_and_import(call, file, nullptr, notice, time);
+  File copy = File::temporary();
+  check_and_import(call, file, &copy, notice, time);
 }
 
 }  // namespace dht_tool
