@@ -11,6 +11,7 @@
 #include <dht/units.h>
 
 #include "argument_text.h"
+#include "base/split.h"
 
 namespace dht_tool {
 
@@ -52,7 +53,7 @@ std::string check_time(const std::string& text) {
 
 /// CLI11 reads a negative text into an unsigned number modulo 2^64, so a huge one would pass the check of the range.
 std::string check_not_negative(const std::string& text) {
-  return without_leading_blanks(text).starts_with('-') ? fmt::format("'{}' must not be negative", text) : "";
+  return dht::base::trim(text, kWhiteSpace).starts_with('-') ? fmt::format("'{}' must not be negative", text) : "";
 }
 
 std::string normalize(std::string_view value_name, std::string text) {

@@ -3,22 +3,14 @@
 // Thread rule: pure functions.
 #pragma once
 
-#include <cctype>
 #include <sstream>
 #include <string>
+#include <string_view>
 #include <vector>
 
 namespace dht_tool {
 
-inline std::string in_lower_case(std::string text) {
-  for (char& letter : text)
-    letter = static_cast<char>(std::tolower(static_cast<unsigned char>(letter)));
-  return text;
-}
-
-inline std::string without_leading_blanks(std::string text) {
-  return text.erase(0, text.find_first_not_of(" \t\n\v\f\r"));
-}
+inline constexpr std::string_view kWhiteSpace = " \t\n\v\f\r";
 
 /// Ignores a separator at the end. An empty text has one empty item.
 inline std::vector<std::string> split_at(char separator, const std::string& text) {

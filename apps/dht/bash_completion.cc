@@ -5,7 +5,7 @@
 
 #include <fmt/format.h>
 
-#include "argument_text.h"
+#include "base/split.h"
 
 namespace dht_tool {
 namespace {
@@ -47,7 +47,7 @@ struct CompletionTables {
 };
 
 void add_row(std::string& table, const std::string& key, const std::string& words) {
-  table += fmt::format("\n    ['{}']='{}'", key, without_leading_blanks(words));
+  table += fmt::format("\n    ['{}']='{}'", key, dht::base::trim(words));
 }
 
 std::string values_of(const CLI::Option& option) {

@@ -17,6 +17,7 @@
 
 #include "argument_checks.h"
 #include "argument_text.h"
+#include "base/letter_case.h"
 #include "bash_completion.h"
 #include "command_error.h"
 #include "file.h"
@@ -520,8 +521,8 @@ void ToolParser::finish_server_options() {
     throw CommandError(ExitCode::bad_usage,
                        "Nothing was changed: this command concerns the node at --server, so name only one.");
   }
-  call_.peer_has_https = in_lower_case(call_.peer).starts_with("https://");
-  call_.peer_has_http = in_lower_case(call_.peer).starts_with("http://");
+  call_.peer_has_https = dht::base::to_lower(call_.peer).starts_with("https://");
+  call_.peer_has_http = dht::base::to_lower(call_.peer).starts_with("http://");
   if (!call_.peer.empty()) call_.peer = to_string(*dht::parse_address(call_.peer));
   server.token = read_token(server.token_file);
 }

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <array>
-#include <cctype>
 #include <chrono>
 #include <exception>
 #include <filesystem>
@@ -18,6 +17,7 @@
 #include <dht/entry.h>
 #include <dht/types.h>
 
+#include "base/split.h"
 #include "stopwatch.h"
 #include "token.h"
 
@@ -43,9 +43,7 @@ void take_header_field(std::string_view line, NodeAnswer& answer) {
   const std::size_t colon = line.find(':');
   if (colon == line.npos) return;
   const std::string name(line.substr(0, colon));
-  std::string value(line.substr(colon + 1));
-  value.erase(value.find_last_not_of(" \t\r\n") + 1);
-  value.erase(0, value.find_first_not_of(" \t"));
+  std::string value(dht::base::trim(line.substr(colon + 1), " \t\r\n"));
   std::erase(value, '"');
   if (curl_strequal(name.c_str(), "ETag")) answer.version = value;
   if (curl_strequal(name.c_str(), "DHT-TTL")) answer.ttl = value;
@@ -380,12 +378,11 @@ CommandError to_command_error(long status, std::string_view json) {
 }
 
 std::string percent_encode(std::string_view bytes) {
-  std::string text;
-  for (const char c : bytes) {
-    const auto byte = static_cast<unsigned char>(c);
-    text += std::isalnum(byte) != 0 ? std::string(1, c) : fmt::format("%{:02X}", byte);
-  }
-  return text;
+  if (bytes.empty()) return {};  // libcurl takes the length 0 for a text that ends with a zero byte
+  const std::unique_ptr<char, decltype(&curl_free)> text(
+      curl_easy_escape(nullptr, bytes.data(), static_cast<int>(bytes.size())), curl_free);
+  if (!text) throw std::bad_alloc();
+  return text.get();
 }
 
 void add_parameter(std::string& target, std::string_view name, const std::optional<std::string>& value) {

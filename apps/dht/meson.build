@@ -5,7 +5,7 @@ simdjson_dep = dependency('simdjson', version: '>=3', include_type: 'system')
 # CLI11 takes long to optimize, and its speed does not matter.
 dht_command_line_lib = static_library('dht_command_line', 'argument_checks.cc', 'bash_completion.cc',
   'command_line.cc', 'man_flag.cc', 'server_list.cc', 'usage_error.cc',
-  include_directories: server_headers, cpp_args: version_args,
+  include_directories: [server_headers, dht_src], cpp_args: version_args,
   dependencies: [cli11_dep, fmt_dep, man_page_dep], override_options: barely_optimized + in_units)
 
 # The tests and a fuzz target use these, too.
@@ -26,8 +26,8 @@ dht_import_sources = files(
 dht_tool_include = include_directories('.')
 dht_import_dep = declare_dependency(
   include_directories: dht_tool_include, dependencies: [dht_dep, simdjson_dep, fmt_dep],
-  link_with: static_library('dht_import', dht_import_sources, cpp_args: fuzzed,
-                            dependencies: [dht_dep, simdjson_dep, fmt_dep],
+  link_with: static_library('dht_import', dht_import_sources, cpp_args: fuzzed, include_directories: dht_src,
+                            dependencies: [dht_dep, simdjson_dep, fmt_dep, json_dep],
                             override_options: rarely_run + ['unity=on', 'unity_size=40']))
 
 dht_exe = executable('dht',
@@ -69,6 +69,6 @@ dht_exe = executable('dht',
     'token.cc',
     'value_text.cc',
   ),
-  link_with: dht_command_line_lib,
+  include_directories: dht_src, link_with: dht_command_line_lib,
   dependencies: [dht_import_dep, curl_dep, json_dep, threads_dep],
   override_options: rarely_run + ['unity=on', 'unity_size=40'], install: true, install_rpath: program_rpath)

@@ -7,6 +7,8 @@
 #include <dht/types.h>
 
 #include "argument_text.h"
+#include "base/letter_case.h"
+#include "base/split.h"
 #include "command_error.h"
 
 namespace dht_tool {
@@ -32,7 +34,7 @@ std::string address_and_path(const std::string& typed, bool uses_tls) {
 
 void parse_server_list(ServerOptions& server) {
   for (const std::string& address : split_at(',', server.address)) {
-    const std::string typed = in_lower_case(without_leading_blanks(address));
+    const std::string typed = dht::base::to_lower(dht::base::trim(address, kWhiteSpace));
     const bool uses_tls =
         typed.starts_with("https://") || (!typed.starts_with("http://") && !server.tls_authority_file.empty());
     if (typed.starts_with("http://")) server.is_plain_chosen = true;

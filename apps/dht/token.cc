@@ -9,6 +9,7 @@
 
 #include <dht/text.h>
 
+#include "base/split.h"
 #include "command_error.h"
 #include "file.h"
 
@@ -32,8 +33,7 @@ std::string read_token(const std::string& file) {
     const bool is_comment = line.starts_with("# ");
     if (!is_comment) token += " " + line.substr(0, std::min(line.find(" #"), line.find("\t#")));
   }
-  token.erase(0, token.find_first_not_of(" \t"));
-  token.erase(token.find_last_not_of(" \t") + 1);
+  token = std::string(dht::base::trim(token));
   if (std::ranges::all_of(token, [](char c) { return c > ' ' && c < 0x7f; })) return token;
   throw CommandError(ExitCode::bad_usage,
                      "The token must be one word, as dhtd make-token printed it. Do not pass dhtd's --tokens file: it "

@@ -8,7 +8,8 @@
 
 #include <fmt/format.h>
 
-#include "argument_text.h"
+#include "base/edit_distance.h"
+#include "base/letter_case.h"
 #include "command_error.h"
 
 namespace dht_tool {
@@ -19,27 +20,14 @@ constexpr std::pair<std::string_view, std::string_view> kSynonyms[] = {
     {"set", "put"}, {"delete", "del"}, {"remove", "del"}, {"rm", "del"},      {"list", "ls"},       {"keys", "ls"},
     {"scan", "ls"}, {"incr", "add"},   {"ttl", "expire"}, {"info", "status"}, {"health", "status"}, {"dump", "export"}};
 
-/// A typo is a wrong, extra or missing letter, or two swapped letters.
-bool is_within_typos(std::string_view typed, std::string_view name, unsigned typos) {
-  const auto common = static_cast<std::size_t>(std::ranges::mismatch(typed, name).in1 - typed.begin());
-  typed.remove_prefix(common);
-  name.remove_prefix(common);
-  if (typed.empty() || name.empty()) return typed.size() + name.size() <= typos;
-  if (typos == 0) return false;
-  const auto fits_after = [&](std::size_t typed_letters, std::size_t name_letters) {
-    return is_within_typos(typed.substr(typed_letters), name.substr(name_letters), typos - 1);
-  };
-  const bool is_swap = typed.substr(1).starts_with(name[0]) && name.substr(1).starts_with(typed[0]);
-  return fits_after(1, 1) || fits_after(1, 0) || fits_after(0, 1) || (is_swap && fits_after(2, 2));
-}
-
 enum class Likeness { none, two_typos, one_typo, beginning, same_meaning };
 
 Likeness likeness_of(std::string_view typed, std::string_view name) {
   if (typed == name || std::ranges::count(kSynonyms, std::pair(typed, name)) != 0) return Likeness::same_meaning;
   if (typed.size() >= 3 && name.starts_with(typed)) return Likeness::beginning;
-  if (is_within_typos(typed, name, 1)) return Likeness::one_typo;
-  return typed.size() >= 6 && is_within_typos(typed, name, 2) ? Likeness::two_typos : Likeness::none;
+  const std::size_t typos = dht::base::edit_distance(typed, name);
+  if (typos == 1) return Likeness::one_typo;
+  return typed.size() >= 6 && typos == 2 ? Likeness::two_typos : Likeness::none;
 }
 
 /// Returns a question with the most similar of `known`, each after `prefix`, or an empty text.
@@ -47,7 +35,7 @@ std::string suggest(const std::vector<std::string>& known, const std::string& pr
   Likeness best = Likeness::two_typos;
   std::string names;
   for (const std::string& name : known) {
-    const Likeness likeness = likeness_of(in_lower_case(typed), name);
+    const Likeness likeness = likeness_of(dht::base::to_lower(typed), name);
     if (likeness < best) continue;
     if (std::exchange(best, likeness) < likeness) names.clear();
     names += fmt::format("{}'{}{}'", names.empty() ? "" : " or ", prefix, name);

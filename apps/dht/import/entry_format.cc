@@ -9,7 +9,8 @@
 #include <dht/text.h>
 #include <dht/units.h>
 
-#include "argument_text.h"
+#include "base/letter_case.h"
+#include "base/split.h"
 #include "output.h"
 
 namespace dht_tool {
@@ -77,9 +78,6 @@ bool is_text(const std::optional<std::string>& bytes) {
   return bytes && dht::is_utf8(*bytes) && std::ranges::none_of(*bytes, is_control);
 }
 
-std::string plain_name(std::string_view name) {
-  name.remove_prefix(std::min(name.find_first_not_of(" \t"), name.size()));
-  return in_lower_case(std::string(name.substr(0, name.find_last_not_of(" \t") + 1)));
-}
+std::string plain_name(std::string_view name) { return dht::base::to_lower(dht::base::trim(name)); }
 
 }  // namespace dht_tool

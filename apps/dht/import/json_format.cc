@@ -116,7 +116,7 @@ class JsonFormat final : public EntryFormat {
       error = parser_.parse(shortened.data(), shortened.size()).get(object);
     }
     if (error != simdjson::SUCCESS)
-      refuse_file("line {} cannot be parsed as JSON ({})", line() + line_ends_in(text.substr(0, find_json_fault(text))),
+      refuse_file("line {} cannot be parsed as JSON ({})", line() + count_lines_above_json_fault(text),
                   simdjson::error_message(error));
     return object;
   }

@@ -211,6 +211,23 @@ TEST_CASE("a mistake in an object of many lines is reported with its own line") 
   }
 }
 
+TEST_CASE("a mistake at the end of a line, or behind long numbers, is reported with its own line") {
+  const std::pair<std::string, int> files[] = {
+      {"{\n\"a\": tru\n}", 2},
+      {"{\n\"a\": -\n}", 2},
+      {"{\n\"a\": 1 2\n}", 2},
+      {"{\n\"a\": \"\xe4\"\n}", 2},
+      {"{\n\"a\": 1,\n}", 3},
+      {"{\n\"a\": 1\n\"b\": 2\n}", 3},
+      {"{\n\"a\": " + std::string(400, '9') + ",\n\"b\": x\n}", 3},
+      {"{\"a\": " + std::string(100'000, '[') + "\n}", 2},
+  };
+  for (const auto& file : files) {
+    const std::string error = read(file.first).error;
+    CHECK_MESSAGE(error.find(fmt::format("line {} cannot", file.second)) != std::string::npos, error);
+  }
+}
+
 TEST_CASE("a point that may separate thousands is refused in a file with tabs") {
   CHECK(read("key\tvalue\tttl\na\t1\t86.400 \n").error.find("line 2 may separate thousands") != std::string::npos);
   const Outcome clear = read("key\tvalue\tttl\na\t1\t0.500\nb\t1\t1.25h\nc\t1\t86.4\n");
