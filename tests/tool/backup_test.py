@@ -101,7 +101,6 @@ class BackupTest(ToolTest):
 
     def test_a_new_cluster_exports_one_instant_and_a_prefix_covers_all_databases(self):
         node = self.node()
-        self.assertEqual(node.status()["protocol"], 4)
         for key, database in (("a:1", 0), ("a:2", 5), ("b:1", 5)):
             self.dht(node, "put", key, "v", f"--db={database}")
         files = [self.dht(node, "export", "-", "--prefix=a:")]

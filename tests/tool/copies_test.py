@@ -15,19 +15,18 @@ class CopiesTest(ToolTest):
         self.assertEqual([node.status()["replicas"] for node in (cache, self.node(join=cache))], [2, 2])
 
     def test_the_copies_go_up_and_down(self):
-        a = self.node_at_protocol_2("--replicas=2")
+        a = self.unraised_node("--replicas=2")
         b, c = self.node(join=a), self.node(join=a)
         self.servers.wait_until_safe([a, b, c])
         self.fill(a, 500)
         self.dht(a, "set-copies", code=BAD_USAGE, says="--replicas")
         self.dht(a, "set-copies", "--min", "2", code=BAD_USAGE, says="less than the number of copies")
         self.dht(a, "set-copies", "--replicas", "1", code=REFUSED, says="--force")
-        self.assertEqual(a.status()["protocol"], 2)
 
         self.assertIn(b"up to 3 copies, at least 2", self.dht(a, "set-copies", "--replicas", "3", "--min", "2"))
         self.assertEqual(self.held_copies(a), 3 * 64)
         self.assertIn("up to 3 copies, at least 2", self.status_text(a))
-        self.assertNotIn("release", self.status_text(a))
+        self.assertEqual(a.status()["protocol"], 4)
         self.assertIn(b"up to 3 copies, at least 2", self.dht(a, "where", "key-1"))
         self.assertIn(b"\ndhtd_min_copies 2\n", a.get("/metrics"))
 

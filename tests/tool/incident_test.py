@@ -184,17 +184,17 @@ class IncidentTest(ToolTest):
         wait_for("all writes are logged", lambda: len(audited_writes()) >= 103)
         self.assertTrue(all(rest.startswith(" at 127.0.0.1 ") for _, rest in audited_writes()), audited_writes())
 
-    def test_changed_credentials_and_a_first_watch_have_audit_lines(self):
+    def test_changed_credentials_and_a_raise_have_audit_lines(self):
         self.start("--keep-protocol", count=1)
         founder, = self.nodes
         node = self.node(f"--tokens={self.directory}/tokens", f"--cluster-secret-file={self.directory}/secret",
                          join=founder)
         founder.stop()
         self.dht(node, "status", "--wait=healthy")
-        self.dht(node, "watch", "--prefix=a", "--count=1")
+        self.dht(node, "raise-protocol")
         subprocess.run([DHTD, "make-token", self.directory / "tokens", "intern", "read", "docs/"], check=True,
                        stdout=subprocess.DEVNULL)
-        for line in ('audit: raise-protocol (by a watch) requested by token "admin" at 127.0.0.1 is done',
+        for line in ('audit: raise-protocol requested by token "admin" at 127.0.0.1 is done',
                      'tokens: added "intern" (read, prefix docs/)'):
             wait_for(line, lambda line=line: line in node.log())
         request = ["curl", "-sf", "-u", "web:" + self.tokens["web"], f"{address(node)}/metrics"]

@@ -3,7 +3,7 @@ import json
 import unittest
 
 from status_case import EditedStatusTest
-from tool_case import REFUSED
+from tool_case import REFUSED, ToolTest, address
 
 
 class Protocol(EditedStatusTest):
@@ -54,6 +54,37 @@ class Protocol(EditedStatusTest):
         self.post_answer = (200, '{"key":"a","version":"1","value":"1"}\n' + json.dumps(cut) + "\n")
         self.dht(self.server, "export", "-", says="1 entry")
         self.dht(self.server, "backup", self.directory / "backups", says="1 entry")
+
+
+class Gate(ToolTest):
+
+    def test_a_new_cluster_needs_no_raise(self):
+        node = self.node()
+        self.assertEqual(node.status()["protocol"], 6)
+        self.assertNotIn("raise", self.status_text(node))
+
+    def test_each_member_must_agree_to_the_raise(self):
+        c = self.node("--keep-protocol")
+        a, b = self.node(join=c), self.node(join=c)
+        self.servers.wait_until_safe([a, b, c])
+        self.assertIn("The raise to 6 waits", self.status_text(a))
+        self.assertEqual(self.dht(a, "raise-protocol", code=REFUSED, says=f"without --keep-protocol: {c.name}."), b"")
+
+        c.kill()
+        self.servers.wait_until_safe([a, b])
+        self.dht(b, "raise-protocol", code=REFUSED, says=f"which are down: {c.name}.")
+        self.assertEqual([node.status()["protocol"] for node in (a, b)], [4, 4])
+
+        c.launch([word for word in c.process.args if word != "--keep-protocol"] + [f"--join={address(a)}"])
+        self.servers.wait_until_safe([a, b, c])
+        self.servers.wait_for("the day is counted", lambda: "The leader raises it to 6 in" in self.status_text(b))
+        raised = "uses protocol version 6"
+        self.assertIn(f"{raised}. No member can go back".encode(), self.dht(b, "raise-protocol"))
+        self.servers.wait_for("all nodes have protocol 6",
+                              lambda: all(node.status()["protocol"] == 6 for node in (a, b, c)))
+        self.assertIn(raised, self.status_text(c))
+        self.assertNotIn("raise", self.status_text(c))
+        self.servers.wait_for("the log has the new protocol", lambda: raised in a.log() + b.log() + c.log())
 
 
 unittest.main()

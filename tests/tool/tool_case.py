@@ -35,8 +35,8 @@ class ToolTest(unittest.TestCase):
     def cluster(self, count, *options, **settings):
         return self.servers.start_cluster(count, *NODE_OPTIONS, *options, **settings)
 
-    def node_at_protocol_2(self, *options, **settings):
-        """Returns the only member of a cluster that uses the oldest protocol, and may raise it."""
+    def unraised_node(self, *options, **settings):
+        """Returns the only member of a cluster that uses protocol version 4, and may raise it."""
         founder, node = self.node("--keep-protocol", *options, **settings), self.node(*options, **settings)
         self.assertEqual(node.request("POST", "/dht/join", address(founder)).status, 200)
         founder.stop()

@@ -1,4 +1,4 @@
-"""GET /watch, dht watch --prefix, dht export --consistent, and the protocol version that they need."""
+"""GET /watch, dht watch --prefix, and exports of one instant."""
 import base64
 import json
 import subprocess
@@ -142,14 +142,6 @@ class Stream(WatchTest):
             self.assert_refused(self.request(node, prefix, start), 400, says)
             self.dht(node, "watch", "--prefix", prefix, f"--from={start}", code=BAD_USAGE, says=says)
 
-    def test_neither_head_nor_a_foreign_web_page_raises_the_protocol(self):
-        node = self.node_at_protocol_2()
-        self.assertEqual(node.request("HEAD", "/watch").status, 409)
-        foreign = {"Sec-Fetch-Site": "cross-site"}
-        self.assert_refused(self.request(node, "a", headers=foreign), 409, "foreign web page")
-        self.synced_watch(node, "a", headers={"Sec-Fetch-Site": "same-origin"})
-        self.synced_watch(node, "a", headers=foreign)
-
     def test_dht_suggests_the_forgotten_option_prefix(self):
         self.dht(self.node(), "watch", "c/", "--count", "1", says="use --prefix")
 
@@ -274,30 +266,6 @@ class Cluster(WatchTest):
             values = dict.fromkeys(event["value"] for event in changes if event["key"] == key)
             self.assertEqual(list(values), ["before", "meanwhile", "after"])
 
-    def test_each_member_must_agree_to_the_protocol(self):
-        c = self.node("--keep-protocol")
-        a, b = self.node(join=c), self.node(join=c)
-        self.servers.wait_until_safe([a, b, c])
-        keeps = f"without --keep-protocol: {c.name}."
-        self.assert_refused(self.request(b, "c/"), 409, keeps)
-        for command in (["watch", "--prefix", "c/"], ["export", "--consistent", "-"], ["raise-protocol"]):
-            self.assertEqual(self.dht(a, *command, code=REFUSED, says=keeps), b"")
-
-        c.kill()
-        self.servers.wait_until_safe([a, b])
-        self.assert_refused(self.request(b, "c/"), 409, f"which are down: {c.name}.")
-        self.assertEqual([node.status()["protocol"] for node in (a, b)], [2, 2])
-        self.assertNotIn(b"protocol", self.dht(a, "status"))
-
-        c.launch([word for word in c.process.args if word != "--keep-protocol"] + [f"--join={address(a)}"])
-        self.servers.wait_until_safe([a, b, c])
-        raised = "uses protocol version 3"
-        self.assertIn(raised.encode(), self.dht(b, "raise-protocol"))
-        self.servers.wait_for("all nodes have protocol 3",
-                              lambda: all(node.status()["protocol"] == 3 for node in (a, b, c)))
-        self.assertIn(raised.encode(), self.dht(c, "status"))
-        self.servers.wait_for("the log has the new protocol", lambda: raised in a.log() + b.log() + c.log())
-
 
 class Access(WatchTest):
 
@@ -309,8 +277,8 @@ class Access(WatchTest):
             (self.directory / words.split()[0]).write_bytes(token)
         secret = self.directory / "secret"
         subprocess.run([DHTD, "make-secret", secret], check=True)
-        self.server = self.node_at_protocol_2(f"--tokens={self.tokens}", f"--cluster-secret-file={secret}",
-                                              access={"token": (self.directory / "admin").read_text().strip()})
+        self.server = self.unraised_node(f"--tokens={self.tokens}", f"--cluster-secret-file={secret}",
+                                         access={"token": (self.directory / "admin").read_text().strip()})
         self.server.access = {}
 
     def bearer(self, name):
@@ -322,21 +290,16 @@ class Access(WatchTest):
     def protocol(self):
         return json.loads(self.dht_as("admin", "status", "--json"))["protocol"]
 
-    def test_a_reader_cannot_raise_the_protocol(self):
+    def test_a_reader_watches_and_no_watch_or_export_raises_the_protocol(self):
         self.dht_as("writer", "put", "c/a", "1")
-        self.assert_refused(self.request(self.server, "c/", headers=self.bearer("reader")), 409, "dht raise-protocol")
         for name in ("reader", "writer"):
+            self.assertEqual(self.dht_as(name, "watch", "--prefix", "c/", "--count", "1"), b"put\tc/a\t1\n")
             self.dht_as(name, "raise-protocol", code=REFUSED, says="role operate")
             self.dht_as(name, "export", "--consistent", "-", code=REFUSED, says="role operate")
-        self.assertEqual(self.protocol(), 2)
-        for name in ("writer", "reader"):
-            self.assertEqual(self.dht_as(name, "watch", "--prefix", "c/", "--count", "1"), b"put\tc/a\t1\n")
-            self.assertEqual(self.protocol(), 3)
-        self.dht_as("writer", "export", "--consistent", "-", code=REFUSED, says="role operate")
         self.dht_as("admin", "export", "--consistent", "-", says="1 entry")
+        self.assertEqual(self.protocol(), 4)
 
     def test_the_prefix_of_a_token_narrows_the_watch(self):
-        self.dht_as("admin", "raise-protocol")
         for key in ("salary", "shop/bread"):
             self.dht_as("writer", "put", key, "1")
         watch = self.watch(self.server, "s", headers=self.bearer("shop"))
@@ -351,7 +314,6 @@ class Access(WatchTest):
         self.assertEqual(self.request(self.server, "shop/").status, 401)
 
     def test_a_revoked_token_ends_the_stream(self):
-        self.dht_as("admin", "raise-protocol")
         revoked, kept = (self.synced_watch(self.server, "shop/", headers=self.bearer(name))
                          for name in ("shop", "reader"))
         process = self.begin(self.server, "--token-file", self.directory / "shop", "watch", "--prefix", "shop/")
