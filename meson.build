@@ -50,6 +50,8 @@ if not is_linux and (builds_apps or get_option('server').enabled() or get_option
 endif
 
 threads_dep = dependency('threads')
+# A part of the C library on Linux, and a library of the system on macOS.
+iconv_dep = dependency('iconv')
 fmt_dep = dependency('fmt', version: '>=9')
 fmt_version = fmt_dep.version()
 is_fmt_wrapped = fmt_dep.type_name() == 'internal'

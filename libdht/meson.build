@@ -77,7 +77,8 @@ if get_option('private_asio')
   dht_node_parts += static_library('dht_program_net', dht_net_sources, kwargs: program_loop)
 endif
 dht_parts = dht_client_parts + dht_node_parts
-dht_lib = library('dht', link_whole: dht_parts, dependencies: [fmt_dep, threads_dep], kwargs: installed_library)
+dht_lib = library('dht', link_whole: dht_parts, dependencies: [fmt_dep, iconv_dep, threads_dep],
+                  kwargs: installed_library)
 install_subdir('include/dht', install_dir: get_option('includedir'), install_tag: 'devel',
                exclude_files: 'meson.build')
 
@@ -87,8 +88,8 @@ meson.override_dependency('dht', dht_dep)
 
 # For a project that builds libdht and uses only a Client. It has the same objects as libdht, so a program may link
 # both. An installation needs no such library.
-dht_client_only_lib = static_library('dht-client', link_whole: dht_client_parts, dependencies: [fmt_dep, threads_dep],
-                                     build_by_default: false)
+dht_client_only_lib = static_library('dht-client', link_whole: dht_client_parts,
+                                     dependencies: [fmt_dep, iconv_dep, threads_dep], build_by_default: false)
 dht_client_dep = declare_dependency(link_with: dht_client_only_lib, include_directories: dht_include,
                                     dependencies: program_asio_dep)
 meson.override_dependency('dht-client', dht_client_dep)
@@ -96,7 +97,7 @@ meson.override_dependency('dht-client', dht_client_dep)
 pkgconfig = import('pkgconfig')
 # Each library is named by its flags. Otherwise Meson would pass the macros of libdht's parts on to programs.
 pkgconfig.generate(name: 'dht', filebase: 'dht', description: 'A hash table spread over many processes',
-                   libraries: ['-L${libdir}', '-ldht', fmt_file == '' ? fmt_dep : fmt_file, threads_dep],
+                   libraries: ['-L${libdir}', '-ldht', fmt_file == '' ? fmt_dep : fmt_file, iconv_dep, threads_dep],
                    requires: found_asio_dep.type_name() == 'pkgconfig' ? found_asio_dep : [], extra_cflags: coroutine_args)
 pkgconfig.generate(name: 'dht-client', filebase: 'dht-client', requires: 'dht', description: 'The client of libdht')
 

@@ -30,7 +30,7 @@ inline std::vector<std::string> saved_variants(const std::string& text) {
   for (const std::string& lines : {text, crlf, spaced, text.substr(0, text.size() - 1)}) {
     const std::u16string wide(lines.begin(), lines.end());
     variants.insert(variants.end(), {lines, "\xef\xbb\xbf" + lines, to_utf16(u"\ufeff" + wide, true),
-                                     to_utf16(u"\ufeff" + wide, false), to_utf16(wide, true)});
+                                     to_utf16(u"\ufeff" + wide, false)});
   }
   return variants;
 }

@@ -9,8 +9,8 @@
 
 namespace dht {
 
-/// Converts a file to UTF-8, piece by piece. Removes a byte order mark, and decodes UTF-16 with or without such a mark.
-/// Any other bytes pass unchanged, also line ends. Throws std::invalid_argument for UTF-32 and for malformed UTF-16.
+/// Converts a file to UTF-8, piece by piece, from the encoding that its byte order mark names. Without a mark, the
+/// bytes pass unchanged. Throws std::invalid_argument for UTF-32, and for UTF-16 that is malformed or has no mark.
 class TextDecoder {
  public:
   /// The result is valid until the next call, and as long as `piece`.

@@ -6,4 +6,4 @@ dht_codec_sources = files(
   'units.cc',
 )
 dht_codec_lib = static_library('dht_codec', dht_codec_sources, cpp_args: fuzzed,
-  include_directories: [dht_include, dht_src], dependencies: [fmt_dep])
+  include_directories: [dht_include, dht_src], dependencies: [fmt_dep, iconv_dep])

@@ -1,10 +1,12 @@
 #include <algorithm>
+#include <cerrno>
 #include <cstddef>
 #include <iterator>
 #include <stdexcept>
 #include <utility>
 
 #include <fmt/format.h>
+#include <iconv.h>
 
 #include <dht/text.h>
 
@@ -18,12 +20,29 @@ using namespace std::string_view_literals;
 /// This many bytes tell the encoding.
 constexpr std::size_t kSignatureBytes = 4;
 
-void append_code_point(std::string& out, std::uint32_t code) {
-  const unsigned following = code < 0x80 ? 0 : code < 0x800 ? 1 : code < 0x10000 ? 2 : 3;
-  constexpr std::uint32_t kFirstByte[] = {0, 0xc0, 0xe0, 0xf0};
-  out.push_back(static_cast<char>(kFirstByte[following] | code >> (6 * following)));
-  for (unsigned left = following; left-- > 0;)
-    out.push_back(static_cast<char>(0x80 | (code >> (6 * left) & 0x3f)));
+/// True if `bytes` begin with two ASCII characters in UTF-16. Other zero bytes pass, because binary data has them too.
+bool lacks_utf16_mark(std::string_view bytes) noexcept {
+  if (bytes.size() < kSignatureBytes) return false;
+  const auto is_zero = [bytes](std::size_t at) { return bytes[at] == 0; };
+  return is_zero(0) != is_zero(1) && is_zero(2) == is_zero(0) && is_zero(3) == is_zero(1);
+}
+
+/// Converts `bytes` to UTF-8, and removes all but an incomplete last character from them.
+std::string take_as_utf8(std::string& bytes, const char* encoding) {
+  std::string text(2 * bytes.size(), '\0');
+  char* in = bytes.data();
+  char* out = text.data();
+  std::size_t in_left = bytes.size();
+  std::size_t out_left = text.size();
+  const iconv_t converter = ::iconv_open("UTF-8", encoding);
+  if (converter == reinterpret_cast<iconv_t>(-1))
+    throw std::invalid_argument("it is UTF-16, which the iconv of this system cannot convert. Save it as UTF-8");
+  const bool is_valid = ::iconv(converter, &in, &in_left, &out, &out_left) != SIZE_MAX || errno == EINVAL;
+  ::iconv_close(converter);
+  if (!is_valid) throw std::invalid_argument("it is UTF-16 with a malformed character");
+  bytes.erase(0, bytes.size() - in_left);
+  text.resize(text.size() - out_left);
+  return text;
 }
 
 /// Removes the first character from `text`, and returns its code point and its bytes. A byte that is not UTF-8 stands
@@ -84,34 +103,15 @@ void TextDecoder::detect_encoding() {
     encoding_ = encoding;
     return;
   }
-  // Without a mark, UTF-16 shows by the zero bytes of two ASCII characters.
-  const auto has_zeros_at = [this](std::size_t zero) {
-    return pending_.size() >= kSignatureBytes && pending_[zero] == 0 && pending_[zero + 2] == 0 &&
-           pending_[1 - zero] != 0 && pending_[3 - zero] != 0;
-  };
-  encoding_ = has_zeros_at(1) ? Encoding::utf16_le : has_zeros_at(0) ? Encoding::utf16_be : Encoding::utf8;
+  if (lacks_utf16_mark(pending_))
+    throw std::invalid_argument("it has zero bytes, like UTF-16 without a byte order mark. Save it as UTF-8");
+  encoding_ = Encoding::utf8;
 }
 
 std::string_view TextDecoder::decode_pending() {
   if (encoding_ == Encoding::unknown) detect_encoding();
-  if (!is_utf16()) return decoded_ = std::exchange(pending_, {});
-  const auto unit_at = [this, high = encoding_ == Encoding::utf16_le ? 1U : 0U](std::size_t at) {
-    return codec::byte_at(pending_, at + high) << 8 | codec::byte_at(pending_, at + 1 - high);
-  };
-  decoded_.clear();
-  std::size_t at = 0;
-  for (; at + 2 <= pending_.size(); at += 2) {
-    std::uint32_t code = unit_at(at);
-    if (code >= 0xd800 && code < 0xe000) {
-      if (at + 4 > pending_.size()) break;
-      at += 2;
-      if (code >= 0xdc00 || unit_at(at) >> 10 != 0xdc00 >> 10)
-        throw std::invalid_argument("it is UTF-16 with a malformed character");
-      code = 0x10000 + ((code & 0x3ff) << 10 | (unit_at(at) & 0x3ff));
-    }
-    append_code_point(decoded_, code);
-  }
-  pending_.erase(0, at);
+  const char* const name = encoding_ == Encoding::utf16_le ? "UTF-16LE" : "UTF-16BE";
+  decoded_ = is_utf16() ? take_as_utf8(pending_, name) : std::exchange(pending_, {});
   return decoded_;
 }
 

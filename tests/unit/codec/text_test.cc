@@ -18,7 +18,7 @@ TEST_CASE("a file is decoded to the same text wherever it is cut") {
   const std::u16string wide = u"ab\r\nü€😀";
   std::mt19937_64 random(1);
   for (const std::string& file : {text, "\xef\xbb\xbf" + text, testing::to_utf16(u"\ufeff" + wide, true),
-                                  testing::to_utf16(u"\ufeff" + wide, false), testing::to_utf16(wide, false)}) {
+                                  testing::to_utf16(u"\ufeff" + wide, false)}) {
     CHECK(decode_text(file) == "ab\nü€😀");
     for (int i = 0; i < 100; ++i) {
       TextDecoder decoder;
@@ -35,6 +35,13 @@ TEST_CASE("a file is decoded to the same text wherever it is cut") {
 TEST_CASE("UTF-32 and malformed UTF-16 are refused") {
   for (const std::string& file : {"\xff\xfe\0\0x\0\0\0"s, "\xff\xfex"s, "\xff\xfe\x01\xd8"s, "\xff\xfe\x01\xdcx\0"s})
     CHECK_THROWS_AS(decode_text(file), std::invalid_argument);
+}
+
+TEST_CASE("UTF-16 without a byte order mark is refused, and other zero bytes pass") {
+  for (const bool is_little_endian : {true, false})
+    CHECK_THROWS_WITH(decode_text(testing::to_utf16(u"ab", is_little_endian)), doctest::Contains("Save it as UTF-8"));
+  for (const std::string& file : {"\0\0\0\0"s, "a\0bc"s, "\x1f\x8b\x08\0"s})
+    CHECK(decode_text(file) == file);
 }
 
 TEST_CASE("characters that control a terminal are escaped, and other text is not") {
