@@ -5,7 +5,7 @@
 
 #include <chrono>
 #include <condition_variable>
-#include <deque>
+#include <memory>
 #include <mutex>
 #include <thread>
 #include <vector>
@@ -35,12 +35,11 @@ class ThreadPool {
   void stop() noexcept;
 
  private:
-  void run();
+  struct Queue;
 
   std::mutex mutex_;
-  std::condition_variable submitted_;
   std::condition_variable stopped_;
-  std::deque<Function<void()>> tasks_;
+  std::unique_ptr<Queue> queue_;
   bool stopping_ = false;
   bool is_woken_ = false;
   std::vector<std::thread> threads_;
