@@ -40,7 +40,11 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   }
   dht::parse_byte_size(bytes);
   dht::parse_duration(bytes, std::chrono::seconds(1));
-  dhtd::access::parse_secret_file(bytes);
+  try {
+    dhtd::access::parse_secret_file(bytes);
+  } catch (const std::invalid_argument&) {
+    // A refusal is a right result.
+  }
   try {
     size % 2 == 0 ? void(dhtd::parse_config_file(bytes)) : void(dhtd::access::parse_tokens(bytes));
   } catch (const std::invalid_argument&) {

@@ -50,7 +50,7 @@ class CommandLineTest(NodeTest):
         self.check_refused("--insecure= --version", "'--insecure=' has no value", exit_code=2)
 
     def test_make_token_warns(self):
-        for words, warning in (("operate shop/", "^$"), ("Observe", "0.4.0 .* whole tokens file"),
+        for words, warning in (("operate shop/", "^$"), ("Observe", "^$"),
                                ("write '\"shop/\"'", "begins with a quote"), ("operate", "^$"), ("write shop/", "^$")):
             with self.subTest(words):
                 done = self.dhtd(f"make-token tokens a {words}")

@@ -16,8 +16,7 @@ from support.case import NodeTest
 PATH_OPTIONS = {"data-dir": "var/lib/dhtd", "member-file": "var/lib/dhtd-member/member", "tokens": "etc/dhtd/tokens",
                 "cluster-secret-file": "etc/dhtd/secret", "tls-certificate": "etc/dhtd/certificate.pem",
                 "tls-key": "etc/dhtd/key.pem", "tls-authority": "etc/dhtd/authority.pem"}
-PRESENT_DHTD = f'exec "{pathlib.Path(DHTD).resolve()}" "$@"'
-OLDER_DHTD = f"case $1 in --help) echo --check; exit ;; make-*) exit 2 ;; esac; {PRESENT_DHTD}"
+RUN_DHTD = f'exec "{pathlib.Path(DHTD).resolve()}" "$@"'
 
 
 class InstallScriptTest(NodeTest):
@@ -33,9 +32,9 @@ class InstallScriptTest(NodeTest):
         text = script.read_text().replace("-g dhtd", "")
         script.write_text(re.sub(r"/etc/dhtd|/var/lib/", rf"{self.root}\g<0>", text))
 
-    def install(self, config, dhtd=PRESENT_DHTD, exit_code=0):
+    def install(self, config, exit_code=0):
         """Returns the output. A refusal must change nothing."""
-        for name, body in {"id": "echo 0", "getent": ":", "systemctl": ":", "dhtd": dhtd}.items():
+        for name, body in {"id": "echo 0", "getent": ":", "systemctl": ":", "dhtd": RUN_DHTD}.items():
             (self.root / "bin" / name).write_text(f"#!/bin/sh\n{body}\n")
             (self.root / "bin" / name).chmod(0o755)
         (self.folder / "dhtd.conf").write_bytes(config if isinstance(config, bytes) else config.encode())
@@ -78,21 +77,6 @@ class InstallScriptTest(NodeTest):
                 self.give_data()
         subprocess.run([DHTD, "--config", self.root / "etc/dhtd.conf", "--check"], check=True, capture_output=True)
 
-    def test_an_older_dhtd_gets_the_same_file_or_a_refusal(self):
-        self.install(self.original)
-        self.give_data()
-        expected = self.installed_files()
-        for text in (self.original, self.original.replace("\n", " \r\n"),
-                     self.original.replace("name = a", "name = a # mine")):
-            self.assertIn("Installed node a.", self.install(text, OLDER_DHTD))
-            self.assertEqual(self.installed_files(), expected)
-        self.install(self.original + "lua=true # mine\n  ; a comment\n", OLDER_DHTD)
-        for old, new in (("./member", "./member # x"), ("./member", '"./member"'), ("./member", "member"),
-                         ("member-file = ", "member-file="), ("member-file", "Member_File"), ("\n", "\r"),
-                         ("member-file", "  member-file"), ("./tokens", "./mine")):
-            self.assertIn("upgrade dhtd", self.install(self.original.replace(old, new), OLDER_DHTD, exit_code=1))
-        self.assertIn("upgrade dhtd", self.install(self.original.encode("utf-16"), OLDER_DHTD, exit_code=1))
-
     def test_the_check_sees_what_the_service_will_see(self):
         (self.folder / "mine").write_bytes((self.folder / "tokens").read_bytes())
         self.assertRegex(self.install(self.original.replace("./tokens", "mine"), exit_code=1),
@@ -111,9 +95,10 @@ class InstallScriptTest(NodeTest):
     def test_only_another_name_or_secret_is_another_node(self):
         secret = self.folder / "secret"
         secret.write_bytes(secret.read_bytes() + b"\r\n")
-        self.assertIn("node #1", self.install(self.original.replace("name = a", "name = node #1")))
+        self.assertIn("in quotes", self.install(self.original.replace("name = a", "name = node #1"), exit_code=1))
+        self.assertIn("node #1", self.install(self.original.replace("name = a", 'name = "node #1"')))
         self.give_data()
-        self.assertIn("another name", self.install(self.original.replace("name = a", "name = node #2"), exit_code=1))
+        self.assertIn("another name", self.install(self.original.replace("name = a", "name = 'node #2'"), exit_code=1))
         same = self.original.replace("name = a", "NAME='node #1' # mine")
         secret.write_bytes(b"\xef\xbb\xbf" + secret.read_bytes().replace(b"\n", b"\r\n", 1))
         self.install(same)

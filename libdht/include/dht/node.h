@@ -135,11 +135,6 @@ struct NodeOptions {
   /// thread. False: the other members see the node's end as a crash.
   bool leave_on_destruction = true;
   std::chrono::milliseconds leave_timeout{30000};
-  /// If the stored membership has this zone, the node keeps it and ignores `zone`. So a corrected spelling moves no
-  /// data.
-  std::string former_zone{};
-  /// True: `lease` counts only if this node founds a cluster. Any other cluster's lease is accepted.
-  bool adopts_cluster_lease = false;
   /// True: while this node is a member, the cluster does not raise its protocol version, and a cluster that this node
   /// founds can go back to release 0.7.0. See `Node::raise_protocol`.
   bool keep_protocol = false;

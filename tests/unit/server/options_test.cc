@@ -476,11 +476,11 @@ TEST_CASE("help and version go to stdout with exit code 0") {
 
 TEST_CASE("a value in the file may have blanks and brackets, and the lines of a list add up") {
   const File file(
-      "# a comment\n; another\n\n  name=hello world of [all] #1  \njoin = a:1\n join = [::1]:1, b:2,c:3\r\n"
+      "# a comment\n; another\n\n  name=hello world of [all]#1  \njoin = a:1\n join = [::1]:1, b:2,c:3\r\n"
       "host = '::1'\nadvertise = \"x:1\"\nport=1");
   const auto read = parse({"--config", file.path()});
   REQUIRE_MESSAGE(read.options.has_value(), read.err);
-  CHECK(read.options->name == "hello world of [all] #1");
+  CHECK(read.options->name == "hello world of [all]#1");
   CHECK(read.options->join == "a:1,[::1]:1, b:2,c:3");
   CHECK(read.options->host == "::1");
   CHECK(read.options->advertise == "x:1");

@@ -6,7 +6,6 @@
 
 #include <doctest/doctest.h>
 
-#include <dht/gnutls.h>
 #include <dht/server_options.h>
 
 #include "../../saved_text.h"
@@ -48,12 +47,11 @@ TEST_CASE_FIXTURE(Home, "a file of options means the same however it is saved") 
                                                 "idle-timeout = 1h\nlog-level = WARN\nsync = None\n")) {
     const dht::ParsedCommandLine parsed = read(file);
     REQUIRE_MESSAGE(parsed.options, parsed.err);
-    CHECK(parsed.warnings.size() == 1);  // nodes of 0.2.0 would be in another zone
+    CHECK(parsed.warnings.empty());
     CHECK(parsed.log_level == dht::LogLevel::warning);
     const dht::ServerOptions& options = *parsed.options;
     CHECK(options.data_dir == (directory.path() / "x").string());
     CHECK(options.zone == "a");
-    CHECK(options.former_zone == "a ; rack");
     CHECK(options.name == "n #1");
     CHECK((dht::parse_peer_list(options.join) == dht::parse_peer_list("a:1,b:2")));
     CHECK(options.max_value_bytes == 2U << 20);
@@ -69,14 +67,44 @@ TEST_CASE_FIXTURE(Home, "invisible characters around a name or value are no part
     const std::string file = "#\n" + blank + "# note\n" + blank + "zone" + blank + "=" + blank + "a" + blank + "# b\n";
     REQUIRE(read(file).options);
     CHECK(read(file).options->zone == "a");
-    CHECK(warns(file, "no-break space"));
+    CHECK(read(file).warnings.empty());
     CHECK(read("data-dir = '/x'" + blank + "# ssd").options->data_dir == "/x");
     CHECK(read("data-dir =" + blank + "\"/x y\"" + blank).options->data_dir == "/x y");
   }
-  CHECK(read("zone =\u00a0a").options->former_zone == "\u00a0a");
-  const std::string misread = (directory.path() / "data\u00a0").string();
-  save("data\u00a0/file", "");
-  CHECK(read("data-dir = " + misread).options->data_dir == misread);
+}
+
+TEST_CASE_FIXTURE(Home, "a path that exists with its comment or its invisible characters is refused") {
+  const auto path_of = [this](const std::string& name) { return (directory.path() / name).string(); };
+  for (const auto& [name, rest] : {std::pair("a # ssd", ""), {"b #1", ""}, {"c\u00a0", ""}, {"d\u00a0", " # ssd"}}) {
+    const std::string line = "data-dir = " + path_of(name) + rest;
+    CHECK(read(line).options.value().data_dir == path_of(std::string(name, 1)));
+    save(std::string(name) + "/file", "");
+    CHECK(read(line).err.find("line 1: data-dir is") != std::string::npos);
+    CHECK(read("data-dir = '" + path_of(name) + "'" + rest).options.value().data_dir == path_of(name));
+  }
+}
+
+TEST_CASE_FIXTURE(Home, "a path with ~ is refused if it exists in the working directory") {
+  const std::filesystem::path former = std::filesystem::current_path();
+  save("work/~/data/file", "");
+  std::filesystem::current_path(directory.path() / "work");
+  const dht::ParsedCommandLine parsed = read("data-dir = ~/data");
+  std::filesystem::current_path(former);
+  CHECK(parsed.err.find("./~/data, which exists") != std::string::npos);
+}
+
+TEST_CASE_FIXTURE(Home, "a name whose comment may be a part of it is refused") {
+  for (const char* line : {"name = node #1", "zone = rack ;2", "zone = # 2"})
+    CHECK(read(line).err.find("Put the value in quotes") != std::string::npos);
+  CHECK(read("name = #1").options.value().name == "#1");
+  CHECK(read("name = 'node' #1").options.value().name == "node");
+  CHECK(read("port = 1 #first").options.value().port == 1);
+}
+
+TEST_CASE_FIXTURE(Home, "a number with a leading zero is decimal") {
+  CHECK(read("partitions = 064").options.value().partitions == 64U);
+  CHECK_FALSE(read("partitions = 0100").options);
+  CHECK(read("lease = 0500").options.value().lease == 500ms);
 }
 
 TEST_CASE_FIXTURE(Home, "an audit prefix that would match nothing is refused") {
@@ -87,15 +115,6 @@ TEST_CASE_FIXTURE(Home, "an audit prefix that would match nothing is refused") {
 }
 
 TEST_CASE_FIXTURE(Home, "a doubtful value keeps working, with a warning") {
-  const std::string misread = (directory.path() / "data # ssd").string();
-  save("data # ssd/file", "");
-  CHECK(read("data-dir = " + misread).options->data_dir == misread);
-  CHECK(warns("data-dir = " + misread, "this path exists"));
-  CHECK(read("name = node #1").options->name == "node #1");
-  CHECK(read("partitions = 0100").options->partitions == 64U);
-  CHECK(read("lease = 0500").options->lease == 500ms);
-  CHECK(read("lease = 0500").options->adopts_cluster_lease);
-  CHECK(warns("lease = 0500", "320 ms"));
   CHECK(warns("data-dir = $HOME/x", "no variable is replaced"));
   CHECK_FALSE(read("data-dir = # none").options);
   CHECK(read("tls-cert = x").err.find("'tls-certificate'") != std::string::npos);
@@ -139,24 +158,16 @@ TEST_CASE("a quoted value is read back whatever it contains") {
   }
 }
 
-TEST_CASE("a saved secret is that of a clean file, and also what release 0.2.0 has read") {
-  const auto connect = [](const std::string& file, const std::string& other_secret) {
-    const auto secrets = access::parse_secret_file(file).secrets;
-    const dht::HmacSecret own(secrets[0], secrets[1]);
-    const dht::HmacSecret other(other_secret);
-    return own.verify("m", other.prove("m")) && other.verify("m", own.prove("m"));
-  };
+TEST_CASE("a saved secret is that of a clean file") {
   const std::string secret(32, 's');
   for (const std::string& text :
        {secret + "\n", secret + " # main\n", "# a comment of some length\n" + secret + "\n"}) {
     for (const std::string& file : saved_variants(text))
-      CHECK(connect(file, secret));
+      CHECK(access::parse_secret_file(file) == std::vector{secret});
   }
-  CHECK(connect("\xef\xbb\xbf" + secret, "\xef\xbb\xbf" + secret));
-  CHECK(connect(secret + " # main", secret + " # main"));
-  CHECK(connect("\xff\xfe" + secret + "x", "\xff\xfe" + secret + "x"));
-  CHECK(access::parse_secret_file("short # but a long pass phrase").secrets[0] == "short # but a long pass phrase");
-  CHECK_FALSE(connect("# a comment of some length\n" + secret, "# a comment of some length"));
+  const std::string binary = secret + '\0' + "\xff#";
+  CHECK((access::parse_secret_file(binary + '\n' + secret) == std::vector{binary, secret}));
+  CHECK_THROWS_WITH(access::parse_secret_file("short # but a long pass phrase"), doctest::Contains("a comment"));
 }
 
 TEST_CASE("a file of tokens means the same however it is saved") {

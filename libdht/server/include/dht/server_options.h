@@ -79,9 +79,6 @@ struct ServerOptions {
   /// the server closes its storage, which can take long on a failed disk. The call also comes if a thread of the
   /// server hangs during a stop or an abort. Do not block, and do not destroy the server.
   std::function<void(const Status&)> on_end{};
-  /// See NodeOptions. `parse_command_line` sets these two for values that release 0.2.0 read in another way.
-  std::string former_zone{};
-  bool adopts_cluster_lease = false;
 
   std::string advertise_redis_cluster{};  ///< a flag; empty: the advertised host, and `redis_cluster_port`
   bool keep_protocol = false;             ///< a flag, as are the next settings

@@ -102,21 +102,16 @@ std::string CredentialFiles::apply_tokens(const std::vector<std::string>& texts)
 }
 
 std::string CredentialFiles::apply_secrets(const std::vector<std::string>& texts) {
-  const auto [lines, secrets, has_two_readings] = access::parse_secret_file(texts.front());
+  std::vector<std::string> secrets = access::parse_secret_file(texts.front());
+  const std::size_t lines = secrets.size();
   if (lines == 0 || lines > 2)
     throw std::invalid_argument(
         "the file must have one or two lines with a secret that does not begin with #. "
         "dhtd make-secret writes such a line");
+  secrets.resize(2);
   secret_ ? secret_->set(secrets[0], secrets[1])
           : void(secret_ = std::make_shared<dht::HmacSecret>(secrets[0], secrets[1]));
-  const std::string changes = lines == 1 ? "one secret" : "two secrets";
-  if (!has_two_readings) return changes;
-  log_(dht::LogLevel::warning,
-       "the file of the cluster secret has a byte order mark, UTF-16 or a comment, which release 0.2.0 took for a part "
-       "of the secret. Nodes with the same file connect in any case. When no node runs 0.2.0, save the file as plain "
-       "text without "
-       "comments");
-  return changes;
+  return lines == 1 ? "one secret" : "two secrets";
 }
 
 std::string CredentialFiles::apply_certificate(const std::vector<std::string>& texts) {

@@ -150,17 +150,6 @@ std::string quoted_prefix_warning(const std::vector<Token>& tokens) {
          "quotes in the tokens file";
 }
 
-std::vector<std::string> warnings_for_new_token(const Token& token) {
-  std::vector<std::string> warnings;
-  if (token.role == Role::observe) {
-    warnings.emplace_back(
-        "release 0.4.0 and older ones refuse a whole tokens file that has the role observe. Upgrade all nodes before "
-        "you give them this file, and remove the line before a downgrade");
-  }
-  if (has_quoted_prefix(token)) warnings.push_back(quoted_prefix_warning({token}));
-  return warnings;
-}
-
 std::string sha256_of(std::string_view text) {
   Bits256 hash{};
   if (gnutls_hash_fast(GNUTLS_DIG_SHA256, text.data(), text.size(), hash.data()) < 0)

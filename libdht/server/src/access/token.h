@@ -49,8 +49,6 @@ std::string describe_changes(const std::vector<Token>& before, const std::vector
 /// Returns a warning about the first token whose prefix begins with a quote, or an empty text. Such a prefix is valid,
 /// but is hardly ever meant.
 std::string quoted_prefix_warning(const std::vector<Token>& tokens);
-/// Returns what the maker of a new token must know before the token is used.
-std::vector<std::string> warnings_for_new_token(const Token& token);
 
 std::string sha256_of(std::string_view text);
 /// Returns 256 random bits in hexadecimal digits.

@@ -1,6 +1,7 @@
 #include "config/config_file.h"
 
 #include <algorithm>
+#include <filesystem>
 #include <sstream>
 #include <stdexcept>
 #include <utility>
@@ -72,6 +73,23 @@ ConfigLine to_config_line(int number, std::string_view name, std::string_view re
 }
 
 }  // namespace
+
+const std::string& ConfigLine::as_name() const {
+  if (value == rest_of_line || (!has_doubtful_comment && !value.empty())) return value;
+  throw std::invalid_argument(
+      fmt::format("line {}: {} may be '{}' or '{}'. Put the value in quotes", number, name, value, rest_of_line));
+}
+
+const std::string& ConfigLine::as_path() const {
+  for (const std::string& other : {rest_of_line, with_odd_blanks}) {
+    if (std::error_code unreadable; other == value || !std::filesystem::exists(other, unreadable)) continue;
+    throw std::invalid_argument(
+        fmt::format("line {}: {} is '{}', but '{}' exists, with the line's comment or invisible characters in its "
+                    "name. Nothing was changed. Put the right path in quotes",
+                    number, name, value, other));
+  }
+  return value;
+}
 
 std::vector<ConfigLine> parse_config_file(std::string_view file) {
   std::istringstream text(dht::decode_text(file));

@@ -16,17 +16,19 @@ struct ConfigLine {
   int number = 0;
   std::string name{};
   std::string value{};
-  /// The value as release 0.2.0 read it: the rest of the line, including a comment.
+  /// The value with its comment.
   std::string rest_of_line{};
   /// True if no blank follows the comment's sign, as in `name = node #1`. The comment may then be a part of the value.
   bool has_doubtful_comment = false;
-  /// The value as release 0.3.0 read it, which knew only spaces and tabs as blanks.
+  /// The value with the no-break spaces and other invisible characters around it.
   std::string with_odd_blanks{};
 
-  /// The value of an option such as `name` or `zone`, where a doubtful comment is a part of it.
-  const std::string& as_name() const noexcept {
-    return value == with_odd_blanks && (has_doubtful_comment || value.empty()) ? rest_of_line : value;
-  }
+  /// The value of an option such as `name` or `zone`, which may have a `#`. Throws std::invalid_argument if the comment
+  /// may be a part of it.
+  const std::string& as_name() const;
+  /// The value of an option that is a path. Throws std::invalid_argument if a path exists that has the comment or the
+  /// invisible characters in its name, because the node's data may be there.
+  const std::string& as_path() const;
 };
 
 /// Takes the bytes of the file, in any encoding that dht::decode_text knows. Throws std::invalid_argument.

@@ -119,33 +119,12 @@ std::string value_name_of(const CLI::Option& option) {
   return described.substr(0, described.find(':'));
 }
 
-/// Decides whether the comment of a line is a part of its value after all, so that a running node keeps its data.
-std::string value_in(const ConfigLine& line, std::string_view value_name, const std::string& place,
-                     OptionValues& values) {
-  if (line.value == line.rest_of_line) return line.value;
-  std::error_code unreadable;
-  if (line.value != line.with_odd_blanks) {
-    const bool keeps = is_path(value_name) && std::filesystem::exists(line.with_odd_blanks, unreadable);
-    values.warn(fmt::format("{}: {} has a no-break space or another invisible character, which is {}", place, line.name,
-                            keeps ? "kept, because this path exists. To end this warning, put the value in quotes"
-                                  : "ignored, unlike in earlier releases. To end this warning, type the line anew"));
-    return keeps ? line.with_odd_blanks : line.value;
-  }
-  const bool is_existing_path = is_path(value_name) && std::filesystem::exists(line.rest_of_line, unreadable);
-  const bool is_name = value_name == "NAME";
-  const bool is_whole = is_existing_path || (is_name && line.as_name() == line.rest_of_line);
-  if (is_whole) {
-    values.warn(
-        fmt::format("{}: the comment is taken for a part of {}, '{}'{}. To end this warning, put the value in "
-                    "quotes",
-                    place, line.name, line.rest_of_line, is_existing_path ? ", because this path exists" : ""));
-  } else if (is_name) {
-    values.warn(
-        fmt::format("{}: {} is '{}', but release 0.2.0 reads '{}'. To end this warning, move the comment to a "
-                    "line of its own",
-                    place, line.name, line.value, line.rest_of_line));
-  }
-  return is_whole ? line.rest_of_line : line.value;
+/// Throws if the line is ambiguous for this kind of value.
+std::string value_in(const ConfigLine& line, std::string_view value_name, const std::string& path) try {
+  if (is_path(value_name)) return line.as_path();
+  return value_name == "NAME" ? line.as_name() : line.value;
+} catch (const std::invalid_argument& error) {
+  throw std::runtime_error(fmt::format("{}, {}", path, error.what()));
 }
 
 }  // namespace
@@ -199,9 +178,8 @@ std::string suggest_flag(CLI::App& options) {
   return {};
 }
 
-std::string take_config_file(CLI::App& options, const std::string& path, OptionSources& sources, OptionValues& values) {
+void take_config_file(CLI::App& options, const std::string& path, OptionSources& sources, OptionValues& values) {
   std::map<std::string, std::pair<std::string, std::string>> chosen;  // by option: its value, and its source
-  std::string former_zone;
   for (const ConfigLine& line : read_config_file(path)) {
     const std::string place = fmt::format("{}, line {}", path, line.number);
     const CLI::Option* const option = options.get_option_no_throw("--" + line.name);
@@ -212,16 +190,12 @@ std::string take_config_file(CLI::App& options, const std::string& path, OptionS
                                            meant ? ". Did you mean '" + meant->get_lnames().front() + "'?" : ""));
     }
     if (!option->empty()) continue;
-    std::string value = value_in(line, value_name_of(*option), place, values);
+    std::string value = value_in(line, value_name_of(*option), path);
     if (line.name == "data-dir") {
       const std::string written = value;
       value = data_dir_in(path, written, place);
       if (value != written) values.warn_of_other_syntax(option->get_name(), written);
     }
-    if (line.name == "zone")
-      former_zone = value == line.rest_of_line      ? ""
-                    : value != line.with_odd_blanks ? line.with_odd_blanks
-                                                    : line.rest_of_line;
     auto& [whole_value, source] = chosen[option->get_name()];
     const bool adds_up = !source.empty() && value_name_of(*option) == "LIST";
     if (!source.empty() && !adds_up && whole_value != value)
@@ -231,7 +205,6 @@ std::string take_config_file(CLI::App& options, const std::string& path, OptionS
   }
   for (const auto& [name, setting] : chosen)
     set(*options.get_option(name), setting.first, setting.second, sources);
-  return former_zone;
 }
 
 }  // namespace dhtd

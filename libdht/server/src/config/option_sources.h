@@ -32,8 +32,8 @@ void refuse_empty_variables(CLI::App& options, const dht::Environment& environme
 /// Returns a question that names the flag which an unexpected argument may mean, or an empty text.
 std::string suggest_flag(CLI::App& options);
 
-/// Sets options from the file. The lines of a list add up; of other lines with one name the last counts. Returns the
-/// value for `ServerOptions::former_zone`. Throws std::runtime_error if the file cannot be read or has a bad line.
-std::string take_config_file(CLI::App& options, const std::string& path, OptionSources& sources, OptionValues& values);
+/// Sets options from the file. The lines of a list add up; of other lines with one name the last counts. Throws
+/// std::runtime_error if the file cannot be read or has a bad line.
+void take_config_file(CLI::App& options, const std::string& path, OptionSources& sources, OptionValues& values);
 
 }  // namespace dhtd

@@ -1,14 +1,12 @@
 #include "config/option_values.h"
 
 #include <algorithm>
-#include <charconv>
 #include <chrono>
 #include <cstdint>
 #include <filesystem>
 
 #include <fmt/format.h>
 
-#include <dht/partitioner.h>
 #include <dht/types.h>
 #include <dht/units.h>
 
@@ -26,12 +24,10 @@ constexpr std::uint64_t kLeastLikelyLeaseMs = 61;
 /// A shell would replace or remove these.
 constexpr std::string_view kSignsOfOtherSyntax[] = {"$", "\"", "'", "“"};
 
-/// Returns the number that release 0.2.0 read from a text with a leading zero, if it differs from the decimal one.
-std::optional<std::uint64_t> octal_reading(std::string_view text) noexcept {
-  std::uint64_t octal = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), octal, 8);
-  const bool is_octal = text.starts_with('0') && error == std::errc() && end == text.data() + text.size();
-  return is_octal && octal != dht::parse_count(text) ? std::optional(octal) : std::nullopt;
+/// Writes a count in plain decimal digits, because CLI11 would read one with a leading zero as octal.
+std::string normalize_count(std::string& text) {
+  if (const std::optional<std::uint64_t> count = dht::parse_count(text)) text = std::to_string(*count);
+  return {};
 }
 
 /// Writes a duration as a number of `unit`. Leaves any other text to the option's own check, which names the range.
@@ -51,11 +47,11 @@ void OptionValues::warn_of_other_syntax(std::string_view option, std::string_vie
 
 std::string OptionValues::normalize(std::string_view option, std::string_view value_name, std::string& text) {
   if (value_name == "DIR" || value_name == "NAME") warn_of_other_syntax(option, text);
-  if (is_path(value_name)) return normalize_path(option, text);
+  if (is_path(value_name)) return normalize_path(text);
   // CLI11 reads a negative text into an unsigned number modulo 2^64, so a huge one would pass the check of the range.
   const bool is_unsigned = value_name == "N" || value_name == "PORT" || value_name == "MS" || value_name == "MICROS";
   if (is_unsigned && http::trim(text).starts_with('-')) return fmt::format("'{}' must not be negative", text);
-  if (value_name == "N" || value_name == "PORT") return normalize_count(option, text);
+  if (value_name == "N" || value_name == "PORT") return normalize_count(text);
   if (value_name == "BYTES") return normalize_size(option, text);
   if (value_name == "MS") return normalize_lease(text);
   if (value_name == "SECONDS") return normalize_duration(text, std::chrono::seconds(1));
@@ -71,20 +67,6 @@ std::string OptionValues::normalize(std::string_view option, std::string_view va
   return {};
 }
 
-std::string OptionValues::normalize_count(std::string_view option, std::string& text) {
-  std::optional<std::uint64_t> count = dht::parse_count(text);
-  if (!count) return {};
-  if (const auto octal = octal_reading(text)) {
-    // No number of partitions is valid in both readings.
-    if (option == "--partitions" && *octal <= dht::kHashSlots &&
-        dht::is_valid_partition_count(static_cast<std::uint32_t>(*octal)))
-      count = octal;
-    warn(fmt::format("{} {} is read as {}. Write the number without a leading zero", option, text, *count));
-  }
-  text = std::to_string(*count);
-  return {};
-}
-
 std::string OptionValues::normalize_size(std::string_view option, std::string& text) {
   const std::optional<std::uint64_t> bytes = dht::parse_byte_size(text);
   if (!bytes) return fmt::format("'{}' is not a number of bytes, such as 1000000, 512M or 1.5GB", text);
@@ -97,24 +79,16 @@ std::string OptionValues::normalize_size(std::string_view option, std::string& t
 
 std::string OptionValues::normalize_lease(std::string& text) {
   const std::optional<std::uint64_t> bare = dht::parse_count(text);
-  if (const auto octal = octal_reading(text)) {
-    was_lease_octal_ = true;
-    warn(
-        fmt::format("--lease {} is read as {} ms, but release 0.2.0 read it as {} ms. An existing cluster keeps its "
-                    "lease. Write that lease without a leading zero",
-                    text, *bare, *octal));
-  } else if (bare && *bare < kLeastLikelyLeaseMs) {
+  if (bare && *bare < kLeastLikelyLeaseMs) {
     warn(fmt::format("--lease {0} means {0} milliseconds. For seconds write {0}s", *bare));
   }
   return normalize_duration(text, std::chrono::milliseconds(1));
 }
 
-std::string OptionValues::normalize_path(std::string_view option, std::string& text) {
+std::string OptionValues::normalize_path(std::string& text) const {
   if (text != "~" && !text.starts_with("~/")) return {};
   if (std::error_code unreadable; std::filesystem::exists(text, unreadable)) {
-    warn(fmt::format("{0} {1} is not below the home directory, because ./{1} exists and is used. Write its full path",
-                     option, text));
-    return {};
+    return fmt::format("'{0}' may be below the home directory, or ./{0}, which exists. Write the full path", text);
   }
   if (home_.value_or("").empty())
     return fmt::format("'{}' begins with ~, but HOME is not set. Write the full path", text);

@@ -25,21 +25,17 @@ class OptionValues {
   /// Warns if `text` begins with a variable or a quote. `normalize` does this for directories and names.
   void warn_of_other_syntax(std::string_view option, std::string_view text);
   std::vector<std::string> take_warnings() { return std::exchange(warnings_, {}); }
-  /// True if --lease has a leading zero, which made it an octal number in release 0.2.0.
-  bool was_lease_octal() const noexcept { return was_lease_octal_; }
   /// The options from whose values `normalize` has removed "https://".
   const std::vector<std::string>& https_options() const noexcept { return https_options_; }
 
  private:
-  std::string normalize_count(std::string_view option, std::string& text);
   std::string normalize_size(std::string_view option, std::string& text);
   std::string normalize_lease(std::string& text);
-  std::string normalize_path(std::string_view option, std::string& text);
+  std::string normalize_path(std::string& text) const;
 
   std::optional<std::string> home_;
   std::vector<std::string> warnings_;
   std::vector<std::string> https_options_;
-  bool was_lease_octal_ = false;
 };
 
 /// True for the names of values that are paths.

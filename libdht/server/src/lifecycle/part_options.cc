@@ -37,7 +37,6 @@ dht::NodeOptions to_node_options(const dht::ServerOptions& options) {
   node.discover_seeds = options.discover_seeds;
   node.expect = options.expect;
   node.zone = options.zone;
-  node.former_zone = options.former_zone;
   node.weight = options.weight;
   node.scrub_interval = options.scrub_interval;
   node.scrub_bytes_per_s = options.scrub_bytes_per_s;
@@ -51,7 +50,6 @@ dht::NodeOptions to_node_options(const dht::ServerOptions& options) {
   node.read_at_backups = options.read_at_backups;
   node.when_full = options.when_full;
   node.lease = options.lease;
-  node.adopts_cluster_lease = options.adopts_cluster_lease;
   node.max_key_bytes = options.max_key_bytes;
   node.max_value_bytes = options.max_value_bytes;
   node.max_memory_bytes = options.max_memory_bytes;

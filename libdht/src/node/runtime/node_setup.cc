@@ -76,8 +76,7 @@ wire::RequestedSettings requested_settings(const NodeOptions& options, const Par
                                     .when_full = options.when_full,
                                     .partitioner = std::string(partitioner.name()),
                                     .min_copies = options.min_copies};
-  if (options.lease && !options.adopts_cluster_lease)
-    requested.lease_ms = static_cast<std::uint32_t>(options.lease->count());
+  if (options.lease) requested.lease_ms = static_cast<std::uint32_t>(options.lease->count());
   return requested;
 }
 
@@ -95,19 +94,6 @@ void check_reachable(const NodeOptions& options, const Address& address) {
       fmt::format("this node cannot join other nodes: it listens on {}, which is no address that they can connect to. "
                   "Start it with an address to advertise",
                   to_string(address)));
-}
-
-std::string zone_of(const NodeOptions& options, const std::optional<cluster::StoredMembership>& past) {
-  const NodeRecord* const stored = past && !options.former_zone.empty() ? past->map->find(past->id) : nullptr;
-  if (stored == nullptr || stored->zone != options.former_zone) return options.zone;
-  if (options.log) {
-    options.log(
-        LogLevel::warning,
-        fmt::format("this node keeps its stored zone \"{}\". To move it to \"{}\", remove the comment behind the "
-                    "option on all nodes of the zone",
-                    stored->zone, options.zone));
-  }
-  return stored->zone;
 }
 
 }  // namespace
@@ -165,7 +151,7 @@ cluster::MemberOptions member_options(const NodeOptions& options, NodeId id, con
   return {.id = id,
           .name = options.name,
           .address = address,
-          .zone = zone_of(options, past),
+          .zone = options.zone,
           .metadata = options.metadata,
           .is_reachable = !is_wildcard(address),
           .requested = requested_settings(options, partitioner),

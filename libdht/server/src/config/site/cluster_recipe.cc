@@ -91,23 +91,7 @@ trap 'rm -r "$work"' EXIT
 
 # Prints a file of options with the service's paths. Only dhtd knows all the ways to write a line.
 for_service() {
-  if dhtd --help | grep -q make-service-config; then
-    dhtd make-service-config "$1" /var/lib/dhtd /var/lib/dhtd-member/member /etc/dhtd $credentials
-    return
-  fi
-  # An older dhtd lacks that command, so each line must have the form that "dhtd make-cluster" writes.
-  sed -E 's,[[:space:]]+$,,; s,^(name = [[:alnum:]._-]+) +# .*,\1,
-    s,^data-dir = \./data$,data-dir = /var/lib/dhtd,
-    s,^member-file = \./member$,member-file = /var/lib/dhtd-member/member,
-    s,^([a-z-]+) = \./('"$names"')$,\1 = /etc/dhtd/\2,' "$1" >"$work/plain" || return
-  paths='data-dir|member-file|tokens|cluster-secret-file|tls-certificate|tls-key|tls-authority'
-  if LC_ALL=C grep -anvE '^[[:blank:]]*(([#;]|[a-z-]+ *=)([^[:cntrl:]]|[[:blank:]])*)?$' "$work/plain" >&2 ||
-    LC_ALL=C grep -anE "^[[:blank:]]*($paths) *=" "$work/plain" | grep -avE '^[^=]*= *(/|$)' >&2; then
-    echo "With the dhtd of this host, these lines of $1 need the form 'option = value' in UTF-8, and a path must" \
-      'be absolute or as "dhtd make-cluster" wrote it. Change them, or upgrade dhtd.' >&2
-    return 1
-  fi
-  cat "$work/plain"
+  dhtd make-service-config "$1" /var/lib/dhtd /var/lib/dhtd-member/member /etc/dhtd $credentials
 }
 # The name defaults to the advertised address.
 name_in() { sed -n 's/^advertise *= */0/p; s/^name *= */1/p' | sort -s -k 1.1,1.1 | tail -n 1 | cut -c 2-; }
@@ -128,12 +112,8 @@ if [ -z "$force" ] && has_data && ! is_same_node; then
 fi
 # The check gets the file that will be installed, but with the new credentials, which are still in this folder.
 sed -E "s,= /etc/dhtd/($names)\$,= ./\\1," "$work/installed" >"$work/dhtd.conf"
-if dhtd --help | grep -q -e --check; then
-  dhtd --config "$work/dhtd.conf" --data-dir /var/lib/dhtd --check >/dev/null ||
-    refuse 'dhtd cannot run with the files of this folder.'
-else
-  echo 'This dhtd has no --check, so the files are installed without a check.' >&2
-fi
+dhtd --config "$work/dhtd.conf" --data-dir /var/lib/dhtd --check >/dev/null ||
+  refuse 'dhtd cannot run with the files of this folder.'
 
 install -d -m 750 -g dhtd /etc/dhtd
 for file in $credentials; do
@@ -213,12 +193,15 @@ std::string check_commands(std::size_t members, const std::filesystem::path& dir
 }
 
 bool update_install_script(std::string& script) {
-  constexpr std::string_view kSha256InRelease5 = "eff2bb616c0230f0737d3224d5e236d626ee6c6e0e2821521b7b93c0f7de1d1a";
-  constexpr std::string_view kSha256InRelease6 = "b61a34468cf6fb6a106cae1171d159282bb00944508df6096d93c1c28857391e";
+  // The SHA-256 of each script that a release has written into a cluster's folder.
+  constexpr std::string_view kReleasedScripts[] = {
+      "eff2bb616c0230f0737d3224d5e236d626ee6c6e0e2821521b7b93c0f7de1d1a",  // 0.5.0
+      "b61a34468cf6fb6a106cae1171d159282bb00944508df6096d93c1c28857391e",  // 0.6.0
+      "d5e5a8a2d5b3ba7152c33663fd9c6abe81965daf67eb5a76d70fd1d0de2c4661",  // 0.7.0
+  };
   const std::string text = dht::decode_text(script);  // other line ends are no edit
-  const std::string hash = access::sha256_of(text);
-  if (text.empty() || text == kInstallScript || hash == kSha256InRelease5 || hash == kSha256InRelease6)
-    script = kInstallScript;
+  const bool is_released = std::ranges::count(kReleasedScripts, access::sha256_of(text)) != 0;
+  if (text.empty() || text == kInstallScript || is_released) script = kInstallScript;
   return script == kInstallScript;
 }
 

@@ -49,13 +49,13 @@ void make_token(const std::string& path, const std::string& name, const std::str
   fmt::print("{}\n", token);
   if (std::fflush(stdout) != 0) throw std::system_error(errno, std::generic_category(), "the token cannot be printed");
   append_to_file(path, line, kOnlyForOwner);
-  for (const std::string& warning : access::warnings_for_new_token(access::parse_tokens(line).at(0)))
+  if (const std::string warning = access::quoted_prefix_warning(access::parse_tokens(line)); !warning.empty())
     fmt::print(stderr, "Warning: {}.\n", warning);
 }
 
 void make_secret(const std::string& path) {
   const std::string text = text_if_exists(path);
-  if (access::parse_secret_file(text).lines > 1) {
+  if (access::parse_secret_file(text).size() > 1) {
     throw std::invalid_argument(path + " has two secrets already. When all nodes have both, remove the first line");
   }
   append_to_file(path, as_next_line(text, access::random_secret()), kOnlyForOwner);
