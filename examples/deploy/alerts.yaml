@@ -124,14 +124,12 @@ groups:
         annotations:
           summary: "A thread of {{ $labels.instance }} stood still, and its clients waited. The log names the cause."
 
-      # Puts are refused when dhtd_space_free_bytes is 0, which leaves a disk the room for a compaction. Nodes of
-      # release 0.4.0 lack that metric. A cluster that evicts is meant to be full.
+      # Puts are refused when dhtd_space_free_bytes is 0, which leaves a disk the room for a compaction.
+      # A cluster that evicts is meant to be full.
       - alert: DhtdSpaceLow
         expr: |
-          (
-            dhtd_space_free_bytes <= 0.15 * (dhtd_space_used_bytes + dhtd_space_free_bytes)
-            or dhtd_memory_bytes / (dhtd_memory_limit_bytes > 0) > 0.8
-          ) unless on (job) dhtd_evicted_total > 0
+          dhtd_space_free_bytes <= 0.15 * (dhtd_space_used_bytes + dhtd_space_free_bytes)
+            unless on (job) dhtd_evicted_total > 0
           or dhtd_storage_free_bytes < 2 ^ 30
         for: 5m
         labels: {severity: warning}

@@ -193,14 +193,11 @@ tests:
   - name: DhtdSpaceLow
     interval: 1m
     input_series:
-      - {series: 'dhtd_memory_bytes{job="memory-low"}', values: 85+0x20}
-      - {series: 'dhtd_memory_limit_bytes{job="memory-low"}', values: 100+0x20}
-      - {series: 'dhtd_memory_bytes{job="memory-free"}', values: 75+0x20}
-      - {series: 'dhtd_memory_limit_bytes{job="memory-free"}', values: 100+0x20}
-      - {series: 'dhtd_memory_bytes{job="no-limit"}', values: 85+0x20}
-      - {series: 'dhtd_memory_limit_bytes{job="no-limit"}', values: 0+0x20}
-      - {series: 'dhtd_memory_bytes{job="cache"}', values: 90+0x20}
-      - {series: 'dhtd_memory_limit_bytes{job="cache"}', values: 100+0x20}
+      - {series: 'dhtd_space_used_bytes{job="memory-low"}', values: 85+0x20}
+      - {series: 'dhtd_space_free_bytes{job="memory-low"}', values: 5+0x20}
+      - {series: 'dhtd_space_used_bytes{job="memory-free"}', values: 75+0x20}
+      - {series: 'dhtd_space_free_bytes{job="memory-free"}', values: 15+0x20}
+      - {series: 'dhtd_space_used_bytes{job="no-limit"}', values: 85+0x20}
       - {series: 'dhtd_evicted_total{job="cache"}', values: 7+0x20}
       - {series: 'dhtd_evicted_total{job="memory-low"}', values: 0+0x20}
       - {series: 'dhtd_storage_free_bytes{job="disk-low"}', values: 1000000000+0x20}

@@ -232,10 +232,6 @@ export function clusterTests() {
       await shows(page, '#member-rows > :first-child', /^bexcluded waits for a faster disk/);
       await shows(page, '#member-totals', /^1 excluded · 1 active/);
       await screenshot(page, 'excluded');
-
-      changes = { health: undefined, symptoms: undefined, warnings: undefined, ready: false, refusal_cause: 'It has left.' };
-      await shows(page, '#health', 'Not ready');
-      await shows(page, '#alert', /^It has left. This node runs an older release/);
     });
   });
 

@@ -79,7 +79,7 @@ TEST_CASE_FIXTURE(ServedCluster, "a node without a lease, or one that has left, 
     CHECK(ask(plain, command).starts_with("-LOADING"));
 }
 
-TEST_CASE("the named address can be set, and older releases still read the cluster address") {
+TEST_CASE("the named address can be set, and the metadata keeps its stored form") {
   const dht::NodeRecord node{.address = {"inner", 1}, .metadata = redis::metadata_for({"map", 7000}, "[::1]:6379")};
   CHECK(redis::redis_address_of(node) == dht::Address{"::1", 6379});
   CHECK(node.metadata == "redis-cluster-port=7000 redis=[::1]:6379 host=map");

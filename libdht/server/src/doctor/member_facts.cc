@@ -10,7 +10,6 @@ namespace {
 
 namespace facts_tag {
 enum : std::uint8_t {
-  report_kind = 1,  ///< of activity::Question
   kind = 96,
   id,
   certificate_expiry,
@@ -45,8 +44,6 @@ constexpr std::pair<std::uint8_t, bool MemberFacts::*> kFactFlags[] = {
     {facts_tag::lacks_member_file, &MemberFacts::lacks_member_file},
     {facts_tag::has_new_certificate, &MemberFacts::has_new_certificate}};
 
-/// Release 0.4.0 takes each unknown query for an operator's question. With this kind it makes no report.
-constexpr std::uint64_t kNoReport = 255;
 /// The end of the year 9999, which is the latest time in X.509.
 constexpr std::uint64_t kLatestExpiryS = 253'402'300'799;
 
@@ -72,7 +69,6 @@ std::string encode_message(const Message& message) {
   const MemberFacts& facts = message.facts;
   dht::wire::TaggedWriter out;
   out.put_enum(facts_tag::kind, message.kind);
-  out.put_u64(facts_tag::report_kind, kNoReport);
   out.put_id(facts_tag::id, facts.id);
   put_expiry(out, facts_tag::certificate_expiry, facts.expiries.certificate);
   put_expiry(out, facts_tag::authority_expiry, facts.expiries.authority);

@@ -201,7 +201,7 @@ Report examine(const dht::NodeStatus& status, const std::vector<dht::base::Membe
       report.checked.push_back(answer.member);
     } else {
       report.not_checked.push_back(
-          fmt::format("\"{}\" {}.", answer.member, answer.failure.empty() ? "runs an older release" : answer.failure));
+          fmt::format("\"{}\" {}.", answer.member, answer.failure.empty() ? "sent no report" : answer.failure));
     }
   }
   if (!status.ready) {

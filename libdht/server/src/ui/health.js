@@ -5,15 +5,8 @@ const MOST_DETAILS_SHOWN = 5;
 
 const titleOf = ({ kind }) => kind[0].toUpperCase() + kind.slice(1).replaceAll('_', ' ');
 
-/** Behind a load balancer, a node of release 0.6.0 may answer. It ranks nothing. */
-function healthOfOlderNode({ ready, refusal_cause: cause = '' }) {
-  const alert = `${cause} This node runs an older release, so ask 'dht status' for the health of the cluster.`.trim();
-  return { tone: ready ? 'warning' : 'bad', text: ready ? 'Ready' : 'Not ready', alert };
-}
-
 /** Returns {tone, text, alert} for the worst thing in an answer of /dht/status. */
 export function healthOf(status) {
-  if (!status.health) return healthOfOlderNode(status);
   const { health: { level, faults: [worst], risks, advice }, warnings } = status;
   const remarks = risks.length === 0 && warnings.length > 0 && !worst ? [counted(warnings.length, 'warning')] : risks;
   const sentences = worst ? [worst.message, ...advice, worst.runbook && `Runbook: ${worst.runbook}`] : [];
@@ -47,7 +40,7 @@ export function noticeOf(status) {
   const topicOf = ({ kind, message }) => (kind.startsWith('certificate_') ? message : kind);
   const messages = Array.from(Map.groupBy(warnings, topicOf).values(), ([first, ...others]) =>
     first.message + (others.length > 0 ? ` The same holds for ${counted(others.length, 'more member')}.` : ''));
-  const advice = health?.faults.length === 0 ? health.advice : [];
+  const advice = health.faults.length === 0 ? health.advice : [];
   return [describeDegradation(status), possibleLoss, describeDetails(status), ...messages, ...advice]
     .filter(Boolean).join('\n');
 }

@@ -32,8 +32,7 @@ function gauge(value, most, ...content) {
 }
 
 function space(member) {
-  // A node of version 0.4.0 tells only the memory.
-  const { used_bytes: used = member.durable ? null : member.memory_bytes, free_bytes: free = null } = member;
+  const { used_bytes: used = null, free_bytes: free = null } = member;
   const usedText = used === null ? UNKNOWN : formatBytes(used);
   const freeText = free === null ? '' : ` · ${formatBytes(free)} free`;
   const content = [usedText, element('span', { class: 'optional note' }, freeText)];

@@ -32,7 +32,7 @@ Translation read_both(const KeyCall& call, std::function<Translation(StepResults
 }
 
 /// Stores the value and the expiry of `source`, and then does `on_source` with its key. The TTL that was read would be
-/// too long by a round trip, so only a primary of an earlier release uses it.
+/// too long by a round trip, so only a program's own Table uses it.
 Translation put_copy(std::string_view key, const dht::StepResult& source, const Step& on_source, ReplyFunction reply) {
   Translation translation = replace_value(key, std::string(value_of(source)), std::move(reply));
   translation.steps.front().ttl =

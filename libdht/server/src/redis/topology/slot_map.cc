@@ -13,10 +13,9 @@
 namespace dhtd::redis {
 namespace {
 
+// These labels and their order are stored in the map. The port is first, and the host takes the whole rest.
 constexpr std::string_view kPortLabel = "redis-cluster-port=";
-/// The host follows the port, because release 0.2.0 reads only the port's digits.
 constexpr std::string_view kHostLabel = " host=";
-/// Stands before the host, because release 0.3.0 takes the whole rest for that.
 constexpr std::string_view kRedisLabel = " redis=";
 constexpr std::string_view kSentinelLabel = " sentinel=";
 

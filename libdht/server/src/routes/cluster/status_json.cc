@@ -141,14 +141,10 @@ Json space_to_json(const dht::NodeStatus& status, const dht::MemberStatus& membe
                    const dht::MemberStatistics& reported) {
   const auto if_known = [](bool is_known, std::uint64_t number) { return is_known ? Json(number) : Json(); };
   const dht::NodeUsage usage = member.lease ? reported.usage : dht::NodeUsage{};
-  std::optional<dht::Space> space = member.id == status.id ? std::optional(status.space) : usage.space;
-  // Release 0.4.0 reports no space, but its memory and the free bytes of its disk.
-  if (!space && usage.uptime_ms != 0 && !status.map->is_durable(member.id))
-    space = dht::Space{.used_bytes = usage.memory_bytes, .put_level_bytes = usage.memory_limit_bytes / 10 * 9};
+  const std::optional<dht::Space> space = member.id == status.id ? std::optional(status.space) : usage.space;
   return {{"weight", if_known(usage.space.has_value(), usage.weight)},
           {"used_bytes", space ? Json(space->used_bytes) : Json()},
-          {"free_bytes", space ? if_known(space->put_level_bytes != 0, space->free_bytes())
-                               : if_known(usage.free_disk_bytes != 0, usage.free_disk_bytes)},
+          {"free_bytes", space ? if_known(space->put_level_bytes != 0, space->free_bytes()) : Json()},
           {"room_bytes", if_known(member.lease && reported.room_bytes, reported.room_bytes.value_or(0))}};
 }
 
