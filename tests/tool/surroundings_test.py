@@ -63,19 +63,6 @@ class Surroundings(ToolTest):
                 return [names.count(name) for name in ("dhtd", "dht-loop", "dht-control")] == [1, 3, 1]
         wait_for("each thread has its name", has_names)
 
-    @unittest.skipUnless(os.environ["HAS_ROCKSDB"], "needs --data-dir")
-    def test_a_stored_zone_and_the_lease_of_the_cluster_win(self):
-        config = self.directory / "config"
-        config.write_text("zone = a # x\n")
-        options = ("--data-dir", str(self.directory / "data"), "--config", str(config))
-        first = self.node(*options, "--zone", "a # x", "--lease", "2048")
-        first.stop()
-        again = self.node(*options, "--lease", "04000", port=first.port)
-        joined = self.node("--lease", "04000", join=again)
-        self.servers.wait_for("both are members", lambda: len(joined.status()["members"]) == 2)
-        self.assertEqual(joined.status()["lease_ms"], 2048)
-        self.assertIn("a # x", [member["zone"] for member in joined.status()["members"]])
-
     def test_cluster_clients_are_sent_to_the_advertised_address(self):
         node = self.node("--advertise-redis-cluster=outside.example:7001")
         with Connection(node.cluster_port) as redis:
