@@ -59,8 +59,7 @@ if rocksdb_dep.found()
   )
   dht_rocksdb_lib = library('dht-rocksdb', dht_rocksdb_sources,
     include_directories: [dht_include, dht_rocksdb_include, dht_rocksdb_src, dht_src], link_with: dht_lib,
-    dependencies: [rocksdb_dep, asio_dep.partial_dependency(compile_args: true, includes: true), fmt_dep, threads_dep],
-    kwargs: installed_library, override_options: in_units)
+    dependencies: [rocksdb_dep, fmt_dep, threads_dep], kwargs: installed_library, override_options: in_units)
   install_subdir('include/dht', install_dir: get_option('includedir'), install_tag: 'devel')
 
   dht_rocksdb_dep = declare_dependency(link_with: dht_rocksdb_lib, include_directories: dht_rocksdb_include,

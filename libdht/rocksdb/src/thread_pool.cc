@@ -2,22 +2,13 @@
 
 #include <utility>
 
-#include <asio/executor_work_guard.hpp>
-#include <asio/io_context.hpp>
-#include <asio/post.hpp>
-
 namespace dht::rocks {
 
-struct ThreadPool::Queue {
-  asio::io_context tasks;
-  asio::executor_work_guard<asio::io_context::executor_type> keeps_threads{tasks.get_executor()};
-};
-
-ThreadPool::ThreadPool(base::ThreadName name, unsigned threads) : queue_(std::make_unique<Queue>()) {
+ThreadPool::ThreadPool(base::ThreadName name, unsigned threads) {
   try {
     threads_.reserve(threads);
     for (unsigned i = 0; i < threads; ++i)
-      threads_.push_back(base::start_thread(name, [this] { queue_->tasks.run(); }));
+      threads_.push_back(base::start_thread(name, [this] { run(); }));
   } catch (...) {
     stop();
     throw;
@@ -27,18 +18,24 @@ ThreadPool::ThreadPool(base::ThreadName name, unsigned threads) : queue_(std::ma
 ThreadPool::~ThreadPool() { stop(); }
 
 void ThreadPool::stop() noexcept {
-  queue_->tasks.stop();
   {
     const std::lock_guard lock(mutex_);
     stopping_ = true;
   }
+  submitted_.notify_all();
   stopped_.notify_all();
   for (std::thread& thread : threads_)
     thread.join();
   threads_.clear();
 }
 
-void ThreadPool::submit(Function<void()> task) { asio::post(queue_->tasks, std::move(task)); }
+void ThreadPool::submit(Function<void()> task) {
+  {
+    const std::lock_guard lock(mutex_);
+    tasks_.push_back(std::move(task));
+  }
+  submitted_.notify_one();
+}
 
 bool ThreadPool::pause(std::chrono::milliseconds time) {
   std::unique_lock lock(mutex_);
@@ -56,6 +53,20 @@ void ThreadPool::wake() {
 bool ThreadPool::is_stopping() {
   const std::lock_guard lock(mutex_);
   return stopping_;
+}
+
+void ThreadPool::run() {
+  std::unique_lock lock(mutex_);
+  for (;;) {
+    submitted_.wait(lock, [this] { return stopping_ || !tasks_.empty(); });
+    if (stopping_) return;
+    Function<void()> task = std::move(tasks_.front());
+    tasks_.pop_front();
+    lock.unlock();
+    task();
+    task = nullptr;
+    lock.lock();
+  }
 }
 
 }  // namespace dht::rocks

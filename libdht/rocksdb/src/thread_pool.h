@@ -5,7 +5,7 @@
 
 #include <chrono>
 #include <condition_variable>
-#include <memory>
+#include <deque>
 #include <mutex>
 #include <thread>
 #include <vector>
@@ -35,11 +35,12 @@ class ThreadPool {
   void stop() noexcept;
 
  private:
-  struct Queue;
+  void run();
 
   std::mutex mutex_;
+  std::condition_variable submitted_;
   std::condition_variable stopped_;
-  std::unique_ptr<Queue> queue_;
+  std::deque<Function<void()>> tasks_;
   bool stopping_ = false;
   bool is_woken_ = false;
   std::vector<std::thread> threads_;
