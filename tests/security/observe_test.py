@@ -59,18 +59,17 @@ class ObserveTest(NodeTest):
         self.assertNotIn("blog", export)
         self.assertEqual(node.request("POST", "/dht/snapshot?prefix=blog:", token=self.observer).status, 403)
 
-    def test_only_an_operator_raises_the_protocol_of_an_old_cluster(self):
+    def test_an_observer_exports_an_upgraded_cluster_and_only_an_operator_raises_its_protocol(self):
         node = self.start(self.tokens, "--keep-protocol", token=self.tokens.admin, on_disk=True)
         node.request("PUT", "/kv/shop:cart", b"1")
         node.stop()
         node.options.remove("--keep-protocol")
         self.wait_for("the node is ready again", node.start().is_ready)
-        self.assertIn(b"dht raise-protocol", node.request("POST", "/dht/snapshot", token=self.observer).body)
-        for options in ([], ["--consistent"]):
-            self.assertRegex(self.dht(node, "export", *options, "-", code=REFUSED), "dht raise-protocol.*add --plain")
-        self.assertEqual(node.status()["protocol"], 2)
-        self.dht(node, "raise-protocol", token=self.tokens.admin)
         self.assertIn("shop:cart", self.dht(node, "export", "-"))
+        self.dht(node, "raise-protocol", code=REFUSED)
+        self.assertEqual(node.status()["protocol"], 4)
+        self.dht(node, "raise-protocol", token=self.tokens.admin)
+        self.assertEqual(node.status()["protocol"], 6)
 
     def test_an_observer_changes_nothing(self):
         observer = self.tokens.add("auditor", "observe")

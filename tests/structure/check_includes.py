@@ -83,7 +83,7 @@ ALLOWED = {
     "config": {"base", "contracts", "facade", "server", "node", "access", "http", "doctor", "gnutls"},
     "lifecycle": {"base", "table", "contracts", "asio", "facade", "rocksdb", "server", "pubsub", "net", "node",
                   *SERVER_PARTS},
-    "tool": {"contracts"},
+    "tool": {"base", "contracts"},
     "apps": {"contracts", "asio", "rocksdb", "server"},
     "examples": {"contracts", "asio", "facade", "rocksdb", "gnutls", "server", "testing"},
 }

@@ -1,5 +1,5 @@
 // ListCheck: compares the list of a static membership with those of the peers, and decides whether the node may serve.
-// Nodes with different lists would keep one key in two places. The rules are in libdht/doc/internals/membership.md.
+// Nodes with different lists would keep one key in two places. See libdht/doc/internals/static_membership.md.
 //
 // Thread rule: the membership's strand.
 #pragma once
