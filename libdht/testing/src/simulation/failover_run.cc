@@ -18,6 +18,7 @@
 #include "key_partitions.h"
 #include "mixed_versions.h"
 #include "trace.h"
+#include "wire/data.h"
 
 namespace dht::testing::simulation {
 namespace {
