@@ -5,7 +5,7 @@
 #include <array>
 #include <memory>
 
-#include "lua/script_threads.h"
+#include "lua/task_queue.h"
 #include "observations.h"
 
 namespace sim::server {

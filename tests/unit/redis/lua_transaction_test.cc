@@ -14,7 +14,7 @@
 #include <dht/table_decorator.h>
 #include <dht/testing/fake_table.h>
 
-#include "lua/script_threads.h"
+#include "lua/task_queue.h"
 #include "redis/scripts/script_messages.h"
 #include "support/lua_service.h"
 #include "support/redis_wire.h"

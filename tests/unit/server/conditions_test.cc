@@ -59,12 +59,11 @@ TEST_CASE_FIXTURE(OneEntry, "the host of an absolute target replaces the Host fi
 TEST_CASE("the date has the form of RFC 9110") {
   http::Limits limits;
   limits.wall_clock_s = []() -> std::int64_t { return 784111777; };
-  CHECK(http::DateLine().now(limits) == "Date: Sun, 06 Nov 1994 08:49:37 GMT\r\n");
-  http::DateLine line;
+  CHECK(http::current_date_line(limits) == "Date: Sun, 06 Nov 1994 08:49:37 GMT\r\n");
   limits.wall_clock_s = []() -> std::int64_t { return 951868799; };
-  CHECK(line.now(limits) == "Date: Tue, 29 Feb 2000 23:59:59 GMT\r\n");
+  CHECK(http::current_date_line(limits) == "Date: Tue, 29 Feb 2000 23:59:59 GMT\r\n");
   limits.wall_clock_s = []() -> std::int64_t { return 951868800; };
-  CHECK(line.now(limits) == "Date: Wed, 01 Mar 2000 00:00:00 GMT\r\n");
+  CHECK(http::current_date_line(limits) == "Date: Wed, 01 Mar 2000 00:00:00 GMT\r\n");
 }
 
 }  // namespace

@@ -10,7 +10,6 @@
 #include <dht/testing/manual_scheduler.h>
 
 #include "access/authority_expiry.h"
-#include "activity/question.h"
 #include "doctor/fault_tolerance.h"
 #include "support/fake_admin.h"
 
@@ -132,9 +131,8 @@ TEST_CASE_FIXTURE(SafeCluster, "the fault tolerance counts voters, copies, the m
 }
 
 TEST_CASE_FIXTURE(SafeCluster, "what the doctor could not check is not safe") {
-  CHECK_FALSE(activity::decode_question(encode_message({})).has_value());  // so release 0.4.0 answers "{}"
   const Report partial = examine(status, {{"b", "{}"}, {"c", "", "is down"}}, kToday);
-  CHECK(partial.not_checked == std::vector<std::string>{"\"b\" runs an older release.", "\"c\" is down."});
+  CHECK(partial.not_checked == std::vector<std::string>{"\"b\" sent no report.", "\"c\" is down."});
   CHECK(partial.checked.empty());
   CHECK_FALSE(partial.is_safe());
   status.ready = false;
@@ -176,7 +174,7 @@ TEST_CASE_FIXTURE(SafeCluster,
       {admin, queries, scheduler, {}, [] { return kToday; }, [&](dht::LogLevel, std::string_view) { ++lines; }});
   const auto tick_after = [&](dht::Duration pause, int days_left) {
     scheduler.run_for(pause);
-    doctor.tick(status, {.certificate = kToday + days(days_left)}, false);
+    doctor.tick(status, {.expiries = {.certificate = kToday + days(days_left)}});
     return queries.sent.size();
   };
   const std::chrono::seconds moment(1);
@@ -212,7 +210,7 @@ TEST_CASE_FIXTURE(SafeCluster, "a new member learns of a possible loss at once")
   status.possible_loss = "lost";
   const auto tick_after = [&](dht::Duration pause) {
     scheduler.run_for(pause);
-    doctor.tick(status, {}, false);
+    doctor.tick(status, {});
     return queries.sent.size();
   };
   CHECK(tick_after({}) == 1);
@@ -232,7 +230,7 @@ TEST_CASE_FIXTURE(SafeCluster, "a removal is advised only when a member has been
   Doctor doctor({admin, queries, scheduler, {}, [] { return kToday; }, [](dht::LogLevel, std::string_view) {}});
   const auto may_advise_after = [&](dht::Duration pause) {
     scheduler.run_for(pause);
-    doctor.tick(status, {}, false);
+    doctor.tick(status, {});
     return doctor.observations().may_advise_removal;
   };
   CHECK_FALSE(may_advise_after({}));

@@ -4,7 +4,7 @@
 
 #include <doctest/doctest.h>
 
-#include "listener/connection.h"
+#include "listener/hoarding_detector.h"
 #include "listener/turn_keeper.h"
 #include "support/served_table.h"
 

@@ -8,7 +8,7 @@
 #include <doctest/doctest.h>
 #include <nlohmann/json.hpp>
 
-#include "admin/node_cluster_admin.h"
+#include "admin/status_cache.h"
 #include "doctor/cluster_health.h"
 #include "metrics/metrics_page.h"
 #include "routes/cluster/status_json.h"
@@ -285,10 +285,10 @@ TEST_CASE_FIXTURE(ThreeMembers, "the status says that a loss fits only if all me
   CHECK(verdict() == R"({"member":true,"zone":true})");
   CHECK(fetch_status().at("members").at(2).at("free_bytes") == 80);
 
-  statistics->members.back().usage = {.uptime_ms = 1, .free_disk_bytes = 7};  // as release 0.4.0 reports
+  statistics->members.back().usage = {};  // as before its first report
   CHECK(verdict() == R"({"member":null,"zone":null})");
   CHECK(fetch_status().at("members").at(2).at("used_bytes").is_null());
-  CHECK(fetch_status().at("members").at(2).at("free_bytes") == 7);
+  CHECK(fetch_status().at("members").at(2).at("free_bytes").is_null());
 
   status.warnings = {{dht::Warning::Kind::no_room_for_member_loss, kMemberB, 1, 2048}};
   CHECK(verdict() == R"({"member":false,"zone":false})");

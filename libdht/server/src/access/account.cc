@@ -1,13 +1,10 @@
 #include "access/account.h"
 
-#include <algorithm>
-#include <vector>
-
 #include <dht/prefixed_table.h>
 
 #include "access/account_broker.h"
-#include "access/shown_text.h"
-#include "base/accounting/flow.h"
+#include "access/all_databases_table.h"
+#include "access/audited_table.h"
 
 namespace dhtd::access {
 namespace {
@@ -18,135 +15,6 @@ dht::OperationId deny(dht::Function<void(std::error_code, Result)>& handler, Res
   return 0;
 }
 
-/// An account's table in which the prefix of a listing or watch applies to each database. The results have the whole
-/// keys of the table. It reads all entries and drops those without the prefix, because a snapshot of one instant needs
-/// a single watch.
-/// Thread rule: as for dht::Table.
-class AllDatabasesTable final : public dht::TableDecorator {
- public:
-  /// `unchecked` is the table below the account. Both must outlive this object.
-  AllDatabasesTable(Account& account, dht::Table& unchecked) noexcept
-      : TableDecorator(account.table()), account_(account), unchecked_(unchecked) {}
-
- private:
-  /// Other requests go to the account's table, which narrows or refuses them.
-  bool may_widen(std::string_view prefix) const noexcept {
-    return !prefix.empty() && account_.has_role(Role::read) && account_.may_use(prefix);
-  }
-
-  template <typename Item>
-  static void keep_prefix(std::vector<Item>& items, std::string_view prefix) {
-    std::erase_if(items, [prefix](const Item& item) {
-      return !std::string_view(item.key).substr(Database::of(item.key).prefix_bytes()).starts_with(prefix);
-    });
-  }
-
-  dht::OperationId do_list(dht::TableCursor from, const dht::ListOptions& options,
-                           dht::TablePageHandler handler) override {
-    // A count cannot be filtered.
-    if (!may_widen(options.prefix) || options.only_counts) return inner().list(from, options, std::move(handler));
-    dht::ListOptions whole = options;
-    whole.prefix = {};
-    return unchecked_.list(from, whole,
-                           [prefix = std::string(options.prefix), handler = std::move(handler)](
-                               std::error_code error, dht::TablePage page) mutable {
-                             keep_prefix(page.entries, prefix);
-                             handler(error, std::move(page));
-                           });
-  }
-
-  dht::OperationId do_read_changes(const dht::ChangeQuery& query, dht::ChangePageHandler handler) override {
-    if (!may_widen(query.prefix)) return inner().read_changes(query, std::move(handler));
-    dht::ChangeQuery whole = query;
-    whole.prefix = {};
-    return unchecked_.read_changes(whole, [prefix = std::string(query.prefix), handler = std::move(handler)](
-                                              std::error_code error, dht::ChangePage page) mutable {
-      keep_prefix(page.events, prefix);
-      handler(error, std::move(page));
-    });
-  }
-
-  const Account& account_;
-  dht::Table& unchecked_;
-};
-
-/// Logs the writes and deletes of one account below the prefixes of --audit-prefix, with their results.
-/// A refused one has only the line of any refusal, so that a client without the right cannot flood the log.
-/// Thread rule: as for any dht::Table.
-class AuditedTable final : public dht::TableDecorator {
- public:
-  /// `table` has the keys of `database`. All arguments must outlive this object.
-  AuditedTable(dht::Table& table, const Account& account, const AuditLog& audit, Database database) noexcept
-      : TableDecorator(table), account_(account), audit_(audit), database_(database) {}
-
-  /// For a change that has not passed through this table.
-  void log_change(std::string_view key, bool is_erased, std::error_code error) const;
-
- private:
-  dht::OperationId do_write(const dht::WriteRequest& request, const dht::WriteOptions& options,
-                            dht::WriteHandler handler) override;
-  dht::OperationId do_transact(std::span<const dht::TransactionStep> steps, const dht::TransactionOptions& options,
-                               dht::TransactionHandler handler) override;
-  /// Empty if the key is not audited.
-  std::string subject_of(std::string_view action, std::string_view key) const;
-
-  const Account& account_;
-  const AuditLog& audit_;
-  const Database database_;
-};
-
-std::string AuditedTable::subject_of(std::string_view action, std::string_view key) const {
-  // HTTP clients reach the other databases with their prefixes.
-  const Database database = database_.has_prefix() ? database_ : Database::of(key);
-  if (!database_.has_prefix()) key.remove_prefix(database.prefix_bytes());
-  if (std::ranges::none_of(audit_.prefixes(), [key](const std::string& prefix) { return key.starts_with(prefix); }))
-    return {};
-  std::string what = std::string(action) + " of " + quoted_for_log(key);
-  if (database.has_prefix()) what += " in database " + std::to_string(database.number());
-  const dht::base::Flow* const flow = dht::base::Flow::current();
-  return AuditLog::subject_of(what, account_.client_name(flow != nullptr ? flow->address : ""));
-}
-
-void AuditedTable::log_change(std::string_view key, bool is_erased, std::error_code error) const {
-  if (const std::string subject = subject_of(is_erased ? "delete" : "write", key); !subject.empty())
-    audit_.log_result(subject, error ? error.message() : "");
-}
-
-dht::OperationId AuditedTable::do_write(const dht::WriteRequest& request, const dht::WriteOptions& options,
-                                        dht::WriteHandler handler) {
-  std::string subject = subject_of(request.kind == dht::WriteRequest::Kind::put ? "write" : "delete", request.key);
-  if (subject.empty()) return TableDecorator::do_write(request, options, std::move(handler));
-  return TableDecorator::do_write(request, options,
-                                  [&audit = audit_, subject = std::move(subject), handler = std::move(handler)](
-                                      std::error_code error, dht::WriteResult result) mutable {
-                                    if (error != dht::Errc::access_denied)
-                                      audit.log_result(subject, error ? error.message() : "");
-                                    handler(error, result);
-                                  });
-}
-
-dht::OperationId AuditedTable::do_transact(std::span<const dht::TransactionStep> steps,
-                                           const dht::TransactionOptions& options, dht::TransactionHandler handler) {
-  std::vector<std::pair<std::size_t, std::string>> subjects;
-  for (std::size_t i = 0; i < steps.size(); ++i) {
-    if (!steps[i].may_write()) continue;
-    const bool erases = steps[i].action == dht::TransactionStep::Action::erase;
-    if (std::string subject = subject_of(erases ? "delete" : "write", steps[i].key); !subject.empty())
-      subjects.emplace_back(i, std::move(subject));
-  }
-  if (subjects.empty()) return TableDecorator::do_transact(steps, options, std::move(handler));
-  return TableDecorator::do_transact(
-      steps, options,
-      [&audit = audit_, subjects = std::move(subjects), handler = std::move(handler)](
-          std::error_code error, dht::TransactionResult result) mutable {
-        for (const auto& [step, subject] : subjects) {
-          if (error == dht::Errc::access_denied) break;
-          audit.log_result(subject, error ? error.message() : result.steps[step].is_done ? "" : "it was skipped");
-        }
-        handler(error, std::move(result));
-      });
-}
-
 }  // namespace
 
 struct Account::InDatabase {
@@ -155,6 +23,13 @@ struct Account::InDatabase {
         account(table, outer.audit_, outer.token_, outer.reason_, database, outer.is_revoked_) {}
 
   dht::PrefixedTable table;
+  Account account;
+};
+
+struct Account::InOwnTable {
+  InOwnTable(const Account& outer, dht::Table& table)
+      : account(table, outer.audit_, outer.token_, outer.reason_, {}, outer.is_revoked_) {}
+
   Account account;
 };
 
@@ -180,9 +55,8 @@ Account& Account::prefixed(Database database) {
 }
 
 Account& Account::in_own_table(dht::Table& table) {
-  std::call_once(has_own_table_,
-                 [&] { own_table_.reset(new Account(table, audit_, token_, reason_, {}, is_revoked_)); });
-  return *own_table_;
+  std::call_once(has_own_table_, [&] { own_table_ = std::make_unique<InOwnTable>(*this, table); });
+  return own_table_->account;
 }
 
 std::unique_ptr<dht::Table> Account::make_all_databases_table() {

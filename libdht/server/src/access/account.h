@@ -82,6 +82,7 @@ class Account final : private dht::TableDecorator {
   Account& prefixed(Database database);
 
   struct InDatabase;
+  struct InOwnTable;
 
   AuditLog& audit_;
   const Token token_;
@@ -92,7 +93,7 @@ class Account final : private dht::TableDecorator {
   std::array<std::once_flag, Database::kCount> has_database_;
   std::array<std::unique_ptr<InDatabase>, Database::kCount> databases_;
   std::once_flag has_own_table_;
-  std::unique_ptr<Account> own_table_;
+  std::unique_ptr<InOwnTable> own_table_;
 };
 
 }  // namespace dhtd::access

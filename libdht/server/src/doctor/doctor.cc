@@ -59,19 +59,16 @@ void Doctor::take_message(const Message& message, dht::Function<void(std::string
   if (observations_.possible_loss.empty()) observations_.possible_loss = reported_loss(*map, message.facts);
 }
 
-void Doctor::tick(const dht::NodeStatus& status, const Expiries& own, bool has_new_certificate, bool has_refused_file) {
+void Doctor::tick(const dht::NodeStatus& status, MemberFacts facts) {
   const std::chrono::sys_seconds wall_time = parts_.wall_clock();
   const dht::ClusterMapPtr map = parts_.admin.map();
-  probes_.tick(map, status.id, has_new_certificate);
+  probes_.tick(map, status.id, facts.has_new_certificate);
   std::erase_if(notices_, [&map, now = parts_.scheduler.now()](const auto& entry) {
     return now >= entry.second.valid_until || map->find(entry.first) == nullptr;
   });
-  MemberFacts facts{.id = status.id,
-                    .expiries = own,
-                    .refusals = probes_.refusals(),
-                    .possible_loss = status.possible_loss,
-                    .has_new_certificate = has_new_certificate};
-  facts.has_refused_file = has_refused_file;
+  facts.id = status.id;
+  facts.refusals = probes_.refusals();
+  facts.possible_loss = status.possible_loss;
   std::vector<Member> members{{status.name, facts}};
   std::string possible_loss;
   for (const auto& [id, notice] : notices_) {

@@ -51,8 +51,8 @@ class Doctor {
   void answer(const std::string& question, dht::Function<void(std::string)> reply);
 
   /// Renews the observations. Logs the warnings of this node, and tells the other members.
-  void tick(const dht::NodeStatus& status, const Expiries& own, bool has_new_certificate,
-            bool has_refused_file = false);
+  /// `facts` has what this node knows of its credentials; the doctor adds the rest of a notice.
+  void tick(const dht::NodeStatus& status, MemberFacts facts);
   /// As of the last tick.
   Observations observations() const;
 

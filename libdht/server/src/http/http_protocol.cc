@@ -3,6 +3,7 @@
 #include <string>
 #include <utility>
 
+#include "http/date_line.h"
 #include "http/session.h"
 
 namespace dhtd::http {
@@ -77,7 +78,7 @@ class HostedSession final : public listener::ProtocolSession, public ResponseSin
   void respond(RequestTag tag, const Response& response) override {
     if (host_.runs_here()) return deliver_here([&] { session_.respond(tag, response); });
     std::string bytes;
-    append_response(bytes, response, tag, DateLine().now(limits_));
+    append_response(bytes, response, tag, current_date_line(limits_));
     deliver([this, tag, bytes = std::move(bytes)]() mutable { session_.respond_written(tag, std::move(bytes)); });
   }
   void stream(RequestTag tag, ContentType type, BodyPiece first, std::unique_ptr<BodySource> source) override {

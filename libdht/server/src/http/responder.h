@@ -12,7 +12,7 @@
 
 #include "http/body_source.h"
 #include "http/failure.h"
-#include "http/footprint.h"
+#include "http/read_write_set.h"
 #include "http/request.h"
 #include "http/response.h"
 
@@ -87,7 +87,7 @@ struct RequestKind {
   bool is_denied = false;        ///< the handler will refuse the request, so the body is not needed
   bool is_upgrade = false;       ///< the handler will take the connection over
   const Route* route = nullptr;  ///< returns to the handler as `Request::route`, so that a request is routed once
-  Footprint footprint{};
+  ReadWriteSet read_write_set{};
 };
 
 /// Handles the requests of all connections. Thread rule: called from many threads at once.

@@ -4,12 +4,11 @@
 #include <utility>
 #include <vector>
 
-#include <dht/export_format.h>
 #include <dht/units.h>
 
 #include "base/assert.h"
+#include "http/date_line.h"
 #include "http/target.h"
-#include "http/text.h"
 
 namespace dhtd::http {
 namespace {
@@ -54,25 +53,6 @@ metrics::RequestResult result_of(unsigned status) noexcept {
 }
 
 }  // namespace
-
-void Authorization::authenticate(Request& request) {
-  const std::string_view field = request.field(Field::authorization).value_or("");
-  if (login_.needs_token() && !access::equal_in_constant_time(field, last_field_)) present(field);
-  request.account = &login_.account();
-  request.origin = &login_.origin();
-}
-
-void Authorization::present(std::string_view field) {
-  last_field_ = field;
-  login_.withdraw_token();
-  const std::string_view scheme = field.substr(0, field.find(' '));
-  const std::string_view credentials = trim(field.substr(scheme.size()));
-  if (equal_ignoring_case(scheme, "bearer")) return login_.present_token({}, credentials);
-  if (!equal_ignoring_case(scheme, "basic")) return;
-  const std::string pair = dht::decode_base64(credentials).value_or("");
-  const std::size_t colon = pair.find(':');
-  if (colon != std::string::npos) login_.present_token(pair.substr(0, colon), pair.substr(colon + 1));
-}
 
 HttpSession::HttpSession(const Limits& limits, access::Login& login, activity::Client& client,
                          listener::MemoryShare& memory, metrics::RequestMeter& meter)
@@ -136,8 +116,8 @@ bool HttpSession::take_head(bool is_complete, const std::shared_ptr<ResponseSink
   if (!is_authenticated && !kind.is_upgrade) ending_ = true;
   admitted_bytes_ = 0;
   const RequestTag tag = give_ticket(request, kind);
-  if (in_flight() == 1) footprints_ = {};
-  const bool may_wait = footprints_.add(kind.footprint);
+  if (in_flight() == 1) conflicts_ = {};
+  const bool may_wait = conflicts_.add(kind.read_write_set);
   if (open_.back().is_refusable && !memory_.may_begin_read()) {
     refuse_read(tag);
   } else if (may_wait && must_wait()) {
@@ -152,7 +132,7 @@ bool HttpSession::take_head(bool is_complete, const std::shared_ptr<ResponseSink
 bool HttpSession::must_wait() const noexcept {
   const std::size_t newest = in_flight() - 1;
   for (std::size_t earlier = 0; earlier < newest; ++earlier) {
-    if (!open_[earlier].is_done && open_[newest].footprint.must_follow(open_[earlier].footprint)) return true;
+    if (!open_[earlier].is_done && open_[newest].read_write_set.must_follow(open_[earlier].read_write_set)) return true;
   }
   return false;
 }
@@ -181,7 +161,7 @@ RequestTag HttpSession::give_ticket(const Request& request, const RequestKind& k
   open_.push_back({.ticket = meter_.begin(kind.operation),
                    .bytes = listener::kBytesPerRequest + request.path.size() + request.body.size(),
                    .is_refusable = kind.is_for_clients && request.method == Method::get,
-                   .footprint = kind.footprint});
+                   .read_write_set = kind.read_write_set});
   open_bytes_ += open_.back().bytes;
   last_operation_ = kind.operation;
   client_.count_request(meter_.label_of(kind.operation).name);
@@ -309,13 +289,13 @@ void HttpSession::respond(RequestTag tag, const Response& response) {
   if (tag.number == first_unanswered_) {
     DHT_ASSERT(source_ == nullptr);
     const std::size_t before = output_.text().size();
-    append_response(output_.text(), response, tag, date_.now(limits_));
+    append_response(output_.text(), response, tag, current_date_line(limits_));
     expected_answer_.add_answer(output_.text().size() - before);
     answered();
     return;
   }
   std::string bytes;
-  append_response(bytes, response, tag, date_.now(limits_));
+  append_response(bytes, response, tag, current_date_line(limits_));
   keep_aside(tag, std::move(bytes), nullptr);
 }
 
@@ -338,7 +318,7 @@ void HttpSession::stream(RequestTag tag, ContentType type, BodyPiece first, std:
     tag.close = true;
   }
   std::string bytes;
-  append_stream_head(bytes, type, tag, date_.now(limits_));
+  append_stream_head(bytes, type, tag, current_date_line(limits_));
   append_stream_piece(bytes, first.bytes, tag);
   const bool complete = first.last || tag.head;
   if (complete) append_stream_end(bytes, tag);

@@ -1,8 +1,8 @@
 // HttpSession: the HTTP side of one connection, without the socket. It parses requests and adds them to a batch. The
 // handlers may answer in any order; the session sends the answers in the order of the requests.
 //
-// A request that must follow an unanswered one (footprint.h) is deferred until that one is answered. No input is taken
-// meanwhile.
+// A request that must follow an unanswered one (read_write_set.h) is deferred until that one is answered. No input is
+// taken meanwhile.
 //
 // The answer to the oldest unanswered request is written directly into the output. Answers to later requests wait for
 // their turn. The owner sends the output to the client, many answers in one write.
@@ -29,13 +29,11 @@
 
 #include <dht/function.h>
 
-#include "access/login.h"
 #include "base/ring_queue.h"
-#include "http/date_line.h"
+#include "http/authorization.h"
 #include "http/kept_request.h"
 #include "http/limits.h"
 #include "http/parser.h"
-#include "http/request.h"
 #include "http/request_batch.h"
 #include "http/responder.h"
 #include "http/response.h"
@@ -44,26 +42,6 @@
 #include "listener/protocol.h"
 
 namespace dhtd::http {
-
-/// Gives a connection's Login the token of each request: `Bearer TOKEN` (RFC 6750), or `Basic` with the token's name
-/// and the token (RFC 7617). No request inherits the token of an earlier one, because a proxy sends the requests of
-/// many clients over one connection.
-/// Thread rule: used from the connection's thread.
-class Authorization {
- public:
-  explicit Authorization(access::Login& login) noexcept : login_(login) {}
-
-  /// Sets `request.account` and `request.origin`.
-  void authenticate(Request& request);
-  /// True if the last request was authenticated, or if this client needs no token.
-  bool is_authenticated() { return login_.account().is_authenticated(); }
-
- private:
-  void present(std::string_view field);
-
-  access::Login& login_;
-  std::string last_field_;  ///< the last Authorization field; a repeated field is not hashed again
-};
 
 class HttpSession {
  public:
@@ -166,7 +144,7 @@ class HttpSession {
     unsigned status = 200;
     activity::KeptText path{};  ///< if the request may turn out to be slow
     access::Database database{};
-    Footprint footprint{};
+    ReadWriteSet read_write_set{};
   };
 
   /// An answer that waits until all earlier requests are answered.
@@ -208,14 +186,13 @@ class HttpSession {
   listener::MemoryShare& memory_;
   metrics::RequestMeter& meter_;
   Parser parser_;
-  DateLine date_;
 
   std::size_t last_operation_ = 0;
   std::uint64_t next_ticket_ = 0;
   std::uint64_t first_unanswered_ = 0;
   dht::base::RingQueue<OpenRequest> open_;  ///< open_[i] is request number first_unanswered_ + i
   std::size_t open_bytes_ = 0;
-  FootprintFilter footprints_;              ///< of `open_`, and perhaps of answered requests
+  ConflictFilter conflicts_;                ///< of `open_`, and perhaps of answered requests
   std::unique_ptr<KeptRequest> deferred_;   ///< the newest request, until it is handled
   std::optional<RequestTag> deferred_tag_;  ///< set while it waits for its turn
   std::size_t admitted_bytes_ = 0;          ///< the memory granted to the incomplete request

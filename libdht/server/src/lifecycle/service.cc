@@ -16,6 +16,7 @@
 #include "base/accounting/memory_budgets.h"
 #include "base/handler_scope.h"
 #include "base/threads.h"
+#include "config/https_addresses.h"
 #include "config/option_checks.h"
 #include "http/http_protocol.h"
 #include "lifecycle/own_facts.h"
@@ -406,8 +407,9 @@ std::optional<dht::Status> Service::run() {
   });
   repeat(CredentialFiles::kPollInterval, [this] {
     credentials_.poll();
-    doctor_->tick(admin_->status(), own_expiries(credentials_), credentials_.take_certificate_change(),
-                  credentials_.has_refused_file());
+    doctor_->tick(admin_->status(), {.expiries = own_expiries(credentials_),
+                                     .has_refused_file = credentials_.has_refused_file(),
+                                     .has_new_certificate = credentials_.take_certificate_change()});
     if (node_->has_cluster()) member_file_.write();
   });
   repeat(kLargeValuesPeriod, [this] { node_->inspection().large_values.begin_period(); });

@@ -9,8 +9,8 @@
 #include <dht/units.h>
 
 #include "admin/cluster_admin.h"
-#include "base/url_scheme.h"
 #include "config/container_limits.h"
+#include "config/https_addresses.h"
 #include "config/option_checks.h"
 #include "node/runtime/option_rules.h"
 
@@ -66,22 +66,6 @@ void log_copies_and_page(const dht::ServerOptions& options, const dht::Node& nod
   options.log(dht::LogLevel::info,
               fmt::format("web UI: {}://{}/ui/", options.tls == dht::TlsMode::off ? "http" : "https",
                           to_string(has_address ? node.address() : dht::Address{"localhost", bound.port})));
-}
-
-dht::Status check_join_scheme(const dht::ServerOptions& options, std::string_view peers) {
-  if (tls_mode_of(options) == dht::TlsMode::off && dht::base::has_https_scheme(peers)) {
-    return {dht::Errc::invalid_argument,
-            "Nothing was changed: an address has https://, but this node has no TLS. Start it with --tls-certificate "
-            "and --tls-key, or remove https://."};
-  }
-  warn_of_https(options, "the request to join", peers);
-  return {};
-}
-
-void warn_of_https(const dht::ServerOptions& options, std::string_view subject, std::string_view addresses) {
-  if (!dht::base::has_https_scheme(addresses)) return;
-  if (const std::string warning = warning_for_https(subject, tls_mode_of(options)); !warning.empty())
-    options.log(dht::LogLevel::warning, warning);
 }
 
 void log_start(const dht::ServerOptions& options, const dht::ServerParts& parts,

@@ -3,8 +3,6 @@
 // Thread rule: free functions, which call `options.log`.
 #pragma once
 
-#include <string_view>
-
 #include <dht/node.h>
 #include <dht/server.h>
 
@@ -21,10 +19,5 @@ void log_copies_and_page(const dht::ServerOptions& options, const dht::Node& nod
 /// `options` must be `completed`. `bound` is the node's own port.
 void log_start(const dht::ServerOptions& options, const dht::ServerParts& parts,
                const listener::ListeningSockets& bound);
-
-/// Warns if one of `addresses` begins with "https://", although the node may connect without TLS.
-void warn_of_https(const dht::ServerOptions& options, std::string_view subject, std::string_view addresses);
-/// For a request to join: refuses "https://" if the node has no TLS, and otherwise acts like `warn_of_https`.
-dht::Status check_join_scheme(const dht::ServerOptions& options, std::string_view peers);
 
 }  // namespace dhtd

@@ -1,7 +1,6 @@
 #include "listener/worker.h"
 
 #include <cerrno>
-#include <iterator>
 #include <string>
 #include <thread>
 #include <utility>
@@ -10,13 +9,13 @@
 #include <asio/error.hpp>
 #include <asio/post.hpp>
 #include <fmt/format.h>
-#include <linux/filter.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <sys/socket.h>
 
 #include "base/assert.h"
 #include "listener/connection.h"
+#include "listener/syn_filter.h"
 #include "net/clock.h"
 #include "net/descriptors.h"
 
@@ -68,32 +67,6 @@ std::size_t count_waiting_connections(tcp::acceptor& acceptor) {
 bool is_client_gone(std::error_code error) {
   return error == asio::error::connection_aborted || error == asio::error::connection_reset ||
          error == asio::error::interrupted || error == asio::error::try_again || error == asio::error::would_block;
-}
-
-// The offset of the flags in the TCP header, and two of the flags (RFC 9293, 3.1). For the filter, a packet begins with
-// the TCP header.
-constexpr unsigned kFlagsOffset = 13;
-constexpr unsigned kSyn = 0x02;
-constexpr unsigned kAck = 0x10;
-
-constexpr unsigned kDrop = 0;
-constexpr unsigned kPass = 0xFFFF'FFFF;
-
-/// Stops new connections to a listening socket before it is closed. Closing the socket resets all connections that are
-/// not accepted yet, also those that arrive between the last accept and the close. Call it from the acceptor's thread.
-/// Makes the kernel ignore clients that begin to connect to this socket. Connections that have already begun continue.
-/// An ignored client tries again by itself, on Linux after a second. If the socket is closed at that time, the client
-/// is refused. If the system has no such filter, this function does nothing.
-void drop_syns(asio::ip::tcp::acceptor& acceptor) noexcept {
-  sock_filter code[] = {
-      BPF_STMT(BPF_LD | BPF_B | BPF_ABS, kFlagsOffset),
-      BPF_STMT(BPF_ALU | BPF_AND | BPF_K, kSyn | kAck),
-      BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, kSyn, 0, 1),
-      BPF_STMT(BPF_RET | BPF_K, kDrop),
-      BPF_STMT(BPF_RET | BPF_K, kPass),
-  };
-  const sock_fprog filter{static_cast<unsigned short>(std::size(code)), code};
-  setsockopt(acceptor.native_handle(), SOL_SOCKET, SO_ATTACH_FILTER, &filter, sizeof filter);
 }
 
 }  // namespace

@@ -41,6 +41,7 @@
 
 #include "base/accounting/log_budget.h"
 #include "base/fair_queue.h"
+#include "listener/connection_quota.h"
 #include "listener/progress_timeout.h"
 #include "listener/protocol.h"
 #include "listener/round_pacer.h"
@@ -52,27 +53,6 @@ namespace dhtd::listener {
 
 class Connection;
 class Worker;
-
-/// Counts the connections of all workers together, and enforces a limit.
-/// Thread rule: may be used from any thread.
-class ConnectionQuota {
- public:
-  explicit ConnectionQuota(std::size_t most) noexcept : most_(most) {}
-
-  /// Counts one more connection. Returns false if the limit is reached.
-  bool take() noexcept {
-    if (taken_.fetch_add(1, std::memory_order_relaxed) < most_) return true;
-    give_back();
-    return false;
-  }
-  void give_back() noexcept { taken_.fetch_sub(1, std::memory_order_relaxed); }
-  std::size_t taken() const noexcept { return taken_.load(std::memory_order_relaxed); }
-  std::size_t most() const noexcept { return most_; }
-
- private:
-  const std::size_t most_;
-  std::atomic<std::size_t> taken_{0};
-};
 
 struct ListenerOptions {
   Timeouts timeouts;

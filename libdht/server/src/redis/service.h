@@ -9,45 +9,23 @@
 #include <cstdint>
 #include <functional>
 #include <string>
-#include <string_view>
-#include <system_error>
 #include <vector>
 
 #include <dht/scheduler.h>
 #include <dht/table.h>
 
 #include "access/access_control.h"
-#include "access/database.h"
 #include "admin/cluster_admin.h"
 #include "listener/connection_limits.h"
 #include "metrics/process_usage.h"
 #include "metrics/request_metrics.h"
+#include "redis/database_marker.h"
 #include "redis/scripts/script.h"
 #include "redis/topology/sentinel.h"
 #include "redis/topology/slot_map.h"
 #include "redis/unsupported.h"
 
 namespace dhtd::redis {
-
-/// An entry that exists once a database other than 0 has been written. While it is absent, all entries belong to
-/// database 0, so counting them needs no key. Only counts depend on it.
-/// Thread rule: may be used from any thread.
-class DatabaseMarker {
- public:
-  static constexpr std::string_view kKey = "\377dht-database-in-use";
-  static_assert(kKey.starts_with(access::Database::kReservedPrefix));
-
-  /// Call it before each write to another database than 0. It writes the entry again from time to time, because the
-  /// first write may have failed, and the entry may have been evicted.
-  void note_write(dht::Table& table, dht::Instant now) {
-    dht::Instant due = next_write_.load(std::memory_order_relaxed);
-    if (now < due || !next_write_.compare_exchange_strong(due, now + std::chrono::seconds(1))) return;
-    table.put(kKey, "", {.precondition = dht::Precondition::absent()}, [](std::error_code, dht::WriteResult) {});
-  }
-
- private:
-  std::atomic<dht::Instant> next_write_ = dht::Instant{dht::Duration::min()};
-};
 
 /// Clients choose their features by this version. The tests compare dhtd's replies with this Redis.
 inline constexpr std::string_view kRedisVersion = "7.0.15";

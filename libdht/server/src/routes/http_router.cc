@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <array>
 #include <memory>
-#include <string_view>
 
 #include <fmt/format.h>
 
@@ -11,59 +10,25 @@
 
 #include "http/target.h"
 #include "routes/cluster/activity.h"
+#include "routes/cluster/health.h"
 #include "routes/entries/batch.h"
 #include "routes/entries/entry_listing.h"
-#include "routes/entries/export.h"
 #include "routes/entries/key_listing.h"
 #include "routes/entries/prefix_deletion.h"
+#include "routes/entries/snapshot.h"
 #include "routes/entries/watch.h"
 #include "routes/long_answer.h"
 #include "routes/parameter_reader.h"
-#include "routes/readiness.h"
 #include "routes/table_errors.h"
-#include "routes/ui_files.h"
+#include "routes/ui.h"
 #include "routes/web_pages.h"
 
 namespace dhtd {
 namespace {
 
-constexpr std::string_view kUiFolder = "/ui/";
-
-/// Older releases read a plus sign, so the request could delete other keys than its sender has meant.
+/// Senders mean a blank or a plus sign, so the request could delete other keys than its sender has meant.
 constexpr const char* kAmbiguousPlus =
     "The request was not carried out: a + in 'prefix' is ambiguous. Write %20 for a blank, and %2B for a plus sign.";
-
-// The page holds a token and shows untrusted text. So the browser must run only this node's scripts, connect only to
-// this node, and turn no string into markup. The browser does not run a stored value as a script, because values are
-// sent with another Content-Type and with nosniff.
-constexpr std::string_view kUiHeaders =
-    "Content-Security-Policy: default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; "
-    "connect-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'; "
-    "require-trusted-types-for 'script'; trusted-types 'none'\r\n"
-    "X-Content-Type-Options: nosniff\r\n"
-    "X-Frame-Options: DENY\r\n"
-    "Cache-Control: no-cache\r\n";
-
-// Answers `GET /`. Leads a browser to the page; any other client gets an empty 200.
-void send_root(const http::Request& request, http::Responder responder) {
-  // Some libraries accept HTML by default, and some health checks call themselves Mozilla. Only browsers do both.
-  const bool is_browser = request.field(http::Field::accept).value_or("").starts_with("text/html") &&
-                          request.field(http::Field::user_agent).value_or("").starts_with("Mozilla/");
-  responder.send({is_browser ? 302U : 200U, http::ContentType::none, 0, is_browser ? "Location: ui/\r\n" : "", {}});
-}
-
-// Serves the page at /ui/. Its files contain no data of the cluster, so they need no token.
-// `path` is "/ui", or begins with "/ui/".
-void send_ui_file(std::string_view path, http::Responder responder) {
-  // The location is relative, because a proxy may serve this node below a path.
-  if (!path.starts_with(kUiFolder)) return responder.send({302, http::ContentType::none, 0, "Location: ui/\r\n", {}});
-  const std::string_view name = path == kUiFolder ? "index.html" : path.substr(kUiFolder.size());
-  const std::span<const UiFile> files = ui_files();
-  const auto file = std::ranges::find(files, name, &UiFile::name);
-  if (file == files.end()) return responder.fail({404, "no_such_route", "There is no such file. The page is at /ui/."});
-  const std::string headers = fmt::format("Content-Type: {}; charset=utf-8\r\n{}", file->media_type, kUiHeaders);
-  responder.send({200, http::ContentType::none, 0, headers, file->content});
-}
 
 /// Of the routes that need no role, only the built-in ones are served without a required TLS: they have no secrets.
 bool is_denied(const Route& route, const http::Request& request) noexcept {
@@ -79,22 +44,6 @@ std::string query_without(std::string_view name, std::string_view query) {
     if (http::take_query_item(query).name != name) others.append(others.empty() ? "" : "&").append(item);
   }
   return others;
-}
-
-/// `/healthz` says whether the process is alive, and `/readyz` whether a load balancer should send clients to this
-/// node. Everybody gets the status. Only authenticated clients get the reason, which may name members.
-/// Answers OPTIONS with the same status as GET, because HAProxy's `option httpchk /readyz` sends OPTIONS.
-void answer_health_check(const ClusterAdmin& admin, const SharedServiceState& state, const Route& route,
-                         const http::Request& request, http::Responder responder) {
-  const bool is_live_check = route.operation == HttpOperation::healthz;
-  const bool gets_details = request.account->is_authenticated();
-  if (std::string reason = is_live_check ? std::string() : why_not_ready(admin, state); !reason.empty()) {
-    if (!gets_details) reason = "Not ready. Send a token to see the reason.";
-    return responder.send({503, http::ContentType::text, 0, http::kTryAgainSoon, reason + "\n"});
-  }
-  if (request.method == http::Method::options) return send_methods(responder, route.methods);
-  if (is_live_check) return responder.send({200, http::ContentType::text, 0, {}, "alive\n"});
-  responder.send({200, http::ContentType::text, 0, {}, "ready\n" + (gets_details ? describe_risk(admin) : "")});
 }
 
 }  // namespace
@@ -114,7 +63,7 @@ http::RequestKind HttpRouter::classify(const http::Request& request) const {
           .is_upgrade = route.operation == HttpOperation::peer && asks_for_upgrade(request, dht::kPeerUpgrade) &&
                         parts_.state != ServiceState::left,
           .route = &route,
-          .footprint = route.footprint_of(request)};
+          .read_write_set = route.read_write_set_of(request)};
 }
 
 void HttpRouter::handle(const http::Request& request, http::Responder responder) {

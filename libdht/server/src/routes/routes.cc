@@ -120,16 +120,16 @@ const Route& find_route(std::string_view path) noexcept {
   return kNoRoute;
 }
 
-http::Footprint Route::footprint_of(const http::Request& request) const {
-  http::Footprint footprint{.changes = methods.may_change(request.method)};
+http::ReadWriteSet Route::read_write_set_of(const http::Request& request) const {
+  http::ReadWriteSet read_write_set{.writes = methods.may_change(request.method)};
   const bool may_wait = has_key() && !request.query.empty();
-  footprint.is_endless =
+  read_write_set.is_endless =
       operation == HttpOperation::watch || (may_wait && operation_of(request) == HttpOperation::wait);
-  if (!has_key() || request.path.size() == path.size()) return footprint;
+  if (!has_key() || request.path.size() == path.size()) return read_write_set;
   const std::string_view encoded = request.path.substr(path.size());
   std::string space;
-  footprint.key_hash = dht::base::crc32c(http::percent_decode(encoded, space).value_or(encoded)) | 1U;
-  return footprint;
+  read_write_set.key_hash = dht::base::crc32c(http::percent_decode(encoded, space).value_or(encoded)) | 1U;
+  return read_write_set;
 }
 
 HttpOperation Route::operation_of(const http::Request& request) const noexcept {

@@ -8,7 +8,7 @@
 #include <string_view>
 
 #include "access/token.h"
-#include "http/footprint.h"
+#include "http/read_write_set.h"
 #include "metrics/request_metrics.h"
 #include "routes/path_methods.h"
 
@@ -88,7 +88,7 @@ struct Route {
     return has_key() && methods.may_change(method) ? access::Role::write : role;
   }
   HttpOperation operation_of(const http::Request& request) const noexcept;
-  http::Footprint footprint_of(const http::Request& request) const;
+  http::ReadWriteSet read_write_set_of(const http::Request& request) const;
 };
 
 std::span<const Route> all_routes() noexcept;

@@ -14,7 +14,7 @@
 #include "access/login.h"
 #include "activity/client.h"
 #include "activity/reporter.h"
-#include "listener/protocol.h"
+#include "listener/memory_share.h"
 #include "metrics/request_metrics.h"
 
 namespace dhtd::testing {

@@ -8,7 +8,6 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
-#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -19,29 +18,11 @@
 #include "admin/cluster_admin.h"
 #include "base/member_answer.h"
 #include "base/mutex.h"
-#include "pubsub/broker.h"
 #include "redis/topology/master_election.h"
 #include "redis/topology/sentinel.h"
+#include "redis/topology/sentinel_channels.h"
 
 namespace dhtd::redis {
-
-/// The pub/sub of one node's Sentinel port. It carries only this node's announcements and no message of a program, so
-/// every token may subscribe to every channel.
-class SentinelChannels {
- public:
-  SentinelChannels();
-
-  /// For the subscriptions of one token. The broker may outlive this object.
-  std::shared_ptr<dht::pubsub::Broker> broker(std::shared_ptr<const std::atomic<bool>> is_revoked) const;
-  void publish(std::string_view channel, std::string text, dht::pubsub::Effects& effects);
-  void disconnect_all(dht::pubsub::Effects& effects);
-
- private:
-  struct Subscribers;
-  class TokenBroker;
-
-  const std::shared_ptr<Subscribers> subscribers_;
-};
 
 class SentinelPort {
  public:

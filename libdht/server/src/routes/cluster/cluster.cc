@@ -6,10 +6,7 @@
 #include <utility>
 
 #include <fmt/format.h>
-#include <nlohmann/json.hpp>
 
-#include <dht/export_format.h>
-#include <dht/node.h>
 #include <dht/peer_protocol.h>
 
 #include "admin/key_locator.h"
@@ -17,6 +14,8 @@
 #include "base/url_scheme.h"
 #include "http/target.h"
 #include "http/text.h"
+#include "routes/cluster/doctor_report.h"
+#include "routes/cluster/partition_json.h"
 #include "routes/cluster/status_json.h"
 #include "routes/parameter_reader.h"
 #include "routes/readiness.h"
@@ -25,90 +24,6 @@
 
 namespace dhtd {
 namespace {
-
-std::string_view name_of(dht::PartitionHealth health) noexcept {
-  if (health == dht::PartitionHealth::unserved) return "unserved";
-  return health == dht::PartitionHealth::healthy ? "healthy" : "under_replicated";
-}
-
-// Appends a comma unless the array in `out` is still empty.
-void begin_element(std::string& out) {
-  if (out.back() != '[') out.push_back(',');
-}
-
-// See `NodeStatus::below_minimum`.
-bool is_below_minimum(const dht::NodeStatus& status, dht::PartitionId partition) {
-  return status.below_minimum > 0 && status.health[partition] == dht::PartitionHealth::unserved &&
-         status.members[status.map->index_of(status.map->partitions[partition].primary)].lease;
-}
-
-// `status` must have a map.
-void append_partition(std::string& out, const dht::NodeStatus& status, dht::PartitionId partition) {
-  const dht::ClusterMap& map = *status.map;
-  const dht::PartitionRecord& record = map.partitions[partition];
-  const auto append_member = [&](dht::NodeId node) {
-    begin_element(out);
-    dht::append_text(out, map.find(node)->name);
-  };
-  fmt::format_to(std::back_inserter(out), R"({{"partition":{},"state":"{}","moving":{},)", partition,
-                 name_of(status.health[partition]), !record.learners.empty());
-  dht::append_text_field(out, "primary", map.find(record.primary)->name);
-  out.append(R"(,"backups":[)");
-  for (const dht::NodeId backup : record.backups)
-    append_member(backup);
-  out.append(R"(],"learners":[)");
-  for (const dht::LearnerRecord& learner : record.learners)
-    append_member(learner.node);
-  out.append(is_below_minimum(status, partition) ? R"(],"below_minimum":true})" : "]}");
-}
-
-std::string partition_to_json(const dht::NodeStatus& status, dht::PartitionId partition) {
-  std::string json;
-  append_partition(json, status, partition);
-  json.insert(1, fmt::format(R"("cluster":"{}",)", to_string(status.map->cluster)));
-  json.push_back('\n');
-  return json;
-}
-
-std::string partitions_to_json(const dht::NodeStatus& status) {
-  std::string json = fmt::format(R"({{"revision":{},"partitions":[)", status.map->revision);
-  for (dht::PartitionId partition = 0; partition < status.map->partitions.size(); ++partition) {
-    begin_element(json);
-    append_partition(json, status, partition);
-  }
-  json.append("]}\n");
-  return json;
-}
-
-std::string doctor_report_to_json(const doctor::Report& report) {
-  auto findings = nlohmann::ordered_json::array();
-  for (const doctor::Finding& finding : report.findings)
-    findings.push_back({{"kind", finding.kind}, {"members", finding.members}, {"message", finding.message}});
-  const nlohmann::ordered_json json{{"safe", report.is_safe()},
-                                    {"findings", findings},
-                                    {"checked", report.checked},
-                                    {"not_checked", report.not_checked}};
-  return json.dump(-1, ' ', false, nlohmann::ordered_json::error_handler_t::replace) + "\n";
-}
-
-// Answers `GET /dht/doctor`. Programs rely on its JSON: fields may be added, but not renamed.
-void send_doctor_report(doctor::Doctor& doctor, const http::Request& request, http::Responder responder) {
-  ParameterReader reader(request.query);
-  reader.refuse_others();
-  if (reader.failure()) return responder.fail(*reader.failure());
-  if (!request.account->token().prefix.empty()) {
-    return responder.fail(
-        {403, "forbidden",
-         "The report names the access tokens and prefixes of all clients. Use a token without a prefix."});
-  }
-  if (doctor.is_busy()) {
-    return responder.fail({503, "overloaded", "This node is making too many reports. Try again in a second."},
-                          http::kTryAgainSoon);
-  }
-  doctor.make_report([responder = std::move(responder)](const doctor::Report& report) mutable {
-    responder.send({200, http::ContentType::json, 0, {}, doctor_report_to_json(report)});
-  });
-}
 
 using http::ContentType;
 using http::Field;

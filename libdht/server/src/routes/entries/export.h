@@ -22,12 +22,4 @@ using WallClock = std::function<std::chrono::system_clock::time_point()>;
 void send_export(const ClusterAdmin& admin, const http::Limits& limits, const WallClock& clock,
                  const http::Request& request, http::Responder responder);
 
-/// Answers `POST /dht/snapshot` with the lines from which `dht export --consistent` makes an export.
-///
-/// A listed entry has its line of the export format. A later change of a key has the field "event" first. The last line
-/// has the event "cut". The node keeps no entries, so the client must find the last line of each key.
-/// All references must outlive the answer.
-void send_snapshot(ClusterAdmin& admin, const http::Limits& limits, const WallClock& clock,
-                   const http::Request& request, http::Responder responder);
-
 }  // namespace dhtd

@@ -1,49 +1,27 @@
-#include <algorithm>
-#include <cstdlib>
+#include "config/flag_table.h"
+
 #include <map>
-#include <sstream>
-#include <stdexcept>
 #include <string>
 #include <utility>
 
-#include <CLI/CLI.hpp>
 #include <fmt/format.h>
-#include <unistd.h>
 
 #include <dht/cluster_map.h>
 #include <dht/node.h>
 #include <dht/partitioner.h>
-#include <dht/server_options.h>
-#include <dht/text.h>
 #include <dht/types.h>
 #include <dht/units.h>
 
-#include "access/credential_files.h"
 #include "base/split.h"
-#include "config/container_limits.h"
 #include "config/flag_checks.h"
 #include "config/help_texts.h"
 #include "config/option_checks.h"
-#include "config/option_sources.h"
 #include "config/site/command_names.h"
 #include "config/site/make_commands.h"
-#include "doctor/certificate_probes.h"
 
 namespace dhtd {
 namespace {
 
-// What `dhtd --check` adds to the checks of the command line.
-// Reads the credentials, but opens no port and no data directory. Throws if the node could not start or join.
-void check_start(const dht::ServerOptions& options, const dht::LogSink& log) {
-  const CredentialFiles credentials(completed(options), log);
-  const doctor::PeerTls tls{credentials.peer_security().tls, options.join, options.expect};
-  if (!tls.context || options.join.empty()) return;
-  const std::string host = dht::parse_address(options.advertise).value_or(dht::Address{options.host}).host;
-  if (const std::string reason = tls.own_refusal(host); !reason.empty())
-    throw std::invalid_argument("other members would refuse " + options.tls_certificate_file + ": " + reason);
-}
-
-constexpr int kBadUsage = 2;
 constexpr std::chrono::seconds kSecond{1};
 
 /// Accepts a number from `least` to `most`. The check has no description, because the help texts name the range.
@@ -52,18 +30,10 @@ CLI::Validator in_range(Number least, Most most) {
   return CLI::Range(static_cast<Most>(least), most).description("");
 }
 
-dht::ParsedCommandLine usage_error(std::string_view message) {
-  return {.exit_code = kBadUsage,
-          .err = fmt::format("{}\nRun with --help for more information.\n", dht::escape_controls(message))};
-}
-
-/// The CLI11 parser, and the variables that it sets.
-class CommandLineParser {
+class FlagTable {
  public:
-  CommandLineParser();
-  /// `variables` has the names of all variables in the environment, as far as they are known.
-  dht::ParsedCommandLine parse(std::vector<std::string> arguments, const dht::Environment& environment,
-                               std::span<const std::string> variables);
+  FlagTable(CLI::App& app, FlagValues& flags, OptionValues& values) : app_(app), flags_(flags), values_(values) {}
+  void add_all();
 
  private:
   void add_identity();
@@ -77,8 +47,8 @@ class CommandLineParser {
   /// The options that are added from now on stand below this heading in --help.
   void begin_group(const std::string& heading) { app_.option_defaults()->group(heading); }
   CLI::Option* with_type(CLI::Option* option, const std::string& type) {
-    const auto normalize = [this, option, type](std::string& text) {
-      return values_.normalize(option->get_name(), type, text);
+    const auto normalize = [&values = values_, option, type](std::string& text) {
+      return values.normalize(option->get_name(), type, text);
     };
     option->type_name(type)->transform(CLI::Validator(normalize, ""));
     if (type == "PORT") option->check(in_range(0, 65535));
@@ -114,35 +84,26 @@ class CommandLineParser {
     };
     return with_type(app_.add_option_function<std::string>(name, set, description), "LIST")->join(',');
   }
-  dht::CommandLineHelp help() const;
 
-  CLI::App app_{kDescription, "dhtd"};
-  dht::ServerOptions options_;  ///< has the default values while the help texts are made
-  OptionValues values_;
-  std::string config_;
-  std::string slow_;
-  std::optional<std::uint32_t> lease_ms_;
-  std::optional<std::uint32_t> batching_delay_us_;
-  dht::LogLevel log_level_ = dht::LogLevel::info;
-  dht::LogFormat log_format_ = dht::LogFormat::text;
-  bool wants_manual_ = false;
-  bool wants_short_help_ = false;
-  bool only_checks_ = false;
+  CLI::App& app_;
+  FlagValues& flags_;
+  dht::ServerOptions& options_ = flags_.options;  ///< has the default values while the help texts are made
+  OptionValues& values_;
 };
 
-CommandLineParser::CommandLineParser() {
+void FlagTable::add_all() {
   app_.footer(std::string(kFooter) + kMakeCommandsUsage);
   app_.set_help_flag("-h,--help", "Print this help and exit; -h prints only the common options");
   app_.set_version_flag("--version", std::string("dhtd ") + DHTD_VERSION, "Print the version and exit");
-  const auto ask_for_manual = [this] {
-    wants_manual_ = true;
+  const auto ask_for_manual = [&flags = flags_] {
+    flags.wants_manual = true;
     throw CLI::CallForHelp();
   };
   app_.add_flag_callback("--man", ask_for_manual, "Print the manual page and exit")->configurable(false);
-  app_.add_flag("--check", only_checks_, "Check the options and credentials, change nothing, and exit")
+  app_.add_flag("--check", flags_.only_checks, "Check the options and credentials, change nothing, and exit")
       ->configurable(false);
   app_.option_defaults()->multi_option_policy(CLI::MultiOptionPolicy::TakeLast);
-  add("--config", config_, "FILE", "Read options from this file");
+  add("--config", flags_.config, "FILE", "Read options from this file");
   add_identity();
   add_cluster();
   add_security();
@@ -153,7 +114,7 @@ CommandLineParser::CommandLineParser() {
   add_log();
 }
 
-void CommandLineParser::add_identity() {
+void FlagTable::add_identity() {
   begin_group("This node");
   add("-n,--name", options_.name, "NAME", "Name of this node, unique in its cluster (default: host:port)")
       ->check(check_name);
@@ -178,7 +139,7 @@ void CommandLineParser::add_identity() {
       ->check(in_range(0u, dht::kMostThreads));
 }
 
-void CommandLineParser::add_cluster() {
+void FlagTable::add_cluster() {
   begin_group("Cluster");
   add("--join", options_.join, "LIST",
       "Seed addresses: HOST:PORT, separated by commas. A name may have several\n"
@@ -211,7 +172,7 @@ void CommandLineParser::add_cluster() {
   app_.add_flag("--refuse-after-leave", options_.refuse_after_leave,
                 "Refuse clients after GET /dht/leave, as after any other leave, and keep no\n"
                 "entries (default: the node is then a table of its own under /db)");
-  add("--lease", lease_ms_, "MS",
+  add("--lease", flags_.lease_ms, "MS",
       "Milliseconds without contact until a member refuses requests and is\n"
       "marked down: 10 to 60000, fixed at bootstrap\n"
       "(default: {}, or the setting of the joined cluster)",
@@ -241,7 +202,7 @@ void CommandLineParser::add_cluster() {
       "Which copy may answer a read: any, or only the primary. Reads are\nlinearizable with both (default: any)");
 }
 
-void CommandLineParser::add_security() {
+void FlagTable::add_security() {
   begin_group("Security");
   add("--tokens", options_.tokens_file, "FILE",
       "Require a token from this file of every client, also of local ones\n"
@@ -273,7 +234,7 @@ void CommandLineParser::add_security() {
       ->check(check_file_name);
 }
 
-void CommandLineParser::add_http() {
+void FlagTable::add_http() {
   begin_group("HTTP clients");
   add("--allowed-hosts", options_.allowed_hosts, "LIST",
       "Host names by which browsers and local clients may address this node,\n"
@@ -293,7 +254,7 @@ void CommandLineParser::add_http() {
       ->check(check_seconds);
 }
 
-void CommandLineParser::add_redis() {
+void FlagTable::add_redis() {
   begin_group("Redis clients");
   add("--redis-port", options_.redis_port, "PORT",
       "An extra port only for Redis clients, such as 6379. Unlike --port, it\n"
@@ -324,7 +285,7 @@ void CommandLineParser::add_redis() {
       "Give it to all nodes (default: oom)");
 }
 
-void CommandLineParser::add_storage() {
+void FlagTable::add_storage() {
   begin_group("Storage on disk");
   add("--data-dir", options_.data_dir, "DIR",
       "Store entries in this directory, so that they survive a restart. It is\n"
@@ -372,7 +333,7 @@ void CommandLineParser::add_storage() {
       ->check(check_scrub_rate);
 }
 
-void CommandLineParser::add_limits() {
+void FlagTable::add_limits() {
   begin_group("Memory and limits");
   add("--max-key-bytes", options_.max_key_bytes, "BYTES", "Largest key (default and maximum: {})",
       options_.max_key_bytes)
@@ -418,150 +379,35 @@ void CommandLineParser::add_limits() {
   add("--max-in-flight", options_.max_in_flight, "N", "Most requests in flight on one connection (default: {})",
       options_.max_in_flight)
       ->check(in_range(1, kMostInFlight));
-  add("--max-batching-delay", batching_delay_us_, "MICROS",
+  add("--max-batching-delay", flags_.batching_delay_us, "MICROS",
       "Microseconds for which a thread with many busy connections may collect\n"
       "requests, to save CPU time. 0: never (default: {}, maximum: {})",
       options_.max_batching_delay.count(), kLongestBatchingDelay.count())
       ->check(in_range(0, kLongestBatchingDelay.count()));
 }
 
-void CommandLineParser::add_log() {
+void FlagTable::add_log() {
   begin_group("Log");
-  add("--slow", slow_, "TIME", "Log requests that take longer, such as 100ms (default: none)")->check(check_time);
+  add("--slow", flags_.slow, "TIME", "Log requests that take longer, such as 100ms (default: none)")->check(check_time);
   app_.add_flag("--log-slow-keys", options_.logs_slow_keys,
                 "With --slow, also log the key. Keys can be secrets, such as session ids");
   add_list("--audit-prefix", options_.audit_prefixes,
            "Log each write and delete of a key with one of these prefixes, with key,\n"
            "token, address and result. Separated by commas; give all nodes the same")
       ->check(check_audit_prefix);
-  add_choice("--log-level", log_level_, "LEVEL",
+  add_choice("--log-level", flags_.log_level, "LEVEL",
              {{"debug", dht::LogLevel::debug},
               {"info", dht::LogLevel::info},
               {"warning", dht::LogLevel::warning},
               {"error", dht::LogLevel::error}},
              "Lowest level on stderr: debug, info, warning, error (default: info)");
-  add_choice("--log-format", log_format_, "FORMAT", {{"text", dht::LogFormat::text}, {"json", dht::LogFormat::json}},
+  add_choice("--log-format", flags_.log_format, "FORMAT",
+             {{"text", dht::LogFormat::text}, {"json", dht::LogFormat::json}},
              "Format of the log: text or json (default: text)");
 }
 
-dht::CommandLineHelp CommandLineParser::help() const {
-  dht::CommandLineHelp help{.description = app_.get_description(), .footer = app_.get_footer()};
-  for (const CLI::Option* option : app_.get_options()) {
-    help.flags.push_back({option->get_name(true, true), option->get_expected_max() > 0 ? option->get_type_name() : "",
-                          option->get_description(), option->get_group()});
-  }
-  return help;
-}
-
-dht::ParsedCommandLine CommandLineParser::parse(std::vector<std::string> arguments, const dht::Environment& environment,
-                                                std::span<const std::string> variables) try {
-  if (!arguments.empty() && !arguments.front().starts_with('-')) {
-    if (const auto message = why_no_command(arguments.front())) throw std::invalid_argument(*message);
-  }
-  // CLI11 would take the next argument as the value of --zone=$UNSET, and --insecure=$UNSET would admit everybody.
-  for (const std::string& argument : arguments) {
-    if (!argument.starts_with("--") || !argument.ends_with('=')) continue;
-    const CLI::Option* const option = app_.get_option_no_throw(argument.substr(0, argument.size() - 1));
-    if (argument == "--insecure=" || (option != nullptr && option->get_expected_max() > 0))
-      throw std::invalid_argument(fmt::format("'{}' has no value. Give one, or leave the option out.", argument));
-  }
-  // Without quotes, --zone $UNSET --data-dir=DIR would run in memory.
-  for (std::size_t i = 1; i < arguments.size(); ++i) {
-    if (!arguments[i - 1].starts_with("--") || !arguments[i].starts_with("--")) continue;
-    const CLI::Option* const option = app_.get_option_no_throw(arguments[i - 1]);
-    if (option != nullptr && option->get_expected_min() > 0)
-      throw std::invalid_argument(
-          fmt::format("'{}' has no value. Give one, or leave the option out.", arguments[i - 1]));
-  }
-  only_checks_ = std::ranges::count(arguments, "--check") != 0;
-  wants_short_help_ = std::ranges::count(arguments, "-h") != 0;
-  values_.set_home(environment("HOME"));
-  std::reverse(arguments.begin(), arguments.end());  // CLI11 takes the last argument first
-  app_.parse(std::move(arguments));
-  OptionSources sources;
-  take_environment(app_, environment, sources, values_);
-  if (!config_.empty()) options_.former_zone = take_config_file(app_, config_, sources, values_);
-  refuse_empty_variables(app_, environment);
-  refuse_misspelled_variables(app_, variables, environment);
-  std::vector<std::string> warnings = values_.take_warnings();
-  dht::ServerOptions options = options_;
-  if (batching_delay_us_) options.max_batching_delay = std::chrono::microseconds(*batching_delay_us_);
-  if (lease_ms_) options.lease = std::chrono::milliseconds(*lease_ms_);
-  options.adopts_cluster_lease = values_.was_lease_octal();
-  options.slow = parse_time(slow_);
-  if (options.data_dir.empty() && options.sync_answers && !app_.get_option("--sync")->empty()) {
-    throw std::invalid_argument(source_of("--sync", sources) +
-                                " always needs --data-dir: without it, this node keeps its entries only in memory");
-  }
-  for (const char* option : {"--sync", "--cache", "--read-threads", "--return-patience", "--scrub-interval",
-                             "--max-disk", "--write-buffer", "--replace-damaged"}) {
-    if (!options.data_dir.empty() || app_.get_option(option)->empty()) continue;
-    warnings.push_back(source_of(option, sources) +
-                       " has no effect without --data-dir: this node keeps its entries in memory");
-  }
-  if (options.logs_slow_keys && !options.slow)
-    warnings.push_back(source_of("--log-slow-keys", sources) + " has no effect without --slow");
-  for (const std::string& option : values_.https_options()) {
-    if (std::string warning = warning_for_https(source_of(option, sources), tls_mode_of(options)); !warning.empty())
-      warnings.push_back(std::move(warning));
-  }
-  const std::vector<std::string> ineffective = check_together(options, sources);
-  warnings.insert(warnings.end(), ineffective.begin(), ineffective.end());
-  if (std::string fault = member_file_fault(options); !fault.empty()) {
-    if (!only_checks_) throw std::invalid_argument(fault);
-    // The service has another user than this check, and creates its own directory when it starts.
-    if (!options.member_file.ends_with("/dhtd-member/member")) warnings.push_back(std::move(fault));
-  }
-  if (only_checks_) {
-    check_start(options, [&](dht::LogLevel level, std::string_view line) {
-      if (level >= dht::LogLevel::warning) warnings.emplace_back(line);
-    });
-    dht::ParsedCommandLine checked{.out = "The options and credentials are valid.\n"};
-    for (const std::string& warning : warnings)
-      checked.err += fmt::format("Warning: {}.\n", dht::escape_controls(warning));
-    return checked;
-  }
-  const bool needs_limit = options.data_dir.empty() && app_.get_option("--max-memory")->empty();
-  const std::uint64_t fitting = needs_limit ? fitting_memory_bytes(completed(options), usable_memory_bytes()) : 0;
-  return {.options = std::move(options),
-          .warnings = std::move(warnings),
-          .log_level = log_level_,
-          .log_format = log_format_,
-          .fitting_memory_bytes = fitting};
-} catch (const CLI::ExtrasError& error) {
-  return usage_error(error.what() + suggest_flag(app_));
-} catch (const CLI::ParseError& error) {
-  if (wants_short_help_ && error.get_name() == "CallForHelp") return {.out = kShortHelp};
-  std::ostringstream out;
-  std::ostringstream err;
-  const int code = app_.exit(error, out, err);
-  return {.exit_code = code == 0 ? 0 : kBadUsage,
-          .out = out.str(),
-          .err = dht::escape_controls_as_json(err.str()),
-          .manual = wants_manual_ ? std::optional(help()) : std::nullopt};
-} catch (const std::exception& error) {
-  return usage_error(error.what());
-}
-
 }  // namespace
+
+void add_flags(CLI::App& app, FlagValues& flags, OptionValues& values) { FlagTable(app, flags, values).add_all(); }
+
 }  // namespace dhtd
-
-namespace dht {
-
-ParsedCommandLine parse_command_line(const std::vector<std::string>& arguments, const Environment& environment) {
-  const auto of_process = [](const std::string& variable) {
-    const char* value = std::getenv(variable.c_str());
-    return value == nullptr ? std::nullopt : std::optional<std::string>(value);
-  };
-  if (environment) return dhtd::CommandLineParser().parse(arguments, environment, {});
-  std::vector<std::string> variables;
-  for (char** entry = environ; entry != nullptr && *entry != nullptr; ++entry)
-    variables.emplace_back(std::string_view(*entry).substr(0, std::string_view(*entry).find('=')));
-  return dhtd::CommandLineParser().parse(arguments, of_process, variables);
-}
-
-ParsedCommandLine parse_command_line(int argc, const char* const* argv) {
-  return parse_command_line(std::vector<std::string>(argv + std::min(argc, 1), argv + argc));
-}
-
-}  // namespace dht
