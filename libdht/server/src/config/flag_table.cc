@@ -179,9 +179,9 @@ void FlagTable::add_cluster() {
       dht::ClusterSettings().lease_ms)
       ->check(check_lease);
   app_.add_flag("--keep-protocol", options_.keep_protocol,
-                "Keep the option of going back to an older release: while this node is a\n"
-                "member, refuse the cluster's first watch, consistent export or\n"
-                "change of the copies. A new cluster begins with the oldest protocol");
+                "Keep the way back to the previous release: while this node is a member,\n"
+                "the cluster does not raise its protocol version, neither on request\n"
+                "nor a day after an upgrade. A new cluster begins with the older version");
   add_seconds("--stop-timeout", options_.stop_timeout,
               "Time limit for the hand-over after SIGTERM (default: none while it makes\n"
               "progress, and 60 s without progress)")
