@@ -132,11 +132,11 @@ class MakeClusterTest(NodeTest):
         script = (self.directory / "site/a/install.sh").read_bytes()
         for folder, line_end in (("a", b"\r"), ("b", b"\r\n")):
             for path in (self.directory / "site" / folder).iterdir():
-                path.write_bytes(path.read_bytes().replace(b"name = a", b"name = node #1")
+                path.write_bytes(path.read_bytes().replace(b"name = a", b"name = 'node #1'")
                                  .replace(b"./key.pem", b".//key.pem").replace(b",c:", b"\njoin = c:")
                                  .replace(b"\n", line_end))
         self.make("site", "d", command="add-host")
-        self.assertEqual(self.option("name"), {"a": "node #1", "b": "b", "c": "c", "d": "d"})
+        self.assertEqual(self.option("name"), {"a": "'node #1'", "b": "b", "c": "c", "d": "'d'"})
         self.assertEqual(self.option("expect"), dict.fromkeys("abcd", "4"))
         self.assertIn("join = a:9876,b:9876,d:9876\njoin = c:9876\n", (self.directory / "site/b/dhtd.conf").read_text())
         self.assertEqual({path.read_bytes() for path in self.directory.glob("site/*/install.sh")}, {script})
