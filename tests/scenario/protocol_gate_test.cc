@@ -123,6 +123,17 @@ TEST_CASE("the time until the raise goes on across a change of the leader") {
   CHECK(left > 24h - 4min);
 }
 
+TEST_CASE("a node that has left an upgraded cluster does not count towards a raise of its own") {
+  UpgradedCluster upgraded;
+  Cluster& cluster = upgraded.cluster;
+  REQUIRE(cluster.node(2).status().protocol_raise_in);
+  cluster.leave(2);
+  REQUIRE(cluster.run_until([&] { return cluster.node(2).has_left(); }, 30s));
+  cluster.run_for(10s);
+  CHECK_FALSE(cluster.node(2).status().protocol_raise_in);
+  CHECK(least_protocol(cluster, 2) == dht::kCopiesProtocol);
+}
+
 TEST_CASE("a node that leaves keeps the protocol version") {
   UpgradedCluster upgraded;
   Cluster& cluster = upgraded.cluster;

@@ -30,7 +30,7 @@ class Protocol(EditedStatusTest):
             self.assertRegex(self.report(), r"^Healthy\.\n")
 
     def test_a_raise_says_whether_it_has_ended_the_way_back(self):
-        self.assertIn(b"version 4. For version 6, upgrade all members", self.dht(self.server, "raise-protocol"))
+        self.dht(self.server, "raise-protocol", code=REFUSED, says="version 4. For version 6, upgrade all members")
         self.status["protocol"] = 6
         self.assertEqual(self.dht(self.server, "raise-protocol"),
                          b"The cluster uses protocol version 6. No member can go back to release 0.7.0.\n")

@@ -275,13 +275,14 @@ void run_raise_protocol(const Invocation& call) {
   HttpClient client(call.server);
   client.send({.method = "POST", .target = "/dht/raise-protocol"});
   const int version = ClusterStatus::fetch(client).json().at("protocol");
-  if (call.quiet) return;
   // A node of release 0.7.0 accepts the request, but knows only lower versions.
-  const std::string effect =
-      version >= kRaisedProtocol
-          ? "No member can go back to release 0.7.0."
-          : fmt::format("For version {}, upgrade all members and repeat the command.", kRaisedProtocol);
-  print_line(fmt::format("The cluster uses protocol version {}. {}", version, effect));
+  if (version < kRaisedProtocol) {
+    throw Failure(ExitCode::refused, fmt::format("The cluster still uses protocol version {}. For version {}, upgrade "
+                                                 "all members and repeat the command.",
+                                                 version, kRaisedProtocol));
+  }
+  if (call.quiet) return;
+  print_line(fmt::format("The cluster uses protocol version {}. No member can go back to release 0.7.0.", version));
 }
 
 void run_set_copies(const Invocation& call) {

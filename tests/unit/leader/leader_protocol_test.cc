@@ -98,6 +98,14 @@ TEST_CASE_FIXTURE(GateBench, "the leader raises the protocol version a day after
   CHECK(after(hours(0)) == kNewestProtocol);
 }
 
+TEST_CASE_FIXTURE(GateBench, "a node that waits to be admitted delays the raise") {
+  CHECK(after({}) == kCopiesProtocol);
+  waiting.add(wire::CallKind::join, NodeId{9}, 1, effects);
+  CHECK(after(cluster::kUntilProtocolIsRaised) == kCopiesProtocol);
+  waiting.answer(wire::CallKind::join, NodeId{9}, {}, effects);
+  CHECK(after({}) == kNewestProtocol);
+}
+
 TEST_CASE("a node of an older release cannot join a cluster with the newest protocol version") {
   ClusterMap map = copied_map(3, 4, 2);
   wire::Call join{.node = {.id = NodeId{9}, .name = "old", .address = {"old", 1}}};

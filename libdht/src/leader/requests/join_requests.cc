@@ -30,7 +30,8 @@ bool is_in_sight(NodeId node, const LeaderContext& context) {
 
 void JoinRequests::ask(const wire::Call& call, std::uint64_t wall_ms, const LeaderContext& context) {
   const NodeId id = call.node.id;
-  std::optional<Answer> refused = judge_call(call, wall_ms, *context.map, max_clock_skew_ms_);
+  const ClusterMap& newest = context.proposal ? *context.proposal : *context.map;  // it may raise the protocol version
+  std::optional<Answer> refused = judge_call(call, wall_ms, newest, max_clock_skew_ms_);
   if (!refused && closed_) refused = closed_for_now();
   if (!refused) refused = judge_record(call.node, context);
   if (!refused) refused = judge_entries(call, context);

@@ -23,7 +23,8 @@ struct ProtocolObstacles {
 };
 
 ProtocolObstacles find_protocol_obstacles(const LeaderContext& context) {
-  ProtocolObstacles found;
+  // A node that waits to be admitted is not in the map yet, and may be older.
+  ProtocolObstacles found{.lacks_reports = !context.waiting.nodes(wire::CallKind::join).empty()};
   for (const NodeRecord& node : context.map->nodes) {
     const TrackedMember& member = context.members.of(node.id);
     if (node.state == NodeState::down) {
@@ -73,7 +74,7 @@ bool ProtocolGate::update(const LeaderContext& context) {
     due_.reset();
     return false;
   }
-  // A restart of a member does not begin a new day, unless it brings an older release or the option.
+  // A member that is only down begins no new day. One with an older release or the option does.
   const ProtocolObstacles obstacles = find_protocol_obstacles(context);
   if (!obstacles.old.empty() || !obstacles.keeping.empty()) due_.reset();
   if (!due_ && obstacles.is_empty()) due_ = context.now + kUntilProtocolIsRaised;
