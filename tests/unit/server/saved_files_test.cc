@@ -81,6 +81,7 @@ TEST_CASE_FIXTURE(Home, "a path that exists with its comment or its invisible ch
     save(std::string(name) + "/file", "");
     CHECK(read(line).err.find("line 1: data-dir is") != std::string::npos);
     CHECK(read("data-dir = '" + path_of(name) + "'" + rest).options.value().data_dir == path_of(name));
+    CHECK(read(std::string("data-dir = ") + name + rest).err.find("line 1: data-dir is") != std::string::npos);
   }
 }
 
@@ -94,6 +95,7 @@ TEST_CASE_FIXTURE(Home, "a path with ~ is refused if it exists in the working di
 }
 
 TEST_CASE_FIXTURE(Home, "a name whose comment may be a part of it is refused") {
+  CHECK(read("zone = \"\" # none").options.value().zone.empty());
   for (const char* line : {"name = node #1", "zone = rack ;2", "zone = # 2"})
     CHECK(read(line).err.find("Put the value in quotes") != std::string::npos);
   CHECK(read("name = #1").options.value().name == "#1");

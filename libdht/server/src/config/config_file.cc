@@ -75,14 +75,19 @@ ConfigLine to_config_line(int number, std::string_view name, std::string_view re
 }  // namespace
 
 const std::string& ConfigLine::as_name() const {
-  if (value == rest_of_line || (!has_doubtful_comment && !value.empty())) return value;
+  if (value == rest_of_line || begins_with_quote(rest_of_line) || (!has_doubtful_comment && !value.empty()))
+    return value;
   throw std::invalid_argument(
       fmt::format("line {}: {} may be '{}' or '{}'. Put the value in quotes", number, name, value, rest_of_line));
 }
 
-const std::string& ConfigLine::as_path() const {
+const std::string& ConfigLine::as_path(const std::filesystem::path& folder) const {
+  const auto exists = [&folder](const std::string& path) {
+    std::error_code unreadable;
+    return std::filesystem::exists(path, unreadable) || std::filesystem::exists(folder / path, unreadable);
+  };
   for (const std::string& other : {rest_of_line, with_odd_blanks}) {
-    if (std::error_code unreadable; other == value || !std::filesystem::exists(other, unreadable)) continue;
+    if (other == value || !exists(other)) continue;
     throw std::invalid_argument(
         fmt::format("line {}: {} is '{}', but '{}' exists, with the line's comment or invisible characters in its "
                     "name. Nothing was changed. Put the right path in quotes",

@@ -6,6 +6,7 @@
 // Thread rule: a pure function.
 #pragma once
 
+#include <filesystem>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -27,8 +28,9 @@ struct ConfigLine {
   /// may be a part of it.
   const std::string& as_name() const;
   /// The value of an option that is a path. Throws std::invalid_argument if a path exists that has the comment or the
-  /// invisible characters in its name, because the node's data may be there.
-  const std::string& as_path() const;
+  /// invisible characters in its name, because the node's data may be there. A relative path may begin at the working
+  /// directory or at `folder`.
+  const std::string& as_path(const std::filesystem::path& folder) const;
 };
 
 /// Takes the bytes of the file, in any encoding that dht::decode_text knows. Throws std::invalid_argument.

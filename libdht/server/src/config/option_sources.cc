@@ -121,7 +121,7 @@ std::string value_name_of(const CLI::Option& option) {
 
 /// Throws if the line is ambiguous for this kind of value.
 std::string value_in(const ConfigLine& line, std::string_view value_name, const std::string& path) try {
-  if (is_path(value_name)) return line.as_path();
+  if (is_path(value_name)) return line.as_path(std::filesystem::path(path).parent_path());
   return value_name == "NAME" ? line.as_name() : line.value;
 } catch (const std::invalid_argument& error) {
   throw std::runtime_error(fmt::format("{}, {}", path, error.what()));
