@@ -364,10 +364,11 @@ class Storage {
   /// sentence that says what is wrong. If the storage has failed already, it calls the handler immediately. When
   /// `on_failure` returns, the former handler is not running and is never called again. `handler` may be empty.
   virtual void on_failure(Function<void(std::string)> /*handler*/) {}
-  /// Called before the node stores a map whose `least_protocol` is above kBaseProtocol. A storage with a format number
-  /// raises it, so that an older release refuses the data. After an error the node calls it again for the next map.
+  /// The default of `raise_format_for`, for a storage that needs no version.
   virtual std::error_code raise_format() { return {}; }
-  /// The node calls this form, with the map's `least_protocol`, for a storage that has a format for each version.
+  /// Called before the node stores a map whose `least_protocol` is above kBaseProtocol. From kNewestProtocol on, a
+  /// storage with a format number raises it, so that the previous release refuses the data. After an error the node
+  /// calls it again for the next map.
   virtual std::error_code raise_format_for(std::uint16_t /*protocol*/) { return raise_format(); }
   /// False if a sync for SyncPurpose::answer does nothing. A cluster with a minimum of copies refuses such a node.
   virtual bool syncs_answers() const noexcept { return true; }

@@ -7,6 +7,7 @@
 //
 // A guest connection also repeats an unanswered attempt on a further socket. A stopping or booting peer drops the first
 // packet, and TCP repeats that only after a second, but the peer's next process must be greeted at once.
+// A repetition lasts for 100 ms, so on slower links only the first attempt can succeed.
 //
 // Thread rule: as for PeerConnection. `start` may be called from any thread, once.
 #pragma once

@@ -1,4 +1,4 @@
-// GroupPoll: asks a primary for the changes of many prefixes, from protocol version 4 on. See kind.h.
+// GroupPoll: asks a primary for the changes of many prefixes. See kind.h.
 #pragma once
 
 #include <cstdint>

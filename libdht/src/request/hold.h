@@ -1,4 +1,4 @@
-// Hold: asks a node to park the operations of all its partitions, or to release them, from protocol version 3 on. It
+// Hold: asks a node to park the operations of all its partitions, or to release them. It
 // runs on a node::PartitionHold. See kind.h.
 #pragma once
 

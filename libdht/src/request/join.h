@@ -14,8 +14,8 @@ struct Merge {
   /// The mode travels in the two highest bits of the number. A primary that does not know them refuses the batch with
   /// Errc::invalid_argument, and changes nothing.
   static constexpr unsigned kModeShift = 62;
-  /// Set in the number if `replaced` follows. A first batch has none, because release 0.7.0 would close the connection
-  /// instead of refusing the batch.
+  /// Set in the number if `replaced` follows. Few batches have it, which matters because release 0.7.0 closes the
+  /// connection for such a batch instead of refusing it.
   static constexpr std::uint64_t kHasReplaced = std::uint64_t{1} << 61U;
 
   wire::MergeBatch batch{};

@@ -1,4 +1,4 @@
-// Poll: asks a primary for the changes of a prefix, from protocol version 3 on. See kind.h.
+// Poll: asks a primary for the changes of a prefix. See kind.h.
 #pragma once
 
 #include "request/kind.h"

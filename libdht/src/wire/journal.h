@@ -1,4 +1,4 @@
-// What nodes send each other for watches, from protocol version 3 on: the journal's parts of a stream piece, and polls
+// What nodes send each other for watches: the journal's parts of a stream piece, and polls
 // for changes (libdht/doc/internals/watches.md).
 //
 // Thread rule: plain values. Views in decoded messages borrow the bytes that were decoded.
@@ -48,7 +48,7 @@ struct JournalState {
   Version floor = 0;  ///< the partition's floor when the feeds were opened
   std::vector<Feed> feeds{};
   std::vector<JournalRecord> records{};  ///< only at the end of a copy
-  /// From protocol version 4 on: `feeds` has only those that were opened or closed. A closed one has the id zero.
+  /// If true, `feeds` has only those that were opened or closed. A closed one has the id zero.
   bool is_delta = false;
 
   bool operator==(const JournalState&) const = default;
@@ -74,7 +74,7 @@ struct PollRequest {
   bool operator==(const PollRequest&) const = default;
 };
 
-/// Asks a primary for the changes of many prefixes, from protocol version 4 on. The primary remembers the group's
+/// Asks a primary for the changes of many prefixes. The primary remembers the group's
 /// feeds, so a poll names only those that join or leave.
 struct GroupPoll {
   struct Member {

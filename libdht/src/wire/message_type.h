@@ -20,19 +20,15 @@ enum class MessageType : std::uint16_t {
   list = 9,
   transact_reply = 10,
   list_reply = 11,
-  // the same, from protocol version 3 on
   poll = 12,
   hold = 13,
   body_reply = 14,
-  // the same, from protocol version 4 on
   group_poll = 15,
-  // the same, from protocol version 5 on
   outcome = 24,
   outcome_reply = 25,
   // replication lane
   stream_piece = 16,
   stream_ack = 17,
-  // the same, from protocol version 3 on
   publication = 18,
   publication_ack = 19,
   census = 20,

@@ -1,5 +1,5 @@
-// ReplyCost: what a request has cost its primary. It travels in `ReplyHeader::revision`, which older releases read only
-// in a `wrong_node`, and otherwise set to zero.
+// ReplyCost: what a request has cost its primary. It travels in `ReplyHeader::revision`, which has its own meaning
+// only in a refusal.
 //
 // Thread rule: a plain value.
 #pragma once

@@ -23,7 +23,8 @@ bool must_check_host(const http::Request& request, bool may_change) noexcept {
 
 /// `Sec-Fetch-Site` is right even if a proxy has changed the Host field. But browsers send it only to localhost and
 /// over TLS. For other requests only `Origin` tells the site.
-bool is_cross_site(const http::Request& request) noexcept {
+/// True if a web page of another site may have sent the request.
+static bool is_cross_site(const http::Request& request) noexcept {
   if (const auto site = request.field(Field::sec_fetch_site)) {
     return !http::equal_ignoring_case(*site, "same-origin") && !http::equal_ignoring_case(*site, "none");
   }

@@ -16,9 +16,6 @@
 
 namespace dhtd {
 
-/// True if a web page of another site may have sent the request.
-bool is_cross_site(const http::Request& request) noexcept;
-
 /// Returns an error if a web page of another site may have sent the request, and must not send it. Otherwise returns
 /// nullopt. `methods` are the methods of the request's path.
 std::optional<http::HttpFailure> refuse_web_page(const http::Request& request, const PathMethods& methods,

@@ -176,26 +176,26 @@ void LeaderDriver::dispatch(const wire::Call& call, Ticket ticket, LeaderActions
 
 /// Each node counts its lease requests, among other claims, and sends the count. If the count has not grown, this
 /// heartbeat comes from an older process, or a later heartbeat has arrived before it.
-bool LeaderDriver::is_superseded(const wire::Call& heartbeat) {
-  const std::uint64_t claims = heartbeat.heartbeat.lease_ask->claims;
-  return claims != 0 && heartbeat.node.id != member_.id() && claims <= rollbacks_.remembered(heartbeat.node.id);
+bool LeaderDriver::is_superseded(const wire::Call& call) {
+  const std::uint64_t claims = call.heartbeat.lease_ask->claims;
+  return claims != 0 && call.node.id != member_.id() && claims <= rollbacks_.remembered(call.node.id);
 }
 
 /// Remembers the caller's number of claims, and adds the claims of other members to the answer. The first lease of a
 /// process needs its claim on this leader's disk, because that keeps out a process with a copy of the directory.
 /// Renewals wait for no disk.
-void LeaderDriver::on_heartbeat(wire::Call heartbeat, Answerer answer) {
-  const NodeId caller = heartbeat.node.id;
-  if (is_superseded(heartbeat)) {
+void LeaderDriver::on_heartbeat(wire::Call call, Answerer answer) {
+  const NodeId caller = call.node.id;
+  if (is_superseded(call)) {
     wire::Answer superseded = refusal(Errc::conflict, "another process of this node was started later");
     superseded.remembered = rollbacks_.remembered(caller);
     return answer(std::move(superseded));
   }
-  const std::uint64_t claims = heartbeat.heartbeat.lease_ask->claims;
-  const std::uint64_t boot = heartbeat.heartbeat.lease_ask->boot;
+  const std::uint64_t claims = call.heartbeat.lease_ask->claims;
+  const std::uint64_t boot = call.heartbeat.lease_ask->boot;
   if (caller != member_.id()) rollbacks_.remember(caller, claims);
   // After an early election, another process with a copy of the directory may still hold a lease of the former leader.
-  const bool must_wait = heartbeat.node.is_durable && !heartbeat.heartbeat.lease_ask->holds_lease &&
+  const bool must_wait = call.node.is_durable && !call.heartbeat.lease_ask->holds_lease &&
                          member_.scheduler().now() < voter_.former_leases_end();
   answer = [this, caller, must_wait, answer = std::move(answer)](wire::Answer given) mutable {
     if (must_wait && given.heartbeat.grant) given.heartbeat.grant->length_ms = 0;
@@ -209,8 +209,7 @@ void LeaderDriver::on_heartbeat(wire::Call heartbeat, Answerer answer) {
   const bool is_other_process = known != claimants_.end() && known->second.boot != boot;
   if (claims == 0 && is_other_process && has_joined(*leader_->map(), caller))
     return answer(refusal_for_now(Errc::conflict, "this process of the node has not stored a claim yet"));
-  if (claims == 0 || (known != claimants_.end() && !is_other_process))
-    return pass_to_leader(heartbeat, std::move(answer));
+  if (claims == 0 || (known != claimants_.end() && !is_other_process)) return pass_to_leader(call, std::move(answer));
 
   if (claimants_.size() > 2 * leader_->map()->nodes.size())
     std::erase_if(claimants_, [this](const auto& item) { return leader_->map()->find(item.first) == nullptr; });
@@ -220,16 +219,15 @@ void LeaderDriver::on_heartbeat(wire::Call heartbeat, Answerer answer) {
     if (still != claimants_.end() && still->second.boot == boot) still->second.is_stored = true;
   });
   rollbacks_.when_durable_or_after(lease::claim_patience(member_.lease()),
-                                   [this, heartbeat = std::move(heartbeat), answer = std::move(answer)]() mutable {
-                                     pass_to_leader(heartbeat, std::move(answer));
+                                   [this, call = std::move(call), answer = std::move(answer)]() mutable {
+                                     pass_to_leader(call, std::move(answer));
                                    });
 }
 
-bool LeaderDriver::is_verified(const wire::Call& heartbeat) const {
-  if (!heartbeat.node.is_durable || !heartbeat.heartbeat.lease_ask) return true;
-  const auto found = claimants_.find(heartbeat.node.id);
-  return found != claimants_.end() && found->second.boot == heartbeat.heartbeat.lease_ask->boot &&
-         found->second.is_stored;
+bool LeaderDriver::is_verified(const wire::Call& call) const {
+  if (!call.node.is_durable || !call.heartbeat.lease_ask) return true;
+  const auto found = claimants_.find(call.node.id);
+  return found != claimants_.end() && found->second.boot == call.heartbeat.lease_ask->boot && found->second.is_stored;
 }
 
 /// Returns the counts of claims that `caller` must store. In a large cluster only the voters store all counts, because

@@ -53,10 +53,10 @@ class LeaderDriver {
 
  private:
   /// True if this leader knows a later process, or a later heartbeat, of the calling node.
-  bool is_superseded(const wire::Call& heartbeat);
-  void on_heartbeat(wire::Call heartbeat, Answerer answer);
+  bool is_superseded(const wire::Call& call);
+  void on_heartbeat(wire::Call call, Answerer answer);
   /// True if the calling process may get a lease: it has no disk, or one of its claims is on this leader's disk.
-  bool is_verified(const wire::Call& heartbeat) const;
+  bool is_verified(const wire::Call& call) const;
   void pass_to_leader(const wire::Call& call, Answerer answer);
   wire::Answer not_leading() const;
   wire::NodeNumbers claims_to_store(NodeId caller);
