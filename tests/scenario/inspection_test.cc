@@ -8,6 +8,7 @@
 #include <doctest/doctest.h>
 
 #include <dht/collections.h>
+#include <dht/detail/node_hooks.h>
 #include <dht/testing/cluster.h>
 
 #include "base/accounting/flow.h"
@@ -86,7 +87,7 @@ TEST_CASE_FIXTURE(ThreeRoles, "a client's node learns where the time of an opera
 }
 
 TEST_CASE_FIXTURE(ThreeRoles, "a primary notes the size of a whole hash when one field changes") {
-  dht::base::LargeValues& values = cluster.node(primary).inspection().large_values;
+  dht::base::LargeValues& values = dht::detail::NodeHooks::inspection(cluster.node(primary)).large_values;
   const dht::Hash hash{cluster.table(other), "{key}hash"};
   hash.put("large", std::string(5000, 'x'));
   values.begin_period();
@@ -99,16 +100,18 @@ TEST_CASE_FIXTURE(ThreeRoles, "a primary notes the size of a whole hash when one
 TEST_CASE("a query ends in time, and says why a member has not answered") {
   Cluster cluster{{.nodes = 5}};
   for (std::size_t node = 0; node < 4; ++node) {
-    cluster.node(node).inspection().queries.set_answerer(
-        [node](const std::string& question, auto reply) { reply(question + std::to_string(node)); });
+    dht::detail::NodeHooks::inspection(cluster.node(node))
+        .queries.set_answerer(
+            [node](const std::string& question, auto reply) { reply(question + std::to_string(node)); });
   }
   const auto ask = [&](std::optional<std::string> only = {}) {
     std::optional<std::string> summary;
-    cluster.node(0).inspection().queries.ask(cluster.node(0).map(), "q", std::move(only), [&](const auto& answers) {
-      summary.emplace();
-      for (const dht::base::MemberAnswer& answer : answers)
-        *summary += answer.body + answer.failure + ';';
-    });
+    dht::detail::NodeHooks::inspection(cluster.node(0))
+        .queries.ask(cluster.node(0).map(), "q", std::move(only), [&](const auto& answers) {
+          summary.emplace();
+          for (const dht::base::MemberAnswer& answer : answers)
+            *summary += answer.body + answer.failure + ';';
+        });
     REQUIRE(cluster.run_until([&] { return summary.has_value(); }, dht::base::kMemberPatience + 1ms));
     return *summary;
   };

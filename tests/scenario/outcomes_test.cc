@@ -8,6 +8,7 @@
 
 #include <doctest/doctest.h>
 
+#include <dht/detail/node_hooks.h>
 #include <dht/lock.h>
 #include <dht/testing/cluster.h>
 
@@ -112,7 +113,7 @@ TEST_CASE_FIXTURE(ThreeCopies, "a stall counts against the writes that have wait
 TEST_CASE_FIXTURE(ThreeCopies, "a node learns from the cluster's time of a pause that its clock has not counted") {
   for (std::size_t node = 0; node < 3; ++node) {
     CAPTURE(node);
-    const std::atomic<dht::Duration>& missed_time = *cluster.node(node).inspection().missed_time;
+    const std::atomic<dht::Duration>& missed_time = *dht::detail::NodeHooks::inspection(cluster.node(node)).missed_time;
     for (const bool does_clock_run : {true, false}) {
       cluster.pause(node);
       if (!does_clock_run) cluster.scheduler(node).set_clock_rate(-999'999);

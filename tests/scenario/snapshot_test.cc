@@ -11,6 +11,7 @@
 
 #include <doctest/doctest.h>
 
+#include <dht/detail/node_hooks.h>
 #include <dht/testing/cluster.h>
 #include <dht/watch.h>
 
@@ -47,7 +48,7 @@ class RingWriter {
 /// Returns the numbers of a snapshot of the ring.
 std::map<std::string, int> snapshot_of_ring(Cluster& cluster, std::size_t node) {
   dht::client::SnapshotReader reader{cluster.table(node), {.prefix = "ring/"}, [&](dht::CutHandler handler) {
-                                       cluster.node(node).find_cut(std::move(handler));
+                                       dht::detail::NodeHooks::find_cut(cluster.node(node), std::move(handler));
                                      }};
   std::map<std::string, int> numbers;
   for (bool is_last = false; !is_last;) {
@@ -66,7 +67,8 @@ std::map<std::string, int> snapshot_of_ring(Cluster& cluster, std::size_t node) 
 
 std::error_code error_of_cut(Cluster& cluster, std::size_t node) {
   std::optional<std::error_code> outcome;
-  cluster.node(node).find_cut([&](std::error_code error, const std::vector<dht::ChangeStamp>&) { outcome = error; });
+  dht::detail::NodeHooks::find_cut(
+      cluster.node(node), [&](std::error_code error, const std::vector<dht::ChangeStamp>&) { outcome = error; });
   cluster.run_until([&] { return outcome.has_value(); });
   return *outcome;
 }
@@ -111,7 +113,7 @@ TEST_CASE("clients wait at most 100 ms for a cut whose release never comes") {
   std::string key = "key";
   while (!is_primary(cluster, 1, key))
     key += "x";
-  cluster.node(0).find_cut([](std::error_code, const std::vector<dht::ChangeStamp>&) {});
+  dht::detail::NodeHooks::find_cut(cluster.node(0), [](std::error_code, const std::vector<dht::ChangeStamp>&) {});
   cluster.run_for(50us);
   cluster.pause(0);
   cluster.run_for(2ms);

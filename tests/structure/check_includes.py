@@ -91,7 +91,8 @@ ALLOWED = {
 # Public headers that are not contracts. allowed_for() says what they may include.
 ASIO_HEADERS = tuple(f"libdht/include/dht/{name}.h"
                      for name in ("asio", "async", "detail/posted_handler", "detail/token_operation"))
-FACADE_HEADERS = ("libdht/include/dht/node.h", "libdht/include/dht/cluster_membership.h")
+FACADE_HEADERS = ("libdht/include/dht/node.h", "libdht/include/dht/cluster_membership.h",
+                  "libdht/include/dht/detail/node_hooks.h")
 
 # The layers of a part above its shared files, lowest first. A file may include its own layer and lower ones. A layer is
 # a subfolder, or the names of some files that are directly in the part's folder. The other files there are shared.
@@ -140,7 +141,7 @@ def target_of(bracket, name):
         return first if first in PARTS_IN_QUOTES + SERVER_PARTS else None
     if name == "asio.hpp" or name.startswith("asio/") or f"libdht/include/{name}" in ASIO_HEADERS:
         return "asio"
-    if name in ("dht/node.h", "dht/cluster_membership.h"):
+    if f"libdht/include/{name}" in FACADE_HEADERS:
         return "facade"
     if name in ("dht/server.h", "dht/server_options.h", "dht/http_route.h"):
         return "server"

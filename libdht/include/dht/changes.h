@@ -46,7 +46,7 @@ struct PartitionStamp {
   bool operator==(const PartitionStamp&) const = default;
 };
 
-/// Gets a stamp for each partition: see `Node::find_cut`.
+/// Gets a stamp for each partition, at which all stood at one instant.
 using CutHandler = Function<void(std::error_code, std::vector<ChangeStamp>)>;
 
 struct WatchEvent {

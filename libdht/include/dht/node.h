@@ -42,14 +42,19 @@
 
 namespace dht {
 
+class RequestMemory;
+
 namespace detail {
-struct Inspection;
-class OutcomeFinder;
+struct NodeHooks;
 class OwnTable;
 class PlacementService;
-}  // namespace detail
 
-class RequestMemory;
+/// What a dht::Server shares with its node.
+struct ServerParts {
+  std::shared_ptr<RequestMemory> request_memory{};  ///< replaces `NodeOptions::max_request_bytes`
+  PlacementService* placement = nullptr;            ///< outlives the server's nodes
+};
+}  // namespace detail
 
 inline constexpr unsigned kMostThreads = 1024;
 
@@ -208,8 +213,6 @@ struct NodeParts {
   NodeStorage storage{};
   const Partitioner* partitioner = nullptr;
   Membership* membership = nullptr;  ///< see dht/cluster_membership.h
-  /// For dht::Server, which shares this budget with its connections. It replaces `NodeOptions::max_request_bytes`.
-  std::shared_ptr<RequestMemory> request_memory{};
   /// A scheduler on another thread, with the same clock, for heartbeats and elections. Then no load on `scheduler`
   /// costs the node its lease. A node that makes its own `scheduler` makes this one, too. An injected `membership`
   /// always runs on `scheduler`. See also `TcpTransportOptions::control_loop`.
@@ -217,8 +220,7 @@ struct NodeParts {
   /// With a `control_scheduler`: the other event loops that serve this node. If one of them or `scheduler` runs no task
   /// for two leases, the node lets its lease end, and other members take over.
   std::vector<Scheduler*> watched_loops{};
-  /// For dht::Server, whose Placement outlives its nodes.
-  detail::PlacementService* placement = nullptr;
+  detail::ServerParts server{};
 };
 
 struct MemberStatus {
@@ -349,11 +351,6 @@ class Node final : public Table {
   /// incompatible (a member does not sync), conflict (too few members, or a later change came first), out_of_memory
   /// (the copies would not fit), not_applied (there is no leader), no_cluster, stopped.
   void set_copies(CopyCounts counts, StatusHandler handler);
-  /// Finds the stamps at which all partitions stood at one instant, for a consistent export: the table then had exactly
-  /// the changes up to these stamps (`WatchEvent::position`). The operations of all members wait meanwhile, for 100 ms
-  /// at most. After a failure over slow links, the next call may take up to 1 s. Errors: not_applied (try again after a
-  /// pause), incompatible (no watch has begun yet), stopped.
-  void find_cut(CutHandler handler);
   /// Asks all running members for a pass of the scrub, and returns at once. A member is done when its
   /// `ScrubStatus::completed` (see `fetch_statistics`) has reached the result. `NodeStatus::copy_faults` has the
   /// findings a lease later. Returns zero, and begins nothing, if this node has no lease.
@@ -401,12 +398,10 @@ class Node final : public Table {
   Placement& placement() noexcept;
   /// The reference is valid as long as the node exists.
   const NodeMetrics& metrics() const noexcept;
-  /// Only for dht::Server.
-  detail::Inspection& inspection() noexcept;
-  detail::OutcomeFinder& outcome_finder() noexcept;
 
  private:
   class Impl;
+  friend struct detail::NodeHooks;
   friend class detail::OwnTable;
 
   OperationId do_get(std::string_view key, const ReadOptions& options, GetHandler handler) override;

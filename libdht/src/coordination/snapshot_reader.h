@@ -1,6 +1,6 @@
 // SnapshotReader: reads the entries of a prefix as they were at one instant, while clients write. It lists them,
-// follows their changes, finds a cut (`Node::find_cut`), and delivers the changes up to that cut. The snapshot is the
-// last event of each key.
+// follows their changes, finds a cut (`NodeHooks::find_cut`), and delivers the changes up to that cut. The snapshot is
+// the last event of each key.
 //
 // Thread rule: one `next` at a time, from any thread. The reader must live until the handler is called.
 #pragma once

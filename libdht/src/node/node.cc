@@ -6,6 +6,7 @@
 #include <system_error>
 #include <utility>
 
+#include <dht/detail/node_hooks.h>
 #include <dht/node.h>
 
 #include "base/handler_scope.h"
@@ -96,9 +97,9 @@ void Node::set_copies(CopyCounts counts, StatusHandler handler) {
   impl_->set_copies(counts, std::move(handler));
 }
 
-void Node::find_cut(CutHandler handler) {
-  if (impl_->is_inherited()) return void(base::refuse(Errc::stopped, std::move(handler)));
-  impl_->find_cut(std::move(handler));
+void detail::NodeHooks::find_cut(Node& node, CutHandler handler) {
+  if (node.impl_->is_inherited()) return void(base::refuse(Errc::stopped, std::move(handler)));
+  node.impl_->find_cut(std::move(handler));
 }
 
 namespace {
@@ -223,9 +224,9 @@ OperationId Node::do_read_changes(const ChangeQuery& query, ChangePageHandler ha
   return impl_->read_changes(query, std::move(handler));
 }
 
-detail::Inspection& Node::inspection() noexcept { return impl_->inspection(); }
+detail::Inspection& detail::NodeHooks::inspection(Node& node) noexcept { return node.impl_->inspection(); }
 
-detail::OutcomeFinder& Node::outcome_finder() noexcept { return *impl_; }
+detail::OutcomeFinder& detail::NodeHooks::outcome_finder(Node& node) noexcept { return *node.impl_; }
 
 std::shared_ptr<pubsub::Broker> Node::do_broker() {
   return impl_->is_inherited() ? pubsub::stopped_broker() : impl_->broker();

@@ -75,7 +75,7 @@ Node::Impl::Impl(NodeOptions options, NodeParts given)
                        ? std::make_unique<base::ClosableScheduler>(*parts_.control_scheduler)
                        : nullptr),
       drops_(*parts_.storage, strand_),
-      request_memory_(parts_.request_memory ? parts_.request_memory : make_request_memory(options_)),
+      request_memory_(parts_.server.request_memory ? parts_.server.request_memory : make_request_memory(options_)),
       memory_(options_.max_memory_bytes, options_.max_value_bytes, *parts_.storage),
       copies_(
           strand_, [this] { return current()->copies().give_chunk(options_.move_bytes_per_s); },

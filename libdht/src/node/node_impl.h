@@ -214,7 +214,7 @@ class Node::Impl final : public detail::OutcomeFinder,
   const std::unique_ptr<base::ClosableScheduler> own_control_;  ///< null if the membership runs on `strand_`
   base::ClosableScheduler& control_ = own_control_ ? *own_control_ : strand_;
   detail::PlacementService own_placement_{parts_.scheduler};
-  detail::PlacementService& placement_ = parts_.placement != nullptr ? *parts_.placement : own_placement_;
+  detail::PlacementService& placement_ = parts_.server.placement != nullptr ? *parts_.server.placement : own_placement_;
   std::optional<node::DiscoveringTransport> control_lane_;  ///< for `own_membership_`
   node::PartitionDropper drops_;
   const std::shared_ptr<RequestMemory> request_memory_;

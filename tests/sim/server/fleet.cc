@@ -84,7 +84,7 @@ std::shared_ptr<Fleet::Process> Fleet::prepare(const dht::testing::NewProcess& p
   auto made = std::make_shared<Process>(process);
   if (has_lasting_pressure_) made->storage.pressure = dht::kMostWritePressure;
   process.parts.storage = &made->storage;
-  process.parts.request_memory = made->memory;
+  process.parts.server.request_memory = made->memory;
   process.options.forward_after_last_leave = true;
   for (const std::size_t member : members_) {
     process.options.join += (process.options.join.empty() ? "" : ",") + to_string(cluster().address(member));

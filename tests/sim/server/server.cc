@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include <dht/detail/node_hooks.h>
+
 #include "node/member_queries.h"
 #include "redis/command_table.h"
 #include "redis/scripts/script_messages.h"
@@ -20,22 +22,22 @@ Server::Server(Parts parts, std::uint64_t seed)
       table_(parts_.node, state_),
       access_(table_, audit_, {.has_tokens = true}),
       activity_({.now = clock(), .wall_ms = [this] { return static_cast<std::int64_t>(parts_.scheduler.wall_ms()); }}),
-      reporter_(activity_, parts_.node.inspection().large_values, parts_.scheduler, {}),
+      reporter_(activity_, dht::detail::NodeHooks::inspection(parts_.node).large_values, parts_.scheduler, {}),
       router_({admin_, limits_, state_, audit_, reporter_, {}}),
       redis_(redis_parts()),
       http_protocol_(router_, limits_, http_requests_),
       redis_protocol_(redis_, dhtd::redis::View::one_redis),
-      script_router_(redis_, scripts_, parts_.node.inspection().queries),
+      script_router_(redis_, scripts_, dht::detail::NodeHooks::inspection(parts_.node).queries),
       stop_sequence_(stop_parts(), std::nullopt) {
   if (dice_.percent(25)) limits_.max_in_flight = 1 + dice_.below(8);
   std::vector<dhtd::access::Token> tokens;
   for (const char* const name : kTokens)
     tokens.push_back({name, dhtd::access::Role::write, "", dhtd::access::sha256_of(name)});
   access_.set_tokens(tokens);
-  admin_.read_lease_from(parts_.node.inspection().lease);
+  admin_.read_lease_from(dht::detail::NodeHooks::inspection(parts_.node).lease);
   redis_.accounts = &access_;
   redis_.lua = &script_router_;
-  parts_.node.inspection().queries.set_answerer(std::bind_front(&Server::answer_member, this));
+  dht::detail::NodeHooks::inspection(parts_.node).queries.set_answerer(std::bind_front(&Server::answer_member, this));
   give_back_scripts_regularly();
 }
 

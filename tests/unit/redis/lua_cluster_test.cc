@@ -9,6 +9,7 @@
 
 #include <doctest/doctest.h>
 
+#include <dht/detail/node_hooks.h>
 #include <dht/testing/cluster.h>
 
 #include "../../tenant_partitioner.h"
@@ -27,11 +28,12 @@ struct LuaNode {
   LuaNode(dht::testing::Cluster& cluster, std::size_t number, const SharedOptions& options)
       : admin(cluster.node(number), ""),
         service(cluster.node(number), admin, limits, options),
-        lua(service, cluster.scheduler(number), cluster.node(number).inspection().queries) {
+        lua(service, cluster.scheduler(number), dht::detail::NodeHooks::inspection(cluster.node(number)).queries) {
     service.accounts = &service.control;
     service.now = [&cluster] { return cluster.timeline().now(); };
-    cluster.node(number).inspection().queries.set_answerer(
-        [this](const std::string& question, auto reply) { lua.router.answer(question, std::move(reply)); });
+    dht::detail::NodeHooks::inspection(cluster.node(number))
+        .queries.set_answerer(
+            [this](const std::string& question, auto reply) { lua.router.answer(question, std::move(reply)); });
   }
 
   listener::ConnectionLimits limits;
@@ -211,7 +213,7 @@ TEST_CASE("a loaded script is known to all members, and runs here if the primary
   const std::string sha1 = redis::sha1_of(kCount);
   lab.ask(1, {"SCRIPT", "LOAD", kCount});
   CHECK(lab.ask(2, {"EVALSHA", sha1, "1", lab.key}) == ":1\r\n");
-  lab.cluster.node(0).inspection().queries.set_answerer({});
+  dht::detail::NodeHooks::inspection(lab.cluster.node(0)).queries.set_answerer({});
   CHECK(lab.ask(2, {"EVALSHA", sha1, "1", lab.key}) == ":2\r\n");
   lab.ask(1, {"SCRIPT", "FLUSH"});
   CHECK(lab.ask(2, {"EVALSHA", sha1, "1", lab.key}).starts_with("-NOSCRIPT"));

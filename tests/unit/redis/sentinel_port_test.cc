@@ -11,6 +11,7 @@
 
 #include <doctest/doctest.h>
 
+#include <dht/detail/node_hooks.h>
 #include <dht/testing/cluster.h>
 
 #include "admin/node_cluster_admin.h"
@@ -30,9 +31,10 @@ struct SentinelNode {
   SentinelNode(dht::testing::Cluster& cluster, dht::Node& node, const SharedOptions& options)
       : admin(node, ""),
         service(node, admin, limits, options),
-        port(admin, node.inspection().queries, {}, [&cluster] { return cluster.timeline().now(); }, {}) {
+        port(admin, dht::detail::NodeHooks::inspection(node).queries, {},
+             [&cluster] { return cluster.timeline().now(); }, {}) {
     service.sentinel_port = &port;
-    node.inspection().queries.set_answerer(
+    dht::detail::NodeHooks::inspection(node).queries.set_answerer(
         [this](const std::string& question, auto reply) { reply(port.answer(question)); });
   }
   std::string ask(std::string_view lines) { return RedisWire(service, redis::View::sentinel).ask(lines); }

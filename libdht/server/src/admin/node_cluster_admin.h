@@ -12,6 +12,8 @@
 #include <string_view>
 #include <utility>
 
+#include <dht/detail/node_hooks.h>
+
 #include "admin/cluster_admin.h"
 #include "admin/status_cache.h"
 
@@ -44,7 +46,7 @@ class NodeClusterAdmin final : public ClusterAdmin {
   void set_copies(dht::CopyCounts counts, dht::StatusHandler handler) override {
     node_.set_copies(counts, std::move(handler));
   }
-  void find_cut(dht::CutHandler handler) override { node_.find_cut(std::move(handler)); }
+  void find_cut(dht::CutHandler handler) override { dht::detail::NodeHooks::find_cut(node_, std::move(handler)); }
   dht::ScrubRequest verify() override { return node_.verify(); }
   dht::NodeId id() const override { return is_detached_ ? last_status_->id : node_.id(); }
   dht::NodeStatus status() const override { return is_detached_ ? *last_status_ : node_.status(); }

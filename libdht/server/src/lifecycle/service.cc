@@ -98,14 +98,13 @@ Service::Service(const dht::ServerOptions& options, const dht::ServerParts& part
                                                                      .transport = transport_.get(),
                                                                      .storage = storage_,
                                                                      .partitioner = parts.partitioner,
-                                                                     .request_memory = request_memory_,
                                                                      .control_scheduler = &membership_scheduler_,
                                                                      .watched_loops = std::move(other_loops),
-                                                                     .placement = &placement});
-  node_->inspection().was_member = member_file_.exists();
+                                                                     .server = {request_memory_, &placement}});
+  inspection().was_member = member_file_.exists();
   auto admin = std::make_unique<NodeClusterAdmin>(*node_, why_no_join(options, bound),
                                                   std::bind_front(check_join_scheme, std::cref(options_)));
-  admin->read_lease_from(node_->inspection().lease);
+  admin->read_lease_from(inspection().lease);
   admin->set_partitioner(parts.partitioner);
   admin_ = std::move(admin);
   table_ = std::make_unique<ClosableTable>(*node_, state_);
@@ -139,10 +138,10 @@ Service::Service(const dht::ServerOptions& options, const dht::ServerParts& part
                   .own_table = own_table_parts()});
   redis_.emplace(redis_parts());
   redis_->accounts = &*access_;
-  if (script_threads_) redis_->lua = &script_router_.emplace(*redis_, *script_threads_, node_->inspection().queries);
+  if (script_threads_) redis_->lua = &script_router_.emplace(*redis_, *script_threads_, inspection().queries);
   if (options.sentinel_port) {
-    redis_->sentinel_port = &sentinel_port_.emplace(*admin_, node_->inspection().queries,
-                                                    redis_->sentinel.listed_names(), steady_now, log_);
+    redis_->sentinel_port =
+        &sentinel_port_.emplace(*admin_, inspection().queries, redis_->sentinel.listed_names(), steady_now, log_);
   }
   log_start(options_, parts, bound);
   log_(dht::LogLevel::info, fmt::format("listening on {} as \"{}\"", listen_address(options_), node_->name()));
@@ -156,7 +155,7 @@ Service::Service(const dht::ServerOptions& options, const dht::ServerParts& part
   serve.max_connections = budget_.clients;
   serve.spare_connections = budget_.spare;
   serve.max_batching_delay = options.max_batching_delay;
-  serve.missed_time = node_->inspection().missed_time;
+  serve.missed_time = inspection().missed_time;
   serve.log = log_;
   listener_ = std::make_unique<listener::Listener>(loops(), std::move(ports), std::move(serve), *access_, activity_,
                                                    std::bind_front(&dht::TcpTransport::adopt, transport_.get()));
@@ -187,7 +186,7 @@ void Service::on_node_failure(std::string_view cause) {
   if (node_->may_start_again()) return end(std::nullopt);
   const std::uint32_t minimum =
       node_->has_cluster() ? node_->map()->copies.wanted_minimum : options_.min_copies.value_or(1);
-  const bool may_reopen = node_->inspection().has_storage_failed && !options_.data_dir.empty() && minimum > 1;
+  const bool may_reopen = inspection().has_storage_failed && !options_.data_dir.empty() && minimum > 1;
   end(dht::Status{std::make_error_code(std::errc::io_error), std::string(cause)}, may_reopen);
 }
 
@@ -228,7 +227,8 @@ std::vector<listener::ListenerPort> Service::open_ports() {
   };
   const auto make_native = [this] {
     return std::make_unique<native::NativeProtocol>(
-        native::NativeParts{*admin_, state_, limits_, &node_->outcome_finder()}, native_requests_);
+        native::NativeParts{*admin_, state_, limits_, &dht::detail::NodeHooks::outcome_finder(*node_)},
+        native_requests_);
   };
   std::vector<listener::ListenerPort> ports;
   ports.push_back({bind(options_.port), {make_http, make_redis(redis::View::one_redis, options_.port), make_native}});
@@ -243,7 +243,7 @@ std::vector<listener::ListenerPort> Service::open_ports() {
 }
 
 OwnTableParts Service::own_table_parts() {
-  OwnTableParts parts{.table = &*closable_own_table_, .is_open = &node_->inspection().keeps_table};
+  OwnTableParts parts{.table = &*closable_own_table_, .is_open = &inspection().keeps_table};
   if (!options_.refuse_after_leave) parts.leave = std::bind_front(&dht::detail::OwnTable::leave, &*own_table_);
   return parts;
 }
@@ -287,20 +287,19 @@ metrics::MeterOptions Service::meter_options() {
 }
 
 void Service::open_reports() {
-  dht::detail::Inspection& inspection = node_->inspection();
-  reporter_.emplace(activity_, inspection.large_values, *report_scheduler_,
+  reporter_.emplace(activity_, inspection().large_values, *report_scheduler_,
                     [this, &inspection](std::string question, std::optional<std::string> only, auto handler) {
-                      inspection.queries.ask(node_->map(), std::move(question), std::move(only), std::move(handler));
+                      inspection().queries.ask(node_->map(), std::move(question), std::move(only), std::move(handler));
                     });
   doctor_.emplace(doctor::Doctor::Parts{
       .admin = *admin_,
-      .members = inspection.queries,
+      .members = inspection().queries,
       .scheduler = *report_scheduler_,
       .own_facts = [this] { return own_facts(options_, credentials_, member_file_, *storage_, admin_->status()); },
       .wall_clock = [] { return std::chrono::floor<std::chrono::seconds>(std::chrono::system_clock::now()); },
       .log = log_,
       .tls = {credentials_.peer_security().tls, options_.join, options_.expect}});
-  inspection.queries.set_answerer(std::bind_front(&Service::answer_member, this));
+  inspection().queries.set_answerer(std::bind_front(&Service::answer_member, this));
 }
 
 void Service::give_back_scripts() {
@@ -319,7 +318,7 @@ std::string Service::metrics_page() const {
   const std::uint64_t free_bytes = std::filesystem::space(options_.data_dir, has_no_disk).available;
   dht::DurationHistogram loop_steps;
   listener_->add_step_times_to(loop_steps);
-  const std::size_t collection_bytes = node_->inspection().large_values.largest_collection_bytes();
+  const std::size_t collection_bytes = inspection().large_values.largest_collection_bytes();
   return metrics::metrics_page({.version = DHTD_VERSION,
                                 .status = current_status(*admin_, state_),
                                 .node = node_->metrics(),
@@ -412,9 +411,9 @@ std::optional<dht::Status> Service::run() {
                                      .has_new_certificate = credentials_.take_certificate_change()});
     if (node_->has_cluster()) member_file_.write();
   });
-  repeat(kLargeValuesPeriod, [this] { node_->inspection().large_values.begin_period(); });
+  repeat(kLargeValuesPeriod, [this] { inspection().large_values.begin_period(); });
   repeat(kCollectionFillInterval,
-         [this] { collection_fill_.check(node_->inspection().large_values.largest_collection_bytes(), steady_now()); });
+         [this] { collection_fill_.check(inspection().large_values.largest_collection_bytes(), steady_now()); });
   const auto until_the_end = asio::make_work_guard(control_);
   control_.run();
   return result_;

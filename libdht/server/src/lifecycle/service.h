@@ -23,6 +23,7 @@
 #include <asio/post.hpp>
 
 #include <dht/asio.h>
+#include <dht/detail/node_hooks.h>
 #include <dht/node.h>
 #include <dht/server.h>
 
@@ -78,6 +79,7 @@ class Service {
   listener::ListeningSockets bind(std::uint16_t& port);
   dht::NodeStorage open_storage(const dht::ServerParts& parts);
   dht::NodeOptions node_options();
+  dht::detail::Inspection& inspection() const { return dht::detail::NodeHooks::inspection(*node_); }
   OwnTableParts own_table_parts();
   redis::RedisParts redis_parts();
   void open_reports();

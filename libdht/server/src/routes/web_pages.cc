@@ -19,12 +19,10 @@ bool must_check_host(const http::Request& request, bool may_change) noexcept {
   return request.origin->is_loopback || request.field(Field::origin) || (may_change && request.method == Method::get);
 }
 
-}  // namespace
-
+/// True if a web page of another site may have sent the request.
 /// `Sec-Fetch-Site` is right even if a proxy has changed the Host field. But browsers send it only to localhost and
 /// over TLS. For other requests only `Origin` tells the site.
-/// True if a web page of another site may have sent the request.
-static bool is_cross_site(const http::Request& request) noexcept {
+bool is_cross_site(const http::Request& request) noexcept {
   if (const auto site = request.field(Field::sec_fetch_site)) {
     return !http::equal_ignoring_case(*site, "same-origin") && !http::equal_ignoring_case(*site, "none");
   }
@@ -38,6 +36,8 @@ static bool is_cross_site(const http::Request& request) noexcept {
   if (scheme_end == std::string_view::npos) return true;
   return !http::equal_ignoring_case(origin->substr(scheme_end + 3), request.field(Field::host).value_or(""));
 }
+
+}  // namespace
 
 std::optional<http::HttpFailure> refuse_web_page(const http::Request& request, const PathMethods& methods,
                                                  const http::AllowedHosts& hosts) {

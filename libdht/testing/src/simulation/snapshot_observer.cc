@@ -4,6 +4,8 @@
 #include <string>
 #include <vector>
 
+#include <dht/detail/node_hooks.h>
+
 namespace dht::testing::simulation {
 
 void SnapshotObserver::start() {
@@ -21,7 +23,8 @@ void SnapshotObserver::begin() {
   view_ = {};
   reader_ = std::make_shared<client::SnapshotReader>(
       world_.cluster().table(place_), WatchOptions{.prefix = std::string(kWatchedPrefix)}, [this](CutHandler handler) {
-        is_usable() ? world_.cluster().node(place_).find_cut(std::move(handler)) : handler(Errc::stopped, {});
+        is_usable() ? detail::NodeHooks::find_cut(world_.cluster().node(place_), std::move(handler))
+                    : handler(Errc::stopped, {});
       });
   read();
 }
