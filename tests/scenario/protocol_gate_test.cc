@@ -66,7 +66,9 @@ TEST_CASE("each founder of a bootstrapping cluster can keep the older protocol v
       process.options.keep_protocol = process.node == keeper;
       return nullptr;
     };
-    Cluster cluster{{.node = {.join = "node0:9876,node1:9876,node2:9876"}, .on_new_process = set_option}};
+    Cluster cluster{{.nodes = 0, .node = {.join = "node0:9876,node1:9876,node2:9876"}, .on_new_process = set_option}};
+    while (cluster.size() < 3)
+      cluster.add_node();
     REQUIRE(cluster.run_until([&] { return cluster.node(0).is_ready(); }, 1min));
     CHECK(least_protocol(cluster, 0) == (keeper < cluster.size() ? dht::kCopiesProtocol : dht::kNewestProtocol));
   }
@@ -132,6 +134,13 @@ TEST_CASE("a node that has left an upgraded cluster does not count towards a rai
   cluster.run_for(10s);
   CHECK_FALSE(cluster.node(2).status().protocol_raise_in);
   CHECK(least_protocol(cluster, 2) == dht::kCopiesProtocol);
+}
+
+TEST_CASE("a node that looks for its cluster does not count towards a raise of its own") {
+  Cluster cluster{{.nodes = 1, .node = {.join = "node0:9876,node1:9876,node2:9876"}, .durable = true}};
+  cluster.run_for(10s);
+  REQUIRE(cluster.node(0).status().search);
+  CHECK_FALSE(cluster.node(0).status().protocol_raise_in);
 }
 
 TEST_CASE("a node that leaves keeps the protocol version") {

@@ -214,8 +214,8 @@ void Heartbeats::send_own() {
   wire::Call call = member_.make_call(wire::CallKind::heartbeat);
   call.heartbeat.revision = report_->map->revision;
   call.report = report_->content;
-  // A node that has left may return to its cluster, and must then be able to go back with it.
-  if (member_.store().has_left()) call.keeps_protocol = true;
+  // Such a node may yet join a cluster that is not raised, and must then be able to go back with it.
+  if (member_.store().has_left() || member_.store().is_seeking()) call.keeps_protocol = true;
   call.report.use = use_.on_report(map->table(), call.report.use);
   symptoms_.add_to(call.report);
   member_.identity().filter.add_warnings(call.report.warnings);

@@ -92,6 +92,7 @@ class MembershipStore {
   void stop() { record_.stop(); }
   /// See `MembershipOrigin::has_left`, but also for this process, and without durable storage.
   bool has_left() const noexcept { return all_.has_left; }
+  bool is_seeking() const noexcept { return all_.founding.has_value(); }
   bool keeps_table() const noexcept { return all_.has_left && all_.keeps_table; }
   ClusterId older_table() const noexcept { return all_.older_table; }
 
