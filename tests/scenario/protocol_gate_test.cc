@@ -136,11 +136,11 @@ TEST_CASE("a node that has left an upgraded cluster does not count towards a rai
   CHECK(least_protocol(cluster, 2) == dht::kCopiesProtocol);
 }
 
-TEST_CASE("a node that looks for its cluster does not count towards a raise of its own") {
-  Cluster cluster{{.nodes = 1, .node = {.join = "node0:9876,node1:9876,node2:9876"}, .durable = true}};
-  cluster.run_for(10s);
-  REQUIRE(cluster.node(0).status().search);
-  CHECK_FALSE(cluster.node(0).status().protocol_raise_in);
+TEST_CASE("a node that looks for its cluster does not raise its own protocol version") {
+  Cluster cluster{{.nodes = 1, .node = {.join = "node0:9876,node1:9876,node2:9876", .partitions = 1}}};
+  cluster.run_for(25h);
+  REQUIRE_FALSE(cluster.node(0).has_cluster());
+  CHECK(cluster.node(0).map()->least_protocol == dht::kCopiesProtocol);
 }
 
 TEST_CASE("a node that leaves keeps the protocol version") {

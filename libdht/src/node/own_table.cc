@@ -2,8 +2,6 @@
 
 #include <utility>
 
-#include <dht/detail/node_hooks.h>
-
 #include "model/transaction_run.h"
 #include "node/node_impl.h"
 
@@ -12,9 +10,9 @@ namespace dht::detail {
 void OwnTable::leave(bool is_forced, StatusHandler handler) {
   Node::Impl& node = *node_.impl_;
   // A node that has left in another way has no copy to serve.
-  if (!node.has_left()) NodeHooks::inspection(node).keeps_table = true;
+  if (!node.has_left()) node.inspection().keeps_table = true;
   auto on_end = [&node, handler = std::move(handler)](Status status) mutable {
-    if (!node.has_left()) NodeHooks::inspection(node).keeps_table = false;
+    if (!node.has_left()) node.inspection().keeps_table = false;
     handler(std::move(status));
   };
   is_forced ? node_.leave(std::move(on_end)) : node_.leave_if_it_fits(std::move(on_end));
