@@ -15,6 +15,7 @@
 #include <vector>
 
 #include <dht/cluster_map.h>
+#include <dht/detail/node_hooks.h>
 #include <dht/node.h>
 #include <dht/scheduler.h>
 #include <dht/transport.h>
@@ -81,7 +82,7 @@ class MemberQueries final : public base::MemberCalls {
 
 }  // namespace dht::node
 
-/// What `Node::inspection` gives to a server.
+/// What `NodeHooks::inspection` gives to a server.
 struct dht::detail::Inspection {
   node::MemberQueries queries;
   base::LargeValues large_values{};

@@ -123,11 +123,11 @@ TEST_CASE("each member is told once that another member is full, and once that i
   for (const auto condition : {wire::MemberCondition::full, wire::MemberCondition::normal}) {
     report.report.is_full = condition == wire::MemberCondition::full;
     answer_to(bench, report);
-    const wire::ConditionUpdate update = answer_to(bench, question).conditions.value();
+    const wire::ConditionUpdate update = answer_to(bench, question).heartbeat.conditions.value();
     CHECK(update.changes == std::vector{wire::ConditionChange{NodeId{2}, condition}});
-    question.conditions_version = update.version;
+    question.heartbeat.conditions_version = update.version;
     answer_to(bench, report);
-    CHECK_FALSE(answer_to(bench, question).conditions);
+    CHECK_FALSE(answer_to(bench, question).heartbeat.conditions);
   }
 }
 
@@ -138,8 +138,8 @@ TEST_CASE("only the primaries of a member's copies are told that it must evict")
   auto call = heartbeat_call(3, map.revision);
   call.report.eviction_ppm = 70;
   answer_to(bench, call);
-  CHECK(answer_to(bench, heartbeat_call(2, map.revision)).eviction_ppm == wire::NodeNumbers{{NodeId{3}, 70}});
-  CHECK(answer_to(bench, heartbeat_call(4, map.revision)).eviction_ppm.empty());
+  CHECK(answer_to(bench, heartbeat_call(2, map.revision)).heartbeat.eviction_ppm == wire::NodeNumbers{{NodeId{3}, 70}});
+  CHECK(answer_to(bench, heartbeat_call(4, map.revision)).heartbeat.eviction_ppm.empty());
 }
 
 TEST_CASE("the answer to a heartbeat has the other members' number of entries, and the map if it is newer") {
@@ -172,13 +172,13 @@ TEST_CASE("the answer to a heartbeat calls the table unused only if each member 
     leader.on_heartbeat(2, call, bench.now, effects, true);
     return effects.replies.back().answer;
   };
-  CHECK(answer_for(1, TableUse::unused).lacks_reports);
+  CHECK(answer_for(1, TableUse::unused).heartbeat.lacks_reports);
   const wire::Answer of_all = answer_for(2, TableUse::unused);
-  CHECK((of_all.use == TableUse::unused && !of_all.lacks_reports));
+  CHECK((of_all.use == TableUse::unused && !of_all.heartbeat.lacks_reports));
   for (const TableUse use : {TableUse::unknown, TableUse::used}) {
     CHECK(answer_for(2, use).use == use);
     const wire::Answer news = answer_for(2, TableUse::unused, true);
-    CHECK((news.use == use && !news.lacks_reports));
+    CHECK((news.use == use && !news.heartbeat.lacks_reports));
   }
 }
 

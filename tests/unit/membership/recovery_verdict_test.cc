@@ -23,7 +23,7 @@ struct Case {
   wire::Answer& answer() { return survey.answers.back().greeting.answer; }
   wire::Answer& hear(std::uint64_t node) {
     survey.answers.push_back({.name = node_record(node).name});
-    answer().who = NodeId{node};
+    answer().hello.who = NodeId{node};
     answer().map = survey.newest;
     return answer();
   }
@@ -38,17 +38,17 @@ TEST_CASE("the verdict on a forced recovery") {
       {"a minority", "", [](Case&) {}},
       {"a majority", "a majority of the voters answers", [](Case& c) { c.hear(3); }},
       {"a leader with a majority", "a majority of the voters answers, and this node leads",
-       [](Case& c) { c.is_leading = c.hear(3).holds_lease = true; }},
+       [](Case& c) { c.is_leading = c.hear(3).hello.holds_lease = true; }},
       {"alone", "this node is the only member",
        [](Case& c) {
          c.own = even_map(1, 4);
          c.survey = {.self = NodeId{1}, .began_with = ptr(c.own), .newest = ptr(c.own)};
        }},
       {"a voter has gone elsewhere", "", [](Case& c) { c.hear(3).map = foreign(3); }},
-      {"a lease", "n2 holds a lease", [](Case& c) { c.answer().holds_lease = true; }},
-      {"a lease from this leader", "", [](Case& c) { c.is_leading = c.answer().holds_lease = true; }},
-      {"two at once", "n2 was asked to recover", [](Case& c) { c.answer().recovers = true; }},
-      {"the own answer", "", [](Case& c) { c.hear(1).recovers = true; }},
+      {"a lease", "n2 holds a lease", [](Case& c) { c.answer().hello.holds_lease = true; }},
+      {"a lease from this leader", "", [](Case& c) { c.is_leading = c.answer().hello.holds_lease = true; }},
+      {"two at once", "n2 was asked to recover", [](Case& c) { c.answer().hello.recovers = true; }},
+      {"the own answer", "", [](Case& c) { c.hear(1).hello.recovers = true; }},
       {"too late", "the cluster was recovered already", [](Case& c) { c.answer().map = recovered(); }},
       {"an old directory", "the directory of this node", [](Case& c) { c.survey.answers[0].lacks_claims = true; }},
       {"a new map", "the cluster has changed", [](Case& c) { ++c.own.revision; }},

@@ -237,18 +237,19 @@ TEST_CASE("answers are decoded as they were encoded") {
 }
 
 TEST_CASE("padded messages are larger than a packet") {
-  const std::string call = encode(Call{.node = {.id = NodeId{1}, .name = "a"}, .is_padded = true});
-  const std::string answer = encode(Answer{.is_padded = true});
+  const std::string call = encode(Call{.node = {.id = NodeId{1}, .name = "a"}, .hello = {.is_padded = true}});
+  const std::string answer = encode(Answer{.hello = {.is_padded = true}});
   CHECK(call.size() > kPaddingBytes);
   CHECK(answer.size() > kPaddingBytes);
-  CHECK(decode_call(call).value().is_padded);
-  CHECK(decode_answer(answer).value().is_padded);
+  CHECK(decode_call(call).value().hello.is_padded);
+  CHECK(decode_answer(answer).value().hello.is_padded);
 }
 
 TEST_CASE("a symptom of a later release is skipped") {
   const Symptom known{Symptom::Kind::broken_link, NodeId{1}, NodeId{2}, 3};
   const Symptom later{static_cast<Symptom::Kind>(200), NodeId{1}};
-  CHECK(decode_answer(encode(Answer{.symptoms = {later, known}})).value().symptoms == std::vector{known});
+  CHECK(decode_answer(encode(Answer{.heartbeat = {.symptoms = {later, known}}})).value().heartbeat.symptoms ==
+        std::vector{known});
 }
 
 TEST_CASE("a call without a kind, without a caller or without the map that it needs is malformed") {

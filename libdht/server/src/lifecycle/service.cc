@@ -288,7 +288,7 @@ metrics::MeterOptions Service::meter_options() {
 
 void Service::open_reports() {
   reporter_.emplace(activity_, inspection().large_values, *report_scheduler_,
-                    [this, &inspection](std::string question, std::optional<std::string> only, auto handler) {
+                    [this](std::string question, std::optional<std::string> only, auto handler) {
                       inspection().queries.ask(node_->map(), std::move(question), std::move(only), std::move(handler));
                     });
   doctor_.emplace(doctor::Doctor::Parts{

@@ -7,6 +7,8 @@
 #include <memory>
 #include <span>
 
+#include <dht/detail/node_hooks.h>
+
 #include "admin/cluster_admin.h"
 #include "admin/service_state.h"
 #include "listener/connection_limits.h"
