@@ -34,8 +34,9 @@ std::string from_hex(const std::string& hex) {
 
 /// Routes without terms, which a server of release 0.7.0 can encode, but does not send.
 constexpr std::string_view kNeverSentSample = "client.routes_reply";
-/// Has the answer's field 34, which this version skips and does not write.
-constexpr std::string_view kSampleWithReservedField = "answer.health";
+/// True if the sample has a field that release 0.7.0 wrote for older ones. This version skips it, and does not write
+/// it.
+bool has_dropped_field(std::string_view sample) { return sample == "answer.health" || sample == "query.doctor"; }
 
 struct RecordedWire {
   std::uint16_t protocol = 0;
@@ -67,7 +68,7 @@ TEST_CASE("this version writes the same bytes as the release, and reads each fie
     if (line.first == kNeverSentSample) continue;
     REQUIRE(samples.contains(line.first));
     const WireSample& sample = samples.at(line.first);
-    if (line.first != kSampleWithReservedField) CHECK(to_hex(sample.bytes) == line.second);
+    if (!has_dropped_field(line.first)) CHECK(to_hex(sample.bytes) == line.second);
     if (sample.check_decoding) sample.check_decoding(from_hex(line.second));
   }
 }

@@ -122,6 +122,7 @@ class LeaderBench {
     call.kind = wire::CallKind::join;
     call.node = node_record(node);
     call.from = ClusterId{1000 + node};
+    call.protocol = wire::kMinProtocolVersion;
     call.wall_ms = kWallMs;
     return call;
   }

@@ -128,6 +128,7 @@ TEST_CASE("/dht/status has the fields that other programs rely on") {
   map.revision = 17;
   map.settings.replicas = 2;
   map.settings.lease_ms = 2500;
+  map.least_protocol = dht::kCopiesProtocol;
   map.leader = dht::NodeId{1};
   map.voters = {dht::NodeId{1}};
   map.nodes = {{dht::NodeId{1}, "a", {"localhost", 9876}, dht::NodeState::active}};
@@ -136,6 +137,7 @@ TEST_CASE("/dht/status has the fields that other programs rely on") {
   status.id = dht::NodeId{1};
   status.address = {"localhost", 9876};
   status.map = std::make_shared<const dht::ClusterMap>(map);
+  status.protocol_raise_in = std::chrono::seconds(90);
   status.ready = true;
   status.healthy = 1020;
   status.under_replicated = 1;
@@ -153,7 +155,7 @@ TEST_CASE("/dht/status has the fields that other programs rely on") {
   CHECK(nlohmann::json::parse(body_of(answer)) == nlohmann::json::parse(R"({
     "name": "a", "id": "0000000000000001", "address": "localhost:9876", "cluster": "000000000000004c", "revision": 17,
     "leader": "a", "voters": ["a"], "replicas": 2, "min_copies": 1, "wanted_min_copies": 1,
-    "lease_ms": 2500, "protocol": 2, "ready": true, "symptoms": [],
+    "lease_ms": 2500, "protocol": 4, "protocol_raise": {"to": 6, "in_s": 90}, "ready": true, "symptoms": [],
     "warnings": [], "copy_faults": [], "room_for_loss": {"member": null, "zone": null},
     "partitions": {"total": 1024, "healthy": 1020, "under_replicated": 1, "unserved": 2, "moving": 1,
                    "no_durable_copy": 0, "below_minimum": 0},

@@ -56,7 +56,7 @@ struct ThreeMembers : ServerDouble {
     status.map = std::make_shared<const dht::ClusterMap>(map);
     status.members.clear();
     for (const dht::NodeRecord& node : map.nodes) {
-      const bool has_lease = status.holds_lease && node.state != dht::NodeState::down;
+      const bool has_lease = status.holds_lease && node.state != dht::NodeState::down && node.id != silent;
       status.members.push_back(
           {.id = node.id, .name = node.name, .zone = node.name, .state = node.state, .lease = has_lease});
     }
@@ -80,6 +80,7 @@ struct ThreeMembers : ServerDouble {
 
   dht::NodeStatus& status = admin.node_status;
   dht::ClusterMap map = *status.map;
+  dht::NodeId silent{};  ///< active, but without a lease
 };
 
 TEST_CASE_FIXTURE(ThreeMembers, "the status lists symptoms with the names of the members") {
@@ -185,8 +186,9 @@ TEST_CASE_FIXTURE(ThreeMembers, "the health lists the worst fault first") {
   CHECK(worst() == "warning rebalancing");
   status.under_replicated = 1;
   CHECK(worst() == "warning copies_missing");
-  status.members.at(1).lease = false;
+  silent = kMemberB;
   CHECK(worst() == "warning member_silent");
+  silent = {};
   mark_down(kMemberC);
   CHECK(worst() == "warning member_down");
   status.symptoms = {{SymptomKind::slow_disk, kMemberB}};
