@@ -61,6 +61,7 @@ LedJoin LeaderAlone::join_one_more() {
   wire::Call call;
   call.node = make_node(leader_.map()->nodes.size(), NodeState::joining);
   call.wall_ms = kWallMs;
+  call.protocol = kNewestProtocol;
   const NodeId joiner = call.node.id;
   awaited_ = ++last_ticket_;
   at_leader([&](Effects& effects) { leader_.on_join(*awaited_, call, kWallMs, now_, effects); });

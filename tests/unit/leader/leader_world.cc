@@ -324,6 +324,7 @@ void LeaderWorld::put_call(std::uint64_t id, Step step, Ticket ticket, Effects& 
     case Step::join:
       call.node = node_record(id);
       call.wall_ms = kWallMs;
+      call.protocol = kNewestProtocol;
       return leader_->on_join(ticket, call, kWallMs, now, effects);
     case Step::activate:
       return leader_->on_activate(ticket, node, now, effects);
