@@ -277,10 +277,9 @@ void run_raise_protocol(const Invocation& call) {
   const int version = ClusterStatus::fetch(client).json().at("protocol");
   // A node of release 0.7.0 accepts the request, but knows only lower versions.
   if (version < kRaisedProtocol) {
-    throw CommandError(ExitCode::refused,
-                       fmt::format("The cluster still uses protocol version {}. For version {}, upgrade "
-                                   "all members and repeat the command.",
-                                   version, kRaisedProtocol));
+    throw CommandError(ExitCode::refused, fmt::format("The cluster uses protocol version {}. For version {}, upgrade "
+                                                      "all members and repeat the command.",
+                                                      version, kRaisedProtocol));
   }
   if (call.quiet) return;
   print_line(fmt::format("The cluster uses protocol version {}. No member can go back to release 0.7.0.", version));
