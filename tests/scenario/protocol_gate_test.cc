@@ -110,6 +110,18 @@ TEST_CASE("a member with keep_protocol, or one that is down, holds the version d
   CHECK(least_protocol(cluster, 1) == dht::kCopiesProtocol);
 }
 
+TEST_CASE("a member that has just crashed holds the version down, although its lease has not ended") {
+  for (const std::size_t victim : {0U, 1U, 2U}) {
+    UpgradedCluster upgraded;
+    Cluster& cluster = upgraded.cluster;
+    const std::size_t other = (victim + 1) % cluster.size();
+    cluster.crash(victim);
+    CHECK(raise_protocol(cluster, other));
+    cluster.run_for(10s);
+    CHECK(least_protocol(cluster, other) == dht::kCopiesProtocol);
+  }
+}
+
 TEST_CASE("the time until the raise goes on across a change of the leader") {
   UpgradedCluster upgraded;
   Cluster& cluster = upgraded.cluster;

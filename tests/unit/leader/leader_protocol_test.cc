@@ -30,6 +30,10 @@ TEST_CASE("a request raises the protocol version only when every member is upgra
 
   CHECK(bench.want_protocol(kNewestProtocol).try_later);
   bench.choose_all();
+  CHECK(bench.map().least_protocol == kCopiesProtocol);
+  bench.pass(milliseconds(200));
+  CHECK(bench.want_protocol(kNewestProtocol).try_later);
+  bench.choose_all();
   CHECK(bench.map().least_protocol == kNewestProtocol);
   CHECK_FALSE(bench.want_protocol(kNewestProtocol).error);
 }
@@ -51,9 +55,15 @@ struct GateBench {
     for (const NodeRecord& node : map->nodes)
       members.find(node.id)->protocol = kNewestProtocol;
   }
-  /// Returns the least version that the gate proposes after `time`.
+  /// Returns the least version that the gate proposes after `time`, and after one more report of each member.
   std::uint16_t after(Duration time) {
     now = now + time;
+    CHECK(proposed() == kCopiesProtocol);
+    for (const NodeRecord& node : map->nodes)
+      members.find(node.id)->reported_time = now + Duration(1);
+    return proposed();
+  }
+  std::uint16_t proposed() {
     const cluster::LeaderContext context{map->leader, map, proposal, leases, members, waiting, now, effects};
     cluster::MapChange change(*map);
     if (gate.update(context)) gate.raise(context, change);

@@ -64,7 +64,7 @@ wire::Answer ProtocolGate::ask(std::uint16_t version, const LeaderContext& conte
   if (version == kNewestProtocol) {
     const ProtocolObstacles obstacles = find_protocol_obstacles(context);
     if (!obstacles.is_empty()) return refusal_for(obstacles);
-    is_requested_ = true;
+    confirm_reports(context);
   }
   return refusal_for_now(Errc::not_applied, "the protocol version is being raised");
 }
@@ -79,12 +79,20 @@ bool ProtocolGate::update(const LeaderContext& context) {
   if (!obstacles.old.empty() || !obstacles.keeping.empty()) due_.reset();
   if (!due_ && obstacles.is_empty()) due_ = context.now + kUntilProtocolIsRaised;
   const bool is_due = time_left(context.now) == Duration::zero() && obstacles.is_empty();
-  return is_due || context.map->least_protocol < kCopiesProtocol;
+  return (is_due && confirm_reports(context)) || context.map->least_protocol < kCopiesProtocol;
+}
+
+bool ProtocolGate::confirm_reports(const LeaderContext& context) {
+  const std::chrono::milliseconds lease(context.map->settings.lease_ms);
+  if (!confirming_since_ || context.now - *confirming_since_ > lease) confirming_since_ = context.now;
+  is_confirmed_ = std::ranges::all_of(context.map->nodes, [&](const NodeRecord& node) {
+    return context.members.of(node.id).reported_time > *confirming_since_;
+  });
+  return is_confirmed_;
 }
 
 void ProtocolGate::raise(const LeaderContext& context, MapChange& change) {
-  const bool is_wanted = std::exchange(is_requested_, false) || time_left(context.now) == Duration::zero();
-  const bool opens = is_wanted && find_protocol_obstacles(context).is_empty();
+  const bool opens = std::exchange(is_confirmed_, false) && find_protocol_obstacles(context).is_empty();
   // Members of release 0.7.0 refuse watches and exports of one instant below kCopiesProtocol.
   const std::uint16_t version = opens ? kNewestProtocol : kCopiesProtocol;
   if (version > context.map->least_protocol) change.raise_protocol(version);

@@ -26,14 +26,19 @@ class ProtocolGate {
   wire::Answer ask(std::uint16_t version, const LeaderContext& context);
   /// Follows the members' reports. Returns true if the map must change. Call this regularly.
   bool update(const LeaderContext& context);
-  /// Raises the version, if that is requested or due, and still possible.
+  /// Raises the version, if `ask` or `update` has confirmed that, and it is still possible.
   void raise(const LeaderContext& context, MapChange& change);
 
   /// The time until the version is raised without a request. Empty while the day is not being counted.
   std::optional<Duration> time_left(Instant now) const;
 
  private:
-  bool is_requested_ = false;
+  /// Repeat this while a raise is wanted. Returns true when every node has reported since the first call, because a
+  /// process that has just ended still counts as alive, and an older release may replace it.
+  bool confirm_reports(const LeaderContext& context);
+
+  std::optional<Instant> confirming_since_;
+  bool is_confirmed_ = false;
   std::optional<Instant> due_;
 };
 
