@@ -140,7 +140,7 @@ def upgrade_by_joins(start, on_disk):
 def join_new_clusters(start):
     old = start("old").fill()
     cluster = start("new").fill()
-    cluster.refuse(old, "version of the protocol")
+    cluster.refuse(old, "runs an older release")
     wait_for_protocol(cluster.nodes, NEWEST_PROTOCOL)
 
     keeping = start("new", "--keep-protocol")

@@ -86,7 +86,7 @@ bool ProtocolGate::confirm_reports(const LeaderContext& context) {
   const std::chrono::milliseconds lease(context.map->settings.lease_ms);
   if (!confirming_since_ || context.now - *confirming_since_ > lease) confirming_since_ = context.now;
   is_confirmed_ = std::ranges::all_of(context.map->nodes, [&](const NodeRecord& node) {
-    return context.members.of(node.id).reported_time > *confirming_since_;
+    return node.state == NodeState::joining || context.members.of(node.id).reported_time > *confirming_since_;
   });
   return is_confirmed_;
 }

@@ -33,7 +33,7 @@ class ProtocolGate {
   std::optional<Duration> time_left(Instant now) const;
 
  private:
-  /// Repeat this while a raise is wanted. Returns true when every node has reported since the first call, because a
+  /// Repeat this while a raise is wanted. Returns true when every member has reported since the first call, because a
   /// process that has just ended still counts as alive, and an older release may replace it.
   bool confirm_reports(const LeaderContext& context);
 
