@@ -10,6 +10,7 @@
 #include <dht/export_format.h>
 
 #include "base/accounting/log_budget.h"
+#include "http/decimal.h"
 #include "http/split_text.h"
 #include "http/target.h"
 #include "listener/progress_timeout.h"
@@ -29,6 +30,22 @@ std::string decode(std::string_view encoded) {
 }
 
 }  // namespace
+
+TEST_CASE("write_decimal agrees with std::to_string") {
+  const auto check = [](std::uint64_t number) {
+    char digits[http::kMostDecimalDigits];
+    REQUIRE(std::string(digits, http::write_decimal(digits, number)) == std::to_string(number));
+  };
+  for (std::uint64_t lane = 0; lane < 10'000; ++lane) {
+    check(lane * 10'001);
+    check(~lane);
+  }
+  for (std::uint64_t power = 1, digits = 1; digits <= http::kMostDecimalDigits; power *= 10, ++digits) {
+    check(power - 1);
+    check(power);
+    check(power + power / 7);
+  }
+}
 
 TEST_CASE("targets split into path and query") {
   struct Case {

@@ -3,9 +3,8 @@
 #include <charconv>
 #include <cstring>
 
-#include <fmt/compile.h>
-
 #include "base/assert.h"
+#include "http/decimal.h"
 
 namespace dhtd::http {
 namespace {
@@ -99,10 +98,6 @@ void append_number(std::string& out, std::uint64_t number, int base = 10) {
   return at + text.size();
 }
 
-constexpr std::size_t kMostDecimalDigits = 20;
-
-char* put_number(char* at, std::uint64_t number) noexcept { return fmt::format_to(at, FMT_COMPILE("{}"), number); }
-
 std::string_view connection_line(RequestTag tag) noexcept {
   if (tag.close) return "Connection: close\r\n";
   if (tag.http_1_0) return "Connection: keep-alive\r\n";
@@ -120,15 +115,15 @@ void append_response(std::string& out, const Response& response, RequestTag tag,
   const std::string_view type = type_lines(response.type);
   DHT_ASSERT(first_line.size() + date_line.size() + type.size() + kOtherLinesBytes <= sizeof head);
   char* at = put_text(head, first_line);
-  if (first_line.empty()) at = put_text(put_number(put_text(at, "HTTP/1.1 "sv), response.status), " \r\n"sv);
+  if (first_line.empty()) at = put_text(write_decimal(put_text(at, "HTTP/1.1 "sv), response.status), " \r\n"sv);
   at = put_text(at, date_line);
   if (!type.empty()) at = put_text(put_text(at, type), kNoCache);
-  if (response.etag != 0) at = put_text(put_number(put_text(at, "ETag: \""sv), response.etag), "\"\r\n"sv);
+  if (response.etag != 0) at = put_text(write_decimal(put_text(at, "ETag: \""sv), response.etag), "\"\r\n"sv);
   at = put_text(at, connection_line(tag));
   // Answers with status 204 and 304 have no body, and no Content-Length. With status 304 it would be the length of the
   // answer with status 200 (RFC 9110, 8.6).
   const bool has_body = response.status != 204 && response.status != 304;
-  if (has_body) at = put_text(put_number(put_text(at, "Content-Length: "sv), response.body.size()), "\r\n"sv);
+  if (has_body) at = put_text(write_decimal(put_text(at, "Content-Length: "sv), response.body.size()), "\r\n"sv);
   if (response.extra_headers.empty()) at = put_text(at, "\r\n"sv);
 
   const auto head_bytes = static_cast<std::size_t>(at - head);
