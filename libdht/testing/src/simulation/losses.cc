@@ -97,8 +97,15 @@ const Losses::GivenUp* Losses::loss_between(const ClusterMap& before, const Clus
     return has_stale_holders && recovered_ ? &*recovered_ : nullptr;
   }
   // Without an operator's command, no entry may be lost.
-  const auto said = given_up_.find(old.primary);
-  return now.floor != old.floor && said != given_up_.end() ? &said->second : nullptr;
+  if (now.floor == old.floor) return nullptr;
+  if (const auto said = given_up_.find(old.primary); said != given_up_.end()) return &said->second;
+  // A removal without force passes the partition to a backup, which the same map may remove by force.
+  if (!removed_.contains(old.primary) || map.find(old.primary) != nullptr) return nullptr;
+  for (const NodeId backup : old.backups) {
+    const auto said = given_up_.find(backup);
+    if (said != given_up_.end() && map.find(backup) == nullptr) return &said->second;
+  }
+  return nullptr;
 }
 
 void Losses::judge_unsynced_loss(const PartitionRecord& before, PartitionId partition) {
