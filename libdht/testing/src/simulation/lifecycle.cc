@@ -69,9 +69,11 @@ void Lifecycle::guide(std::size_t place, std::size_t host) {
   const auto [guided, is_first] = guided_.try_emplace(place, told);
   if (!is_first && std::exchange(guided->second, told) == told) return;
   trace_.line("{} is told that its cluster is at {}", world_.name(place), world_.name(host));
+  const auto open = open_guides_.emplace(place, world_.incarnation(place));
   // With this goal the node does not follow a host that has left the cluster meanwhile.
   world_.cluster().node(place).join(to_string(world_.cluster().address(host)), JoinGoal::all_peers_patiently,
-                                    handler(place, "search for home", [this, place](const Status& status) {
+                                    handler(place, "search for home", [this, place, open](const Status& status) {
+                                      open_guides_.erase(open);
                                       trace_.line("{} looked there: {}", world_.name(place),
                                                   status ? status.message : "done");
                                       if (status) guided_.erase(place);
@@ -124,7 +126,9 @@ void Lifecycle::on_joined(std::size_t place, const Status& status) {
 
 void Lifecycle::welcome_back(std::size_t place) {
   trace_.line("{} has joined by itself", world_.name(place));
-  if (!may_return(place)) recorder_.findings().add("leavers stay alone", world_.name(place) + " has joined unasked");
+  const bool is_asked = open_guides_.contains({place, world_.incarnation(place)});
+  if (!is_asked && !may_return(place))
+    recorder_.findings().add("leavers stay alone", world_.name(place) + " has joined unasked");
   settle(place);
 }
 

@@ -100,6 +100,8 @@ class Lifecycle {
   std::set<std::size_t> conflicting_;            ///< the places whose next join is forced
   /// By place: the incarnation that was guided, and to which host.
   std::map<std::size_t, std::pair<unsigned, std::size_t>> guided_;
+  /// The place and incarnation of each such request in flight. It lets a node join that learns of its removal.
+  std::multiset<std::pair<std::size_t, unsigned>> open_guides_;
   bool has_home_ended_ = false;
   bool has_lost_time_ = false;
   PlannedTasks planned_;
