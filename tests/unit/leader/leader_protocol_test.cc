@@ -59,8 +59,9 @@ struct GateBench {
   std::uint16_t after(Duration time) {
     now = now + time;
     CHECK(proposed() == kCopiesProtocol);
+    now = now + milliseconds(1);
     for (const NodeRecord& node : map->nodes)
-      members.find(node.id)->reported_time = now + Duration(1);
+      members.find(node.id)->reported_time = now;
     return proposed();
   }
   std::uint16_t proposed() {
@@ -101,7 +102,7 @@ TEST_CASE_FIXTURE(GateBench, "the leader raises the protocol version a day after
   member.keeps_protocol = false;
   CHECK(after(hours(0)) == kCopiesProtocol);
   CHECK(after(hours(23)) == kCopiesProtocol);
-  CHECK(gate.time_left(now) == hours(1));
+  CHECK(gate.time_left(now) == hours(1) - milliseconds(2));
   set_state(NodeId{3}, NodeState::down);
   CHECK(after(hours(2)) == kCopiesProtocol);
   set_state(NodeId{3}, NodeState::active);

@@ -114,6 +114,30 @@ TEST_CASE("a comparison goes on after a broken connection, and misses no range o
   CHECK(back.learner.entries().size() == 43);
 }
 
+TEST_CASE("a write does not overtake the chunk of a comparison that has read its key") {
+  constexpr int kKeys = 20;
+  Return back(state_at(7, 2));
+  testing::Disk& disk = back.primary.disk;
+  for (int i = 0; i < kKeys; ++i)
+    back.primary.put("key" + std::to_string(i), "old");
+  disk.sync();
+  disk.slow = true;
+  disk.early_effect = true;
+  int written = 0;
+  while (!back.primary.pieces.empty()) {
+    back.settle_some();
+    if (disk.waiting() == 0) continue;
+    REQUIRE(written < kKeys);
+    back.primary.put("key" + std::to_string(written++), "new");
+    while (disk.waiting() > 0)
+      disk.complete(disk.waiting() - 1);
+    disk.sync();
+  }
+  CHECK(written > 0);
+  CHECK(back.is_level());
+  CHECK(back.learner.entries() == back.primary.entries());
+}
+
 TEST_CASE("a learner with another history is compared with the primary") {
   Return back(state_at(7, 2));
   const auto starts = back.settle();

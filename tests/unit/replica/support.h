@@ -201,7 +201,8 @@ class Host final : public ReplicaRunner {
   std::uint64_t correction_ms = 0;   ///< how far a leader has set the cluster's time ahead of `now_ms`
   std::uint64_t lease_since_ms = 0;  ///< since when the host has a lease
   std::uint64_t uncertainty_ms = 0;
-  bool has_room = true;  ///< for the changes of a copy
+  bool has_room = true;                 ///< for the changes of a copy
+  std::vector<std::string> noted_keys;  ///< see `Replica::note_written_keys`
 
   Replica& replica() { return replica_; }
   PrimaryRole& primary() {
@@ -429,6 +430,8 @@ class Host final : public ReplicaRunner {
     return answer;
   }
   void carry_out(ReplicaActions& effects) {
+    for (const auto& written : effects.written_keys)
+      noted_keys.push_back(written.key);
     for (auto& read : effects.reads)
       read.handler(read.outcome.error, std::move(read.outcome.entry));
     for (auto& write : effects.writes)

@@ -122,6 +122,18 @@ TEST_CASE("an expired entry is absent, and nobody is told so before the backup h
   CHECK(pair.backup.entries().empty());
 }
 
+TEST_CASE("a joining node notes the key of an entry that a transaction finds expired") {
+  Host host;
+  host.serve(1);
+  host.now_ms += 10'000;  // the grace after the takeover is over
+  host.put_for("a", "1", 5s);
+  host.replica().note_written_keys(true);
+  host.now_ms += 5000;
+  host.transact({TransactionStep::read("a")});
+  CHECK(host.entries().empty());
+  CHECK(host.noted_keys == std::vector<std::string>{"a"});
+}
+
 TEST_CASE("an expired entry counts as absent for conditions, and its end stays if the transaction fails") {
   Host host;
   host.serve(1);

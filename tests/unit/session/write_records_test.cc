@@ -15,6 +15,9 @@
 
 #include <dht/testing/manual_scheduler.h>
 
+#include "../replica/support.h"
+#include "wire/stream.h"
+
 namespace dht::replica::records_test {
 namespace {
 
@@ -26,6 +29,28 @@ std::string record_of(std::uint64_t id, std::string_view result = "result") {
     out.put(id);
     out.put_raw(result);
   });
+}
+
+// A primary of release 0.7.0 sends no records if its transport does not tell the version of a connection.
+TEST_CASE("records: a backup proves no absence across a change that came without a record") {
+  for (const bool has_record : {true, false}) {
+    dht::testing::ManualScheduler clock;
+    std::atomic<std::uint64_t> searched = 0;
+    RecordBudget budget{clock, 100'000, 1, searched};
+    testing::Host primary;
+    testing::Host backup({.record_budget = &budget});
+    primary.serve(1, {{testing::kLearner, 1}});
+    deliver(primary, backup);
+    clock.run_for(10s);
+    primary.put("a", "1");
+    const wire::StreamPiece& piece = primary.pieces.at(0).piece;
+    const auto sent = wire::encode_briefly(piece, has_record ? piece.record() : std::nullopt);
+    backup.on_piece(wire::decode_stream_piece(sent.bytes()).value());
+    clock.run_for(1s);
+    REQUIRE(backup.value("a") == "1");
+    const request::Outcome outcome = backup.replica().records().find(7);
+    CHECK(outcome.proves_absence(2s) == has_record);
+  }
 }
 
 TEST_CASE("records: a write is found or not proved absent whatever was dropped") {
