@@ -120,6 +120,8 @@ inline constexpr std::uint16_t kWatchProtocol = 3;
 inline constexpr std::uint16_t kCopiesProtocol = 4;
 /// The `least_protocol` after `Node::raise_protocol`, and of a new cluster unless a founder prevents that.
 inline constexpr std::uint16_t kNewestProtocol = 6;
+/// The `least_protocol` that transactions over several partitions need. Release 0.7.0 would ignore their intents.
+inline constexpr std::uint16_t kTransactionsProtocol = 6;
 
 /// The settings that `Node::set_copies` changes. Other values than the defaults need kCopiesProtocol.
 struct CopySettings {
@@ -171,6 +173,7 @@ struct ClusterMap {
   bool is_voter(NodeId id) const noexcept;
   /// True if the node is in the map and has durable storage.
   bool is_durable(NodeId id) const noexcept;
+  bool has_cross_partition_transactions() const noexcept { return least_protocol >= kTransactionsProtocol; }
   /// Returns the cluster's first id. Nodes store entries under this id, because a forced recovery does not change it.
   ClusterId table() const noexcept { return former.empty() ? cluster : former.front(); }
   /// True if `id` is the cluster's present id or an earlier one.

@@ -47,8 +47,8 @@ enum class Errc {
   /// A read that waits for a change has waited for its whole time: the entry still has the version that the caller
   /// knows.
   unchanged,
-  /// The keys of a transaction are in different hash slots; nothing was changed. Keys with the same {tag} share a slot.
-  /// With a partitioner of the program's own, the keys must also be in one partition.
+  /// The keys of a transaction are in different hash slots or partitions, and the cluster's protocol version is not
+  /// raised to 6 yet (`Node::raise_protocol`); nothing was changed. Keys with the same {tag} share a slot.
   different_slots,
   /// The value is not a decimal integer of 64 bits, so nothing can be added to it; nothing was changed.
   not_an_integer,

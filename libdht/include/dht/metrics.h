@@ -79,6 +79,15 @@ struct NodeMetrics {
   std::atomic<std::uint64_t> searched_write_records = 0;
   std::atomic<std::uint64_t> backup_reads = 0;  ///< gets that this node has answered from a backup copy
   std::array<std::atomic<std::uint64_t>, kForwardCauseNames.size()> forwarded_reads{};  ///< by ForwardCause
+  /// Transactions over several partitions.
+  struct Transactions {
+    std::atomic<std::uint64_t> commits = 0;    ///< with this node as the primary of their home
+    std::atomic<std::uint64_t> wounds = 0;     ///< attempts that this node has aborted, because they blocked a request
+    std::atomic<std::uint64_t> waits = 0;      ///< how often a request has waited for an intent on this node
+    std::atomic<std::uint64_t> grouped = 0;    ///< transactions that this node has sent together with others
+    std::atomic<std::uint64_t> snapshots = 0;  ///< reads of several partitions that wrote nothing
+    std::atomic<std::uint64_t> snapshot_conflicts = 0;  ///< attempts at a snapshot during which a key changed
+  } transactions{};
 };
 
 }  // namespace dht

@@ -246,6 +246,15 @@ struct MemberStatus {
 /// Only copies on living members count.
 enum class PartitionHealth : std::uint8_t { healthy, under_replicated, unserved };
 
+/// An intent locks keys of one partition until its transaction is decided. The *home* is the partition that decides.
+struct IntentStatus {
+  PartitionId partition = 0;
+  PartitionId home = 0;
+  Duration age{};        ///< since the prepare, or since this node took the partition over
+  std::size_t keys = 0;  ///< how many keys it locks
+  std::string first_key{};
+};
+
 struct NodeStatus {
   std::string name{};
   NodeId id{};
@@ -283,6 +292,7 @@ struct NodeStatus {
   std::vector<CopyFault> copy_faults{};         ///< of the whole cluster; a long list is cut
   ScrubStatus scrub{};                          ///< of this node
   std::optional<Duration> protocol_raise_in{};  ///< see `MembershipView::protocol_raise_in`
+  std::optional<IntentStatus> oldest_intent{};  ///< in the partitions of which this node is the primary
 };
 
 class Node final : public Table {

@@ -184,8 +184,8 @@ class Table {
   OperationId wait_for_change(std::string_view key, Version known, std::chrono::milliseconds time, GetHandler handler) {
     return do_get(key, {.deadline = time, .changed_from = known}, std::move(handler));
   }
-  /// Reads several keys in parallel, but not as one snapshot. The result has one item for each key. `transact`
-  /// reads keys of one hash slot at one moment. Cannot be cancelled.
+  /// Reads several keys as one snapshot, or in parts if they exceed the limits of a transaction. The result has one
+  /// item for each key. Cannot be cancelled.
   void multi_get(std::span<const std::string_view> keys, const ReadOptions& options, MultiGetHandler handler);
   void multi_get(const OwnedKeys auto& keys, const ReadOptions& options, MultiGetHandler handler) {
     multi_get(views_of(keys), options, std::move(handler));

@@ -1,9 +1,8 @@
-// TransactionStep: one step of a transaction. A transaction is a list of steps on keys of one hash slot. The
-// partition's primary carries out all steps at one moment, or none of them. Keys with the same {tag} are in the same
-// hash slot. With a partitioner of the program's own, the keys must also be in one partition.
+// TransactionStep: one step of a transaction. A transaction is a list of steps on any keys. All steps take effect at
+// one moment, or none does. A transaction in one partition is faster, and keys with the same {tag} share a partition.
 //
-//   table.transact({TransactionStep::put("{cart}items", "3", Precondition::matches(version)),
-//                   TransactionStep::add("{cart}changes", 1)});
+//   table.transact({TransactionStep::put("cart:items", "3", Precondition::matches(version)),
+//                   TransactionStep::add("cart:changes", 1)});
 //
 // Steps run in their order, and each step sees what the earlier steps did.
 //
@@ -28,12 +27,16 @@
 
 namespace dht {
 
-/// The largest number of steps in a transaction.
+/// The most steps that a transaction has in one partition.
 inline constexpr std::size_t kMaxTransactionSteps = 1024;
-/// The most bytes of keys and values in a transaction, not counting its largest entry. The limit holds separately for
-/// the steps, for the values that they read, for the values in the result, and for the changed entries. Above it the
-/// error is Errc::too_large.
+/// The most bytes of keys and values that a transaction has in one partition, not counting its largest entry. The limit
+/// holds separately for the steps, for the values that they read, for the values in the result, and for the changed
+/// entries. Above it the error is Errc::too_large.
 inline constexpr std::size_t kMaxTransactionBytes = 8 * 1024 * 1024;
+/// The limits of a transaction over several partitions as a whole. The bytes count separately for the keys and values
+/// of the steps, and for the values in the result.
+inline constexpr std::size_t kMaxTotalTransactionSteps = std::size_t{64} * 1024;
+inline constexpr std::size_t kMaxTotalTransactionBytes = std::size_t{64} * 1024 * 1024;
 /// A transaction fails with Errc::too_large if its edits work on more than this many bytes of values before the last
 /// one.
 inline constexpr std::size_t kMaxEditedBytes = 64 * 1024 * 1024;
@@ -129,7 +132,8 @@ struct StepResult {
 struct TransactionResult {
   /// One result for each step. Empty if the transaction failed.
   std::vector<StepResult> steps{};
-  /// The index of the step that made the transaction fail: by its condition, by a failed change, or by its size.
+  /// The index of a step that made the transaction fail: by its condition, by a failed change, or by its size. With
+  /// keys in several partitions, an earlier step may fail, too.
   std::optional<std::size_t> failed_step{};
   /// A measure of the cost: the bytes of values that the primary has read and written. Zero if that is not known.
   std::size_t touched_bytes = 0;

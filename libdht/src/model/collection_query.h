@@ -18,6 +18,7 @@
 
 #include "model/collection.h"
 #include "model/sorted_set.h"
+#include "model/step_flags.h"
 
 namespace dht::base {
 
@@ -56,9 +57,6 @@ struct Excerpt {
   bool operator==(const Excerpt&) const = default;
 };
 
-/// As the `amount` of a read: the step's `value` is an encoded query.
-inline constexpr std::int64_t kReadHasQuery = INT64_MIN + 2;
-
 std::string encode_query(const CollectionQuery& query);
 /// Returns nullopt if the bytes are malformed, or if the kind is unknown.
 std::optional<CollectionQuery> decode_query(std::string_view bytes);
@@ -70,7 +68,7 @@ inline TransactionStep query_step(std::string_view key, std::string_view encoded
       .key = key, .value = encoded_query, .amount = kReadHasQuery, .returns = TransactionStep::Returns::value_after};
 }
 inline bool has_query(const TransactionStep& step) noexcept {
-  return step.amount == kReadHasQuery && step.action == TransactionStep::Action::read;
+  return has_flag(step, kReadHasQuery) && step.action == TransactionStep::Action::read;
 }
 
 /// The ranks that a query by rank or by score selects in a set of this size. Only the latter needs `within_scores`.

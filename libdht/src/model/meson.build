@@ -12,6 +12,7 @@ dht_model_sources = files(
   'indexed_query.cc',
   'scan_order.cc',
   'sorted_set.cc',
+  'transaction_parts.cc',
   'transaction_run.cc',
   'types.cc',
 )

@@ -83,10 +83,24 @@ OperationId write_as_transaction(dht::Table& table, const WriteRequest& request,
                         });
 }
 
+bool fits_one_partition(std::span<const TransactionStep> steps) noexcept {
+  TransactionSize size;
+  for (const TransactionStep& step : steps)
+    size.add(step);
+  return steps.size() <= kMaxTransactionSteps && !size.is_too_large();
+}
+
+bool fits_several_partitions(std::span<const TransactionStep> steps) noexcept {
+  TransactionSize size;
+  for (const TransactionStep& step : steps)
+    size.add(step);
+  return steps.size() <= kMaxTotalTransactionSteps && size.bytes() <= kMaxTotalTransactionBytes;
+}
+
 std::error_code check_steps(std::span<const TransactionStep> steps, std::size_t max_key_bytes,
                             std::size_t max_value_bytes) noexcept {
   if (steps.empty()) return Errc::invalid_argument;
-  if (steps.size() > kMaxTransactionSteps) return Errc::too_large;
+  if (steps.size() > kMaxTotalTransactionSteps) return Errc::too_large;
   TransactionSize size;
   for (const TransactionStep& step : steps) {
     if (const std::error_code error = check_key(step.key, max_key_bytes)) return error;
@@ -96,7 +110,7 @@ std::error_code check_steps(std::span<const TransactionStep> steps, std::size_t 
       return Errc::too_large;
     size.add(step);
   }
-  return size.is_too_large() ? Errc::too_large : std::error_code();
+  return size.is_too_large() && size.bytes() > kMaxTotalTransactionBytes ? Errc::too_large : std::error_code();
 }
 
 std::optional<std::chrono::milliseconds> ttl_at(std::uint64_t now_ms, std::uint64_t expires_at_ms) noexcept {
@@ -154,9 +168,10 @@ void TransactionRun::set_entry(std::size_t index, std::optional<StoredEntry> ent
   if (state.needs_value) read_.add(state.entry->value.size());
 }
 
-std::error_code TransactionRun::run(std::uint64_t now_ms, std::size_t max_value_bytes,
-                                    Function<Version()> next_version) {
+std::error_code TransactionRun::run(std::uint64_t now_ms, std::size_t max_value_bytes, Function<Version()> next_version,
+                                    const AbsenceMarks* marks) {
   max_value_bytes_ = max_value_bytes;
+  marks_ = marks;
   if (has_read_too_much()) return Errc::too_large;
   result_.steps.resize(steps_.size());
   // The result travels in one message, and so do the changes.
@@ -201,7 +216,7 @@ std::error_code TransactionRun::run_step(const TransactionStep& step, KeyState& 
   }
   const Returns returns = result.error || step.action == Action::edit ? Returns::nothing : step.returns;
   if ((returns == Returns::value_before || returns == Returns::string_before) && entry) result.value = entry->value;
-  const bool holds = entry ? step.condition.holds(entry->version, entry->value.view()) : step.condition.holds(0);
+  const bool holds = condition_holds(step.condition, state);
   if (!holds && !step.skips) return Errc::precondition_failed;
   const std::uint64_t ends_at_ms = entry ? entry->expires_at_ms : 0;
   const std::uint64_t next_end_ms = expiry_after(step.ttl, now_ms, ends_at_ms);
@@ -240,6 +255,8 @@ std::error_code TransactionRun::run_step(const TransactionStep& step, KeyState& 
         step.ttl.kind() == Ttl::Kind::after && (step.action == Action::put || step.action == Action::expire);
   }
   if (result.error && !step.skips) return result.error;
+  if (!entry && marks_ != nullptr && has_flag(step, kMarksAbsence) && !step.may_write())
+    result.version = marks_->present_mark();
   if (!entry) return {};
   result.version = entry->version;
   result.ttl = ttl_at(now_ms, entry->expires_at_ms);
@@ -250,6 +267,12 @@ std::error_code TransactionRun::run_step(const TransactionStep& step, KeyState& 
     result.value = entry->value;
   }
   return {};
+}
+
+inline bool TransactionRun::condition_holds(const Precondition& condition, const KeyState& state) const noexcept {
+  if (state.entry) return condition.holds(state.entry->version, state.entry->value.view());
+  if (!is_absence_mark(condition.version) || condition.kind != Precondition::Kind::version) return condition.holds(0);
+  return marks_ != nullptr && !state.is_changed && marks_->has_no_erase_since(condition.version, state.key);
 }
 
 std::uint64_t TransactionRun::expiry_of_put(const TransactionStep& step, std::uint64_t by_ttl_ms) noexcept {

@@ -22,7 +22,9 @@
 
 #include "model/collection_editor.h"
 #include "model/edit.h"
+#include "model/reserved_keys.h"
 #include "model/sorted_set.h"
+#include "model/step_flags.h"
 
 namespace dht::base {
 
@@ -34,10 +36,15 @@ std::uint64_t expiry_after(const Ttl& ttl, std::uint64_t now_ms, std::uint64_t b
 
 /// Returns the reason to refuse an operation on this key, or no error.
 inline std::error_code check_key(std::string_view key, std::size_t max_key_bytes) noexcept {
-  if (key.empty()) return Errc::invalid_argument;
+  if (key.empty() || is_reserved_key(key)) return Errc::invalid_argument;
   return key.size() > max_key_bytes ? Errc::too_large : std::error_code();
 }
-/// Returns the reason to refuse these steps, or no error. Does not compare the hash slots of the keys.
+/// True if the steps are within kMaxTransactionSteps and kMaxTransactionBytes.
+bool fits_one_partition(std::span<const TransactionStep> steps) noexcept;
+/// True if the steps are within kMaxTotalTransactionSteps and kMaxTotalTransactionBytes.
+bool fits_several_partitions(std::span<const TransactionStep> steps) noexcept;
+/// Returns the reason to refuse these steps wherever their keys are, or no error. See also
+/// `TransactionParts::are_within_limits`.
 std::error_code check_steps(std::span<const TransactionStep> steps, std::size_t max_key_bytes,
                             std::size_t max_value_bytes) noexcept;
 
@@ -52,10 +59,7 @@ inline std::size_t value_bytes_in(const TransactionResult& result) noexcept {
   return bytes;
 }
 
-/// As the `amount` of a put: the entry gets the expiry of the next step's key, if that key exists.
-inline constexpr std::int64_t kExpiryOfNextKey = INT64_MIN + 1;
-
-/// Zero means that the key is absent.
+/// Zero means that the key is absent. The version may be an absence mark.
 inline Precondition has_version(Version version) noexcept {
   return version == 0 ? Precondition::absent() : Precondition::matches(version);
 }
@@ -90,6 +94,17 @@ class TransactionSize {
  private:
   std::size_t largest_ = 0;
   std::size_t others_ = 0;
+};
+
+/// What a partition knows about the past of its absent keys; see kAbsenceMarkBit.
+class AbsenceMarks {
+ public:
+  virtual Version present_mark() const noexcept = 0;
+  /// False if the key may have been erased after `mark` was the present mark.
+  virtual bool has_no_erase_since(Version mark, std::string_view key) const noexcept = 0;
+
+ protected:
+  ~AbsenceMarks() = default;
 };
 
 class EntryIndex;
@@ -137,8 +152,9 @@ class TransactionRun {
 
   /// Carries out all steps at the cluster time `now_ms`. `next_version` gives the version of each change. After an
   /// error nothing may be stored, and `result()` names the step that failed, if any step ran. `max_value_bytes` limits
-  /// what edits make.
-  std::error_code run(std::uint64_t now_ms, std::size_t max_value_bytes, Function<Version()> next_version);
+  /// what edits make. Without `marks`, an absent key has version zero, and no condition with a mark holds.
+  std::error_code run(std::uint64_t now_ms, std::size_t max_value_bytes, Function<Version()> next_version,
+                      const AbsenceMarks* marks = nullptr);
   TransactionResult& result() noexcept { return result_; }
   /// The changes to store: one for each changed key. The span and its views refer to this object and the steps.
   std::span<const StorageChange> changes();
@@ -147,6 +163,7 @@ class TransactionRun {
   KeyState& state_of_step(std::size_t i) noexcept { return keys()[key_of_step(i)]; }
   std::error_code run_step(const TransactionStep& step, KeyState& state, StepResult& result, std::uint64_t now_ms,
                            Function<Version()>& next_version);
+  bool condition_holds(const Precondition& condition, const KeyState& state) const noexcept;
   std::uint64_t expiry_of_put(const TransactionStep& step, std::uint64_t by_ttl_ms) noexcept;
   bool edit(const TransactionStep& step, KeyState& state, StepResult& result, std::uint64_t now_ms);
   EditResult edit_value(const TransactionStep& step, KeyState& state);
@@ -164,6 +181,7 @@ class TransactionRun {
   std::vector<StorageChange> changes_;
   TransactionSize read_;
   std::size_t max_value_bytes_ = 0;
+  const AbsenceMarks* marks_ = nullptr;
   std::size_t edited_bytes_ = 0;
   TransactionResult result_;
 };

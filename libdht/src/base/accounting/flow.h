@@ -106,6 +106,8 @@ struct Flow : std::enable_shared_from_this<Flow> {
 class FlowScope {
  public:
   explicit FlowScope(Flow& flow) noexcept { Flow::set_current(&flow); }
+  /// For work that belongs to no client.
+  explicit FlowScope(std::nullptr_t) noexcept { Flow::set_current(nullptr); }
   ~FlowScope() { Flow::set_current(outer_); }
   FlowScope(const FlowScope&) = delete;
   FlowScope& operator=(const FlowScope&) = delete;

@@ -1,0 +1,48 @@
+// TransactionPart: the steps of a transaction that belong to one partition. Each step uses one key, so the parts can
+// run separately, and their results together are those of the whole.
+//
+// Thread rule: plain values and pure functions.
+#pragma once
+
+#include <cstdint>
+#include <span>
+#include <string_view>
+#include <vector>
+
+#include <dht/function.h>
+#include <dht/transaction.h>
+#include <dht/types.h>
+
+namespace dht::base {
+
+struct TransactionPart {
+  PartitionId partition = 0;
+  std::span<const TransactionStep> steps{};  ///< in their order
+  std::span<const std::uint32_t> places{};   ///< the index of each step in the whole transaction
+
+  /// Moves the results of these steps to their places. `whole.steps` must have its final size.
+  void add_result(TransactionResult part, TransactionResult& whole) const;
+  /// The result of the whole transaction if this part has failed.
+  TransactionResult failure(const TransactionResult& part) const;
+};
+
+class TransactionParts {
+ public:
+  /// The parts borrow the keys and values of `steps`, of which there is at least one.
+  TransactionParts(std::span<const TransactionStep> steps, Function<PartitionId(std::string_view)> partition_of);
+  TransactionParts(const TransactionParts&) = delete;
+  TransactionParts& operator=(const TransactionParts&) = delete;
+
+  /// The part of the first step comes first.
+  std::span<const TransactionPart> get() const noexcept { return parts_; }
+  std::size_t step_count() const noexcept { return steps_.size(); }
+  /// False if a part exceeds the limits for one partition, or the whole exceeds the limits for several.
+  bool are_within_limits() const noexcept;
+
+ private:
+  std::vector<TransactionStep> steps_;
+  std::vector<std::uint32_t> places_;
+  std::vector<TransactionPart> parts_;
+};
+
+}  // namespace dht::base
