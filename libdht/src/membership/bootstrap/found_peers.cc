@@ -26,7 +26,7 @@ std::optional<FoundPeer> to_found_peer(const wire::Answer& answer, Instant asked
                    .has_left = answer.hello.has_left,
                    .use = answer.hello.has_entries ? TableUse::used : answer.use.value_or(TableUse::unknown),
                    .asked_at = asked_at,
-                   .allows_newest_protocol = answer.hello.allowed_protocol >= kNewestProtocol};
+                   .allowed_protocol = std::max(answer.hello.allowed_protocol, kCopiesProtocol)};
 }
 
 FoundPeers::FoundPeers(const NodeRecord& self, const std::vector<NamedAddress>& list, std::uint32_t expected)
@@ -191,8 +191,7 @@ FoundPeers::Seekers FoundPeers::seekers() const {
   Seekers seekers;
   for (const auto& [address, place] : places_) {
     const std::optional<FoundPeer>& peer = place.peer;
-    if (peer && peer->seeker)
-      seekers.try_emplace(peer->node, Seeker{*peer->seeker, address, peer->allows_newest_protocol});
+    if (peer && peer->seeker) seekers.try_emplace(peer->node, Seeker{*peer->seeker, address, peer->allowed_protocol});
   }
   return seekers;
 }

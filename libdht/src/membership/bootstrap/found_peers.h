@@ -46,8 +46,8 @@ struct FoundPeer {
   bool has_left = false;               ///< true if the peer is alone, because it has left its cluster
   TableUse use = TableUse::unknown;
   Instant asked_at{};
-  ClusterOrigin origin{};               ///< `is_from_seeds` only if the peer has the same seeds as this node
-  bool allows_newest_protocol = false;  ///< of a seeker
+  ClusterOrigin origin{};  ///< `is_from_seeds` only if the peer has the same seeds as this node
+  std::uint16_t allowed_protocol = kCopiesProtocol;  ///< of a seeker
 };
 
 /// A node that has a cluster, and the address at which it answers. Valid until the next answer.
@@ -61,7 +61,7 @@ class FoundPeers {
   struct Seeker {
     NodeRecord record{};
     Address found_at{};
-    bool allows_newest_protocol = false;
+    std::uint16_t allowed_protocol = kCopiesProtocol;
   };
   using Seekers = std::map<NodeId, Seeker>;
 

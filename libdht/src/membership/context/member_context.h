@@ -66,6 +66,9 @@ struct MemberOptions {
   bool discovers_seeds = false;                    ///< the names of `join` can be resolved, but not connected to
   const std::atomic<bool>* was_member = nullptr;   ///< true if the node has had a cluster, whatever its storage says
   const std::atomic<bool>* keeps_table = nullptr;  ///< see detail::OwnTable
+
+  /// The highest `least_protocol` of a cluster that this node bootstraps.
+  std::uint16_t allowed_protocol() const noexcept { return keeps_protocol ? kCopiesProtocol : kNewestProtocol; }
 };
 
 /// In a cluster of up to this size, each node greets all other nodes and stores their counts of claims. In a larger
