@@ -145,6 +145,9 @@ TEST_CASE("a node that has left an upgraded cluster does not count towards a rai
   REQUIRE(cluster.run_until([&] { return cluster.node(2).has_left(); }, 30s));
   cluster.run_for(10s);
   CHECK_FALSE(cluster.node(2).status().protocol_raise_in);
+  const dht::Status refusal = raise_protocol(cluster, 2);
+  CHECK(refusal.code == dht::Errc::incompatible);
+  CHECK(refusal.message.starts_with("Nothing was changed: this node has left its cluster."));
   CHECK(least_protocol(cluster, 2) == dht::kCopiesProtocol);
 }
 
@@ -152,6 +155,7 @@ TEST_CASE("a node that looks for its cluster does not raise its own protocol ver
   Cluster cluster{{.nodes = 1, .node = {.join = "node0:9876,node1:9876,node2:9876", .partitions = 1}}};
   cluster.run_for(25h);
   REQUIRE_FALSE(cluster.node(0).has_cluster());
+  CHECK(raise_protocol(cluster, 0).code == dht::Errc::no_cluster);
   CHECK(cluster.node(0).map()->least_protocol == dht::kCopiesProtocol);
 }
 
