@@ -181,10 +181,12 @@ void Forwarder::set_cut_off_peers(const std::set<NodeId>& peers) {
 }
 
 void Forwarder::end_unsent(const Destination& way, OperationId id, std::error_code error) {
-  bool is_question = false;
-  parts_.operations.visit(id,
-                          [&](const Operation& one) { is_question = one.traits.type == wire::MessageType::outcome; });
-  if (error == Errc::overloaded && is_question) return retries_.add(id);
+  if (error == Errc::overloaded) {
+    bool is_question = false;
+    parts_.operations.visit(id,
+                            [&](const Operation& one) { is_question = one.traits.type == wire::MessageType::outcome; });
+    if (is_question) return retries_.add(id);
+  }
   if (error != Errc::unreachable) {
     if (auto operation = parts_.operations.take(id)) operation->fail(error);
     return;
