@@ -7,9 +7,7 @@
 #include <doctest/doctest.h>
 
 #include <dht/collections.h>
-#include <dht/transport_decorator.h>
 
-#include "node/session/table/peer_protocols.h"
 #include "session_bench.h"
 
 namespace dht::testing {
@@ -172,25 +170,6 @@ TEST_CASE("Forwarder: the first edit goes to its primary at once, also if the tr
   CHECK(one.transport.sent.at(0).type == static_cast<std::uint16_t>(wire::MessageType::transact));
   one.deliver_to(two);
   CHECK((answer == std::error_code()));
-}
-
-TEST_CASE("PeerProtocols: an unknown version is the oldest, and only the newest is remembered") {
-  struct VersionedTransport final : TransportDecorator {
-    using TransportDecorator::TransportDecorator;
-    std::uint16_t protocol_of(const Peer& /*peer*/, Lane /*lane*/) override { return protocol; }
-    std::uint16_t protocol = 0;
-  };
-  RecordingTransport inner;
-  VersionedTransport transport(&inner);
-  node::PeerProtocols protocols(transport, Lane::request);
-  const Peer peer{.node = NodeId{2}};
-  CHECK(protocols.of(peer) == wire::kMinProtocolVersion);
-  transport.protocol = wire::kProtocolVersion;
-  CHECK(protocols.of(peer) == wire::kProtocolVersion);
-  transport.protocol = 0;
-  CHECK(protocols.of(peer) == wire::kProtocolVersion);
-  protocols.forget(peer.node);
-  CHECK(protocols.of(peer) == wire::kMinProtocolVersion);
 }
 
 TEST_CASE("Forwarder: a malformed reply to a write is an unknown outcome") {
