@@ -31,7 +31,7 @@ enum class ChangeCause : std::uint8_t {
 };
 std::string_view to_string(ChangeCause cause) noexcept;
 
-/// Orders the changes of one partition, also across failovers. The changes of one transaction share a stamp.
+/// Orders the changes of one partition, also across failovers. A transaction's changes in it share a stamp.
 struct ChangeStamp {
   Revision revision = 0;
   std::uint64_t tick = 0;
@@ -83,8 +83,8 @@ struct ChangeQuery {
 };
 
 struct ChangePage {
-  /// Puts and erases. A transaction is never split. The page may repeat changes: those whose stamp is not above that of
-  /// an earlier page's event or `reached` of the same partition.
+  /// Puts and erases. A transaction's changes of one partition are never split. The page may repeat changes: those
+  /// whose stamp is not above that of an earlier page's event or `reached` of the same partition.
   std::vector<WatchEvent> events{};
   std::vector<PartitionStamp> reached{};
   std::string cursor{};  ///< valid on any node

@@ -78,9 +78,9 @@ class Lock {
   void request_release(const std::stop_token& stop, Function<void(std::error_code)> handler);
 
   /// A step that makes a transaction fail with Errc::precondition_failed unless the entry is still this holder's. The
-  /// other keys must be in the lock's hash slot. The step refers to this object.
+  /// step refers to this object.
   ///
-  ///   table.transact({lock.guard(), TransactionStep::put("{report}text", text)});  // the lock is "{report}lock"
+  ///   table.transact({lock.guard(), TransactionStep::put("report", text)});
   TransactionStep guard() const noexcept;
 
  private:

@@ -4,8 +4,9 @@
 //   const auto limit = config.get("config/limit");
 //
 // A read asks no node, so it is fast, works during an outage, and may be outdated: see `age` and `sync`. A mirror is no
-// Table, because it is not linearizable. It shows each transaction whole. After an error it tries again by itself. If
-// its watch is reset, it keeps the old entries until it has all new ones, and then reports the differences.
+// Table, because it is not linearizable. It shows a transaction's changes of one partition together, but may show one
+// partition before another. After an error it tries again by itself. If its watch is reset, it keeps the old entries
+// until it has all new ones, and then reports the differences.
 //
 // Reads throw std::system_error if the mirror has ended: its table is destroyed (Errc::stopped), its access token is
 // refused (access_denied), or its Client finds only another cluster (conflict). So do they in a forked child.

@@ -8,7 +8,7 @@
 // get the prefix, too, except that of a RedisDatabase, because all databases share their channels.
 //
 // Thread rule: as for the inner table, which must outlive this object. Operations in flight do not refer to this
-// object.
+// object, except that a `multi_get` may fail with Errc::stopped if this object is destroyed first.
 #pragma once
 
 #include <memory>

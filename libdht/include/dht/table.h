@@ -185,7 +185,8 @@ class Table {
     return do_get(key, {.deadline = time, .changed_from = known}, std::move(handler));
   }
   /// Reads several keys as one snapshot, or in parts if they exceed the limits of a transaction. The result has one
-  /// item for each key. Cannot be cancelled.
+  /// item for each key. Cannot be cancelled. With `changed_from`, or if the table answers Errc::different_slots, each
+  /// key is read by its own `get`.
   void multi_get(std::span<const std::string_view> keys, const ReadOptions& options, MultiGetHandler handler);
   void multi_get(const OwnedKeys auto& keys, const ReadOptions& options, MultiGetHandler handler) {
     multi_get(views_of(keys), options, std::move(handler));

@@ -4,7 +4,7 @@
 //   for (;;) handle(watch.next());
 //
 // A watch delivers each change once, in order per key, through failovers, moves and joins. If changes are lost, it says
-// so by a `reset`, and lists the entries again. There is no order between hash slots. After a resume it may repeat the
+// so by a `reset`, and lists the entries again. There is no order between partitions. After a resume it may repeat the
 // changes of the last few seconds, in order. The caller pulls the events, so a slow one builds no queue.
 //
 // Errors: not_applied, unreachable, no_cluster, stopped (try again); overloaded (too many watchers or prefixes, or
@@ -53,8 +53,8 @@ class Watch {
   /// The blocking forms, as in Table. The first one throws std::system_error.
   WatchEvent next();
   WatchEvent next(std::error_code& error);
-  /// Returns the next event if it has arrived with an earlier one; asks no node. The events of one transaction arrive
-  /// together.
+  /// Returns the next event if it has arrived with an earlier one; asks no node. A transaction's events of one
+  /// partition arrive together.
   std::optional<WatchEvent> try_next();
   /// Makes a `next` that waits fail with Errc::cancelled. The watch can be used further.
   void cancel();

@@ -1,5 +1,6 @@
-// KeyLocator: finds out which keys can share a transaction. They need one hash slot and one partition. The default
-// partitioner keeps each slot in one partition, but a custom partitioner may spread a slot over many.
+// KeyLocator: finds out which keys share a hash slot and a partition. A transaction on such keys is the cheapest, and
+// works at every protocol version. The default partitioner keeps each slot in one partition, but a custom partitioner
+// may spread a slot over many.
 //
 // Thread rule: plain values. Make a KeyLocator for each request, because a join may change the number of partitions.
 #pragma once
@@ -14,7 +15,7 @@
 
 namespace dhtd {
 
-/// Equal for keys that can share a transaction: the hash slot, plus kHashSlots times a custom partitioner's result.
+/// Equal for keys of one slot and partition: the hash slot, plus kHashSlots times a custom partitioner's result.
 enum class KeyGroup : std::uint32_t {};
 
 class KeyLocator {
