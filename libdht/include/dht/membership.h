@@ -140,7 +140,7 @@ struct NodeReport {
   std::uint64_t suspect_for_ms = 0;
   TableUse use = TableUse::unknown;  ///< as far as this node has seen or heard
   std::uint64_t sync_usual_ms = 0;   ///< the median of the last waits for a sync, rounded up
-  std::vector<Warning> warnings{};   ///< about the node's own storage
+  std::vector<Warning> warnings{};   ///< about the node's own storage and intents
 
   bool operator==(const NodeReport&) const = default;
 };
@@ -394,6 +394,8 @@ class Membership {
   /// object.
   virtual void stop() = 0;
 
+  /// Transactions over several partitions need a map whose `least_protocol` is kTransactionsProtocol. Before the node
+  /// follows such a map, it raises its disk format and refuses peers of release 0.7.0. The version must never fall.
   virtual ClusterMapPtr map() const = 0;
   virtual MembershipView view() const = 0;
   /// The node calls only this method and `map` before `start`.
@@ -432,8 +434,13 @@ class Membership {
   virtual void leave_if_it_fits(StatusHandler handler) { leave(std::move(handler)); }
   virtual void force_forget(std::string names, StatusHandler handler) { forget(std::move(names), std::move(handler)); }
   virtual void fetch_statistics(StatisticsHandler handler) { handler({}, std::make_shared<ClusterStatistics>()); }
-  /// The default is for a membership whose maps keep their `least_protocol`.
-  virtual void raise_protocol(StatusHandler handler) { handler({}); }
+  /// Succeeds only when `map()` has kNewestProtocol. The default is for a membership whose maps keep their
+  /// `least_protocol`. The node does not call this method if its map is raised already.
+  virtual void raise_protocol(StatusHandler handler) {
+    handler({std::make_error_code(std::errc::operation_not_supported),
+             "this membership cannot raise the protocol version; nothing was changed. Its maps must set "
+             "ClusterMap::least_protocol"});
+  }
   virtual void set_copies(CopyCounts /*counts*/, StatusHandler handler) {
     handler({std::make_error_code(std::errc::operation_not_supported),
              "this membership cannot change the number of copies or their minimum; nothing was changed"});
@@ -454,7 +461,18 @@ class Membership {
 /// differs; `NodeStatus::outage` then names the peer. With a durable storage a restarted node serves its entries again,
 /// and their TTLs go on by the wall clock. If they do not fit the arguments, Node's constructor throws
 /// std::invalid_argument and changes nothing. Names and addresses may change.
+///
+/// Nodes of release 0.7.0 may be on the list, so a transaction's keys must be in one hash slot. A list of one node has
+/// no such limit if its storage is new, and `NodeOptions::keep_protocol` is false.
 std::unique_ptr<Membership> make_static_membership(ClusterId cluster, const ClusterSettings& settings,
                                                    std::vector<NodeRecord> nodes);
+
+/// Like `make_static_membership`, but the map has this `least_protocol`: kTransactionsProtocol allows transactions over
+/// any keys, and kCopiesProtocol allows nodes of release 0.7.0. Throws std::invalid_argument for other values. Nodes
+/// with different versions refuse each other. A node that has served with kTransactionsProtocol stores that version,
+/// and keeps it whatever the argument of a later start is.
+std::unique_ptr<Membership> make_static_membership_with_protocol(ClusterId cluster, const ClusterSettings& settings,
+                                                                 std::vector<NodeRecord> nodes,
+                                                                 std::uint16_t least_protocol);
 
 }  // namespace dht

@@ -354,7 +354,8 @@ class Node final : public Table {
   /// Makes an upgraded cluster use kNewestProtocol. From then on no member can go back to release 0.7.0. The leader
   /// does this by itself a day after the last member was upgraded. Errors: incompatible (the message names the members
   /// that are older, are down, or have `NodeOptions::keep_protocol`), not_applied (there is no leader), no_cluster,
-  /// stopped. With a static membership the call succeeds, and changes nothing.
+  /// stopped. A static membership that is not raised fails with std::errc::operation_not_supported: see
+  /// `make_static_membership_with_protocol`.
   void raise_protocol(StatusHandler handler);
   /// Changes the cluster's number of copies and their minimum. Succeeds when the minimum is in force; further copies
   /// may still be in the making. A lower `replicas` deletes copies. Errors: invalid_argument (the numbers),

@@ -59,8 +59,11 @@ struct Warning {
     last_copy_down,
     /// `node` has followed another chain of maps, so its data directory may have writes that the cluster has lost.
     forked_member,
+    /// An intent has locked `count` keys of `partition`, whose primary is `node`, for `duration_ms`. It waits for the
+    /// decision of the partition `home`. Only the oldest intent of a member is named, after two leases.
+    blocking_intent,
   };
-  static constexpr Kind kLastKind = Kind::forked_member;
+  static constexpr Kind kLastKind = Kind::blocking_intent;
   /// What the leader moves away from a member with a slow disk.
   enum class Relief : std::uint8_t { none, primaries, copies };
   /// What would make room on a full member.
@@ -83,6 +86,8 @@ struct Warning {
   Relief relief = Relief::none;
   std::vector<PartitionSize> largest{};  ///< the copies of `node` that are clearly larger than its others
   Outlook outlook = Outlook::new_member;
+  PartitionId partition = 0;
+  PartitionId home = 0;
 
   bool operator==(const Warning&) const = default;
 };

@@ -81,6 +81,16 @@ std::string describe_largest(const std::vector<PartitionSize>& largest) {
                      largest.size() == 1 ? "partition is" : "partitions are", list);
 }
 
+std::string describe_intent(const Warning& warning, const ClusterMap& map) {
+  const NodeId primary = warning.home < map.partitions.size() ? map.partitions[warning.home].primary : NodeId{};
+  return fmt::format(
+      "A transaction has blocked {0} {1} of partition {2} on \"{3}\" for {4} s. Its intent waits for its home, "
+      "partition {5}, whose primary is \"{6}\". Start \"{6}\" if it is down, or else check its disk and its link to "
+      "\"{3}\".",
+      warning.count, warning.count == 1 ? "key" : "keys", warning.partition, cluster::name_in(map, warning.node),
+      warning.duration_ms / 1000, warning.home, cluster::name_in(map, primary));
+}
+
 }  // namespace
 
 std::string_view to_string(Warning::Kind kind) noexcept {
@@ -109,6 +119,8 @@ std::string_view to_string(Warning::Kind kind) noexcept {
       return "last_copy_down";
     case Warning::Kind::forked_member:
       return "forked_member";
+    case Warning::Kind::blocking_intent:
+      return "blocking_intent";
   }
   return "unknown";
 }
@@ -178,6 +190,8 @@ std::string describe(const Warning& warning, const ClusterMap& map) {
           "restart "
           "does not help: see \"A member has another history\" in data_directories.md.",
           name);
+    case Warning::Kind::blocking_intent:
+      return describe_intent(warning, map);
   }
   return name;
 }

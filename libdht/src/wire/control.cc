@@ -70,7 +70,8 @@ static void visit_fields(FieldVisitor visit, HandOverOrder& order) {
 }
 
 static void visit_fields(FieldVisitor visit, StaticList& list) {
-  visit({{1, list.digest, kAlways}, {2, list.has_served, kAlways}, {3, list.has_entries, kAlways}});
+  visit(
+      {{1, list.digest, kAlways}, {2, list.has_served, kAlways}, {3, list.has_entries, kAlways}, {4, list.is_raised}});
 }
 
 static void visit_fields(FieldVisitor visit, ClusterAge& age) {

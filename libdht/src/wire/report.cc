@@ -158,6 +158,8 @@ void visit_fields(FieldVisitor visit, Warning& warning) {
       {9, warning.relief, OpenEnum{}},
       {10, warning.largest},
       {11, warning.outlook, OpenEnum{}},
+      {12, warning.partition},
+      {13, warning.home},
   });
 }
 

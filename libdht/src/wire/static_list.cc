@@ -14,7 +14,9 @@ std::uint64_t primaries_digest(const ClusterMap& map) {
 }
 
 std::uint64_t list_digest(const ClusterMap& map) {
-  return base::SeededHash(primaries_digest(map))(map.settings.partitioner);
+  const std::uint64_t digest = base::SeededHash(primaries_digest(map))(map.settings.partitioner);
+  // In the digest, because release 0.7.0 compares nothing else.
+  return map.has_cross_partition_transactions() ? digest ^ map.least_protocol : digest;
 }
 
 }  // namespace dht::wire

@@ -2,7 +2,9 @@
 // transport (node/runtime/static_member.h).
 
 #include <algorithm>
+#include <cstdint>
 #include <stdexcept>
+#include <system_error>
 #include <utility>
 
 #include <dht/error.h>
@@ -11,8 +13,11 @@
 namespace dht {
 namespace {
 
-ClusterMap even_map(ClusterId cluster, const ClusterSettings& settings, std::vector<NodeRecord> nodes) {
+ClusterMap even_map(ClusterId cluster, const ClusterSettings& settings, std::vector<NodeRecord> nodes,
+                    std::uint16_t least_protocol) {
   if (nodes.empty()) throw std::invalid_argument("make_static_membership needs at least one node");
+  if (least_protocol != kCopiesProtocol && least_protocol != kTransactionsProtocol)
+    throw std::invalid_argument("the protocol of a static membership must be kCopiesProtocol or kTransactionsProtocol");
   std::sort(nodes.begin(), nodes.end(), [](const NodeRecord& a, const NodeRecord& b) { return a.id < b.id; });
   for (NodeRecord& node : nodes)
     node.state = NodeState::active;
@@ -20,7 +25,7 @@ ClusterMap even_map(ClusterId cluster, const ClusterSettings& settings, std::vec
   ClusterMap map{
       .cluster = cluster, .revision = 1, .settings = settings, .leader = first, .leader_term = 1, .voters = {first}};
   map.nodes = std::move(nodes);
-  map.least_protocol = kCopiesProtocol;  // members of release 0.7.0 may be on the list
+  map.least_protocol = least_protocol;
   // Assign partitions in turn: the nodes' shares differ by one at most.
   std::vector<PartitionRecord> partitions;
   for (PartitionId partition = 0; partition < std::min(settings.partitions, kHashSlots); ++partition)
@@ -52,6 +57,11 @@ class StaticMembership final : public Membership {
   void fall_silent() override {}
   void forget(std::string, StatusHandler handler) override { handler(fixed()); }
   void recover(StatusHandler handler) override { handler(fixed()); }
+  void raise_protocol(StatusHandler handler) override {
+    handler({std::make_error_code(std::errc::operation_not_supported),
+             "a static membership gets its protocol version at the start; nothing was changed. Restart all nodes with "
+             "make_static_membership_with_protocol and kTransactionsProtocol"});
+  }
   void on_request(const LinkInfo&, std::uint16_t, std::string) override {}
   void on_reply(const Peer&, std::uint16_t, std::string) override {}
   void on_broken(const Peer&, ConnectionId, std::error_code) override {}
@@ -68,7 +78,13 @@ class StaticMembership final : public Membership {
 
 std::unique_ptr<Membership> make_static_membership(ClusterId cluster, const ClusterSettings& settings,
                                                    std::vector<NodeRecord> nodes) {
-  return std::make_unique<StaticMembership>(even_map(cluster, settings, std::move(nodes)));
+  return make_static_membership_with_protocol(cluster, settings, std::move(nodes), kCopiesProtocol);
+}
+
+std::unique_ptr<Membership> make_static_membership_with_protocol(ClusterId cluster, const ClusterSettings& settings,
+                                                                 std::vector<NodeRecord> nodes,
+                                                                 std::uint16_t least_protocol) {
+  return std::make_unique<StaticMembership>(even_map(cluster, settings, std::move(nodes), least_protocol));
 }
 
 }  // namespace dht
