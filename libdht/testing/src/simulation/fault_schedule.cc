@@ -111,6 +111,7 @@ bool FaultSchedule::inject(Fault fault) {
     case Fault::forced_recovery:
     case Fault::lost_zone:
     case Fault::unsynced:
+    case Fault::transaction_crash:
       return false;  // these are settings of the run, or come at its end
     case Fault::drift:
       return processes_.drift();

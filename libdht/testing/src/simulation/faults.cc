@@ -42,6 +42,8 @@ constexpr std::array<FaultDescription, kFaults> kDescriptions{{
     {Fault::set_copies, "set_copies", "an operator changes the number of copies and their minimum"},
     {Fault::unsynced, "unsynced",
      "no write is synced, so a power cut loses acknowledged writes (needs disk, power_cut)"},
+    {Fault::transaction_crash, "transaction_crash",
+     "the primary of a home or a participant crashes at one step of a transaction"},
 }};
 
 constexpr std::array<FrozenFaultDescription, kFrozenFaults> kFrozenDescriptions{{

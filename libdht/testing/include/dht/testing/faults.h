@@ -45,8 +45,9 @@ enum class Fault : std::uint8_t {
   long_cut,
   set_copies,
   unsynced,
+  transaction_crash,
 };
-inline constexpr std::size_t kFaults = 32;
+inline constexpr std::size_t kFaults = 33;
 
 struct FaultDescription {
   Fault fault;
@@ -64,7 +65,7 @@ class FaultSet {
   constexpr FaultSet() = default;
   static constexpr FaultSet all() noexcept {
     FaultSet set;
-    set.bits_ = static_cast<std::uint32_t>((std::uint64_t{1} << kFaults) - 1);
+    set.bits_ = (std::uint64_t{1} << kFaults) - 1;
     return set;
   }
 
@@ -75,9 +76,9 @@ class FaultSet {
   bool operator==(const FaultSet&) const = default;
 
  private:
-  static constexpr std::uint32_t bit(Fault fault) noexcept { return std::uint32_t{1} << static_cast<unsigned>(fault); }
+  static constexpr std::uint64_t bit(Fault fault) noexcept { return std::uint64_t{1} << static_cast<unsigned>(fault); }
 
-  std::uint32_t bits_ = 0;
+  std::uint64_t bits_ = 0;
 };
 
 /// How often each fault was injected.

@@ -47,6 +47,14 @@
 //   suspect copies wait  before `return_patience` no partition continues without a holder that has all its writes
 //   progress             after the faults the cluster comes to rest, and every operation on every member succeeds
 //
+// Every kind of run also has transactions over several partitions, beside plain operations on the same keys. Some chaos
+// runs begin with a protocol version that has no such transactions, and raise it. The properties:
+//
+//   strictly serializable  transactions, gets, writes, listings, counts, synced mirrors and consistent exports fit one
+//                          serial order, which agrees with real time
+//   hidden intents         no listing, count or watch shows an entry in which a partition keeps its transactions
+//   transactions end       at rest no copy has an intent or a decision, and no status names an intent
+//
 // A *liveness run* is the second kind of run. A healthy cluster gets one frozen fault for tens of leases, and sometimes
 // a crash, while probes put and get keys through every member. The properties of maps, answers and histories above
 // hold, and these:
@@ -229,6 +237,13 @@ enum class Ending {
   stall,         ///< something that must happen did not
 };
 
+/// Of the transactions over several partitions.
+struct TransactionCounts {
+  std::uint64_t commits = 0;  ///< those that wrote, and were acknowledged
+  std::uint64_t wounds = 0;   ///< as in `NodeMetrics`, of the processes that run in the end
+  std::uint64_t grouped = 0;  ///< likewise
+};
+
 struct SimulationReport {
   Ending ending = Ending::clean;
   std::string property{};  ///< the property that does not hold, by its name in the list above
@@ -240,6 +255,7 @@ struct SimulationReport {
   FaultCounts faults{};
   std::uint64_t fingerprint = 0;   ///< a hash of all histories; the same for equal runs
   std::uint64_t backup_reads = 0;  ///< the gets among `operations` that a backup has answered
+  TransactionCounts transactions{};
 };
 
 SimulationReport simulate(const SimulationOptions& options);
