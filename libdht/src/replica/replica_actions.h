@@ -113,6 +113,7 @@ struct ReplicaActions {
   std::size_t copied_bytes = 0;   ///< the part of `pieces` that makes copies or brings them up to date
   std::size_t touched_bytes = 0;  ///< of values, read and written for clients
   bool is_due_earlier = false;    ///< an entry may end, or a read may wait, that `ExpirySweep` does not know
+  bool has_logged_write = false;  ///< a durable storage has applied a client's write inline; its sync may be pending
   bool recalls = false;           ///< call `GivenGrants::send_recalls` before the unlock
   /// The replica now serves: call `Expiry::begin_grace` before the unlock. Waiting operations can then continue.
   bool opened = false;

@@ -13,6 +13,7 @@
 #include <dht/table.h>
 
 #include "access/database.h"
+#include "base/accounting/flow.h"
 
 namespace dhtd::redis {
 
@@ -26,6 +27,7 @@ class DatabaseMarker {
   void note_write(dht::Table& table, dht::Instant now) {
     dht::Instant due = next_write_.load(std::memory_order_relaxed);
     if (now < due || !next_write_.compare_exchange_strong(due, now + std::chrono::seconds(1))) return;
+    const dht::base::FlowScope scope(nullptr);  // `Flow::is_write_ordered` must tell of the client's own write
     table.put(kKey, "", {.precondition = dht::Precondition::absent()}, [](std::error_code, dht::WriteResult) {});
   }
 

@@ -1,8 +1,9 @@
 // Flow: the operations of one client, such as a connection. A server marks its thread with the flow that it is serving.
 // The node then knows whose operations it gets, although they pass through tables that know nothing of this.
 //
-// Thread rule: `tenant`, `turn_bytes` and `sampler` belong to the thread that serves the client. The other fields may
-// be used from any thread. So a job on another thread has a flow of its own, with its client's tenant.
+// Thread rule: `tenant`, `turn_bytes`, `is_write_ordered` and `sampler` belong to the thread that serves the client.
+// The other fields may be used from any thread. So a job on another thread has a flow of its own, with its client's
+// tenant.
 #pragma once
 
 #include <algorithm>
@@ -85,6 +86,9 @@ struct Flow : std::enable_shared_from_this<Flow> {
 
   Tenant tenant = nullptr;
   std::int64_t turn_bytes = 0;
+  /// The caller clears this before a write in one partition. The node sets it if the write only waits for its sync, and
+  /// no later write can become visible or survive a crash without it.
+  bool is_write_ordered = false;
   std::atomic<std::int64_t> estimate_bytes = kUnknown;  ///< of the next read or transaction
   std::atomic<std::uint32_t> in_flight = 0;
   std::atomic<std::uint32_t> waiting = 0;

@@ -20,6 +20,7 @@ std::optional<StorageWriteResult> Sequencer::make_change(std::span<const Storage
     number_and_send(changes, cause, std::move(merges), record, written.has_value(), effects);
     return written;
   }
+  if (cause == ChangeCause::client) effects.has_logged_write = true;
   const auto synced = copy_.storage.sync(SyncPurpose::answer);
   const auto ticket = number_and_send(changes, cause, std::move(merges), record, synced && !synced->error, effects);
   if (!synced) {

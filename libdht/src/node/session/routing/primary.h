@@ -38,6 +38,12 @@ class Primary {
   std::int64_t touched_bytes() const noexcept { return static_cast<std::int64_t>(effects_.touched_bytes); }
   MemberMask followers() const noexcept { return slot_.followers; }
   Revision revision() const noexcept { return slot_.revision; }
+  /// True if the write on this object is in the one log of the cluster's only member. Later writes follow it there, and
+  /// reads of its keys wait for its sync.
+  bool is_write_ordered() const {
+    if (slot_.followers != 0 || !effects_.has_logged_write || role_.waits_for_storage()) return false;
+    return table_.has_one_log() && table_.read_map([](const ClusterMap& map) { return map.nodes.size() == 1; });
+  }
   void set_operation(OperationId id) noexcept { operation_ = id; }
 
   // These three return the outcome, and leave `handler` untouched. Or they return nullopt, and call `handler` later.

@@ -113,6 +113,9 @@ class RequestRouter {
     operation->state = Operation::State::in_replica;
     operation->memory = std::move(memory);
     if (call.flow != nullptr) operation->ticket = admission_.take(*call.flow, claim);
+    if constexpr (std::is_same_v<Kind, request::Write> || std::is_same_v<Kind, request::Transact>) {
+      if (call.flow != nullptr && primary.is_write_ordered()) call.flow->is_write_ordered = true;
+    }
     return add(operation) ? nullptr : std::move(operation);
   }
 

@@ -31,6 +31,7 @@
 #include "replica/replica.h"
 #include "replica/replica_runner.h"
 #include "replica/scan_meter.h"
+#include "storage/built_in.h"
 
 namespace dht::node {
 
@@ -114,6 +115,9 @@ class PartitionTable final : public replica::ReplicaRunner {
   ClusterTime cluster_time(Instant now) const { return parts_.membership.cluster_time(now); }
   bool holds_lease(Instant now) const { return parts_.membership.may_serve(now); }
   bool is_durable() const { return parts_.storage.is_durable(); }
+  /// True if the writes of all partitions become durable in the order of their `apply` calls that complete inline. The
+  /// contract of Storage does not promise this, but libdht's durable storage has one log.
+  bool has_one_log() const { return detail::BuiltInStorage::is_marked(parts_.storage) && is_durable(); }
   /// See `Storage::damage`. Also set after `note_hole`, because a storage may return `corrupt` and name no damage.
   std::string damage() const;
   bool is_damaged() const { return !damage().empty(); }
