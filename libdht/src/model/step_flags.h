@@ -16,6 +16,9 @@ inline constexpr std::int64_t kExpiryOfNextKey = INT64_MIN + 1;
 inline constexpr std::int64_t kReadHasQuery = INT64_MIN + 2;
 /// For a step that only reads: if the key is absent, `StepResult::version` is an absence mark.
 inline constexpr std::int64_t kMarksAbsence = INT64_MIN + 4;
+/// For a read: `StepResult::ttl` is the entry's expiry in cluster time, but at most Ttl::kLongest. For a put: `ttl` is
+/// such an expiry. So an expiry can move to another partition unchanged.
+inline constexpr std::int64_t kAbsoluteExpiry = INT64_MIN + 8;
 
 constexpr bool has_flags(const TransactionStep& step) noexcept { return step.amount < INT64_MIN + 16; }
 /// The step must be no `add`.

@@ -260,6 +260,8 @@ std::error_code TransactionRun::run_step(const TransactionStep& step, KeyState& 
   if (!entry) return {};
   result.version = entry->version;
   result.ttl = ttl_at(now_ms, entry->expires_at_ms);
+  if (result.ttl && step.action == Action::read && has_flag(step, kAbsoluteExpiry))
+    result.ttl = std::min(std::chrono::milliseconds(entry->expires_at_ms), Ttl::kLongest);
   if (returns != Returns::value_after) return {};
   if (is_indexed(state)) {
     answer_indexed_query(step, state.index->collection(), result);  // any other read has closed the index
@@ -276,6 +278,8 @@ inline bool TransactionRun::condition_holds(const Precondition& condition, const
 }
 
 std::uint64_t TransactionRun::expiry_of_put(const TransactionStep& step, std::uint64_t by_ttl_ms) noexcept {
+  if (!has_flags(step)) return by_ttl_ms;
+  if (has_flag(step, kAbsoluteExpiry)) return expiry_after(step.ttl, 0, by_ttl_ms);
   const auto next = static_cast<std::size_t>(&step - steps_.data()) + 1;
   if (step.amount != kExpiryOfNextKey || next == steps_.size()) return by_ttl_ms;
   const std::optional<StoredEntry>& source = state_of_step(next).entry;

@@ -109,6 +109,7 @@ struct ServerOptions {
   bool stop_waits_for_members = false;
   bool balance_bytes = true;    ///< false: --balance partitions
   bool read_at_backups = true;  ///< false: --read-at primary
+  bool exec_by_slot = false;    ///< --redis-exec by-slot
 };
 
 /// Each audit line in `ServerOptions::log` begins with this text. dhtd writes these lines at any --log-level.

@@ -275,10 +275,17 @@ void FlagTable::add_redis() {
            "Names of masters, with commas, for Sentinel clients that ask for a list,\n"
            "as redis-py does. Other clients may use any name (default: mymaster)");
   app_.add_flag("--lua", options_.lua, "Let clients run Lua scripts. Give it to all nodes");
-  add_choice(
-      "--redis-exec", options_.exec_needs_one_slot, "MODE", {{"by-slot", false}, {"one-slot", true}},
-      "What EXEC does with keys of several hash slots. by-slot: one transaction\nfor each slot. one-slot: refuse "
-      "(default: by-slot)");
+  const auto set_exec_mode = [&options = options_](const std::string& mode) {
+    options.exec_by_slot = mode == "by-slot";
+    options.exec_needs_one_slot = mode == "one-slot";
+  };
+  with_type(
+      app_.add_option_function<std::string>("--redis-exec", set_exec_mode,
+                                            "What EXEC does with keys of several hash slots. atomic: one transaction.\n"
+                                            "by-slot: one for each slot, also for MSET, DEL and MGET; faster, but not\n"
+                                            "atomic. one-slot: refuse, also scripts and RENAME (default: atomic)"),
+      "MODE")
+      ->check(CLI::IsMember({"atomic", "by-slot", "one-slot"}).description(""));
   add_choice(
       "--full-collection-error", options_.full_collection_is_oom, "WORD", {{"err", false}, {"oom", true}},
       "First word of the Redis error for a full hash, set or sorted set: err or\noom. phpredis throws only for oom. "

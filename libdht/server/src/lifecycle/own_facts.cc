@@ -25,6 +25,8 @@ std::string text_of_set(const std::vector<std::string>& values) {
 /// different releases compare these texts, so their form must stay.
 std::map<std::string, std::string> shared_options(const dht::ServerOptions& options) {
   const auto set_if = [](bool is_set) { return is_set ? "set" : ""; };
+  const char* exec_mode = options.exec_by_slot ? "by-slot" : "";
+  if (options.exec_needs_one_slot) exec_mode = "one-slot";
   return {{"--audit-prefix", text_of_set(options.audit_prefixes)},
           {"--balance", options.balance_bytes ? "" : "partitions"},
           {"--flush-role", options.flush_needs_operate ? "operate" : "write"},
@@ -37,7 +39,7 @@ std::map<std::string, std::string> shared_options(const dht::ServerOptions& opti
           {"--max-value-bytes", std::to_string(options.max_value_bytes)},
           {"--query-plus", options.query_plus_is_blank.value_or(true) ? "blank" : ""},
           {"--redis-cluster-port", set_if(options.redis_cluster_port.has_value())},
-          {"--redis-exec", options.exec_needs_one_slot ? "one-slot" : ""},
+          {"--redis-exec", exec_mode},
           {"--return-patience", fmt::format("{}ms", options.return_patience.count())},
           {"--sentinel-names", text_of_set(options.sentinel_names)},
           {"--version", DHTD_VERSION}};

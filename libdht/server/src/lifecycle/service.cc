@@ -253,6 +253,7 @@ redis::RedisParts Service::redis_parts() {
           .admin = *admin_,
           .limits = limits_,
           .exec_needs_one_slot = options_.exec_needs_one_slot,
+          .exec_by_slot = options_.exec_by_slot,
           .flush_needs_operate = options_.flush_needs_operate,
           .full_collection_is_oom = options_.full_collection_is_oom,
           .cluster_port = cluster_address(options_).port,

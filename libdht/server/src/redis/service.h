@@ -56,6 +56,7 @@ struct RedisParts {
   const ClusterAdmin& admin;
   const listener::ConnectionLimits& limits;
   bool exec_needs_one_slot = false;  ///< true: EXEC refuses keys of several hash slots
+  bool exec_by_slot = false;         ///< true: EXEC, MSET, DEL and reads of several keys run slot by slot
   bool flush_needs_operate = false;
   bool full_collection_is_oom = true;
   std::uint16_t cluster_port = 0;  ///< zero if the node has no cluster view
@@ -74,6 +75,8 @@ struct RedisService : RedisParts {
   std::chrono::milliseconds deadline() const noexcept { return admin.deadline(std::chrono::seconds(4)); }
 
   std::int64_t wall_ms() const { return wall_us() / 1000; }
+  /// False until the cluster's protocol version is raised. Takes a lock, so do not ask for a command on one key.
+  bool has_cross_partition_transactions() const { return admin.map()->has_cross_partition_transactions(); }
 
   ScriptRouter* lua = nullptr;                ///< null without --lua; set before clients are served
   access::AccessControl* accounts = nullptr;  ///< if null, the scripts of other members have one share together
