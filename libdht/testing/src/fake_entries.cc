@@ -2,9 +2,13 @@
 
 #include <algorithm>
 #include <iterator>
+#include <utility>
+#include <vector>
 
 #include <dht/error.h>
+#include <dht/partitioner.h>
 
+#include "model/transaction_parts.h"
 #include "wire/watch.h"
 
 namespace dht::testing {
@@ -14,6 +18,10 @@ namespace {
 /// Returns `stored` as a reader sees it.
 Entry entry_at(std::uint64_t now_ms, const StoredEntry& stored) {
   return {.value = stored.value, .version = stored.version, .ttl = base::ttl_at(now_ms, stored.expires_at_ms)};
+}
+
+PartitionId default_partition_of(std::string_view key) noexcept {
+  return HashSlotPartitioner().partition_of(key, kDefaultPartitions);
 }
 
 }  // namespace
@@ -27,17 +35,32 @@ std::error_code FakeEntries::read(std::string_view key, std::optional<Version> c
   return {};
 }
 
-std::error_code FakeEntries::transact(base::TransactionRun& transaction, std::size_t max_value_bytes) {
-  for (std::size_t i = 0; i < transaction.keys().size(); ++i) {
-    if (const StoredEntry* stored = find(transaction.keys()[i].key)) transaction.set_entry(i, *stored);
+std::error_code FakeEntries::transact(std::span<const TransactionStep> steps, std::size_t max_value_bytes,
+                                      TransactionResult& result) {
+  const base::TransactionParts parts(steps, default_partition_of);
+  if (!parts.are_within_limits()) return Errc::too_large;
+  std::vector<base::TransactionRun> runs;
+  TransactionResult whole{.steps = std::vector<StepResult>(steps.size())};
+  for (const base::TransactionPart& part : parts.get()) {
+    base::TransactionRun& run = runs.emplace_back(part.steps);
+    for (std::size_t i = 0; i < run.keys().size(); ++i) {
+      if (const StoredEntry* stored = find(run.keys()[i].key)) run.set_entry(i, *stored);
+    }
+    if (const std::error_code error = run.run(now_ms_, max_value_bytes, [this] { return ++last_version_; })) {
+      result = part.failure(run.result());
+      return error;
+    }
+    part.add_result(std::move(run.result()), whole);
   }
-  if (const std::error_code error = transaction.run(now_ms_, max_value_bytes, [this] { return ++last_version_; }))
-    return error;
+  if (runs.size() > 1 && base::value_bytes_in(whole) > kMaxTotalTransactionBytes) return Errc::too_large;
   ++last_stamp_.tick;
-  for (const StorageChange& change : transaction.changes()) {
-    record(change, ChangeCause::client);
-    apply(change);
+  for (base::TransactionRun& run : runs) {
+    for (const StorageChange& change : run.changes()) {
+      record(change, ChangeCause::client);
+      apply(change);
+    }
   }
+  result = std::move(whole);
   return {};
 }
 

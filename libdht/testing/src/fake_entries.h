@@ -10,6 +10,7 @@
 #include <map>
 #include <optional>
 #include <set>
+#include <span>
 #include <string>
 #include <string_view>
 #include <system_error>
@@ -29,8 +30,10 @@ class FakeEntries {
   /// Sets `result` to the entry, or to nullopt if the key does not exist. Returns Errc::unchanged if the entry's
   /// version is `changed_from`.
   std::error_code read(std::string_view key, std::optional<Version> changed_from, std::optional<Entry>& result) const;
-  /// Carries out the transaction, and stores its changes if it succeeds.
-  std::error_code transact(base::TransactionRun& transaction, std::size_t max_value_bytes);
+  /// Carries out the transaction, and stores its changes if it succeeds. The limits are those of a node with the
+  /// default partitions. The steps must have passed `check_steps`.
+  std::error_code transact(std::span<const TransactionStep> steps, std::size_t max_value_bytes,
+                           TransactionResult& result);
   TablePage list(TableCursor from, const ListOptions& options) const;
   /// Returns Errc::unchanged, and still a valid page, if the page has nothing new.
   std::error_code read_changes(const ChangeQuery& query, ChangePage& page);

@@ -4,7 +4,6 @@
 #include <utility>
 
 #include <dht/error.h>
-#include <dht/partitioner.h>
 #include <dht/testing/fake_table.h>
 
 #include "base/assert.h"
@@ -16,18 +15,6 @@
 #include "time/stepped_clock.h"
 
 namespace dht::testing {
-
-namespace {
-
-std::error_code check(std::span<const TransactionStep> steps, const FakeTableLimits& limits) {
-  if (const auto error = base::check_steps(steps, limits.max_key_bytes, limits.max_value_bytes)) return error;
-  for (const TransactionStep& step : steps) {
-    if (hash_slot(step.key) != hash_slot(steps.front().key)) return Errc::different_slots;
-  }
-  return {};
-}
-
-}  // namespace
 
 FakeTable::FakeTable(FakeTableLimits limits)
     : limits_(limits),
@@ -104,18 +91,13 @@ OperationId FakeTable::do_write(const WriteRequest& request, const WriteOptions&
 
 OperationId FakeTable::do_transact(std::span<const TransactionStep> steps, const TransactionOptions& options,
                                    TransactionHandler handler) {
-  if (const std::error_code refusal = check(steps, limits_)) {
+  if (const std::error_code refusal = base::check_steps(steps, limits_.max_key_bytes, limits_.max_value_bytes)) {
     return begin(std::move(handler), options.deadline, [refusal](FakeEntries&, TransactionResult&) { return refusal; });
   }
-  base::TransactionRun transaction(steps);
-  transaction.own_bytes();
   return begin(
       std::move(handler), options.deadline,
-      [transaction = std::move(transaction), limit = limits_.max_value_bytes](FakeEntries& entries,
-                                                                              TransactionResult& result) mutable {
-        const std::error_code error = entries.transact(transaction, limit);
-        result = std::move(transaction.result());
-        return error;
+      [owned = OwnedSteps(steps), limit = limits_.max_value_bytes](FakeEntries& entries, TransactionResult& result) {
+        return entries.transact(owned.get(), limit, result);
       },
       std::ranges::any_of(steps, &TransactionStep::may_write));
 }

@@ -144,13 +144,73 @@ TEST_CASE("transactions that a node refuses are refused") {
   CHECK(error_of(table, {TransactionStep::read("")}) == Errc::invalid_argument);
   CHECK(error_of(table, {TransactionStep::expire("k", -1s)}) == Errc::invalid_argument);
   CHECK(error_of(table, {TransactionStep::put("k", "123456789")}) == Errc::too_large);
-  CHECK(error_of(table, {TransactionStep::read("a"), TransactionStep::read("b")}) == Errc::different_slots);
   std::vector<TransactionStep> steps(kMaxTransactionSteps, TransactionStep::add("k", 1));
   CHECK(table.transact(steps).steps.back().value == "1024");
   steps.push_back(steps.front());
   std::error_code error;
   table.transact(steps, {}, error);
   CHECK(error == Errc::too_large);
+}
+
+TEST_CASE("a transaction takes any keys, and its results are in the order of its steps") {
+  FakeTable table;
+  const TransactionResult result = table.transact({TransactionStep::add("a", 1), TransactionStep::add("b", 5),
+                                                   TransactionStep::add("c", 7), TransactionStep::add("a", 2)});
+  REQUIRE(result.steps.size() == 4);
+  CHECK(result.steps[1].value == "5");
+  CHECK(result.steps[2].value == "7");
+  CHECK(result.steps[3].value == "3");
+  std::error_code error;
+  const TransactionResult failed = table.transact(
+      {TransactionStep::erase("a"), TransactionStep::erase("b"), TransactionStep::erase("c", Precondition::absent())},
+      error);
+  CHECK(error == Errc::precondition_failed);
+  CHECK(failed == TransactionResult{.failed_step = 2});
+  CHECK(table.size() == 3);
+}
+
+TEST_CASE("the limits of a transaction hold for each partition, and larger ones for the whole") {
+  FakeTable table;
+  std::vector<std::string> keys;
+  const auto error_for = [&](std::string_view prefix, std::size_t count, TransactionStep step) {
+    keys.clear();
+    for (std::size_t i = 0; i < count; ++i)
+      keys.push_back(std::string(prefix) + std::to_string(i));
+    std::vector<TransactionStep> steps(count, step);
+    for (std::size_t i = 0; i < count; ++i)
+      steps[i].key = keys[i];
+    std::error_code error;
+    table.transact(steps, error);
+    return error;
+  };
+  const TransactionStep read = TransactionStep::read({});
+  CHECK_FALSE(error_for("key", kMaxTotalTransactionSteps, read));
+  CHECK(error_for("key", kMaxTotalTransactionSteps + 1, read) == Errc::too_large);
+  CHECK(error_for("{key}", kMaxTransactionSteps + 1, read) == Errc::too_large);
+
+  const std::string value(kDefaultMaxValueBytes, 'v');
+  const TransactionStep put = TransactionStep::put({}, value);
+  CHECK(error_for("{key}", 10, put) == Errc::too_large);
+  CHECK(error_for("key", 65, put) == Errc::too_large);
+  CHECK(table.size() == 0);
+  CHECK_FALSE(error_for("key", 63, put));
+  table.put("key63", value);
+  table.put("key64", value);
+  CHECK_FALSE(error_for("key", 64, read));
+  CHECK(error_for("key", 65, read) == Errc::too_large);
+  CHECK(table.multi_get(keys).back() == table.get("key64"));
+}
+
+TEST_CASE("reserved keys are refused, and the exception says so") {
+  FakeTable table;
+  const std::string key = std::string(1, '\xFF') + "dht-transaction-ledger";
+  const doctest::Contains names_the_cause("are reserved");
+  CHECK_THROWS_WITH(table.get(key), names_the_cause);
+  CHECK_THROWS_WITH(table.put(key, "v"), names_the_cause);
+  CHECK_THROWS_WITH(table.multi_get({"a", key}), names_the_cause);
+  CHECK_THROWS_WITH(table.transact({TransactionStep::put("a", "v"), TransactionStep::erase(key)}), names_the_cause);
+  CHECK(error_of(table, {TransactionStep::read(key)}) == Errc::invalid_argument);
+  CHECK(table.size() == 0);
 }
 
 TEST_CASE("increment() counts from 0, and changes nothing if there is no sum") {
