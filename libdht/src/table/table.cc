@@ -1,8 +1,6 @@
 // Table: the blocking calls. Each begins an asynchronous call and waits for its handler.
 #include <algorithm>
 #include <charconv>
-#include <memory>
-#include <mutex>
 #include <string>
 #include <utility>
 
@@ -10,6 +8,7 @@
 
 #include "base/assert.h"
 #include "base/handler_scope.h"
+#include "model/reserved_keys.h"
 #include "table/blocking_call.h"
 #include "table/time_budget.h"
 
@@ -23,30 +22,6 @@ using base::BlockingCall;
 std::chrono::milliseconds time_for(const ReadOptions& options) {
   return std::min(options.deadline, base::kLongestTime) + (options.changed_from ? 1 : 0) * BlockingCall::kGrace;
 }
-
-/// Collects the results of a `multi_get`. The last answer calls the handler.
-class MultiGet {
- public:
-  MultiGet(std::size_t keys, MultiGetHandler handler) : missing_(keys), entries_(keys), handler_(std::move(handler)) {}
-
-  void take(std::size_t index, std::error_code error, std::optional<Entry> entry) {
-    {
-      const std::lock_guard lock(mutex_);
-      if (error && !error_) error_ = error;
-      entries_[index] = std::move(entry);
-      if (--missing_ > 0) return;
-    }
-    if (error_) entries_.clear();
-    handler_(error_, std::move(entries_));
-  }
-
- private:
-  std::mutex mutex_;
-  std::size_t missing_;
-  std::error_code error_;
-  std::vector<std::optional<Entry>> entries_;
-  MultiGetHandler handler_;
-};
 
 /// The sum in the result of an `add` step. The primary has written it, so it is a valid number.
 std::int64_t sum_in(const TransactionResult& result) {
@@ -72,6 +47,8 @@ void blame_arguments(std::error_code error, std::string_view operation, std::str
   if (error != Errc::invalid_argument) return;
   if (key.empty()) throw_with_cause(error, operation, key, "the key is empty");
   if (!ttl.is_valid()) throw_with_cause(error, operation, key, "the TTL must be from 1 ms to 100 years");
+  if (base::is_reserved_key(key))
+    throw_with_cause(error, operation, key, "keys that begin with the byte 0xFF and \"dht-transaction-\" are reserved");
 }
 
 /// Returns the result of `call`, or throws the error that `call` sets.
@@ -109,17 +86,6 @@ OperationId Table::do_read_changes(const ChangeQuery& /*query*/, ChangePageHandl
 }
 
 // Operations that consist of others.
-
-void Table::multi_get(std::span<const std::string_view> keys, const ReadOptions& options, MultiGetHandler handler) {
-  if (keys.empty()) return base::HandlerScope::give([handler = std::move(handler)]() mutable { handler({}, {}); });
-  const auto results = std::make_shared<MultiGet>(keys.size(), std::move(handler));
-  do_expect(keys);
-  for (std::size_t i = 0; i < keys.size(); ++i) {
-    do_get(keys[i], options, [results, i](std::error_code error, std::optional<Entry> entry) {
-      results->take(i, error, std::move(entry));
-    });
-  }
-}
 
 OperationId Table::increment(std::string_view key, std::int64_t amount, const IncrementOptions& options,
                              IncrementHandler handler) {
@@ -212,8 +178,10 @@ ChangeResult Table::wait_for_change(std::string_view key, Version known, std::ch
 }
 
 std::vector<std::optional<Entry>> Table::multi_get(std::span<const std::string_view> keys, const ReadOptions& options) {
-  const bool has_key = !keys.empty() && std::ranges::none_of(keys, [](std::string_view key) { return key.empty(); });
-  return or_throw(*this, "multi_get", has_key ? keys.front() : std::string_view(), {},
+  const auto is_invalid = [](std::string_view key) { return key.empty() || base::is_reserved_key(key); };
+  auto blamed = std::ranges::find_if(keys, is_invalid);
+  if (blamed == keys.end()) blamed = keys.begin();
+  return or_throw(*this, "multi_get", keys.empty() ? std::string_view() : *blamed, {},
                   [&](auto& error) { return multi_get(keys, options, error); });
 }
 

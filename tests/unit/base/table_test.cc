@@ -117,9 +117,11 @@ TEST_CASE("wait_for_change tells a change from a time that is over") {
 
 TEST_CASE("multi_get gives one result for each key, or the error of one of them") {
   AnsweringTable table;
-  table.entry = Entry{Value(std::string_view("v")), 5};
-  CHECK(table.multi_get({"a", "b", "a"}) == std::vector(3, table.entry));
-  CHECK(table.asked == std::vector<std::string>{"get a in 5000", "get b in 5000", "get a in 5000"});
+  const Entry entry{Value(std::string_view("v")), 5, 7s};
+  const StepResult found{.is_done = true, .existed = true, .version = 5, .ttl = 7s, .value = entry.value};
+  table.transacted.steps = {found, {.is_done = true}, found};
+  CHECK(table.multi_get({"a", "b", "a"}) == std::vector<std::optional<Entry>>{entry, std::nullopt, entry});
+  CHECK(table.asked == std::vector<std::string>{"transact 3 from a"});
   CHECK(table.multi_get(std::span<const std::string_view>()).empty());
   const std::array<std::string_view, 2> keys{"a", "b"};
   table.error = Errc::overloaded;

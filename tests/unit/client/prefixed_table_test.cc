@@ -28,6 +28,16 @@ TEST_CASE("prefixed table: a copy has the same prefix, and a decorator of it wra
   CHECK(inner.get("p/a").has_value());
 }
 
+TEST_CASE("prefixed table: a transaction and a multi_get take any keys, also in a Redis database") {
+  FakeTable inner;
+  for (const std::string& prefix : {std::string("p/"), RedisDatabase(3).prefix()}) {
+    PrefixedTable table(inner, prefix);
+    table.transact({TransactionStep::put("a", "1"), TransactionStep::put("b", "2")});
+    CHECK(inner.get(prefix + "b").value_or(Entry{}).value == "2");
+    CHECK(table.multi_get({"a", "b"}) == std::vector{inner.get(prefix + "a"), inner.get(prefix + "b")});
+  }
+}
+
 TEST_CASE("prefixed table: it passes on no hint with keys that lack the prefix") {
   struct Hinted final : TableDecorator {
     using TableDecorator::TableDecorator;
