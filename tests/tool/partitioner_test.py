@@ -37,11 +37,20 @@ class PartitionerTest(ToolTest):
             answers = batch(node, query, ({"op": "get", "key": key} for key in KEYS))
             self.assertEqual([answer["value"] for answer in answers], KEYS)
 
-    def test_an_atomic_batch_needs_one_partition(self):
+    def test_an_atomic_batch_takes_keys_of_many_partitions(self):
         node = self.node()
+        batch(node, "", puts(KEYS[-1:]))
+        [refusal] = batch(node, "atomic", puts(KEYS))
+        self.assertEqual(refusal["error"], "precondition_failed")
+        self.assertEqual(len(self.entries(node)), 1)
+        self.assertEqual([answer["status"] for answer in batch(node, "atomic", puts(KEYS[:-1]))], [201] * 999)
+        self.assertEqual(len(self.entries(node)), 1000)
+
+    def test_an_atomic_batch_needs_one_partition_until_the_protocol_is_raised(self):
+        node = self.node("--keep-protocol")
         [refusal] = batch(node, "atomic", puts(KEYS[:6]))
         self.assertEqual(refusal["error"], "different_slots")
-        self.assertIn('partitioner "tenant-v1"', refusal["message"])
+        self.assertIn("dht raise-protocol", refusal["message"])
         self.assertEqual(self.entries(node), set())
         self.assertEqual([answer["status"] for answer in batch(node, "atomic", puts(KEYS[:5]))], [201] * 5)
 

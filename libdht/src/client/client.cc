@@ -73,7 +73,7 @@ class Client::Impl final : private TransportReceiver {
 
   std::string explain(std::error_code error) {
     if (error == Errc::too_large)
-      return "the limits are the server's --max-key-bytes and --max-value-bytes, and dht::kMaxTransactionBytes";
+      return "the limits are the server's --max-key-bytes and --max-value-bytes, and those in dht/transaction.h";
     if (is_inherited()) return base::kInheritedText;
     const std::lock_guard lock(mutex_);
     const bool is_timeout = error == Errc::not_applied || error == Errc::outcome_unknown;

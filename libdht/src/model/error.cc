@@ -48,7 +48,9 @@ class ErrorCategory final : public std::error_category {
       case Errc::unchanged:
         return "the entry did not change while the request waited";
       case Errc::different_slots:
-        return "the keys are in different hash slots or partitions; nothing was changed, give all keys the same {tag}";
+        return "the keys are in different hash slots or partitions, and the cluster still uses the protocol of release "
+               "0.7.0; nothing was changed, upgrade all members and run 'dht raise-protocol' or call "
+               "Node::raise_protocol";
       case Errc::not_an_integer:
         return "the value is not a decimal integer of 64 bits; nothing was changed";
       case Errc::out_of_range:

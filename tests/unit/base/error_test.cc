@@ -25,6 +25,10 @@ TEST_CASE("the message of an unknown outcome advises only a retry that is safe")
   CHECK(message.ends_with("it may still be applied, so retry only with a condition on the version"));
 }
 
+TEST_CASE("the message about keys in different slots names the remedy") {
+  CHECK(make_error_code(Errc::different_slots).message().find("dht raise-protocol") != std::string::npos);
+}
+
 TEST_CASE("an Errc converts to std::error_code and can be compared with one") {
   const std::error_code code = Errc::conflict;
   CHECK(code);

@@ -1,6 +1,9 @@
 // `POST /batch`: many requests in one, as lines of JSON.
+#include <cstdint>
+#include <memory>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include <doctest/doctest.h>
@@ -28,6 +31,21 @@ std::vector<std::string> run_lines(ServerDouble& server, std::string_view lines)
 
 std::string version_of(ServerDouble& server, std::string_view key) {
   return "\"version\":\"" + std::to_string(server.table.get(key)->version) + "\"";
+}
+
+void set_least_protocol(ServerDouble& server, std::uint16_t version) {
+  dht::ClusterMap map = *server.admin.map();
+  map.least_protocol = version;
+  server.admin.node_status.map = std::make_shared<const dht::ClusterMap>(std::move(map));
+}
+
+/// Sends an atomic batch that puts `value` under `count` keys.
+std::string put_atomically(ServerDouble& server, const std::string& prefix, std::size_t count,
+                           const std::string& value) {
+  std::string lines;
+  for (std::size_t i = 0; i < count; ++i)
+    lines += R"({"op":"put","key":")" + prefix + std::to_string(i) + R"(","value":")" + value + "\"}\n";
+  return server.exchange(http_request("POST /batch?atomic", lines));
 }
 
 }  // namespace
@@ -186,34 +204,66 @@ TEST_CASE("an atomic batch does everything or nothing, and names the request tha
     return server.exchange(http_request("POST /batch?atomic", lines));
   };
   const std::string done = exchange(
-      "{\"op\":\"put\",\"key\":\"{t}a\",\"value\":\"1\"}\n{\"op\":\"add\",\"key\":\"{t}a\",\"add\":4}\n"
-      "{\"op\":\"get\",\"key\":\"{t}b\"}\n{\"op\":\"delete\",\"key\":\"{t}b\"}\n");
+      "{\"op\":\"put\",\"key\":\"a\",\"value\":\"1\"}\n{\"op\":\"add\",\"key\":\"a\",\"add\":4}\n"
+      "{\"op\":\"get\",\"key\":\"b\"}\n{\"op\":\"delete\",\"key\":\"b\"}\n");
   CHECK(status_of(done) == "200");
   CHECK(contains(done, "\"value\":\"5\"}\n{\"status\":404,"));
   CHECK(contains(done, "{\"status\":204}\n"));
 
   const std::string failed = exchange(
-      "{\"op\":\"delete\",\"key\":\"{t}a\"}\n{\"op\":\"put\",\"key\":\"{t}b\",\"value\":\"1\",\"if_version\":\"7\"}\n");
+      "{\"op\":\"delete\",\"key\":\"a\"}\n{\"op\":\"put\",\"key\":\"b\",\"value\":\"1\",\"if_version\":\"7\"}\n");
   CHECK(status_of(failed) == "412");
   CHECK(contains(failed, "{\"error\":\"precondition_failed\",\"message\":\"Request 2 of the batch: "));
-  CHECK(server.table.get("{t}a")->value == "5");
+  CHECK(server.table.get("a")->value == "5");
 }
 
-TEST_CASE("an atomic batch with a malformed line, with several hash slots or with too many lines changes nothing") {
+TEST_CASE("an atomic batch with a malformed line or a reserved key changes nothing") {
   ServerDouble server;
   const std::string good = "{\"op\":\"put\",\"key\":\"a\",\"value\":\"1\"}\n";
   const std::string malformed = server.exchange(http_request("POST /batch?atomic", good + "\n{}\n"));
   CHECK(status_of(malformed) == "400");
   CHECK(contains(malformed, "Request 2 of the batch: Nothing was changed: 'op' is missing."));
-  CHECK(contains(server.exchange(http_request("POST /batch?atomic", good + "{\"op\":\"get\",\"key\":\"b\"}")),
-                 "\"error\":\"different_slots\""));
-  std::string many;
-  for (std::size_t i = 0; i <= dht::kMaxTransactionSteps; ++i)
-    many += good;
-  const std::string too_many = server.exchange(http_request("POST /batch?atomic", many));
+  const std::string reserved =
+      server.exchange(http_request("POST /batch?atomic", good + R"({"op":"get","key64":"/2RodC10cmFuc2FjdGlvbi14"})"));
+  CHECK(status_of(reserved) == "400");
+  CHECK(contains(reserved, "'dht-transaction-' are reserved"));
+  CHECK(server.table.size() == 0);
+}
+
+TEST_CASE("an atomic batch has limits for each partition, and larger ones for the whole") {
+  ServerDouble server;
+  set_least_protocol(server, dht::kTransactionsProtocol);
+  CHECK(contains(put_atomically(server, "key", dht::kMaxTotalTransactionSteps + 1, "v"), "at most 65536 lines"));
+  const std::string crowded = put_atomically(server, "{key}", dht::kMaxTransactionSteps + 1, "v");
+  CHECK(status_of(crowded) == "413");
+  CHECK(contains(crowded, "at most 64 MiB, and has at most 1024 lines and 8 MiB in one partition"));
+  CHECK(server.table.size() == 0);
+  CHECK(status_of(put_atomically(server, "key", 2000, std::string(4300, 'v'))) == "200");
+  CHECK(server.table.size() == 2000);
+}
+
+TEST_CASE("until the protocol is raised, an atomic batch has the limits of one partition") {
+  ServerDouble server;
+  set_least_protocol(server, dht::kCopiesProtocol);
+  const std::string too_many = put_atomically(server, "key", dht::kMaxTransactionSteps + 1, "v");
   CHECK(status_of(too_many) == "413");
   CHECK(contains(too_many, "at most 1024 lines"));
+  CHECK(contains(put_atomically(server, "key", 1000, std::string(8500, 'v')), "at most 8 MiB."));
+  server.table.fail_next(dht::Errc::different_slots);
+  CHECK(contains(put_atomically(server, "key", 2, "v"), "run 'dht raise-protocol'"));
   CHECK(server.table.size() == 0);
+}
+
+TEST_CASE("an atomic batch that is not applied names the member that is down, whichever key it has") {
+  ServerDouble server;
+  dht::ClusterMap map = *server.admin.map();
+  map.nodes.push_back({dht::NodeId{2}, "absent", {"localhost", 9877}, dht::NodeState::down});
+  std::vector<dht::PartitionRecord> partitions(map.partitions.begin(), map.partitions.end());
+  partitions.at(dht::HashSlotPartitioner().partition_of("key1", map.settings.partitions)).primary = dht::NodeId{2};
+  map.partitions = std::move(partitions);
+  server.admin.node_status.map = std::make_shared<const dht::ClusterMap>(std::move(map));
+  server.table.fail_next(dht::Errc::not_applied);
+  CHECK(contains(put_atomically(server, "key", 3, "v"), "absent"));
 }
 
 TEST_CASE("a batch may be larger than a value, up to its own limit") {

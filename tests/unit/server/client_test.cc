@@ -1,4 +1,5 @@
 // dht::Client over TCP, against servers in this process.
+#include <algorithm>
 #include <atomic>
 #include <filesystem>
 #include <fstream>
@@ -91,8 +92,6 @@ TEST_CASE("a client has blocking calls, handlers and futures, and keeps the serv
   client.put("large", largest, {.ttl = 1h});
   CHECK(client.put("large", largest, {.precondition = dht::Precondition::equals(largest)}).existed);
   CHECK(server.table().get("large").value_or(dht::Entry{}).value == largest);
-  client.transact(std::vector{dht::TransactionStep::read("a"), dht::TransactionStep::read("b")}, {}, error);
-  CHECK(error == Errc::different_slots);
 
   std::promise<std::error_code> in_handler;
   client.get("small", [&](std::error_code nested, const std::optional<dht::Entry>&) {
@@ -102,6 +101,31 @@ TEST_CASE("a client has blocking calls, handlers and futures, and keeps the serv
   CHECK(in_handler.get_future().get() == Errc::would_deadlock);
   CHECK(fetch(server, "GET /metrics").find(R"(protocol="client",operation="put",result="ok"} 3)") != std::string::npos);
   CHECK(fetch(server, "GET /dht/client").starts_with("HTTP/1.1 426"));
+}
+
+TEST_CASE("a client's transaction takes any keys, and the limits for several partitions, once the protocol is raised") {
+  dht::ServerOptions options = small_server();
+  SUBCASE("raised") {}
+  SUBCASE("not raised") { options.keep_protocol = true; }
+  const RunningServer server(options);
+  dht::Client client{{.servers = server.where()}};
+  std::error_code error;
+  client.transact({dht::TransactionStep::put("a", "1"), dht::TransactionStep::put("b", "2")}, error);
+  CHECK(error == (options.keep_protocol ? Errc::different_slots : std::error_code()));
+
+  const std::string value(6000, 'v');
+  std::vector<std::string> keys(2 * dht::kMaxTransactionSteps);
+  std::vector<dht::TransactionStep> steps;
+  for (std::string& key : keys) {
+    key = "key" + std::to_string(steps.size());
+    steps.push_back(dht::TransactionStep::put(key, value));
+  }
+  client.transact(steps, {.deadline = 1min}, error);
+  CHECK(error == (options.keep_protocol ? Errc::too_large : std::error_code()));
+  client.put(keys.front(), value);
+  const auto entries = client.multi_get(keys, {.deadline = 1min});
+  const auto has_value = [&](const std::optional<dht::Entry>& entry) { return entry && entry->value == value; };
+  CHECK(std::ranges::count_if(entries, has_value) == (options.keep_protocol ? 1 : std::ssize(keys)));
 }
 
 TEST_CASE("a client runs on the program's loop with co_await") {

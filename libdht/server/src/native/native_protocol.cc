@@ -38,6 +38,9 @@ constexpr std::size_t kMostUnsentBytes = std::size_t{64} << 20;
 constexpr std::size_t kRequestHeadBytes = dht::wire::kClientFrameHeaderBytes + dht::wire::kRequestHeaderBytes;
 /// The most bytes of a transaction's step besides its key and values.
 constexpr std::size_t kStepOverheadBytes = 64;
+constexpr std::size_t kLargestTransactionFrame =
+    kRequestHeadBytes + dht::kMaxTotalTransactionBytes + dht::kMaxTotalTransactionSteps * kStepOverheadBytes;
+static_assert(kLargestTransactionFrame <= dht::kMaxFramePayload);
 /// An incomplete request makes progress each time this many more bytes have arrived.
 constexpr std::size_t kBytesOfProgress = 1024;
 
@@ -165,10 +168,14 @@ class NativeSession final : public listener::ProtocolSession, public dht::client
   bool has_room_for(std::size_t batched) const noexcept {
     return parts_.limits.allow_request(busy_requests() + batched, output().size(), expected_answer_.bytes());
   }
-  /// A transaction's largest entry may be written and compared.
-  std::size_t max_frame_bytes() const noexcept {
-    return kRequestHeadBytes + parts_.limits.max_key_bytes + 2 * parts_.limits.max_value_bytes +
-           dht::kMaxTransactionBytes + dht::kMaxTransactionSteps * kStepOverheadBytes;
+  bool is_within_limits(const dht::wire::ClientFrameHeader& frame) const {
+    // A transaction's largest entry may be written and compared.
+    const std::size_t one_partition_bytes = kRequestHeadBytes + parts_.limits.max_key_bytes +
+                                            2 * parts_.limits.max_value_bytes + dht::kMaxTransactionBytes +
+                                            dht::kMaxTransactionSteps * kStepOverheadBytes;
+    if (frame.frame_bytes <= one_partition_bytes) return true;
+    if (dht::wire::MessageType{frame.type} != dht::wire::MessageType::transact) return false;
+    return frame.frame_bytes <= kLargestTransactionFrame && parts_.admin.map()->has_cross_partition_transactions();
   }
 
   /// Returns false if `input` does not begin with a whole frame.
@@ -196,10 +203,10 @@ class NativeSession final : public listener::ProtocolSession, public dht::client
       return partial_.size() >= size;
     };
     if (!fill_up_to(dht::wire::kClientFrameHeaderBytes)) return;
-    const std::size_t frame_bytes =
-        dht::wire::peek_client_frame(partial_).value_or(dht::wire::ClientFrameHeader{}).frame_bytes;
+    const auto frame = dht::wire::peek_client_frame(partial_).value_or(dht::wire::ClientFrameHeader{});
+    const std::size_t frame_bytes = frame.frame_bytes;
     if (!fill_up_to(std::min(frame_bytes, kRequestHeadBytes))) return;
-    if (partial_frame_bytes_ == 0 && !admit_frame(frame_bytes)) return;
+    if (partial_frame_bytes_ == 0 && !admit_frame(frame)) return;
     if (!fill_up_to(frame_bytes)) return;
     const std::string whole = std::exchange(partial_, {});
     partial_frame_bytes_ = 0;
@@ -208,8 +215,9 @@ class NativeSession final : public listener::ProtocolSession, public dht::client
   }
 
   /// Decides before memory is allocated. Returns false after it has refused the request, whose rest is then skipped.
-  bool admit_frame(std::size_t frame_bytes) {
-    const bool is_too_large = frame_bytes > max_frame_bytes();
+  bool admit_frame(const dht::wire::ClientFrameHeader& frame) {
+    const std::size_t frame_bytes = frame.frame_bytes;
+    const bool is_too_large = !is_within_limits(frame);
     if (!is_too_large &&
         (frame_bytes <= listener::kSmallRequestBytes || host_.memory().try_hold(held_bytes() + frame_bytes))) {
       partial_frame_bytes_ = frame_bytes;

@@ -74,19 +74,16 @@ http::HttpFailure describe_table_error(std::error_code error, const ClusterAdmin
     return {409, "out_of_range", "Nothing was changed: the sum does not fit into an integer of 64 bits."};
   }
   if (error == dht::Errc::different_slots) {
-    if (const dht::Partitioner* const custom = admin.custom_partitioner()) {
-      return {400, "different_slots",
-              "Nothing was changed: the keys are in different hash slots or partitions. Use keys with the same {tag} "
-              "that the partitioner \"" +
-                  std::string(custom->name()) + "\" keeps in one partition."};
-    }
     return {400, "different_slots",
-            "Nothing was changed: the keys are in different hash slots. Give all keys of a transaction the same tag in "
-            "braces, such as {cart7}items and {cart7}total."};
+            "Nothing was changed: the keys are in different hash slots or partitions, and the cluster still uses the "
+            "protocol of release 0.7.0. Upgrade all members, and run 'dht raise-protocol'. Until then, give all keys "
+            "of a transaction the same tag in braces, such as {cart7}items and {cart7}total."};
   }
-  if (error == dht::Errc::invalid_argument)
+  if (error == dht::Errc::invalid_argument) {
     return {400, "invalid_argument",
-            "The request is not valid, for example because a key is empty; nothing was changed."};
+            "The request is not valid; nothing was changed. For example, a key must not be empty, and keys that begin "
+            "with the byte 0xFF and 'dht-transaction-' are reserved."};
+  }
   return {500, "internal", "The request failed: " + error.message() + "."};
 }
 
