@@ -1,6 +1,6 @@
 // A service in coroutines: it adds up the orders of a shop. Several processes may run it, and a lock picks one.
 //
-// The shop adds to the counter "{billing}due". The price is a setting, "config/price".
+// The shop adds to the counter "billing:due". The price is a setting, "config/price".
 #pragma once
 
 #include <algorithm>
@@ -21,7 +21,7 @@
 /// Turns the due orders into revenue, until the lock is lost.
 inline asio::awaitable<void> bill_orders(dht::Table& table, const dht::Lock& lock, const dht::Mirror& config) {
   using Step = dht::TransactionStep;
-  const dht::TypedTable<std::int64_t> numbers{table, "{billing}"};
+  const dht::TypedTable<std::int64_t> numbers{table, "billing:"};
   const std::string due = numbers.full_key("due");
   const std::string revenue = numbers.full_key("revenue");
   while (lock.is_held()) {
@@ -49,7 +49,7 @@ inline asio::awaitable<void> run_billing(dht::Table& table) {
   try {
     const dht::Mirror config = co_await dht::async_mirror(table, "config/", asio::use_awaitable);
     for (;;) {
-      lock = co_await dht::async_lock(table, "{billing}lock", asio::use_awaitable);
+      lock = co_await dht::async_lock(table, "billing:lock", asio::use_awaitable);
       co_await bill_orders(table, lock, config);
     }
   } catch (const std::system_error&) {

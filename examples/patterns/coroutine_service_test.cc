@@ -34,11 +34,11 @@ TEST_CASE("one of two processes bills at the present price, and the other takes 
   table.put("config/price", "10");
   Process first{table};
   Process second{table};
-  table.increment("{billing}due", 3);
+  table.increment("billing:due", 3);
   second.loop.poll();
-  CHECK(text_of(table, "{billing}due") == "3");
+  CHECK(text_of(table, "billing:due") == "3");
   first.loop.poll();
-  CHECK(text_of(table, "{billing}revenue") == "30");
+  CHECK(text_of(table, "billing:revenue") == "30");
 
   table.advance_time(1h);
   first.loop.poll();
@@ -46,23 +46,23 @@ TEST_CASE("one of two processes bills at the present price, and the other takes 
   first.loop.poll();
   CHECK(first.has_ended_cleanly);
   table.put("config/price", "100");
-  table.increment("{billing}due", 2);
+  table.increment("billing:due", 2);
   second.loop.poll();
-  CHECK(text_of(table, "{billing}revenue") == "230");
-  CHECK(text_of(table, "{billing}largest") == "3");
+  CHECK(text_of(table, "billing:revenue") == "230");
+  CHECK(text_of(table, "billing:largest") == "3");
 }
 
 TEST_CASE("a process that has lost its lock without knowing it bills nothing") {
   dht::testing::FakeTable table;
   Process paused{table};
-  table.put("{billing}lock", "another holder", {.ttl = 10s});
-  table.increment("{billing}due", 3);
+  table.put("billing:lock", "another holder", {.ttl = 10s});
+  table.increment("billing:due", 3);
   paused.loop.poll();
-  CHECK_FALSE(table.get("{billing}revenue"));
+  CHECK_FALSE(table.get("billing:revenue"));
 
   table.advance_time(10s);
   paused.loop.poll();
-  CHECK(text_of(table, "{billing}revenue") == "3");
+  CHECK(text_of(table, "billing:revenue") == "3");
 }
 
 }  // namespace

@@ -81,8 +81,7 @@ class JobQueue {
   }
 
  private:
-  // A transaction needs keys of one hash slot. Only the part in braces selects the slot, so all keys of a queue share
-  // one.
+  // The tag is for speed: it puts all keys of a queue into one partition, so `take` lists only that one.
   std::string job_key(std::string_view id) const { return tag_ + "job:" + std::string(id); }
   std::string lock_key(std::string_view id) const { return tag_ + "lock:" + std::string(id); }
   /// Counts the jobs that were added. A worker without a job waits until this entry changes.

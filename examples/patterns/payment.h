@@ -37,15 +37,12 @@ class Payment {
     dht::Version version = 0;
   };
 
-  /// `account` must not be empty or have braces. Throws std::system_error if the table fails. Nothing is paid then.
+  /// Throws std::system_error if the table fails. Nothing is paid then.
   Payment(dht::Table& table, std::string_view account, std::uint32_t amount)
-      : Payment(table, account, amount, write_ticket(table, account)) {}
+      : Payment(table, account, amount, write_ticket(table)) {}
   /// Resumes the payment that has this ticket.
   Payment(dht::Table& table, std::string_view account, std::uint32_t amount, Ticket ticket)
-      : table_(table),
-        amount_(amount),
-        balance_key_("{" + std::string(account) + "}balance"),
-        ticket_(std::move(ticket)) {}
+      : table_(table), amount_(amount), balance_key_("balance:" + std::string(account)), ticket_(std::move(ticket)) {}
 
   const Ticket& ticket() const { return ticket_; }
   /// Why the last `pay` had to settle. A balance that is no integer, for example, fails every new Payment, too.
@@ -73,16 +70,16 @@ class Payment {
  private:
   using Step = dht::TransactionStep;
 
-  static Ticket write_ticket(dht::Table& table, std::string_view account) {
+  static Ticket write_ticket(dht::Table& table) {
     std::random_device random;
     const std::uint64_t id = std::uniform_int_distribution<std::uint64_t>()(random);
-    const std::string key = "{" + std::string(account) + "}ticket:" + std::to_string(id);
+    const std::string key = "ticket:" + std::to_string(id);
     return {key, table.put(key, "new", {.ttl = kTicketTtl}).version};
   }
 
   dht::Table& table_;
   const std::int64_t amount_;
-  const std::string balance_key_;  // the braces put both keys into one hash slot, which a transaction needs
+  const std::string balance_key_;
   const Ticket ticket_;
   std::error_code error_;
 };

@@ -22,7 +22,7 @@ case $account in '' | *[!A-Za-z0-9_-]*) usage ;; esac
 case $amount in '' | 0* | *[!0-9]*) usage ;; esac
 echo "${TICKET:-0:1}" | grep -Eqx '[0-9a-f]+:[0-9]+' || usage
 : "${TICKET:=$(od -An -N16 -tx1 /dev/urandom | tr -d ' '):}"
-ticket="{$account}ticket:${TICKET%:*}" version=${TICKET#*:}
+ticket="ticket:${TICKET%:*}" version=${TICKET#*:}
 ttl=86400
 
 # 1. Write the ticket. The condition keeps a late copy of this request from overwriting the result.
@@ -37,7 +37,7 @@ echo "TICKET=${TICKET%:*}:$version"
 # 2. Use the ticket and pay, in one transaction.
 status=$(request -o /dev/null -w '%{http_code}' --data-binary @- "$node/batch?atomic" <<END
 {"op":"put", "key":"$ticket", "value":"used", "if_version":"$version", "ttl":$ttl}
-{"op":"add", "key":"{$account}balance", "add":-$amount}
+{"op":"add", "key":"balance:$account", "add":-$amount}
 END
 )
 [ "$status" != 200 ] || paid

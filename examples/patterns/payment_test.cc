@@ -10,8 +10,8 @@ namespace {
 struct OpenPayment {
   using enum Payment::Result;
 
-  OpenPayment() { table.put("{anna}balance", "100"); }
-  std::string balance() { return table.get("{anna}balance")->value; }
+  OpenPayment() { table.put("balance:anna", "100"); }
+  std::string balance() { return table.get("balance:anna")->value; }
 
   dht::testing::FakeTable table;
   Payment payment{table, "anna", 20};
@@ -60,5 +60,5 @@ TEST_CASE_FIXTURE(OpenPayment, "a program resumes a payment with its ticket") {
   Payment resumed{table, "anna", 20, payment.ticket()};
   CHECK(resumed.pay() == paid);
   CHECK(resumed.error() == dht::Errc::precondition_failed);
-  CHECK(table.get("{anna}balance")->value == "80");
+  CHECK(table.get("balance:anna")->value == "80");
 }

@@ -41,13 +41,13 @@ class ClientTest(ToolTest):
         with Connection(node.redis_port) as redis, subprocess.Popen(
                 [os.environ["SERVICE_EXAMPLE"], f"127.0.0.1:{node.port}"], stdout=subprocess.DEVNULL) as service:
             try:
-                redis.call("INCRBY", "{billing}due", 3)
-                self.servers.wait_for("the orders are billed", lambda: redis.call("EXISTS", "{billing}largest") == 1)
+                redis.call("INCRBY", "billing:due", 3)
+                self.servers.wait_for("the orders are billed", lambda: redis.call("EXISTS", "billing:largest") == 1)
                 self.assertEqual(len(os.listdir(f"/proc/{service.pid}/task")), 1)
             finally:
                 service.terminate()
             self.assertEqual(service.wait(60), 0)
-            self.assertEqual(redis.call("EXISTS", "{billing}lock"), 0)
+            self.assertEqual(redis.call("EXISTS", "billing:lock"), 0)
 
 
 if __name__ == "__main__":

@@ -16,7 +16,7 @@ class Payment(ToolTest):
     def setUp(self):
         super().setUp()
         self.server = self.node()
-        self.server.request("PUT", "/kv/{anna}balance", "100")
+        self.server.request("PUT", "/kv/balance:anna", "100")
         self.payment = None
 
     def dying_proxy(self, delivers):
@@ -45,7 +45,7 @@ class Payment(ToolTest):
         done = subprocess.run(["env", ticket, "sh", SCRIPT, "anna", amount, *map(address, nodes)],
                               capture_output=True, timeout=PATIENCE, check=False)
         self.assertEqual(done.returncode, code, done)
-        self.assertEqual(int(self.server.request("GET", "/kv/{anna}balance").body), balance)
+        self.assertEqual(int(self.server.request("GET", "/kv/balance:anna").body), balance)
         return done.stdout.splitlines()
 
     def test_the_first_node_that_answers_takes_the_payment(self):
