@@ -51,6 +51,7 @@ if get_option('all_checks')
   test('outcome_model', python, args: ['-B', files('model/outcomes.py')], suite: 'campaign', timeout: 300)
   test('eligible_copies_model', python, args: ['-B', files('model/eligible_copies.py')], suite: 'campaign', timeout: 300)
   test('backup_reads_model', python, args: ['-B', files('model/backup_reads.py')], suite: 'campaign', timeout: 900)
+  test('transactions_model', python, args: ['-B', files('model/transactions.py')], suite: 'campaign', timeout: 300)
   # These are the likeliest to fail, so they run first and show each failed seed at once.
   foreach kind, runs : campaign_runs
     test('sim_campaign_' + kind, sh, args: [files('fresh_campaign.sh'), sim, runs, '--kind', kind], suite: 'campaign',
