@@ -146,20 +146,20 @@ void lock(dht::Table& table) {
 }
 
 void guarded_write(dht::Table& table) {
-  const dht::Lock lock{table, "{report}lock"};
-  table.transact({lock.guard(), dht::TransactionStep::put("{report}text", "done")});
-  check(table.get("{report}text").has_value(), "the holder has written");
+  const dht::Lock lock{table, "lock:report"};
+  table.transact({lock.guard(), dht::TransactionStep::put("report", "done")});
+  check(table.get("report").has_value(), "the holder has written");
 }
 
 void transact(dht::Table& table) {
   using Step = dht::TransactionStep;
   const std::optional<dht::TransactionResult> result = table.try_transact({
-      Step::put("{anna}order:7", "book", dht::Precondition::absent()),
-      Step::add("{anna}balance", -20),
+      Step::put("order:7", "book", dht::Precondition::absent()),
+      Step::add("balance:anna", -20),
   });
   if (!result) std::cout << "the order exists, so the balance is unchanged\n";
 
-  check(result && has_value(table, "{anna}balance", "-20"), "both steps are applied");
+  check(result && has_value(table, "balance:anna", "-20"), "both steps are applied");
 }
 
 void list(dht::Table& table) {
@@ -336,10 +336,10 @@ void hashes_and_sets(dht::Table& table) {
   tags.add("new");
 
   const dht::Edit rename{dht::Edit::Kind::put_fields, {"first", "Anna", "last", "Berg"}};
-  table.transact({rename.on("{8}user"), dht::TransactionStep::add("{8}changes", 1)});
+  table.transact({rename.on("user:8"), dht::TransactionStep::add("changes", 1)});
 
   check(visits == 1 && name == "Anna" && tags.contains("new"), "a hash and a set have their elements");
-  check(dht::Hash(table, "{8}user").fields().size() == 2, "an edit puts several fields");
+  check(dht::Hash(table, "user:8").fields().size() == 2, "an edit puts several fields");
 
   const dht::SortedSet ranking{table, "ranking"};
   ranking.add("anna", 12);
