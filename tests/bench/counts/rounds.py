@@ -28,7 +28,9 @@ class Rounds:
         nodes = len(self._cluster.ports)
         assert rounds % nodes == 0
         for _ in range(rounds // nodes):
-            keys = self._random.sample(range(KEYS), self._row.connections * self._row.depth)
+            # The requests of a round share no key, so no transaction waits for another.
+            keys = self._random.sample(range(0, KEYS, self._row.keys_per_request),
+                                       self._row.connections * self._row.depth)
             for first in range(nodes):
                 self.send(keys, first)
 

@@ -7,7 +7,12 @@ from harness.resp import encode
 VALUE = b"v" * 100
 FIELDS = rb"[^\r]*\r\n(?:[^\r]+\r\n)*\r\n"
 RESPONSES = {("http", "get"): rb"HTTP/1.1 200" + FIELDS + VALUE, ("http", "put"): rb"HTTP/1.1 20" + FIELDS,
-             ("redis", "get"): rb"\$100\r\n" + VALUE + rb"\r\n", ("redis", "set"): rb"\+OK\r\n"}
+             ("redis", "get"): rb"\$100\r\n" + VALUE + rb"\r\n", ("redis", "set"): rb"\+OK\r\n",
+             ("redis", "mget"): rb"\*2\r\n(?:\$100\r\n" + VALUE + rb"\r\n){2}", ("redis", "mset"): rb"\+OK\r\n"}
+
+
+def key_name(number: int) -> str:
+    return f"key:{number:012}"
 
 
 @dataclass(frozen=True)
@@ -23,12 +28,17 @@ class Row:
     def __str__(self) -> str:
         return f"{self.setup} {self.protocol} {self.operation} {self.connections}x{self.depth} {self.changing}".strip()
 
+    @property
+    def keys_per_request(self) -> int:
+        return 2 if self.operation in ("mget", "mset") else 1
+
     def request(self, key: int, serial: int) -> bytes:
         """`serial` counts the requests of the connection."""
-        name = f"key:{key:012}"
         if self.protocol == "redis":
-            return bytes(encode("GET", name) if self.operation == "get" else encode("SET", name, VALUE))
-        head = f"{self.operation.upper()} /kv/{name} HTTP/1.1\r\nHost: localhost\r\n"
+            value = [VALUE] if self.operation.endswith("set") else []
+            words = [word for number in range(key, key + self.keys_per_request) for word in (key_name(number), *value)]
+            return bytes(encode(self.operation.upper(), *words))
+        head = f"{self.operation.upper()} /kv/{key_name(key)} HTTP/1.1\r\nHost: localhost\r\n"
         if self.changing == "trace":
             head += f"traceparent: 00-{key + 1:032x}-{serial + 1:016x}-01\r\n"
         if self.operation == "get":
@@ -55,6 +65,8 @@ ROWS = (
     Row("three", "http", "get", 64, 1),
     Row("three", "http", "put", 64, 1),
     Row("three", "http", "put", 1, 1),
+    Row("three", "redis", "mget", 64, 1),
+    Row("three", "redis", "mset", 64, 1),
     Row("three", "http", "put", 64, 1, "length"),
     Row("disk", "http", "put", 64, 1),
     Row("disk", "http", "put", 1, 1),

@@ -5,6 +5,8 @@ A row is named SETUP PROTOCOL OPERATION CONNECTIONSxPIPELINE, and then what chan
     one    one node in memory
     three  three nodes in memory with two copies; two of three requests are forwarded
     disk   one node that syncs each write. Its storage threads run freely, so a figure is the median of five
+
+The operations mget and mset have two keys, nearly always in two partitions: a snapshot, and a transaction.
 """
 import argparse
 import json
