@@ -4,7 +4,7 @@
 #   sh tests/bench/compare.sh [--brief] [--turns N] [--write PAGE] [--dhtd FILE] [--redis-server FILE] [PART...]
 #
 # Without PART, the parts of RESULTS.md run, for at most twenty minutes after the build:
-#   memory cluster durable hashes scripts pubsub client watches listings heavy production
+#   memory cluster durable hashes scripts pubsub client watches listings heavy transfers production
 # These parts only print their figures, and take up to minutes each:
 #   single forwarded copies connections threads idle start disk peers large tail move growth eviction ends tls export
 # --write tests/bench/RESULTS.md rewrites the page's tables and its chart.
@@ -25,5 +25,5 @@ case " $*" in
   *) ninja -C $build apps/dhtd/dhtd >/dev/null ;;
 esac
 ninja -C $build tests/bench/bench_ruler tests/bench/bench_mixed_load tests/bench/bench_turn_load \
-  tests/bench/bench_zipf_load tests/bench/bench_client >/dev/null
+  tests/bench/bench_zipf_load tests/bench/bench_transfer_load tests/bench/bench_client >/dev/null
 exec python3 -B tests/bench/compare/compare.py $build "$@"

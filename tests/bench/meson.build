@@ -72,7 +72,10 @@ if benchmark_dep.found()
     bench_ruler = executable('bench_ruler', 'compare/ruler.cc')
     bench_mixed_load = executable('bench_mixed_load', 'compare/mixed_load/mixed_load.cc', 'compare/mixed_load/speech.cc')
     bench_turn_load = executable('bench_turn_load', 'compare/turn_load.cc')
+    bench_transfer_load = []
     if crypto_dep.found()
+      bench_transfer_load = executable('bench_transfer_load', 'compare/transfer_load.cc',
+                                       dependencies: [crypto_dep, fmt_dep, threads_dep])
       executable('bench_zipf_load', 'compare/zipf_load.cc', dependencies: [crypto_dep, fmt_dep, threads_dep])
     endif
     bench_client = hiredis_dep.found() ? executable('bench_client', 'client_bench.cc',
@@ -81,6 +84,7 @@ if benchmark_dep.found()
                    'memory', 'cluster', 'hashes', 'pubsub', 'listings', 'ends']
     if dht_rocksdb_dep.found()
       brief_parts += ['disk', 'watches']
+      brief_parts += crypto_dep.found() ? ['transfers'] : []
     endif
     if hiredis_dep.found()
       brief_parts += 'client'
@@ -90,7 +94,7 @@ if benchmark_dep.found()
     benchmark('watch', python, env: harness_env, timeout: 300,
               args: ['-B', files('watch/run.py'), dhtd_exe, '--dht', dht_exe, '--quick', 'watchers', 'rate', 'export'])
     benchmark('compare', python, env: harness_env, timeout: 300,
-              depends: [dhtd_exe, bench_ruler, bench_mixed_load, bench_turn_load, bench_client],
+              depends: [dhtd_exe, bench_ruler, bench_mixed_load, bench_turn_load, bench_transfer_load, bench_client],
               args: ['-B', files('compare/compare.py'), meson.project_build_root(), '--brief',
                      '--redis-server=redis-server', brief_parts])
   endif

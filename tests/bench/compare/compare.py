@@ -26,6 +26,7 @@ import production
 import security
 import strings
 import structures
+import transfers
 import turns
 import watches
 from harness import raise_descriptor_limit
@@ -48,6 +49,7 @@ class Bench:
         self.keys = 2_000 if brief else 1_000_000
         self.turn_keys = 2_000 if brief else 100_000
         self.zipf_keys = 200 if brief else 30_000
+        self.accounts = 200 if brief else 10_000
         self.zipf_seconds = 0.02 if brief else 1
         self.turns = 2 if brief else TURNS
         self.turn_seconds = 0.01 if brief else 0.07
@@ -101,7 +103,7 @@ def parts_of(prefix, *modules):
             for module in modules for name, part in vars(module).items() if name.startswith(prefix)}
 
 
-PAGE_PARTS = parts_of("tables_", strings, structures, client, watches, listings, heavy, production)
+PAGE_PARTS = parts_of("tables_", strings, structures, client, watches, listings, heavy, transfers, production)
 PARTS = PAGE_PARTS | parts_of("part_", one_node, durable, peers, moves, ends, security, listings)
 
 

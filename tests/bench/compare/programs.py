@@ -56,6 +56,7 @@ class Programs:
         self.mixed_load = f"{build}/tests/bench/bench_mixed_load"
         self.turn_load = f"{build}/tests/bench/bench_turn_load"
         self.zipf_load = f"{build}/tests/bench/bench_zipf_load"
+        self.transfer_load = f"{build}/tests/bench/bench_transfer_load"
 
     @contextlib.contextmanager
     def ruler(self, *how):

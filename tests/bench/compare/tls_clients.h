@@ -16,6 +16,8 @@
 #include <gnutls/gnutls.h>
 #include <unistd.h>
 
+#include "protobuf.h"
+
 namespace tls_clients {
 
 class Stream {
@@ -87,18 +89,48 @@ class Client {
 
 class HttpClient final : public Client {
  public:
+  struct Response {
+    int status = 0;
+    std::string body;
+
+    void require_success() const {
+      if (status / 100 != 2) throw std::runtime_error(fmt::format("a request has failed: {} {:.500}", status, body));
+    }
+  };
+
   HttpClient(int socket, std::string token) : stream_(socket, {}), token_(std::move(token)) {}
-  std::size_t get(std::string_view key) override { return call("GET", key, {}); }
-  void put(std::string_view key, std::string_view value) override { call("PUT", key, value); }
+  std::size_t get(std::string_view key) override {
+    const Response response = call("GET", fmt::format("/kv/{}", key), {});
+    response.require_success();
+    return response.body.size();
+  }
+  void put(std::string_view key, std::string_view value) override {
+    call("PUT", fmt::format("/kv/{}", key), value).require_success();
+  }
+
+  /// Does not throw for the status of an error.
+  Response call(std::string_view method, std::string_view target, std::string_view body) {
+    constexpr std::string_view kVersion = "HTTP/1.1 ";
+    stream_.send(fmt::format("{} {} HTTP/1.1\r\nHost: 127.0.0.1\r\nAuthorization: Bearer {}\r\n{}{}\r\n\r\n{}", method,
+                             target, token_, kLength, body.size(), body));
+    const std::string head = stream_.expect(kVersion, "\r\n\r\n");
+    return {.status = std::stoi(head.substr(kVersion.size(), 3)), .body = read_body(head)};
+  }
 
  private:
-  std::size_t call(std::string_view method, std::string_view key, std::string_view body) {
-    constexpr std::string_view kLength = "Content-Length: ";
-    stream_.send(fmt::format("{} /kv/{} HTTP/1.1\r\nHost: 127.0.0.1\r\nAuthorization: Bearer {}\r\n{}{}\r\n\r\n{}",
-                             method, key, token_, kLength, body.size(), body));
-    const std::string head = stream_.expect("HTTP/1.1 2", "\r\n\r\n");
-    const std::size_t at = head.find(kLength);
-    return at == std::string::npos ? 0 : stream_.read(std::stoul(head.substr(at + kLength.size()))).size();
+  static constexpr std::string_view kLength = "Content-Length: ";
+
+  std::string read_body(const std::string& head) {
+    if (const std::size_t at = head.find(kLength); at != std::string::npos)
+      return stream_.read(std::stoul(head.substr(at + kLength.size())));
+    std::string body;
+    for (bool has_chunk = head.find("Transfer-Encoding: chunked") != std::string::npos; has_chunk;) {
+      const std::size_t size = std::stoul(stream_.expect(""), nullptr, 16);
+      body += stream_.read(size);
+      stream_.expect("\r\n");
+      has_chunk = size != 0;
+    }
+    return body;
   }
 
   Stream stream_;
@@ -134,7 +166,7 @@ class RedisClient final : public Client {
   Stream stream_;
 };
 
-/// Just enough gRPC for etcd's linearizable reads and its puts. A message must fit into one frame of 16 KiB.
+/// Just enough gRPC for etcd's calls with one response. A message must fit into one frame of 16 KiB.
 class GrpcClient final : public Client {
  public:
   explicit GrpcClient(int socket) : stream_(socket, "h2") {
@@ -142,13 +174,35 @@ class GrpcClient final : public Client {
     stream_.send("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n" + frame(kSettings, 0, 0, {}) +
                  frame(kWindowUpdate, 0, 0, big_endian(kWindowBytes, 4)));
   }
-  std::size_t get(std::string_view key) override { return call("/etcdserverpb.KV/Range", field(1, key)); }
+  std::size_t get(std::string_view key) override {
+    return call("/etcdserverpb.KV/Range", protobuf::field(1, key)).size();
+  }
   void put(std::string_view key, std::string_view value) override {
-    if (call("/etcdserverpb.KV/Put", field(1, key) + field(2, value)) == 0)
+    if (call("/etcdserverpb.KV/Put", protobuf::field(1, key) + protobuf::field(2, value)).empty())
       throw std::runtime_error("etcd has refused a put");
   }
 
+  /// Returns the response's message, which is empty if the call fails.
+  std::string call(std::string_view path, const std::string& message) {
+    stream_.send(frame(kHeaders, kEndHeaders, next_id_, headers(path)) +
+                 frame(kData, kEndOrAck, next_id_, big_endian(message.size(), kPrefixBytes) + message));
+    next_id_ += 2;
+    for (std::string data;;) {
+      const std::string head = stream_.read(9);
+      const auto byte = [&head](std::size_t at) { return std::size_t{static_cast<unsigned char>(head[at])}; };
+      const std::string payload = stream_.read(byte(0) << 16U | byte(1) << 8U | byte(2));
+      const char type = head[3];
+      const bool is_end_or_ack = (byte(4) & 1U) != 0;
+      if (type == kReset || type == kGoAway) throw std::runtime_error("etcd has ended a call");
+      if (type == kHeaders && is_end_or_ack) return data.erase(0, kPrefixBytes);
+      if (type == kData) data += payload;
+      if ((type == kSettings || type == kPing) && !is_end_or_ack)
+        stream_.send(frame(type, kEndOrAck, 0, type == kPing ? payload : ""));
+    }
+  }
+
  private:
+  static constexpr std::size_t kPrefixBytes = 5;  ///< before each message
   static constexpr char kData = 0, kHeaders = 1, kReset = 3, kSettings = 4, kPing = 6, kGoAway = 7, kWindowUpdate = 8;
   static constexpr char kEndOrAck = 1, kEndHeaders = 4;
 
@@ -158,46 +212,17 @@ class GrpcClient final : public Client {
       bytes[--size] = static_cast<char>(number);
     return bytes;
   }
-  /// As in Protocol Buffers, and for less than 127 bytes also as in HPACK.
-  static std::string with_length(std::string_view text) {
-    std::string bytes;
-    std::size_t rest = text.size();
-    for (; rest >= 0x80; rest >>= 7U)
-      bytes += static_cast<char>(rest | 0x80U);
-    return (bytes + static_cast<char>(rest)).append(text);
-  }
-  static std::string field(unsigned number, std::string_view text) {
-    return static_cast<char>(number << 3U | 2U) + with_length(text);
-  }
   static std::string frame(char type, char flags, std::size_t id, const std::string& payload) {
     return big_endian(payload.size(), 3) + type + flags + big_endian(id, 4) + payload;
   }
   /// POST, https and the path. The first call enters three further fields into HPACK's table.
   std::string headers(std::string_view path) const {
+    using protobuf::with_length;  // the same as in HPACK for less than 127 bytes
     std::string block = "\x83\x87\x04" + with_length(path);
     if (next_id_ != 1) return block + "\xc0\xbf\xbe";
     const auto entered = [](auto name, auto value) { return '\x40' + with_length(name) + with_length(value); };
     return block + entered(":authority", "127.0.0.1") + entered("content-type", "application/grpc") +
            entered("te", "trailers");
-  }
-
-  /// A call that fails has no payload.
-  std::size_t call(std::string_view path, const std::string& message) {
-    stream_.send(frame(kHeaders, kEndHeaders, next_id_, headers(path)) +
-                 frame(kData, kEndOrAck, next_id_, big_endian(message.size(), 5) + message));
-    next_id_ += 2;
-    for (std::size_t payload_bytes = 0;;) {
-      const std::string head = stream_.read(9);
-      const auto byte = [&head](std::size_t at) { return std::size_t{static_cast<unsigned char>(head[at])}; };
-      const std::string payload = stream_.read(byte(0) << 16U | byte(1) << 8U | byte(2));
-      const char type = head[3];
-      const bool is_end_or_ack = (byte(4) & 1U) != 0;
-      if (type == kReset || type == kGoAway) throw std::runtime_error("etcd has ended a call");
-      if (type == kHeaders && is_end_or_ack) return payload_bytes;
-      if (type == kData) payload_bytes += payload.size();
-      if ((type == kSettings || type == kPing) && !is_end_or_ack)
-        stream_.send(frame(type, kEndOrAck, 0, type == kPing ? payload : ""));
-    }
   }
 
   Stream stream_;
