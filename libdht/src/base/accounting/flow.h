@@ -86,8 +86,8 @@ struct Flow : std::enable_shared_from_this<Flow> {
 
   Tenant tenant = nullptr;
   std::int64_t turn_bytes = 0;
-  /// The caller clears this before a write in one partition. The node sets it if the write only waits for its sync, and
-  /// no later write can become visible or survive a crash without it.
+  /// The caller clears this before a write in one partition. The node sets it if no later write can become visible or
+  /// survive a crash without this write: it has succeeded inside the call, or only waits for the sync of a common log.
   bool is_write_ordered = false;
   std::atomic<std::int64_t> estimate_bytes = kUnknown;  ///< of the next read or transaction
   std::atomic<std::uint32_t> in_flight = 0;

@@ -79,6 +79,14 @@ class RequestRouter {
     if (!kIsCostExact<Kind> && (has_ended || touched_bytes != 0)) admission_.learn(*call.flow, touched_bytes);
   }
 
+  /// Call this after the effects of the write, because their handlers may make other writes in the same flow.
+  template <typename Kind>
+  static void note_order(const Call<Kind>& call, bool is_ordered) noexcept {
+    if constexpr (std::is_same_v<Kind, request::Write> || std::is_same_v<Kind, request::Transact>) {
+      if (call.flow != nullptr) call.flow->is_write_ordered = call.writes && is_ordered;
+    }
+  }
+
   /// The deadline of a write counts from the earliest moment at which it may have arrived.
   template <typename Kind>
   static Duration stall_of(const Call<Kind>& call, Instant now) noexcept {
@@ -113,9 +121,6 @@ class RequestRouter {
     operation->state = Operation::State::in_replica;
     operation->memory = std::move(memory);
     if (call.flow != nullptr) operation->ticket = admission_.take(*call.flow, claim);
-    if constexpr (std::is_same_v<Kind, request::Write> || std::is_same_v<Kind, request::Transact>) {
-      if (call.flow != nullptr && primary.is_write_ordered()) call.flow->is_write_ordered = true;
-    }
     return add(operation) ? nullptr : std::move(operation);
   }
 
@@ -194,13 +199,16 @@ OperationId RequestRouter::run_or_dispatch(const Call<Kind>& call, std::chrono::
   decltype(call.request.run(std::declval<Primary&>(), time, later)) outcome;
   OperationPtr refused;
   bool has_run = false;
+  bool is_ordered = false;
   const auto serve = [&](Primary& primary) {
     has_run = stall_of(call, primary.now()) == Duration{0};
     if (!has_run) return;
     primary.set_operation(call.id);
     outcome = call.request.run(primary, time, later);
     if (call.flow != nullptr) note_cost(call, primary.touched_bytes(), outcome.has_value());
-    if (!outcome) refused = await_replica(call, primary);
+    if (outcome) return;
+    is_ordered = primary.is_write_ordered();
+    refused = await_replica(call, primary);
   };
   NodeId remote;
   MemberMask followers = 0;
@@ -222,6 +230,7 @@ OperationId RequestRouter::run_or_dispatch(const Call<Kind>& call, std::chrono::
     return call.id;
   }
   if (refused) refused->fail(refused->given_up(Errc::stopped));
+  note_order(call, outcome ? !outcome->error : is_ordered);
   if (!outcome) return call.id;
   auto& [error, result] = *outcome;
   call.handler(error, std::move(result));
