@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <stdexcept>
 #include <string_view>
+#include <system_error>
 #include <utility>
 
 #include <fmt/format.h>
@@ -47,6 +48,17 @@ void check_minimum(const NodeOptions& options, const ClusterMap& map) {
       fmt::format("NodeOptions::min_copies is {}, but the map of the injected membership has no minimum; nothing was "
                   "changed. Remove the option",
                   minimum));
+}
+
+/// For the first map of an injected membership that is not static.
+void follow_first_protocol(node::ProtocolFloor& floor, const Membership& membership, const LogSink& log) {
+  const ClusterMapPtr map = membership.map();
+  if (floor.is_above(*map)) {
+    if (!membership.origin().is_restored) throw std::invalid_argument(node::describe_lowered_protocol(*map));
+    if (log) log(LogLevel::warning, node::describe_lowered_protocol(*map));  // the stored map may be an old one
+  }
+  if (const std::string failure = floor.follow(*map); !failure.empty())
+    throw std::system_error(std::make_error_code(std::errc::io_error), failure);
 }
 
 /// False if the system chooses the port, so that no cluster can know it.
@@ -141,7 +153,10 @@ void Node::Impl::open_table(const ClusterMapPtr& map) {
   if (parts_.storage->replacement().is_unreadable && membership_->origin().has_cluster)
     throw std::system_error(Errc::corrupt, parts_.storage->damage());
   if (membership_->origin().is_restored) checked_.find_unlisted(*map, id_);
-  if (!own_membership_) node::check_stored_partitions(*parts_.storage, *membership_, id_, options_.log);
+  if (!own_membership_) {
+    node::check_stored_partitions(*parts_.storage, *membership_, id_, options_.log);
+    follow_first_protocol(*protocol_floor_, *membership_, options_.log);
+  }
   replace_session(make_session(map));
   // An injected membership may have no leader that decides on suspect copies.
   if (parts_.membership == nullptr && membership_->origin().is_restored) current()->suspects().begin();
@@ -163,9 +178,10 @@ std::shared_ptr<const node::PartitionTable> Node::Impl::placed_table() const {
 
 std::unique_ptr<Membership> Node::Impl::make_membership() {
   if (parts_.membership != nullptr) {
+    protocol_floor_.emplace(*parts_.transport, *parts_.storage, strand_);
     if (!parts_.membership->origin().is_static) return nullptr;
     return node::make_static_member({id_, *parts_.membership, strand_, *parts_.transport, data_lanes_, options_.log},
-                                    *parts_.storage);
+                                    *parts_.storage, *protocol_floor_, options_.keep_protocol);
   }
   cluster::MemberOptions options =
       node::member_options(options_, id_, address_, *parts_.storage, *parts_.partitioner, past_);
@@ -193,6 +209,7 @@ void Node::Impl::stop() {
   strand_.close();
   parts_.transport->stop();
   membership_->stop();
+  if (protocol_floor_) protocol_floor_->stop();
   broker_->stop();
   inspection_.queries.stop();
   for (const node::OperationPtr& operation : operations_.take_all(true)) {
@@ -299,13 +316,30 @@ void Node::Impl::recover(StatusHandler handler) {
 
 void Node::Impl::raise_protocol(StatusHandler handler) {
   if (map()->least_protocol >= kNewestProtocol) return handler({});
-  membership_->raise_protocol(std::move(handler));
+  membership_->raise_protocol([this, handler = std::move(handler)](Status status) mutable {
+    if (!status && membership_->map()->least_protocol < kNewestProtocol) {
+      status = {std::make_error_code(std::errc::operation_not_supported),
+                "the membership has reported a success, but has not raised the least_protocol of its map"};
+    }
+    handler(std::move(status));
+  });
+}
+
+void Node::Impl::follow_protocol(const ClusterMap& map) {
+  if (!protocol_floor_ || standing_.has_failed()) return;
+  const bool falls = protocol_floor_->is_above(map) && this->map()->has_cross_partition_transactions();
+  if (falls && options_.log) options_.log(LogLevel::error, node::describe_lowered_protocol(map));
+  const std::string failure = protocol_floor_->follow(map);
+  if (failure.empty()) return;
+  standing_.on_end(End::failed);
+  on_storage_failed(failure);
 }
 
 void Node::Impl::on_map(ClusterMapPtr map) {
   const SessionPtr session = current();
   if (map->is_or_was(session->cluster())) {
     if (map->leader != session->map()->leader) ++metrics_.leader_changes;
+    if (map->revision > session->map()->revision) follow_protocol(*map);
     session->follower().adopt(map);
     const bool had_left = has_left();
     standing_.on_map(*map);

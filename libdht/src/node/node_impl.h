@@ -30,6 +30,7 @@
 #include "node/placement/placement_service.h"
 #include "node/runtime/default_parts.h"
 #include "node/runtime/memory_limit.h"
+#include "node/runtime/protocol_floor.h"
 #include "node/runtime/standing.h"
 #include "node/scrub/scrubber.h"
 #include "node/session/founding_copy.h"
@@ -155,6 +156,8 @@ class Node::Impl final : public detail::OutcomeFinder,
   std::unique_ptr<Membership> make_membership();
   /// Makes the first session. Throws if the storage cannot be used.
   void open_table(const ClusterMapPtr& map);
+  /// Call this before the node follows a later map. If the disk format cannot be raised, the node stops serving.
+  void follow_protocol(const ClusterMap& map);
   SessionPtr current() const { return session_.load(); }
   node::PartitionTable& current_table() const { return current()->table(); }  ///< only on the strand
   /// The current table, or null while this node must own nothing.
@@ -224,7 +227,8 @@ class Node::Impl final : public detail::OutcomeFinder,
   std::atomic<std::size_t> list_calls_ = 0;
   node::OperationTable operations_;
   node::CopyThrottle copies_;
-  std::unique_ptr<Membership> own_membership_;  ///< the default, or a wrapper around a static one, or null
+  std::optional<node::ProtocolFloor> protocol_floor_;  ///< for an injected membership
+  std::unique_ptr<Membership> own_membership_;         ///< the default, or a wrapper around a static one, or null
   Membership* const membership_;
   const node::WatchParts watch_parts_{id_, strand_, operations_, *membership_, [this] { return current(); }};
   node::WatchService watches_{watch_parts_, watch_budgets()};

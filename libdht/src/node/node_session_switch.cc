@@ -37,6 +37,7 @@ void Node::Impl::finish_copy(StatusHandler done) {
 
 void Node::Impl::switch_to(ClusterMapPtr map) {
   DHT_ASSERT(joining_ && joining_->cluster() == map->cluster);
+  follow_protocol(*map);
   joining_->follower().adopt(map);
   copy_.reset();
   SessionPtr own;
@@ -97,6 +98,7 @@ void Node::Impl::found_kept(StatusHandler done) {
   if (current()->retained().is_about_to_stop()) founding_copy_->hurry();
   founding_copy_->start([this, done = std::move(done)]() mutable {
     founding_copy_.reset();
+    follow_protocol(*founding_->map());
     SessionPtr left;
     SessionPtr earlier;  // destroyed after the lock is released
     {
@@ -113,6 +115,7 @@ void Node::Impl::found_kept(StatusHandler done) {
 }
 
 void Node::Impl::enter(ClusterMapPtr map) {
+  follow_protocol(*map);
   const auto session = make_session(std::move(map));
   SessionPtr unused;
   {

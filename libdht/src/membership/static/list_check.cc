@@ -23,12 +23,16 @@ int list_rank(const wire::StaticList& list) {
 
 }  // namespace
 
-ListCheck::ListCheck(const Parts& parts)
-    : parts_(parts), map_(parts.membership.map()), own_{.digest = wire::list_digest(*map_)} {
+ListCheck::ListCheck(const Parts& parts) : parts_(parts), map_(parts.membership.map()) {
   for (const NodeRecord& node : map_->nodes) {
     if (node.id != parts_.self) awaited_.insert(node.id);
   }
   update_fence();
+}
+
+void ListCheck::set_own_map(const ClusterMap& map) {
+  own_.digest = wire::list_digest(map);
+  own_.is_raised = map.has_cross_partition_transactions();
 }
 
 std::optional<wire::StaticList> ListCheck::own_list() const {
@@ -120,6 +124,14 @@ std::string ListCheck::describe_conflict(NodeId peer) const {
         "Two nodes of the static membership have the id or the address of {}, so they refuse each other. All entries "
         "are kept. Give all nodes the same list, and each node its own NodeOptions::id.",
         name);
+  }
+  // An unlisted peer has another list, whatever its version is.
+  if (conflicts_.at(peer).list.is_raised != own_.is_raised && listed != nullptr) {
+    return fmt::format(
+        "Of this node and node {0}, only {1} has protocol version {2}, so the two nodes refuse each other. All entries "
+        "are kept. Give all nodes this release, the same list, and the same version: see "
+        "make_static_membership_with_protocol. A node that has served with version {2} keeps it.",
+        name, own_.is_raised ? "this node" : name, kTransactionsProtocol);
   }
   return fmt::format(
       "The static membership of node {} has other node ids, partitions or another partitioner, so the "

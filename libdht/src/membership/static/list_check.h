@@ -31,6 +31,8 @@ class ListCheck {
 
   explicit ListCheck(const Parts& parts);
 
+  /// `map` is the membership's map with the protocol version that this node has. Call this before `ask_peers`.
+  void set_own_map(const ClusterMap& map);
   /// Call this at the start, and then every second. The second call ends the wait for silent peers.
   void ask_peers();
   void on_call(LinkId link, std::string_view payload);

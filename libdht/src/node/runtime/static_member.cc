@@ -4,6 +4,7 @@
 #include <atomic>
 #include <chrono>
 #include <optional>
+#include <stdexcept>
 #include <string>
 #include <utility>
 
@@ -30,26 +31,48 @@ ClusterMapPtr with_new_terms(ClusterMap map, const StoredPartitions& stored, Nod
   return std::make_shared<const ClusterMap>(std::move(map));
 }
 
+/// The least version of a node that no earlier process has raised.
+std::uint16_t first_protocol(const ClusterMap& given, bool is_new, bool keeps_protocol) {
+  if (keeps_protocol && given.has_cross_partition_transactions()) {
+    throw std::invalid_argument(
+        "NodeOptions::keep_protocol is set, but the static membership has a raised protocol version; nothing was "
+        "changed. Remove one of the two");
+  }
+  // Such a node has no older peer, and no release to go back to.
+  if (is_new && given.nodes.size() == 1 && !keeps_protocol) return kTransactionsProtocol;
+  return given.least_protocol;
+}
+
 class StaticMember final : public MembershipDecorator {
  public:
-  StaticMember(const cluster::ListCheck::Parts& parts, Storage& storage)
+  StaticMember(const cluster::ListCheck::Parts& parts, Storage& storage, ProtocolFloor& floor, bool keeps_protocol)
       : MembershipDecorator(&parts.membership),
         strand_(parts.strand),
+        floor_(floor),
         lists_(parts),
         stored_(&storage, cluster::kStaticRecord, strand_, [this] { return cluster::encode_static_record(record_); }) {
     const ClusterMapPtr given = parts.membership.map();
     const auto past = cluster::decode_static_record(stored_.stored());
     const StoredPartitions partitions = read_stored_partitions(storage, *given, parts.self);
     check_static_fit(partitions, past, *given, parts.self, parts.log);
-    map_ = with_new_terms(*given, partitions, parts.self);
+    const bool has_entries = !partitions.with_entries.empty();
+    // A node without entries may correct its list, and then begins a new table.
+    const bool has_new_list = past && past->primaries_digest != wire::primaries_digest(*given);
+    was_raised_ = floor_.is_raised_for(given->table()) && (has_entries || !has_new_list);
+    ClusterMap map = *given;
+    map.least_protocol =
+        was_raised_ ? kTransactionsProtocol : first_protocol(map, !past && !has_entries, keeps_protocol);
+    map_ = with_new_terms(std::move(map), partitions, parts.self);
+    lists_.set_own_map(*map_);
     record_ = {.cluster = map_->table(),
                .primaries_digest = wire::primaries_digest(*map_),
                .partitioner = map_->settings.partitioner,
                .scan_seed = map_->settings.scan_seed,
-               .is_adopted = !partitions.with_entries.empty() && (!past || past->is_adopted)};
-    if (!partitions.with_entries.empty()) lists_.note_entries();
+               .is_adopted = has_entries && (!past || past->is_adopted)};
+    if (has_entries && !awaits_first_raise()) lists_.note_entries();
     set_clock(past, partitions.may_have_ttls, parts.log);
     is_recorded_ = !stored_.is_durable();
+    if (is_recorded_ && map_->nodes.size() == 1) raise_floor();
     update_lease();
   }
 
@@ -57,6 +80,8 @@ class StaticMember final : public MembershipDecorator {
     MembershipDecorator::start(client);
     strand_.post([this, &client] {
       client_ = &client;
+      if (!was_raised_) floor_.forget();
+      if (was_raised_ || map_->nodes.size() == 1) raise_floor();
       store_record();
       stored_.when_durable([this] {
         is_recorded_ = true;
@@ -116,6 +141,8 @@ class StaticMember final : public MembershipDecorator {
  private:
   using Milliseconds = std::chrono::milliseconds;
 
+  enum class FloorState : std::uint8_t { low, syncing, raised };
+
   static constexpr Milliseconds kTick{1000};
   static constexpr Milliseconds kStoreInterval{60'000};
   static constexpr Milliseconds kLeastWallJump{1000};
@@ -156,12 +183,34 @@ class StaticMember final : public MembershipDecorator {
   }
 
   void look_for_entries() {
-    if (client_ != nullptr && !lists_.has_entries() && client_->report().statistics.entries != 0) lists_.note_entries();
+    if (client_ == nullptr || lists_.has_entries() || awaits_first_raise()) return;
+    if (client_->report().statistics.entries != 0) lists_.note_entries();
+  }
+
+  /// Such a node claims no entries, so that a start with the wrong version does not stop its peers.
+  bool awaits_first_raise() const { return map_->has_cross_partition_transactions() && !was_raised_; }
+
+  /// Ends the way back to release 0.7.0.
+  void raise_floor() {
+    if (!map_->has_cross_partition_transactions() || floor_state_ != FloorState::low) return;
+    floor_failure_ = floor_.follow(*map_);
+    if (!floor_failure_.empty()) return;
+    was_raised_ = true;
+    floor_state_ = FloorState::syncing;
+    floor_.when_durable([this] {
+      floor_state_ = FloorState::raised;
+      update_lease();
+    });
   }
 
   void update_lease() {
+    // The first raise waits until the lists agree, so that a start with the wrong version can be undone.
+    if (client_ != nullptr && !is_silent_ && lists_.outage().empty()) raise_floor();
     std::string outage = lists_.outage();
-    if (outage.empty() && !is_recorded_) outage = "The node is waiting for the first sync of its storage.";
+    if (outage.empty()) outage = floor_failure_;
+    const bool awaits_floor = map_->has_cross_partition_transactions() && floor_state_ != FloorState::raised;
+    if (outage.empty() && (!is_recorded_ || awaits_floor))
+      outage = "The node is waiting for the first sync of its storage.";
     if (is_silent_) outage = "The node's storage has failed.";
     const bool has_lease = outage.empty();
     {
@@ -182,12 +231,16 @@ class StaticMember final : public MembershipDecorator {
   }
 
   Scheduler& strand_;
+  ProtocolFloor& floor_;
   cluster::ListCheck lists_;
   ClusterMapPtr map_;
   Milliseconds clock_shift_{0};
   MembershipCallbacks* client_ = nullptr;
   bool is_recorded_ = false;  ///< no entry may be on disk before the record that describes it
   bool is_silent_ = false;
+  bool was_raised_ = false;  ///< this process or an earlier one has raised the floor
+  FloorState floor_state_ = FloorState::low;
+  std::string floor_failure_;
   std::atomic<bool> has_lease_ = false;
   std::atomic<Instant> lease_since_{Instant{}};
   mutable base::Mutex mutex_;
@@ -199,8 +252,9 @@ class StaticMember final : public MembershipDecorator {
 
 }  // namespace
 
-std::unique_ptr<Membership> make_static_member(const cluster::ListCheck::Parts& parts, Storage& storage) {
-  return std::make_unique<StaticMember>(parts, storage);
+std::unique_ptr<Membership> make_static_member(const cluster::ListCheck::Parts& parts, Storage& storage,
+                                               ProtocolFloor& floor, bool keeps_protocol) {
+  return std::make_unique<StaticMember>(parts, storage, floor, keeps_protocol);
 }
 
 }  // namespace dht::node

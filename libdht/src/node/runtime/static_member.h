@@ -1,5 +1,6 @@
 // make_static_member: wraps a static membership, which has no leader and none of the node's parts. The wrapper gives
-// stored partitions a new term, keeps the cluster time across restarts, and withholds the lease while lists differ.
+// stored partitions a new term, keeps the cluster time and a raised protocol version across restarts, and withholds the
+// lease while lists differ.
 //
 // Thread rule: as in dht/membership.h.
 #pragma once
@@ -9,10 +10,13 @@
 #include <dht/membership.h>
 
 #include "membership/static/list_check.h"
+#include "node/runtime/protocol_floor.h"
 
 namespace dht::node {
 
-/// Writes nothing before `Membership::start`. Throws std::invalid_argument if the stored entries do not fit the map.
-std::unique_ptr<Membership> make_static_member(const cluster::ListCheck::Parts& parts, Storage& storage);
+/// Writes nothing before `Membership::start`. Throws std::invalid_argument if the stored entries do not fit the map,
+/// or if the map would raise the protocol version although the node `keeps_protocol`.
+std::unique_ptr<Membership> make_static_member(const cluster::ListCheck::Parts& parts, Storage& storage,
+                                               ProtocolFloor& floor, bool keeps_protocol);
 
 }  // namespace dht::node
