@@ -349,7 +349,9 @@ void ToolParser::add_cluster_commands() {
           "If the missing voters still run, there are two clusters afterwards. Read recovery.md in the manual first.");
   flag("--force", call_.force, "Do it. Without this flag the command only says what would happen");
 
-  command("raise-protocol", run_raise_protocol, "Finish an upgrade: raise the protocol version to 6",
+  const std::string summary =
+      "Finish an upgrade: raise the protocol version to " + std::to_string(dht::kNewestProtocol);
+  command("raise-protocol", run_raise_protocol, summary.c_str(),
           "From then on no member can go back to release 0.7.0. All members must be up, and run this release without "
           "--keep-protocol. Without this command the leader raises the version one day after the last member was "
           "upgraded. 'dht status' shows when.");

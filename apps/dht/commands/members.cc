@@ -12,6 +12,8 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include <dht/cluster_map.h>
+
 #include "cluster_status.h"
 #include "commands/commands.h"
 #include "file.h"
@@ -270,16 +272,15 @@ void run_recover(const Invocation& call) {
 }
 
 void run_raise_protocol(const Invocation& call) {
-  constexpr int kRaisedProtocol = 6;
   const InterruptNotice notice("The protocol version may be raised or not. Repeat the command.");
   HttpClient client(call.server);
   client.send({.method = "POST", .target = "/dht/raise-protocol"});
   const int version = ClusterStatus::fetch(client).json().at("protocol");
   // A node of release 0.7.0 accepts the request, but knows only lower versions.
-  if (version < kRaisedProtocol) {
+  if (version < dht::kNewestProtocol) {
     throw CommandError(ExitCode::refused, fmt::format("The cluster uses protocol version {}. For version {}, upgrade "
                                                       "all members and repeat the command.",
-                                                      version, kRaisedProtocol));
+                                                      version, dht::kNewestProtocol));
   }
   if (call.quiet) return;
   print_line(fmt::format("The cluster uses protocol version {}. No member can go back to release 0.7.0.", version));

@@ -7,6 +7,7 @@
 
 #include <fmt/format.h>
 
+#include <dht/cluster_map.h>
 #include <dht/peer_protocol.h>
 
 #include "admin/key_locator.h"
@@ -54,7 +55,6 @@ const char* const kForcedLeaveHint =
 const char* const kOtherNode =
     "Nothing was changed: this request is meant for another node. Use that node's own address, and not a load "
     "balancer.";
-const char* const kRaised = "The cluster uses protocol version 6. No member can go back to release 0.7.0.";
 
 const char* const kPrefixedOperator =
     "Nothing was changed: this request acts on the whole cluster. Use a token without a prefix.";
@@ -176,8 +176,10 @@ void ClusterHandler::raise_protocol(const http::Request& request, Responder resp
   ParameterReader reader(request.query);
   reader.refuse_others();
   if (reader.failure()) return responder.fail(*reader.failure());
+  const std::string done = fmt::format("The cluster uses protocol version {}. No member can go back to release 0.7.0.",
+                                       dht::kNewestProtocol);
   admin_.raise_protocol(
-      audited("raise-protocol", request, answer_with(std::move(responder), kRaised, describe_cluster_error)));
+      audited("raise-protocol", request, answer_with(std::move(responder), done, describe_cluster_error)));
 }
 
 void ClusterHandler::join(const http::Request& request, Responder responder) {
