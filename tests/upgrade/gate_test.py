@@ -1,7 +1,8 @@
 """Upgrades a cluster of the last release under load, and raises its protocol version.
 
 The raise is refused while a member is old or has --keep-protocol, and no other request makes it. Afterwards the old
-version cannot join, and refuses a data directory without changing it.
+version cannot join, and refuses a data directory without changing it. Requests over several hash slots get the answers
+of the old version until the raise, and are atomic after it.
 """
 import argparse
 import hashlib
@@ -9,6 +10,7 @@ import re
 import subprocess
 import time
 
+import cross_slot
 from harness import PATIENCE, free_port, require, say, wait_for
 from harness.nodes import Servers
 from rolling import (FIRST_PROTOCOL, KEPT_PROTOCOL, LEASE_S, NEWEST_PROTOCOL, old_cluster, post, require_watch,
@@ -73,6 +75,29 @@ def upgrade_with_closed_gate(cluster):
     cluster.restart(last, "new")
 
 
+def require_old_answers(cluster):
+    for node in cluster.nodes:
+        cross_slot.require_answers(node, cross_slot.SLOT_BY_SLOT)
+    for node in cluster.nodes_with("new"):
+        require("not yet atomic" in node.status().get("not_atomic", ""), f"the status of {node} lacks the notice")
+
+
+def go_back_after_cross_slot_requests(cluster):
+    """The old version then shows that the expected answers are its own."""
+    require_old_answers(cluster)
+    node = cluster.follower_with("new")
+    cluster.restart(node, "old")
+    require_old_answers(cluster)
+    cluster.restart(node, "new")
+
+
+def require_atomic_answers(cluster):
+    for node in cluster.nodes:
+        require("not_atomic" not in node.status(), f"the status of {node} keeps the notice")
+        cross_slot.require_answers(node, cross_slot.ATOMIC)
+    cross_slot.require_no_partial_write(cluster.nodes)
+
+
 def use_features_without_raise(cluster):
     for node in cluster.nodes:
         wait_for_counted_day(node)
@@ -130,10 +155,12 @@ def main():
     with old_cluster(arguments.old_dhtd, arguments.new_dhtd, arguments.storage) as cluster:
         with cluster.under_load(refused_command="raise-protocol"):
             upgrade_with_closed_gate(cluster)
+            go_back_after_cross_slot_requests(cluster)
             use_features_without_raise(cluster)
             require_versions(cluster, KEPT_PROTOCOL, on_disk)
             raise_protocol(cluster)
             require_versions(cluster, NEWEST_PROTOCOL, on_disk)
+            require_atomic_answers(cluster)
             cluster.restart(cluster.leader(), "new")
         if on_disk:
             require_refused_directory(cluster)
