@@ -263,6 +263,10 @@ void use_fixed_list() {
 
   node.wait_until_ready();
   check(node.status().serving.size() == 32, "a static node serves its share without its peer");
+
+  const auto raised = dht::make_static_membership_with_protocol(dht::ClusterId{7}, {.partitions = 64}, nodes,
+                                                                dht::kTransactionsProtocol);
+  check(raised->map()->has_cross_partition_transactions(), "a raised static list allows transactions over any keys");
 }
 
 void ask_placement(dht::Node& node) {

@@ -353,6 +353,9 @@ TEST_CASE("the digests of a static list never change") {
   const ClusterMapPtr map = make_static_membership(ClusterId{7}, {.partitions = 8}, static_nodes(3))->map();
   CHECK(wire::primaries_digest(*map) == 9507933961602608432U);
   CHECK(wire::list_digest(*map) == 14340609653180047833U);
+  const auto raised =
+      make_static_membership_with_protocol(ClusterId{7}, {.partitions = 8}, static_nodes(3), kTransactionsProtocol);
+  CHECK(wire::list_digest(*raised->map()) == 14340609653180047839U);
 }
 
 TEST_CASE_FIXTURE(StaticCluster, "a node names the rule that its membership breaks after a restart") {
