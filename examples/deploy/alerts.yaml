@@ -107,6 +107,13 @@ groups:
         annotations:
           summary: "Copies in {{ $labels.job }} do not advance. 'dht status' names the sender. Read its log."
 
+      - alert: DhtdKeysBlocked
+        expr: max by (job) (dhtd_warnings{kind="blocking_intent"}) > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "A transaction blocks keys of {{ $labels.job }}. 'dht status' names the member that it waits for."
+
       - alert: DhtdRequestsSlow
         expr: histogram_quantile(0.99, rate(dhtd_request_duration_seconds_bucket[5m])) > 0.25
         for: 10m

@@ -275,6 +275,12 @@ Answer sample_answer_with_sizes() {
           .heartbeat = {.warnings = {{.node = kA, .largest = {{3, 4}}, .outlook = Warning::Outlook::too_large}}}};
 }
 
+Answer sample_answer_with_intent() {
+  const Warning intent{
+      .kind = Warning::Kind::blocking_intent, .node = kA, .count = 1, .duration_ms = 2, .partition = 3, .home = 4};
+  return {.heartbeat = {.warnings = {intent}}};
+}
+
 Answer sample_answer_with_bad_disk() {
   return {.copy_faults = {{.kind = CopyFault::Kind::different, .node = kA, .outlier = kB, .replacement_obstacle = ""}},
           .hello = {.may_replace = false},

@@ -257,6 +257,10 @@ void add_messages(WireSamples& all, MessageType type) {
       add("answer.age", sample_of(decode_answer, sample_answer_with_age()), Lane::control);
       add("answer.stopping", sample_of(decode_answer, sample_answer_of_stopping()), Lane::control);
       add("answer.static", sample_of(decode_answer, {.hello = {.static_list = StaticList{1, true}}}), Lane::control);
+      add("answer.static_raised",
+          sample_of(decode_answer, {.hello = {.static_list = StaticList{.digest = 1, .is_raised = true}}}),
+          Lane::control);
+      add("answer.intent", sample_of(decode_answer, sample_answer_with_intent()), Lane::control);
       add("answer.defaults", sample_of(decode_answer, {}), Lane::control);
       break;
     case MessageType::poll:

@@ -47,6 +47,7 @@ Call sample_call_to_seed();
 Answer sample_answer_with_known_map();
 Answer sample_answer_with_move();
 Answer sample_answer_with_sizes();
+Answer sample_answer_with_intent();
 Call sample_call_to_forget();
 Call sample_call_to_restarted();
 Answer sample_answer_with_age();

@@ -291,6 +291,17 @@ tests:
           - {labels: '{alertname="DhtdDiskAtRisk", job="replaced"}', value: 1}
           - {labels: '{alertname="DhtdDiskAtRisk", job="sparse"}', value: 1}
 
+  - name: DhtdKeysBlocked
+    interval: 1m
+    input_series:
+      - {series: 'dhtd_warnings{job="blocked", kind="blocking_intent"}', values: 1+0x3}
+      - {series: 'dhtd_warnings{job="failover", kind="blocking_intent"}', values: 0 0 0 1}
+    promql_expr_test:
+      - expr: group by (alertname, job) (ALERTS{alertstate="firing"})
+        eval_time: 3m
+        exp_samples:
+          - {labels: '{alertname="DhtdKeysBlocked", job="blocked"}', value: 1}
+
   - name: DhtdMemberForked
     interval: 1m
     input_series:

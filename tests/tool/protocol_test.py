@@ -68,6 +68,7 @@ class Gate(ToolTest):
         a, b = self.node(join=c), self.node(join=c)
         self.servers.wait_until_safe([a, b, c])
         self.assertIn("The raise to 6 waits", self.status_text(a))
+        self.assertIn("several hash slots are not yet atomic", self.status_text(a))
         self.assertEqual(self.dht(a, "raise-protocol", code=REFUSED, says=f"without --keep-protocol: {c.name}."), b"")
 
         c.kill()
@@ -84,6 +85,7 @@ class Gate(ToolTest):
                               lambda: all(node.status()["protocol"] == 6 for node in (a, b, c)))
         self.assertIn(raised, self.status_text(c))
         self.assertNotIn("raise", self.status_text(c))
+        self.assertNotIn("atomic", self.status_text(c))
         self.servers.wait_for("the log has the new protocol", lambda: raised in a.log() + b.log() + c.log())
 
 

@@ -116,7 +116,7 @@ void Leader::survey_members(const LeaderContext& at) {
   warnings_ = warn_of_clocks(at, now - cluster_time_zero_);
   copy_faults_ = list_copy_faults(at, !moves_.moves_left().empty());
   if (suspects_.waiting().count != 0) copy_faults_.push_back(suspects_.waiting());
-  for (const std::vector<Warning>& more : {relief_.warnings(at), warn_of_copies(at, copy_faults_)})
+  for (const std::vector<Warning>& more : {relief_.warnings(at), warn_of_copies(at, copy_faults_), warn_of_intents(at)})
     warnings_.insert(warnings_.end(), more.begin(), more.end());
   scrub_request_ = newest_scrub_request(at);
   if (moves_.moves_left().empty()) {

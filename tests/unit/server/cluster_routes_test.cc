@@ -152,7 +152,12 @@ TEST_CASE("/dht/status has the fields that other programs rely on") {
   const auto answer = server.exchange("GET /dht/status HTTP/1.1\r\nHost: a\r\n\r\n");
   CHECK(status_of(answer) == "200");
   CHECK(field_of(answer, "Content-Type") == "application/json");
-  CHECK(nlohmann::json::parse(body_of(answer)) == nlohmann::json::parse(R"({
+  nlohmann::json json = nlohmann::json::parse(body_of(answer));
+  CHECK(json.at("not_atomic") ==
+        "Commands and transactions over several hash slots are not yet atomic. To make them atomic, upgrade all "
+        "members, and run 'dht raise-protocol'.");
+  json.erase("not_atomic");
+  CHECK(json == nlohmann::json::parse(R"({
     "name": "a", "id": "0000000000000001", "address": "localhost:9876", "cluster": "000000000000004c", "revision": 17,
     "leader": "a", "voters": ["a"], "replicas": 2, "min_copies": 1, "wanted_min_copies": 1,
     "lease_ms": 2500, "protocol": 4, "protocol_raise": {"to": 6, "in_s": 90}, "ready": true, "symptoms": [],

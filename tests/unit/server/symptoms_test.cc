@@ -72,14 +72,14 @@ struct ThreeMembers : ServerDouble {
     return nlohmann::json::parse(fetch(path)).at("message");
   }
   std::string metrics_text() {
-    const dht::NodeMetrics node;
     const dht::DurationHistogram syncs;
     return metrics::metrics_page(
-        {"1", status, node, syncs, syncs, shared.audit, {}, {}, 0, 0, 0, 0, 0, 0, {}, {}, false, {}, 0, {}});
+        {"1", status, counters, syncs, syncs, shared.audit, {}, {}, 0, 0, 0, 0, 0, 0, {}, {}, false, {}, 0, {}});
   }
 
   dht::NodeStatus& status = admin.node_status;
   dht::ClusterMap map = *status.map;
+  dht::NodeMetrics counters;
   dht::NodeId silent{};  ///< active, but without a lease
 };
 
@@ -271,6 +271,49 @@ TEST_CASE_FIXTURE(ThreeMembers, "the warning about a last copy offers no removal
   };
   CHECK(message(false) == "Start \"b\": it has the only current copy of some keys.");
   CHECK(contains(message(true), "'dht forget b' would make these partitions begin empty"));
+}
+
+TEST_CASE_FIXTURE(ThreeMembers, "the status names a blocking intent and its home, but no key") {
+  map.partitions.edit(9).primary = kMemberC;
+  status.oldest_intent = {.partition = 7, .home = 9, .age = std::chrono::seconds(5), .keys = 2, .first_key = "secret"};
+  status.warnings = {{.kind = dht::Warning::Kind::blocking_intent,
+                      .node = kMemberA,
+                      .count = 2,
+                      .duration_ms = 5000,
+                      .partition = 7,
+                      .home = 9}};
+  nlohmann::json warning = fetch_status().at("warnings").at(0);
+  const auto message = warning.at("message").get<std::string>();
+  CHECK(contains(message, R"(2 keys of partition 7 on "a" for 5 s)"));
+  CHECK(contains(message, R"(partition 9, whose primary is "c")"));
+  warning.erase("message");
+  CHECK(warning == nlohmann::json::parse(R"({"kind": "blocking_intent", "node": "a", "count": 2, "missing_bytes": 0,
+      "partition": 7, "home": 9, "home_primary": "c", "duration_ms": 5000})"));
+  CHECK(fetch_status().at("health").at("level") == "bad");
+  CHECK(contains(metrics_text(), "\ndhtd_warnings{kind=\"blocking_intent\"} 1\n"));
+  CHECK(contains(metrics_text(), "\ndhtd_oldest_intent_age_seconds 5\n"));
+  CHECK_FALSE(contains(fetch("/dht/status") + metrics_text(), "secret"));
+}
+
+TEST_CASE_FIXTURE(ThreeMembers, "the metrics count transactions") {
+  counters.transactions.commits = 1;
+  counters.transactions.wounds = 2;
+  counters.transactions.waits = 3;
+  counters.transactions.grouped = 4;
+  counters.transactions.snapshots = 5;
+  counters.transactions.snapshot_conflicts = 6;
+  for (const char* line : {"\ndhtd_transaction_commits_total 1\n", "\ndhtd_transaction_wounds_total 2\n",
+                           "\ndhtd_transaction_waits_total 3\n", "\ndhtd_transactions_grouped_total 4\n",
+                           "\ndhtd_snapshot_reads_total 5\n", "\ndhtd_snapshot_read_conflicts_total 6\n",
+                           "\ndhtd_oldest_intent_age_seconds 0\n"})
+    CHECK_MESSAGE(contains(metrics_text(), line), line);
+}
+
+TEST_CASE_FIXTURE(ThreeMembers, "only a cluster that is not raised says that its transactions are not atomic") {
+  map.least_protocol = dht::kCopiesProtocol;
+  CHECK(contains(fetch_status().at("not_atomic").get<std::string>(), "'dht raise-protocol'"));
+  map.least_protocol = dht::kTransactionsProtocol;
+  CHECK_FALSE(fetch_status().contains("not_atomic"));
 }
 
 TEST_CASE_FIXTURE(ThreeMembers, "a warning forbids no stop, but explains a missing copy") {

@@ -80,6 +80,7 @@ bool add_risks(const dht::NodeStatus& status, const Findings& warnings, Health& 
   add_if(std::ranges::count(status.copy_faults, dht::CopyFault::Kind::different, &dht::CopyFault::kind) > 0,
          "copies differ");
   add_if(full > 0, "puts are refused: " + count_of(full, "member is", "members are") + " full");
+  add_if(warned("blocking_intent") > 0, "a transaction blocks keys");
   const bool is_severe = !health.risks.empty();
   add_if(warned("forked_member") > 0, "a member has another history");
   add_if(warned("slow_disk") > 0, "a disk is slow");

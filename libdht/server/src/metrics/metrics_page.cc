@@ -118,7 +118,7 @@ void write_warnings(PageWriter& page, const MetricsSources& sources) {
   using Kind = dht::Warning::Kind;
   const dht::NodeStatus& status = sources.status;
   page.gauge("dhtd_warnings",
-             "Warnings about redundancy, room, clocks and certificates, in the whole cluster as this node sees it.");
+             "Warnings about redundancy, room, clocks, certificates and intents, in the whole cluster.");
   const doctor::Findings warnings = doctor::all_warnings(status, sources.certificate_warnings);
   for (const std::string_view kind : doctor::warning_kinds())
     page.value(std::ranges::count(warnings, kind, &doctor::Finding::kind), label("kind", kind));
@@ -192,6 +192,25 @@ void write_clients(PageWriter& page, const MetricsSources& sources) {
       .value(sources.unknown_scripts);
 }
 
+void write_transactions(PageWriter& page, const MetricsSources& sources) {
+  const dht::NodeMetrics::Transactions& counts = sources.node.transactions;
+  page.counter("dhtd_transaction_commits_total", "Transactions over several partitions that this node has committed.")
+      .value(counts.commits.load());
+  page.counter("dhtd_transaction_wounds_total", "Attempts that this node has aborted, because they blocked a request.")
+      .value(counts.wounds.load());
+  page.counter("dhtd_transaction_waits_total", "How often a request has waited for an intent on this node.")
+      .value(counts.waits.load());
+  page.counter("dhtd_transactions_grouped_total", "Transactions that this node has sent together with others.")
+      .value(counts.grouped.load());
+  page.counter("dhtd_snapshot_reads_total", "Reads of several partitions at one moment that wrote nothing.")
+      .value(counts.snapshots.load());
+  page.counter("dhtd_snapshot_read_conflicts_total", "Attempts at such a read during which a key changed.")
+      .value(counts.snapshot_conflicts.load());
+  const dht::Duration age = sources.status.oldest_intent ? sources.status.oldest_intent->age : dht::Duration::zero();
+  page.gauge("dhtd_oldest_intent_age_seconds", "Age of the oldest intent of which this node is the primary, or 0.")
+      .value(std::chrono::duration<double>(age).count());
+}
+
 void write_room(PageWriter& page, const MetricsSources& sources) {
   page.gauge("dhtd_entries", "Entries of which this node is the primary.").value(sources.status.statistics.entries);
   const dht::Space& space = sources.status.space;
@@ -260,8 +279,8 @@ void write_process(PageWriter& page, const MetricsSources& sources) {
 
 std::string metrics_page(const MetricsSources& sources) {
   PageWriter page;
-  for (const auto write : {write_cluster, write_symptoms, write_warnings, write_integrity, write_clients, write_room,
-                           write_waits, write_process})
+  for (const auto write : {write_cluster, write_symptoms, write_warnings, write_integrity, write_clients,
+                           write_transactions, write_room, write_waits, write_process})
     write(page, sources);
   return page.text();
 }

@@ -1,6 +1,7 @@
 #include "leader/integrity/copy_warnings.h"
 
 #include <algorithm>
+#include <functional>
 #include <map>
 #include <utility>
 
@@ -45,6 +46,7 @@ std::vector<Warning> warn_of_copies(const LeaderContext& context, const std::vec
   for (const auto& [node, member] : context.members.all()) {
     if (!context.is_alive(node)) continue;
     for (const Warning& warning : member.report.warnings) {
+      if (warning.kind == Warning::Kind::blocking_intent) continue;
       // Many members may report the same fork, and the limit must not cut it off.
       if (warning.kind != Warning::Kind::forked_member) {
         warnings.push_back(warning);
@@ -54,6 +56,20 @@ std::vector<Warning> warn_of_copies(const LeaderContext& context, const std::vec
     }
   }
   warnings.resize(std::min(warnings.size(), kMostCopyWarnings));
+  return warnings;
+}
+
+std::vector<Warning> warn_of_intents(const LeaderContext& context) {
+  constexpr std::size_t kMostIntentWarnings = 4;
+  std::vector<Warning> warnings;
+  for (const auto& [node, member] : context.members.all()) {
+    if (!context.is_alive(node)) continue;
+    for (const Warning& warning : member.report.warnings) {
+      if (warning.kind == Warning::Kind::blocking_intent) warnings.push_back(warning);
+    }
+  }
+  std::ranges::stable_sort(warnings, std::greater{}, &Warning::duration_ms);
+  warnings.resize(std::min(warnings.size(), kMostIntentWarnings));
   return warnings;
 }
 

@@ -146,7 +146,8 @@ std::string Heartbeats::describe_loss() const {
 void Heartbeats::log_new_warnings(const std::vector<Warning>& warnings) {
   for (const Warning& warning : warnings) {
     using enum Warning::Kind;
-    constexpr std::array kLogged{no_room_for_copies, wrong_clock, slow_disk, directory_replaced, no_disk_reserve};
+    constexpr std::array kLogged{no_room_for_copies, wrong_clock,     slow_disk,
+                                 directory_replaced, no_disk_reserve, blocking_intent};
     if (std::ranges::count(kLogged, warning.kind) == 0) continue;
     const auto is_same = [&](const Warning& known) {
       return known.kind == warning.kind && known.node == warning.node && known.relief == warning.relief;

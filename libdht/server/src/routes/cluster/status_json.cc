@@ -18,6 +18,10 @@ namespace {
 
 using Json = nlohmann::ordered_json;
 
+constexpr const char* kNotAtomic =
+    "Commands and transactions over several hash slots are not yet atomic. To make them atomic, upgrade all members, "
+    "and run 'dht raise-protocol'.";
+
 /// A member's name, or its id if the map does not list the member.
 std::string name_of(const dht::ClusterMap& map, dht::NodeId id) {
   const auto* node = map.find(id);
@@ -68,6 +72,13 @@ Json symptoms_to_json(const dht::NodeStatus& status) {
   return list;
 }
 
+/// Names no key, because every access token may read the status.
+Json intent_to_json(const dht::Warning& warning, const dht::ClusterMap& map) {
+  Json json{{"partition", warning.partition}, {"home", warning.home}, {"duration_ms", warning.duration_ms}};
+  if (warning.home < map.partitions.size()) json["home_primary"] = name_of(map, map.partitions[warning.home].primary);
+  return json;
+}
+
 Json warnings_to_json(const dht::NodeStatus& status, const doctor::Observations& observed) {
   Json list = Json::array();
   for (const doctor::Finding& warning : doctor::all_warnings(status, observed.certificates)) {
@@ -78,6 +89,7 @@ Json warnings_to_json(const dht::NodeStatus& status, const doctor::Observations&
     entry["count"] = figures.count;
     entry["missing_bytes"] = figures.missing_bytes;
     if (figures.kind == dht::Warning::Kind::wrong_clock) entry["clock_ahead_ms"] = figures.clock_ahead_ms;
+    if (figures.kind == dht::Warning::Kind::blocking_intent) entry.update(intent_to_json(figures, *status.map));
     entry["message"] = warning.message;
     if (figures.kind == dht::Warning::Kind::last_copy_down && !observed.may_advise_removal)
       entry["message"] = fmt::format("Start \"{}\": it has the only current copy of some keys.", warning.members[0]);
@@ -265,6 +277,7 @@ std::string to_json(const dht::NodeStatus& status, const dht::ClusterStatistics&
       json["protocol_raise"] = {{"to", dht::kNewestProtocol}, {"in_s", nullptr}};
       if (const auto left = status.protocol_raise_in) json["protocol_raise"]["in_s"] = *left / std::chrono::seconds(1);
     }
+    if (!map.has_cross_partition_transactions() && !status.search) json["not_atomic"] = kNotAtomic;
   }
   json["ready"] = status.ready;
   json["health"] = health_to_json(doctor::assess_health(status, statistics, observed));
