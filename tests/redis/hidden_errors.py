@@ -99,11 +99,14 @@ def check_missing_features(client):
 def main(dhtd):
     # The long lease keeps a slow machine from causing a failover.
     options = ("--lua", "--partitions=16", "--lease=10000", f"--max-value-bytes={LIMIT}")
+    with Servers(dhtd) as servers:
+        node = servers.start_node(*options, "--keep-protocol")
+        with node.redis() as client:
+            check_cross_slot(node, client)
     for code, count, flags in (("ERR", 1, ("--full-collection-error=err",)), ("OOM", 3, ())):
         with Servers(dhtd) as servers:
             nodes = servers.start_cluster(count, *options, *flags)
             with nodes[0].redis() as client:
-                check_cross_slot(nodes[0], client)
                 check_fill(nodes, client)
                 check_missing_features(client)
             for node in nodes:

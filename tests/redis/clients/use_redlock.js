@@ -24,7 +24,7 @@ async function outcome(attempt) {
 }
 
 async function check() {
-  const keys = [`{redlock-${version}}a`, `{redlock-${version}}b`];
+  const keys = [`redlock-${version}-a`, `redlock-${version}-b`];
   const lock = await (await redlock.acquire(keys, HOUR)).extend(2 * HOUR);
   ok((await client.pttl(keys[1])) > HOUR);
   await redlock.release(lock);

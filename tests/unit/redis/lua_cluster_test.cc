@@ -219,10 +219,11 @@ TEST_CASE("a loaded script is known to all members, and runs here if the primary
   CHECK(lab.ask(2, {"EVALSHA", sha1, "1", lab.key}).starts_with("-NOSCRIPT"));
 }
 
-TEST_CASE("a script across the partitions of a slot changes nothing, and the other scripts of the slot run") {
+TEST_CASE("before the raise, a script across the partitions of a slot changes nothing, and the others run") {
   const TenantPartitioner tenants;
   LuaCluster served(1, [&](const dht::testing::NewProcess& process) {
     process.parts.partitioner = &tenants;
+    process.options.keep_protocol = true;
     return nullptr;
   });
   LuaNode& node = served.nodes[0];

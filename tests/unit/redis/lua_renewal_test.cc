@@ -215,6 +215,36 @@ TEST_CASE_FIXTURE(ThreeLocks, "a renewal finds the undeclared keys of 100 read l
     CHECK(ask(fmt::format("EXISTS {0} {{{0}}}:me:1 {{{0}}}:me:2", i)) == ":3\r\n");
 }
 
+struct ThreeLocksAfterRaise : ThreeLocks {
+  ThreeLocksAfterRaise() { raise_protocol(admin); }
+};
+
+TEST_CASE_FIXTURE(ThreeLocksAfterRaise, "a renewal is one transaction, and goes on by slot after a conflict") {
+  SUBCASE("without a conflict it may also shorten an expiry") {
+    ask("PEXPIRE b 90000");
+    CHECK(ask(eval_line(kRenewLocks)) == "*3\r\n:1\r\n:1\r\n:1\r\n");
+    CHECK(ttls() == "30000 30000 30000");
+  }
+  SUBCASE("a lock that always conflicts does not stop the others") {
+    for (int i = 0; i < 100; ++i)
+      race("a", "HINCRBY a me 1");
+    CHECK(ask(eval_line(kRenewLocks)).starts_with("-OUTCOMEUNKNOWN "));
+    CHECK(ttls() == "10000 30000 30000");
+  }
+  SUBCASE("a script that then does more than renew is one transaction again") {
+    race("a", "DEL b");
+    CHECK(ask(eval_line("for _, k in ipairs(KEYS) do if redis.call('expire', k, 30) == 0 then "
+                        "redis.call('set', k, 1, 'ex', 20) end end return 7")) == ":7\r\n");
+    CHECK(ttls() == "30000 20000 30000");
+  }
+  SUBCASE("any other script stays one transaction") {
+    for (int i = 0; i < 3; ++i)
+      race("a", "HINCRBY c me 1");
+    CHECK(ask(eval_line("redis.call('expire', 'a', 30) return redis.call('hincrby', 'b', 'me', "
+                        "redis.call('hget', 'c', 'me'))")) == ":5\r\n");
+  }
+}
+
 struct RenewingCluster : ServedCluster {
   using ServedCluster::ServedCluster;
 
@@ -224,7 +254,7 @@ struct RenewingCluster : ServedCluster {
 
 TEST_CASE("a renewal spans the partitions of a custom partitioner, but not on the cluster port") {
   const TenantPartitioner tenants;
-  RenewingCluster lab({}, &tenants);
+  RenewingCluster lab({}, &tenants, Protocol::kept);
   lab.ask(lab.plain, lock_lines("a/{x}") + lock_lines("b/{x}") + lock_lines("c"));
   const std::string renewal = eval_line(kRenewLocks, "3 a/{x} b/{x} c 30000");
   CHECK(lab.ask(lab.routed, renewal).starts_with("-CROSSSLOT "));
@@ -235,9 +265,11 @@ TEST_CASE("a renewal spans the partitions of a custom partitioner, but not on th
 
 TEST_CASE("100 held locks survive a failover, while other locks of their renewal are taken and released") {
   bool are_read_locks = false;
+  Protocol protocol = Protocol::newest;
   SUBCASE("locks") {}
   SUBCASE("read locks") { are_read_locks = true; }
-  RenewingCluster lab;
+  SUBCASE("locks before the raise") { protocol = Protocol::kept; }
+  RenewingCluster lab({}, nullptr, protocol);
   lab.cluster.network().set_latency(10ms, 30ms);
   std::string keys = are_read_locks ? "208" : "104";
   std::string setup;

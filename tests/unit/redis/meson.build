@@ -4,12 +4,13 @@ if not builds_apps
 endif
 
 unit_redis = executable('unit_redis',
-  files('access_test.cc', 'audit_test.cc', 'cluster_view_test.cc', 'collection_reads_test.cc',
+  files('access_test.cc', 'any_keys_test.cc', 'audit_test.cc', 'cluster_view_test.cc', 'collection_reads_test.cc',
         'cross_slot_copy_test.cc', 'database_test.cc', 'entry_copies_test.cc', 'glob_pattern_test.cc',
         'hidden_errors_test.cc', 'in_cluster_test.cc', 'partitioner_test.cc', 'pubsub_test.cc',
         'script_test.cc', 'sentinel_port_test.cc', 'sentinel_test.cc', 'session_test.cc', 'slot_batch_test.cc',
         'transaction_test.cc', 'unsupported_test.cc'),
-  lua_dep.found() ? files('lua_cluster_test.cc', 'lua_publish_test.cc', 'lua_renewal_test.cc', 'lua_test.cc', 'lua_transaction_test.cc') : [],
+  lua_dep.found() ? files('lua_any_keys_test.cc', 'lua_cluster_test.cc', 'lua_publish_test.cc',
+                          'lua_renewal_test.cc', 'lua_test.cc', 'lua_transaction_test.cc') : [],
   cpp_args: light_test_args,
   include_directories: [server_include, include_directories('../server')],
   dependencies: [dht_server_dep, doctest_main_dep, dht_testing_dep, fmt_dep], objects: optimized_objects,

@@ -16,7 +16,7 @@ namespace {
 const TenantPartitioner kTenants;
 
 struct TenantCluster : ServedCluster {
-  TenantCluster() : ServedCluster({}, &kTenants) {}
+  explicit TenantCluster(Protocol its_protocol = Protocol::newest) : ServedCluster({}, &kTenants, its_protocol) {}
 
   std::string run(const std::string& lines) { return ask(plain, lines); }
   std::string run_words(const std::vector<std::string>& words) {
@@ -29,7 +29,13 @@ struct TenantCluster : ServedCluster {
   }
 };
 
-TEST_CASE_FIXTURE(TenantCluster, "pipelines across the partitions of a slot have the default partitioner's replies") {
+struct UnraisedTenantCluster : TenantCluster {
+  UnraisedTenantCluster() : TenantCluster(Protocol::kept) {}
+};
+
+TEST_CASE_TEMPLATE("pipelines across the partitions of a slot have the default partitioner's replies", Lab,
+                   TenantCluster, UnraisedTenantCluster) {
+  Lab lab;
   const std::vector<std::string> commands{"SET @ 1",   "INCR @",       "GET @",        "MSET @ 5 @ 6 @ 7", "MGET @ @ @",
                                           "DEL @ @",   "UNLINK @ @",   "EXISTS @ @",   "TOUCH @ @",        "SADD @s 1",
                                           "SADD @s 2", "SUNION @s @s", "SINTER @s @s", "SDIFF @s @s"};
@@ -44,11 +50,19 @@ TEST_CASE_FIXTURE(TenantCluster, "pipelines across the partitions of a slot have
       pipeline.replace(at, 1, keys[random() % keys.size()]);
     pipeline += seed % 3 == 0 ? "FLUSHALL\nKEYS *" : "MULTI\nFLUSHDB\nEXEC\nKEYS *";
     CAPTURE(pipeline);
-    REQUIRE(run(pipeline) == model.wire.ask(pipeline));
+    REQUIRE(lab.run(pipeline) == model.wire.ask(pipeline));
   }
 }
 
-TEST_CASE_FIXTURE(TenantCluster, "an atomic command whose slot spans partitions changes nothing") {
+TEST_CASE_FIXTURE(TenantCluster, "atomic commands span the partitions of a slot") {
+  CHECK(run("SADD a/{x} 1\nMSETNX b/{x} 1 c/{x} 1\nSMOVE a/{x} d/{x} 1\nSUNIONSTORE e/{x} d/{x}") ==
+        repeated(":1\r\n", 4));
+  CHECK(run("EXPIRE e/{x} 100\nRENAME e/{x} a/{x}\nTTL a/{x}") == ":1\r\n+OK\r\n:100\r\n");
+  CHECK(run("WATCH a/{x} b/{x}\nMULTI\nINCR b/{x}\nDEL a/{x} c/{x} e/{x}\nEXEC").ends_with("*2\r\n:2\r\n:2\r\n"));
+}
+
+TEST_CASE_FIXTURE(UnraisedTenantCluster,
+                  "before the raise, an atomic command whose slot spans partitions changes nothing") {
   run("SADD a/{x} 1");
   for (const char* const commands :
        {"MSETNX b/{x} 1 c/{x} 1", "SMOVE a/{x} b/{x} 1", "SUNIONSTORE b/{x} a/{x}", "RENAME a/{x} b/{x}",
@@ -64,7 +78,7 @@ TEST_CASE_FIXTURE(TenantCluster, "an atomic command whose slot spans partitions 
   CHECK(run("MULTI\nMSETNX b/{x}1 1 b/{x}2 1\nINCR b/{x}1\nINCR c/{y}\nEXEC").ends_with("*3\r\n:1\r\n:2\r\n:1\r\n"));
 }
 
-TEST_CASE_FIXTURE(TenantCluster, "keys that share a slot by chance can be renamed across partitions") {
+TEST_CASE_FIXTURE(UnraisedTenantCluster, "keys that share a slot by chance can be renamed across partitions") {
   std::string twin;
   for (int number = 0; dht::hash_slot(twin) != dht::hash_slot("a/cart"); ++number)
     twin = "b/" + std::to_string(number);

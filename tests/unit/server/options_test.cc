@@ -543,6 +543,9 @@ TEST_CASE("the ports for Redis clients are closed by default, and each needs a n
   CHECK(parsed.options->redis_port == 6379);
   CHECK(parsed.options->redis_cluster_port == 7000);
   CHECK(parsed.options->exec_needs_one_slot);
+  CHECK(parse({"--redis-exec=by-slot"}).options.value().exec_by_slot);
+  const dht::ServerOptions atomic = parse({"--redis-exec=atomic"}).options.value();
+  CHECK((!atomic.exec_by_slot && !atomic.exec_needs_one_slot));
   CHECK(parse({"--redis-port", "9876"}).err.starts_with("--port and --redis-port are both 9876"));
   CHECK(parse({"--sentinel-port", "9876"}).err.starts_with("--port and --sentinel-port are both 9876"));
   CHECK(parse({"--advertise-sentinel", "a:1"}).err.starts_with("--advertise-sentinel needs the option"));

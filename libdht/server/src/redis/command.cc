@@ -7,7 +7,7 @@
 #include "model/transaction_run.h"
 #include "redis/commands/support/table_walk.h"
 #include "redis/protocol/error_texts.h"
-#include "redis/scripts/script_command.h"
+#include "redis/scripts/spanning_script.h"
 #include "redis/transactions/full_collection.h"
 
 namespace dhtd::redis {
@@ -22,8 +22,14 @@ void explain_addition(dht::Table& table, std::string key, Replier replier) {
   });
 }
 
+Grouping grouping_of_scattered(const KeyCall& call, const Translation& translation) {
+  if (translation.decide || call.command.script != nullptr) return Grouping::whole;
+  return prefers_one_transaction(call) ? Grouping::whole_if_it_fits : Grouping::by_slot;
+}
+
 void run_on_keys(const CommandCall& call, SlotUse slots, Replier& replier) {
-  if (!slots.is_several() && !spans_custom_partitions(call)) {
+  const bool is_scattered = slots.is_several() || spans_custom_partitions(call);
+  if (!is_scattered) {
     Translation translation = checked_translation(call);
     const std::size_t steps = translation.steps.size();
     if (!translation.decide && steps > 0 && steps <= dht::kMaxTransactionSteps) {
@@ -45,10 +51,11 @@ void run_on_keys(const CommandCall& call, SlotUse slots, Replier& replier) {
   // A job needs the arguments after this call has returned.
   OwnedArguments arguments(call.arguments);
   Translation translation = checked_translation(call.with(call.command, arguments.get()));
-  run_key_job(call.context(), std::move(translation), call.client.version,
-              [arguments = std::move(arguments), replier = std::move(replier)](JobResult result) mutable {
-                replier.send_owned(std::move(result).to_reply(replier.admin()));
-              });
+  const Grouping grouping = is_scattered ? grouping_of_scattered(call, translation) : Grouping::by_slot;
+  auto reply = [arguments = std::move(arguments), replier = std::move(replier)](JobResult result) mutable {
+    replier.send_owned(std::move(result).to_reply(replier.admin()));
+  };
+  run_key_job(call.context(), std::move(translation), call.client.version, std::move(reply), grouping);
 }
 
 }  // namespace
@@ -87,9 +94,16 @@ bool spans_custom_partitions(const KeyCall& call) {
   return false;
 }
 
+bool may_span_slots(const KeyCall& call) {
+  return !call.needs_one_slot && !call.service.exec_needs_one_slot && call.service.has_cross_partition_transactions();
+}
+
+bool prefers_one_transaction(const KeyCall& call) {
+  return !call.needs_one_slot && !call.service.exec_by_slot && call.service.has_cross_partition_transactions();
+}
+
 void require_one_transaction(const KeyCall& call) {
-  if (slots_of(call).is_several() || spans_custom_partitions(call))
-    throw CommandError(cross_slot_text(call.service.admin));
+  if (has_scattered_keys(call) && !may_span_slots(call)) throw CommandError(cross_slot_text(call.service.admin));
 }
 
 access::Database to_database(std::string_view argument) {
@@ -186,7 +200,7 @@ void run_command(const CommandCall& call, SlotUse slots, Replier& replier) {
   if (command.run != nullptr && command.run(call, replier)) return;
   if (command.script != nullptr) {
     if (std::optional<ScriptRequest> request = command.script(call))
-      return run_script(call.context(), call.account, *std::move(request), reply_with_result(replier));
+      return run_script_in_order(call, *std::move(request), replier);
   }
   if (command.translate != nullptr) return run_on_keys(call, slots, replier);
   if (command.answer != nullptr) return replier.send([&](ReplyWriter& out) { command.answer(call, out); });

@@ -134,7 +134,8 @@ struct KeyCall {
   Arguments arguments;  ///< their number fits `command.arity`
   RedisService& service;
   access::Database database{};
-  std::uint64_t seed = 0;  ///< for random choices; differs between calls at the same time
+  bool needs_one_slot = false;  ///< true on the cluster port; see `may_span_slots`
+  std::uint64_t seed = 0;       ///< for random choices; differs between calls at the same time
 
   std::string_view operator[](std::size_t index) const noexcept { return arguments[index]; }
   std::size_t size() const noexcept { return arguments.size(); }
@@ -145,7 +146,12 @@ struct KeyCall {
 struct CommandCall : KeyCall {
   CommandCall(const Command& called, Arguments words, ClientState& its_client, RedisService& its_service,
               listener::SessionHost& its_host, access::Account& its_account, Subscriber& its_subscriber) noexcept
-      : KeyCall{called, words, its_service, its_client.database, (its_client.id << 32U) + its_client.commands},
+      : KeyCall{called,
+                words,
+                its_service,
+                its_client.database,
+                its_client.view == View::cluster,
+                (its_client.id << 32U) + its_client.commands},
         client(its_client),
         host(its_host),
         account(its_account),
@@ -170,6 +176,14 @@ Arguments key_arguments(const Command& command, Arguments arguments) noexcept;
 SlotUse slots_of(const KeyCall& call);
 /// True if a custom partitioner puts the keys into several partitions. They may still be in one slot.
 bool spans_custom_partitions(const KeyCall& call);
+/// True if the keys are in several slots, or in several partitions of a custom partitioner.
+inline bool has_scattered_keys(const KeyCall& call) {
+  return slots_of(call).is_several() || spans_custom_partitions(call);
+}
+/// False if a command that needs one transaction gets CROSSSLOT for scattered keys.
+bool may_span_slots(const KeyCall& call);
+/// False if MSET, DEL, MGET and similar commands run slot by slot.
+bool prefers_one_transaction(const KeyCall& call);
 /// Throws CommandError unless the keys can share a transaction.
 void require_one_transaction(const KeyCall& call);
 /// Throws CommandError if the argument is not the number of a database.

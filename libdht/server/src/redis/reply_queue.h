@@ -78,6 +78,11 @@ class ReplyQueue {
   CommandNumber add(const BegunCommand& command);
   /// Sets the slots of the last command, which must be in flight.
   void set_slots(SlotUse slots) noexcept { pending_.back().slots = slots; }
+  bool is_oldest(CommandNumber number) const noexcept { return number == oldest_; }
+  /// No later command begins while this one is in flight.
+  void hold_later_commands(CommandNumber number) noexcept {
+    if (!is_broken_) pending_[number - oldest_].slots = SlotUse::several();
+  }
   /// Call this after the last command was added and run. `rest`: see `activity::Client::add_slow`.
   void watch_time(access::Database database, std::string_view key, dht::base::DelayCause rest);
   /// The size of the commands under way and of the replies that wait.
@@ -154,6 +159,9 @@ class Replier {
   const ClusterAdmin& admin() const noexcept { return queue_->admin(); }
 
   std::size_t expected_reply_bytes() const noexcept { return queue_->expected_reply_bytes(); }
+  /// True if all earlier commands have ended.
+  bool is_oldest() const noexcept { return queue_->is_oldest(number_); }
+  void hold_later_commands() noexcept { queue_->hold_later_commands(number_); }
   /// Calls `write` with a ReplyWriter, before this function returns.
   template <typename Write>
   void send(Write write) {

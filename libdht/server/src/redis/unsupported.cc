@@ -117,6 +117,11 @@ void UnsupportedLog::note_error(std::string_view reply, const activity::Client& 
            fmt::format("The command has failed, and some libraries hide this. {} {}", kHashTagAdvice, kDatabaseAdvice));
 }
 
+void UnsupportedLog::note_split_write() {
+  log_once(logged_commands_, "a command or MULTI that is too large for one transaction",
+           fmt::format("it runs slot by slot, so it is not atomic. The limits: {}.", kPartitionLimits));
+}
+
 void UnsupportedLog::log_once(std::set<std::string>& logged, const std::string& subject, std::string_view advice) {
   {
     const std::lock_guard lock(mutex_);

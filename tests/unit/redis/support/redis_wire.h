@@ -146,6 +146,13 @@ struct ServiceOver {
   RedisWire wire{service};
 };
 
+/// A FakeAdmin begins without transactions over several partitions.
+inline void raise_protocol(FakeAdmin& admin) {
+  dht::ClusterMap map = *admin.map();
+  map.least_protocol = dht::kTransactionsProtocol;
+  admin.node_status.map = std::make_shared<const dht::ClusterMap>(std::move(map));
+}
+
 /// Returns a command as client libraries send it.
 inline std::string resp_command(std::initializer_list<std::string_view> words) {
   std::string bytes;

@@ -4,6 +4,7 @@
 #pragma once
 
 #include <chrono>
+#include <cstdint>
 #include <optional>
 #include <string>
 
@@ -14,10 +15,13 @@
 
 namespace dhtd::testing {
 
+/// `kept`: as after an upgrade, the cluster has no transactions over several partitions until its version is raised.
+enum class Protocol : std::uint8_t { newest, kept };
+
 struct ServedCluster {
   explicit ServedCluster(std::optional<std::chrono::milliseconds> its_lease = {},
-                         const dht::Partitioner* its_partitioner = nullptr)
-      : lease(its_lease), partitioner(its_partitioner) {
+                         const dht::Partitioner* its_partitioner = nullptr, Protocol its_protocol = Protocol::newest)
+      : lease(its_lease), partitioner(its_partitioner), protocol(its_protocol) {
     admin.set_partitioner(partitioner);
     service.now = [this] { return cluster.timeline().now(); };
   }
@@ -43,9 +47,11 @@ struct ServedCluster {
   }
   const std::optional<std::chrono::milliseconds> lease;
   const dht::Partitioner* const partitioner;
+  const Protocol protocol;
   dht::testing::Cluster cluster{
       {.node = {.partitions = 16}, .on_new_process = [this](const dht::testing::NewProcess& process) {
          process.options.lease = lease;
+         process.options.keep_protocol = protocol == Protocol::kept;
          process.parts.partitioner = partitioner;
          process.options.metadata = redis::metadata_for({.port = static_cast<std::uint16_t>(7000 + process.node)});
          return nullptr;

@@ -22,17 +22,18 @@ constexpr const char* kBusyKeyAdvice =
 
 /// `decide` gets the results for the source and for the destination.
 Translation read_both(const KeyCall& call, std::function<Translation(StepResults)> decide) {
-  if (slots_of(call).is_several()) {
+  if (slots_of(call).is_several() && !may_span_slots(call)) {
     throw CommandError(std::string(kCrossSlot) +
                        ". This command has changed nothing. It takes keys of two slots only outside of MULTI, on the "
                        "plain port of a node without --redis-exec=one-slot. " +
                        std::string(kHashTagAdvice));
   }
-  return {.steps = {Step::read(call[1]), read_without_value(call[2])}, .decide = std::move(decide)};
+  return {
+      .steps = {Step::read(call[1]), read_without_value(call[2])}, .decide = std::move(decide), .copies_expiry = true};
 }
 
 /// Stores the value and the expiry of `source`, and then does `on_source` with its key. The TTL that was read would be
-/// too long by a round trip, so only a program's own Table uses it.
+/// too long by a round trip, so a SlotTransaction of all slots replaces it by the absolute expiry.
 Translation put_copy(std::string_view key, const dht::StepResult& source, const Step& on_source, ReplyFunction reply) {
   Translation translation = replace_value(key, std::string(value_of(source)), std::move(reply));
   translation.steps.front().ttl =
@@ -134,9 +135,11 @@ bool are_keys_unrelated(const KeyCall& call) {
          (spans_custom_partitions(call) && !dht::has_hash_tag(call[1]) && !dht::has_hash_tag(call[2]));
 }
 
-/// A client that knows about slots, or relies on atomic commands, gets CROSSSLOT.
+/// For a cluster without transactions over several partitions. A client that knows about slots, or relies on atomic
+/// commands, gets CROSSSLOT.
 bool copy_across_slots(const CommandCall& call, Replier& replier) {
   if (call.client.view == View::cluster || call.service.exec_needs_one_slot || !are_keys_unrelated(call)) return false;
+  if (call.service.has_cross_partition_transactions()) return false;
   const bool is_copy = call.command.name == "copy";
   CrossSlotCopy::Request request{.source = std::string(call[1]),
                                  .target = std::string(call[2]),

@@ -1,4 +1,4 @@
-// MGET. Keys of one hash slot are read at one moment, if they fit into a transaction. Other keys are read in groups,
+// MGET. The keys are read at one moment, if they can share a transaction. Otherwise they are read in groups,
 // only as fast as the client reads the reply.
 
 #include <algorithm>
@@ -96,11 +96,17 @@ Translation mget(const KeyCall& call) {
   return translation;
 }
 
+bool may_share_transaction(const CommandCall& call) {
+  const std::size_t keys = call.size() - 1;
+  if (keys <= dht::kMaxTransactionSteps && !has_scattered_keys(call)) return true;
+  return keys <= dht::kMaxTotalTransactionSteps && prefers_one_transaction(call);
+}
+
 bool run_mget(const CommandCall& call, Replier& replier) {
   for (const std::string_view key : call.arguments.subspan(1))
     check_entry(call.service.limits, key);
   OwnedArguments keys(call.arguments.subspan(1));
-  if (keys.get().size() > dht::kMaxTransactionSteps || slots_of(call).is_several() || spans_custom_partitions(call)) {
+  if (!may_share_transaction(call)) {
     const std::size_t expected_bytes = replier.expected_reply_bytes();
     std::make_shared<MultiGetReply>(call.context(), std::move(keys), std::move(replier), expected_bytes)->read_group();
     return true;

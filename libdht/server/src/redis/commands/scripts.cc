@@ -13,6 +13,7 @@
 #include "redis/scripts/script_messages.h"
 #include "redis/scripts/script_router.h"
 #include "redis/scripts/script_text.h"
+#include "redis/scripts/spanning_script.h"
 
 namespace dhtd::redis {
 namespace {
@@ -73,6 +74,13 @@ CalledScript find_called(const KeyCall& call) {
   return called;
 }
 
+/// Empty if the keys can share a transaction.
+std::string cross_slot_refusal(const KeyCall& call) {
+  if (key_arguments(call.command, call.arguments).size() < 2) return {};
+  if (!has_scattered_keys(call) || may_span_slots(call)) return {};
+  return spans_custom_partitions(call) ? cross_slot_text(call.service.admin) : cross_slot_script_text(call.database);
+}
+
 Translation translate_known(const KeyCall& call) {
   const KnownScript* const script = find_called(call).known;
   DHT_ASSERT(script != nullptr);  // `lua_request` takes the others
@@ -82,16 +90,8 @@ Translation translate_known(const KeyCall& call) {
     throw CommandError("ERR the script was not run: it needs a key and " + std::to_string(script->least_values) +
                        " further arguments");
   }
-  if (spans_custom_partitions(call)) throw RefusedScript(cross_slot_text(call.service.admin));
-  if (slots_of(call).is_several()) throw RefusedScript(cross_slot_script_text(call.database));
+  if (const std::string refusal = cross_slot_refusal(call); !refusal.empty()) throw RefusedScript(refusal);
   return script->translate({call, keys, values});
-}
-
-/// Empty if the keys can share a transaction.
-std::string cross_slot_refusal(const CommandCall& call) {
-  if (key_arguments(call.command, call.arguments).size() < 2) return {};
-  if (spans_custom_partitions(call)) return cross_slot_text(call.service.admin);
-  return slots_of(call).is_several() ? cross_slot_script_text(call.database) : std::string();
 }
 
 std::optional<ScriptRequest> request_in_any_slots(const CommandCall& call) {
@@ -113,6 +113,7 @@ std::optional<ScriptRequest> request_in_any_slots(const CommandCall& call) {
                        .database = call.database,
                        .prefix = call.account.token().prefix,
                        .is_read_only = is_read_only || script->is_read_only,
+                       .may_span_slots = may_span_slots(call),
                        .token_name = call.account.token().name,
                        .tenant = &call.account,
                        .client = call.host.client().shared_from_this()};
@@ -126,12 +127,16 @@ std::optional<ScriptRequest> lua_request(const CommandCall& call) {
 }
 
 /// A client that knows about slots, or relies on atomic commands, gets CROSSSLOT.
-bool renew_across_slots(const CommandCall& call, Replier& replier) {
+bool run_across_slots(const CommandCall& call, Replier& replier) {
   if (call.client.view == View::cluster || call.service.exec_needs_one_slot) return false;
+  if (key_arguments(call.command, call.arguments).size() < 2 || !has_scattered_keys(call)) return false;
   std::string refusal = cross_slot_refusal(call);
-  if (refusal.empty()) return false;
   std::optional<ScriptRequest> request = request_in_any_slots(call);
   if (!request) return false;
+  if (request->may_span_slots) {
+    run_script_or_renewal(call.context(), call.account, *std::move(request), reply_with_result(replier));
+    return true;
+  }
   refusal += " A script over several slots may only read, and lengthen expiries that exist.";
   run_renewal(call.context(), *std::move(request), std::move(refusal), reply_with_result(replier));
   return true;
@@ -207,7 +212,7 @@ constexpr Command eval_command(std::string_view name, Access access) {
           .keys = {.count_at = 2},
           .translate = translate_known,
           .script = lua_request,
-          .run = renew_across_slots,
+          .run = run_across_slots,
           .slots = slots_of_eval};
 }
 

@@ -1,4 +1,4 @@
-// The commands on sets. A command that reads several sets takes any keys. One that also writes needs one hash slot.
+// The commands on sets. A command that reads several sets and also writes always needs one transaction.
 
 #include <algorithm>
 #include <array>

@@ -1,7 +1,7 @@
 // MULTI, EXEC, DISCARD, WATCH and UNWATCH.
 //
-// EXEC runs slot by slot: the part of each hash slot is one transaction, the whole is not. Caches need this, because
-// they send MULTI over any keys. A client that uses WATCH relies on one transaction, so its keys must be in one slot.
+// EXEC is one transaction. It runs slot by slot on the cluster port, with --redis-exec by-slot, and until the cluster
+// has transactions over several partitions. A client that uses WATCH always relies on one transaction.
 
 #include <algorithm>
 #include <deque>
@@ -14,6 +14,7 @@
 
 #include "admin/key_locator.h"
 #include "base/integer_text.h"
+#include "model/step_flags.h"
 #include "redis/command_table.h"
 #include "redis/commands/support/table_walk.h"
 #include "redis/protocol/error_texts.h"
@@ -30,8 +31,14 @@ constexpr std::size_t kMostPreparedAtOnce = 1024;
 /// Carries out the queued commands. A command on the whole table runs after the commands before it have ended.
 class ExecRun : public std::enable_shared_from_this<ExecRun> {
  public:
-  ExecRun(const CommandCall& call, Replier replier)
-      : call_(call), context_(call.context()), queued_(*std::move(call.client.queued)), replier_(std::move(replier)) {
+  ExecRun(const CommandCall& call, Replier replier, bool may_span_slots)
+      : call_(call),
+        context_(call.context()),
+        queued_(*std::move(call.client.queued)),
+        may_span_slots_(may_span_slots),
+        replier_(std::move(replier)) {
+    if (!call.service.exec_by_slot) group_at_least(Grouping::whole_if_it_fits);
+    if (!call.client.watched.empty()) group_at_least(Grouping::whole);
     add_stage().job.watched = std::move(call.client.watched);
     call.client.end_transaction();
     ReplyWriter(result_.replies, replier_.version()).array(queued_.items.size());
@@ -46,6 +53,8 @@ class ExecRun : public std::enable_shared_from_this<ExecRun> {
       if (queued_.items.size() > kMostPreparedAtOnce && !context_.host.has_time())
         return context_.host.post([self = shared_from_this(), next] { self->start(next); });
     }
+    for (Stage& stage : stages_)
+      stage.job.grouping = grouping_;
     // The first stage checks itself. The others must be checked before the first one writes.
     std::string_view limit = prepared_bytes_ > kMostPreparedBytes ? "commands without keys reply at most 1 MiB" : "";
     for (auto stage = stages_.begin() + 1; stage != stages_.end() && limit.empty(); ++stage)
@@ -70,13 +79,29 @@ class ExecRun : public std::enable_shared_from_this<ExecRun> {
     bool is_query() const noexcept { return call.command.role() == access::Role::read; }
   };
 
+  void group_at_least(Grouping grouping) noexcept {
+    if (may_span_slots_) grouping_ = std::max(grouping_, grouping);
+  }
+
   Stage& add_stage() { return stages_.emplace_back(Stage{.job = {.version = replier_.version()}}); }
   void add(Translation translation, std::shared_ptr<ScriptRun> script = nullptr) {
     Stage& stage = stages_.back().run_alone ? add_stage() : stages_.back();
     stage.job.commands.push_back({.translation = std::move(translation), .script = std::move(script)});
   }
 
-  void add_script(ScriptRequest request) {
+  void add_command(const CommandCall& call) {
+    Translation translation = checked_translation(call);
+    const bool needs_one_transaction = translation.decide || call.command.script != nullptr;
+    if (needs_one_transaction && has_scattered_keys(call)) group_at_least(Grouping::whole);
+    add(std::move(translation));
+  }
+
+  void add_script(const CommandCall& call, ScriptRequest request) {
+    const bool has_key = request.key_count > 0 && !request.words.get().front().empty();
+    if (!has_key && !may_span_slots_) return add_script_without_keys(std::move(request));
+    // It may find keys in the slots of the other commands.
+    group_at_least(has_key && !has_scattered_keys(call) ? Grouping::whole_if_it_fits : Grouping::whole);
+    request.may_span_slots = may_span_slots_;
     const auto script = std::make_shared<ScriptRun>(std::move(request));
     Translation reads;
     script->request().for_each_key([&reads](std::string_view key) { reads.steps.push_back(Step::read(key)); });
@@ -103,18 +128,18 @@ class ExecRun : public std::enable_shared_from_this<ExecRun> {
     return true;
   }
 
-  void prepare(const CommandCall& call) try {
+  void prepare(CommandCall call) try {
+    // The cluster's version may be raised while a long transaction is translated.
+    if (!may_span_slots_) call.needs_one_slot = true;
     ++call.client.commands;
-    if (!note_partitions(call)) {
+    if (!may_span_slots_ && !note_partitions(call)) {
       refusal_ = error_reply(cross_slot_text(call.service.admin));
       return;
     }
     enter_database(call);
-    if (auto request = call.command.script != nullptr ? call.command.script(call) : std::nullopt) {
-      const bool has_key = request->key_count > 0 && !request->words.get().front().empty();
-      return has_key ? add_script(*std::move(request)) : add_script_without_keys(*std::move(request));
-    }
-    if (call.command.translate != nullptr) return add(checked_translation(call));
+    if (auto request = call.command.script != nullptr ? call.command.script(call) : std::nullopt)
+      return add_script(call, *std::move(request));
+    if (call.command.translate != nullptr) return add_command(call);
     if (call.command.walk != nullptr) {
       return stages_.push_back(
           {.run_alone = [walk = call.command.walk(call)](JobHandler handler) { walk->start(std::move(handler)); }});
@@ -247,10 +272,12 @@ class ExecRun : public std::enable_shared_from_this<ExecRun> {
   const CommandCall call_;  ///< its arguments have ended
   const JobContext context_;
   const QueuedCommands queued_;
+  const bool may_span_slots_;
   Replier replier_;
+  Grouping grouping_ = Grouping::by_slot;
   std::deque<Stage> stages_;
   std::deque<Deferred> deferred_;
-  std::vector<std::shared_ptr<ScriptRun>> scripts_;  ///< those with keys
+  std::vector<std::shared_ptr<ScriptRun>> scripts_;  ///< those that do not run alone
   std::size_t missing_replies_ = 0;
   std::size_t prepared_bytes_ = 0;
   std::map<std::uint32_t, dht::PartitionId> partition_by_slot_;  ///< only with a custom partitioner
@@ -296,6 +323,20 @@ void check_one_database(const CommandCall& call, const QueuedCommands::Item& ite
   }
 }
 
+/// A command on the whole table cannot be part of a transaction, so the EXEC would not be atomic.
+void refuse_walk_with_writes(const ClientState& client) {
+  const Command* walk = nullptr;
+  bool has_write = false;
+  for (const QueuedCommands::Item& item : client.queued->items) {
+    const Command& command = *item.command;
+    if (command.walk != nullptr) walk = &command;
+    if (command.access == Access::writes && (command.walk == nullptr || !client.watched.empty())) has_write = true;
+  }
+  if (walk == nullptr || !has_write) return;
+  throw CommandError("EXECABORT Transaction discarded because it writes, and '" + std::string(walk->name) +
+                     "' cannot be atomic with writes. Send that command outside of MULTI.");
+}
+
 bool exec(const CommandCall& call, Replier& replier) {
   const ClientState& client = call.client;
   if (!client.queued) throw CommandError("ERR EXEC without MULTI");
@@ -306,9 +347,11 @@ bool exec(const CommandCall& call, Replier& replier) {
     check_access(call.with(*item.command, item.arguments.get()));
     check_one_database(call, item);
   }
-  const bool needs_one_slot = call.service.exec_needs_one_slot || !client.watched.empty();
+  const bool may_span = may_span_slots(call);
+  const bool needs_one_slot = !may_span && (call.service.exec_needs_one_slot || !client.watched.empty());
   if (needs_one_slot && slots_of_keys(call).is_several()) throw CommandError(error_text(dht::Errc::different_slots));
-  std::make_shared<ExecRun>(call, std::move(replier))->start();
+  if (may_span && (!call.service.exec_by_slot || !client.watched.empty())) refuse_walk_with_writes(client);
+  std::make_shared<ExecRun>(call, std::move(replier), may_span)->start();
   return true;
 }
 
@@ -320,7 +363,7 @@ bool watch(const CommandCall& call, Replier& replier) {
   if (client.queued) throw CommandError("ERR WATCH inside MULTI is not allowed");
   OwnedArguments keys(call.arguments.subspan(1));
   if (client.watched.size() + keys.get().size() >= dht::kMaxTransactionSteps) {
-    client.watch_error = limit_text(kStepsLimit);
+    client.watch_error = limit_text(may_span_slots(call) ? "a connection watches at most 1023 keys" : kStepsLimit);
     throw CommandError(client.watch_error);
   }
   std::vector<Step> steps;
@@ -328,6 +371,14 @@ bool watch(const CommandCall& call, Replier& replier) {
     if (key.size() > call.service.limits.max_key_bytes)
       throw CommandError(client.watch_error = limit_text(size_limit("key", call.service.limits.max_key_bytes)));
     steps.push_back(read_without_value(key));
+  }
+  if (has_scattered_keys(call) && !may_span_slots(call)) {
+    client.watch_error = cross_slot_text(call.service.admin);
+    throw CommandError(client.watch_error);
+  }
+  if (call.service.has_cross_partition_transactions()) {
+    for (Step& step : steps)
+      dht::base::add_flag(step, dht::base::kMarksAbsence);
   }
   call.table().transact(
       steps, {call.service.deadline()},

@@ -31,6 +31,7 @@ inline std::size_t bytes_of(Arguments arguments) noexcept {
 class OwnedArguments {
  public:
   explicit OwnedArguments(Arguments arguments);
+  OwnedArguments(const OwnedArguments& other) : OwnedArguments(other.get()) {}
   OwnedArguments(OwnedArguments&&) noexcept = default;
   OwnedArguments& operator=(OwnedArguments&&) noexcept = default;
 

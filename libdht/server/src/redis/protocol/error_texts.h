@@ -45,6 +45,9 @@ inline constexpr std::string_view kStepsLimit =
 inline constexpr std::string_view kTransactionBytesLimit =
     "a transaction reads or writes at most 8 MiB, and works on at most 64 MiB of hashes, sets and strings, in one "
     "hash slot";
+inline constexpr std::string_view kPartitionLimits =
+    "in one partition a transaction has at most 1024 steps and watched keys, reads or writes at most 8 MiB, and works "
+    "on at most 64 MiB of hashes, sets and strings; in all partitions it has at most 65536 steps and 64 MiB";
 inline constexpr std::string_view kReplyLimit = "the reply would be larger than --max-batch-bytes";
 /// `what` is "key" or "value".
 std::string size_limit(std::string_view what, std::size_t limit_bytes);

@@ -193,8 +193,8 @@ class Renewal : public std::enable_shared_from_this<Renewal> {
   const JobContext context_;
   RedisService& service_ = context_.service;
   const KeyLocator locator_{service_.admin, context_.database};
-  const dht::Instant deadline_ = service_.now() + service_.deadline();
   ScriptRun run_;
+  const dht::Instant deadline_ = service_.now() + service_.deadline() - run_.request().time_used;
   const std::string refusal_;
   JobHandler handler_;
 

@@ -15,7 +15,8 @@
 
 namespace dhtd::redis {
 
-/// The server must have Lua. `refusal` is the text of the error for a script that turns out to be no renewal.
+/// The server must have Lua. `refusal` is the text of the error for a script that turns out to be no renewal. It is
+/// the result's `stop_reply` if nothing was written.
 void run_renewal(const JobContext& context, ScriptRequest&& request, std::string refusal, JobHandler handler);
 
 }  // namespace dhtd::redis

@@ -42,6 +42,8 @@ struct Script {
   /// How its next call on this node begins.
   mutable std::atomic<ScriptPace> pace = ScriptPace::untried;
   mutable std::atomic<std::int64_t> estimate_bytes = -1;  ///< as in dht::base::Flow, for the calls of other members
+  /// True once a call has used a key outside the slot of its KEYS. See `run_script_in_order`.
+  mutable std::atomic<bool> finds_other_slots = false;
 };
 using ScriptPtr = std::shared_ptr<const Script>;
 

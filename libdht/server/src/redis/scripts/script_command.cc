@@ -41,10 +41,13 @@ void run_script(const JobContext& context, access::Account& account, ScriptReque
     if (request.reports_changes) named.emplace_back(key);
     note_key(key);
   });
-  auto finish = [&host = context.host, &audited, note_key, named = std::move(named), handler = std::move(handler)](
-                    std::error_code /*none*/, ScriptOutcome&& outcome) mutable {
-    for (const std::string& key : outcome.found_keys)
+  auto finish = [&host = context.host, &audited, note_key, named = std::move(named), script = request.script,
+                 slot = request.slot(), database = context.database,
+                 handler = std::move(handler)](std::error_code /*none*/, ScriptOutcome&& outcome) mutable {
+    for (const std::string& key : outcome.found_keys) {
       note_key(key);
+      if (slot && database.slot_of(key) != slot) script->finds_other_slots = true;
+    }
     for (const auto& [key, is_erased] : outcome.changes)
       audited.audit_change(key, is_erased, {});
     if (outcome.error == dht::Errc::outcome_unknown) {

@@ -26,6 +26,8 @@ enum : std::uint8_t {
   is_read_only,
   reports_changes,
   token_name,
+  may_span_slots,
+  yields_renewal,
 };
 }  // namespace question_tag
 
@@ -73,6 +75,8 @@ std::string encode_run_question(const ScriptRequest& request, dht::ClusterId clu
   out.put_bool(question_tag::is_read_only, request.is_read_only);
   out.put_bool(question_tag::reports_changes, request.reports_changes);
   if (!request.token_name.empty()) out.put_bytes(question_tag::token_name, request.token_name);
+  if (request.may_span_slots) out.put_bool(question_tag::may_span_slots, true);
+  if (request.yields_renewal) out.put_bool(question_tag::yields_renewal, true);
   return std::move(out).take();
 }
 
@@ -104,6 +108,8 @@ std::optional<ScriptQuestion> decode_script_question(std::string_view bytes) {
     if (tag == question_tag::is_read_only) request.is_read_only = in.boolean();
     if (tag == question_tag::reports_changes) request.reports_changes = in.boolean();
     if (tag == question_tag::token_name) request.token_name = in.bytes();
+    if (tag == question_tag::may_span_slots) request.may_span_slots = in.boolean();
+    if (tag == question_tag::yields_renewal) request.yields_renewal = in.boolean();
   }
   if (!in.ok() || request.key_count > words.size() || database >= access::Database::kCount) return std::nullopt;
   request.words = OwnedArguments(words);

@@ -119,6 +119,9 @@ class ScriptQueues::Round : public std::enable_shared_from_this<Round> {
 
   void go_on(Next next, dht::Instant now, bool has_failed) {
     for (const ScriptJobPtr& job : jobs_) {
+      if (job->state == State::open && job->error == dht::Errc::conflict && job->run.yields_at_conflict() &&
+          next == Next::end)
+        job->fail(kRenewalConflict);
       job->is_admitted |= is_admitted_ && job->error == dht::Errc::conflict;
       // The clients' slow requests tell what the round has waited for.
       const auto& client = job->run.request().client;

@@ -1,4 +1,4 @@
-// ScriptQueues: runs scripts on this node, one hash slot's after the other. The scripts that wait for a slot form a
+// ScriptQueues: runs scripts on this node, queued by the hash slot of their first key. The scripts of a queue form a
 // round, which is one OptimisticTransaction. So they never conflict with each other, and a hot key costs one write to
 // the backups for many scripts. A round counts for the token of its first script.
 //

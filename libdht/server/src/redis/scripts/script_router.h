@@ -1,5 +1,5 @@
-// ScriptRouter: runs each script on the node of its keys' primary. Scripts that read and write from afar would lose
-// every race for a hot key. If that node cannot take a script, it runs here, which is as correct.
+// ScriptRouter: runs each script on the node of its first key's primary. Scripts that read and write from afar would
+// lose every race for a hot key. If that node cannot take a script, it runs here, which is as correct.
 //
 // Thread rule: all methods may be called from any thread. The handlers are called on any thread.
 #pragma once

@@ -71,7 +71,9 @@ class ScriptRun::Attempt final : public ScriptHost {
 
   bool call(Arguments words, ReplyWriter& out) override {
     try {
-      run_command({find_script_command(service_, words), words, service_, request_.database, ++seed}, out);
+      run_command(
+          {find_script_command(service_, words), words, service_, request_.database, !request_.may_span_slots, ++seed},
+          out);
     } catch (const CommandError& error) {
       // In a renewal, a command such as RENAME can have keys of two slots. `pcall` must not hide that.
       if (std::string_view(error.what()).starts_with(kCrossSlot))
@@ -118,8 +120,7 @@ class ScriptRun::Attempt final : public ScriptHost {
     if (bytes_of(call.arguments) > dht::kMaxTransactionBytes + service_.limits.max_value_bytes)
       throw CommandError(limit_text(kTransactionBytesLimit));
     Translation translation = checked_translation(call);
-    if (translation.steps.size() > 1 &&
-        dht::base::check_steps(translation.steps, dht::kMaxKeyBytes, dht::kMaxValueBytes))
+    if (translation.steps.size() > 1 && !dht::base::fits_one_partition(translation.steps))
       throw CommandError(
           limit_text(translation.steps.size() > dht::kMaxTransactionSteps ? kStepsLimit : kTransactionBytesLimit));
     std::vector<dht::StepResult> results = used.run(translation.steps);
@@ -137,7 +138,7 @@ class ScriptRun::Attempt final : public ScriptHost {
     return locator.custom_partition_of(key) != locator.custom_partition_of(request_.first_key().value_or(key));
   }
 
-  /// Only the KEYS of a renewal (renewal.h) are in several slots.
+  /// Without `may_span_slots`, only the KEYS of a renewal (renewal.h) are in several slots.
   bool is_in_declared_slot(std::string_view key) {
     const KeyLocator locator(service_.admin, request_.database);
     if (declared_groups_.empty()) {
@@ -152,7 +153,7 @@ class ScriptRun::Attempt final : public ScriptHost {
     check_key(service_.limits, request_.database, key);
     const std::uint32_t slot = request_.database.slot_of(key);
     const bool is_in_other_slot = slot != run_.slot_.value_or(slot);
-    if ((is_in_other_slot || is_in_other_partition(key)) && !is_in_declared_slot(key)) {
+    if (!request_.may_span_slots && (is_in_other_slot || is_in_other_partition(key)) && !is_in_declared_slot(key)) {
       abort_text = is_in_other_slot ? cross_slot_script_text(request_.database) : cross_slot_text(service_.admin);
       return;
     }
@@ -241,6 +242,7 @@ std::optional<EntryCopies> ScriptRun::attempt(Interpreter& interpreter, RedisSer
                                               const EntryCopies& entries, dht::Instant deadline, dht::Instant& now) {
   outcome_ = {.run_time = outcome_.run_time};
   messages_.clear();
+  yields_at_conflict_ = false;
   if (is_waiting()) return std::nullopt;
   Attempt attempt(*this, service, entries);
   const Arguments words = request_.words.get();
@@ -261,6 +263,8 @@ std::optional<EntryCopies> ScriptRun::attempt(Interpreter& interpreter, RedisSer
       return std::nullopt;
     }
     outcome_.has_written = attempt.used.has_changes();
+    yields_at_conflict_ =
+        request_.yields_renewal && outcome_.has_written && messages_.empty() && attempt.used.only_replaces_expiries();
     for (const Step& step : request_.reports_changes ? attempt.used.changing_steps() : std::vector<Step>())
       outcome_.changes.push_back({std::string(step.key), step.action == Step::Action::erase});
     return std::move(attempt.used);

@@ -27,6 +27,9 @@ class ReceiverCounts;
 /// A task begins no further script after this time, so that other slots get their turn.
 inline constexpr std::chrono::milliseconds kScriptTaskTime{5};
 
+/// See `ScriptRequest::yields_renewal`. No script fails with this error for another reason.
+inline constexpr dht::Errc kRenewalConflict = dht::Errc::precondition_failed;
+
 struct ScriptRequest {
   ScriptPtr script{};
   OwnedArguments words{{}};  ///< KEYS, and then ARGV
@@ -35,6 +38,9 @@ struct ScriptRequest {
   access::Database database{};
   std::string prefix{};  ///< of the client's token, whose role must allow `is_read_only`
   bool is_read_only = false;
+  bool may_span_slots = false;
+  /// True: if the script only replaces expiries and its commit meets a conflict, it fails with kRenewalConflict.
+  bool yields_renewal = false;
   bool reports_changes = false;
   bool only_compiles = false;
   /// The keys that the script has used beside KEYS. Steps refer to them while further ones are added.
@@ -42,6 +48,7 @@ struct ScriptRequest {
   std::string_view token_name{};              ///< only for the question to another member
   dht::base::Tenant tenant = nullptr;         ///< the token's account on this node
   std::shared_ptr<dht::base::Flow> client{};  ///< null if the client is on another node
+  dht::Duration time_used{};                  ///< by earlier runs, which have had no effect
 
   /// Calls `visit` with each key that must be read before an attempt.
   void for_each_key(auto visit) const {
@@ -79,6 +86,7 @@ class ScriptRun {
 
   const ScriptRequest& request() const noexcept { return request_; }
   std::optional<std::uint32_t> slot() const noexcept { return slot_; }
+  void keep_in_one_slot() noexcept { request_.may_span_slots = false; }
   ScriptPace pace() const noexcept { return pace_; }
   /// True while other members count subscribers. Meanwhile `attempt` returns nullopt, and `post` holds its task back.
   bool is_waiting() const;
@@ -95,6 +103,8 @@ class ScriptRun {
   // The results of the last attempt.
   ScriptOutcome& outcome() noexcept { return outcome_; }
   std::vector<dht::pubsub::Message>& messages() noexcept { return messages_; }
+  /// True if the last attempt was a renewal that must not be repeated: see `ScriptRequest::yields_renewal`.
+  bool yields_at_conflict() const noexcept { return yields_at_conflict_; }
   void move_found_keys_to_outcome() noexcept { outcome_.found_keys.swap(request_.found_keys); }
 
  private:
@@ -107,6 +117,7 @@ class ScriptRun {
   std::optional<std::uint32_t> slot_ = request_.slot();
   ScriptPace pace_ = request_.script->pace;
   unsigned restarts_ = 0;  ///< for further keys
+  bool yields_at_conflict_ = false;
   ScriptOutcome outcome_;
   std::vector<dht::pubsub::Message> messages_;
   std::shared_ptr<ReceiverCounts> receivers_;  ///< null until the script needs the result of a PUBLISH

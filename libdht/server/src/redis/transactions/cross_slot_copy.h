@@ -1,5 +1,6 @@
-// CrossSlotCopy: RENAME, RENAMENX or COPY with keys of two hash slots. Pure logic: the owner sends `step` to the table,
-// and passes the answer to `take`, until there is an outcome.
+// CrossSlotCopy: RENAME, RENAMENX or COPY with keys of two hash slots, in a cluster that has no transactions over
+// several partitions. Pure logic: the owner sends `step` to the table, and passes the answer to `take`, until there is
+// an outcome.
 //
 // It reads the target and then the source, writes the target, and erases the source, each if it is unchanged. So the
 // value is never under neither key, and of the renames of one key only one can succeed. If the source has changed, the

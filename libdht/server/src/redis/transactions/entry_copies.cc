@@ -107,6 +107,7 @@ std::vector<dht::StepResult> EntryCopies::run(std::span<const Step> steps) {
     has_changes_ = copy.is_changed = true;
     copy.has_new_value |= steps.size() > 1 || steps.front().action != Step::Action::expire;
     copy.has_new_ttl |= state.has_new_ttl;
+    if (state.has_new_ttl || !copy.entry) copy.absolute_expiry.reset();
   }
   return std::move(transaction.result().steps);
 }
@@ -122,8 +123,26 @@ std::size_t EntryCopies::merge(const EntryCopies& later) {
     has_changes_ = at->second.is_changed = true;
     at->second.has_new_value |= its.has_new_value;
     at->second.has_new_ttl |= its.has_new_ttl;
+    if (its.has_new_ttl || !its.entry) at->second.absolute_expiry.reset();
   }
   return changed_bytes;
+}
+
+std::optional<std::chrono::milliseconds> EntryCopies::absolute_expiry(std::string_view key) const {
+  const auto found = copies_.find(key);
+  return found != copies_.end() ? found->second.absolute_expiry : std::nullopt;
+}
+
+void EntryCopies::set_absolute_expiry(std::string_view key, std::optional<std::chrono::milliseconds> expiry) {
+  copy_of(key).absolute_expiry = expiry;
+}
+
+bool EntryCopies::only_replaces_expiries() const noexcept {
+  return std::ranges::all_of(copies_, [](const auto& item) {
+    const Copy& copy = item.second;
+    if (!copy.is_changed) return true;
+    return !copy.has_new_value && copy.first_expiry_ms != 0 && copy.entry && copy.entry->stored.expires_at_ms != 0;
+  });
 }
 
 bool EntryCopies::is_too_large() const noexcept {

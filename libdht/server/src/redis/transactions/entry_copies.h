@@ -4,11 +4,13 @@
 #pragma once
 
 #include <algorithm>
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -40,9 +42,15 @@ class EntryCopies {
   /// changed entries, in bytes.
   std::size_t merge(const EntryCopies& later);
 
+  /// The entry's expiry in cluster time. Nullopt if it was not read, or if a step has set another one.
+  std::optional<std::chrono::milliseconds> absolute_expiry(std::string_view key) const;
+  void set_absolute_expiry(std::string_view key, std::optional<std::chrono::milliseconds> expiry);
+
   /// The key must be known.
   bool is_changed(std::string_view key) const noexcept { return copies_.find(key)->second.is_changed; }
   bool has_changes() const noexcept { return has_changes_; }
+  /// True if the changes only replace expiries of entries that had one.
+  bool only_replaces_expiries() const noexcept;
   /// True if one transaction cannot store the entries.
   bool is_too_large() const noexcept;
   /// One step for each changed entry. The steps refer to the entries, until the next `run` on one of them.
@@ -61,6 +69,7 @@ class EntryCopies {
     SharedEntry entry{};
     dht::Version first_version = 0;
     std::uint64_t first_expiry_ms = 0;
+    std::optional<std::chrono::milliseconds> absolute_expiry{};
     std::size_t counted_bytes = 0;
     bool is_added = false;
     bool is_changed = false;

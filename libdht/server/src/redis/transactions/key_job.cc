@@ -1,5 +1,6 @@
 #include "redis/transactions/key_job.h"
 
+#include <algorithm>
 #include <cstdint>
 #include <deque>
 #include <memory>
@@ -45,7 +46,42 @@ std::deque<SlotTransaction> group_by_slot(KeyJob& job, const JobContext& context
   return transactions;
 }
 
-std::string_view exceeded_limit_of(const std::deque<SlotTransaction>& transactions) {
+/// Ends early if there are too many steps.
+void add_all_steps(KeyJob& job, SlotTransaction& transaction) {
+  for (TranslatedCommand& command : job.commands) {
+    const std::size_t steps = std::max<std::size_t>(command.translation.steps.size(), command.script ? 1 : 0);
+    for (std::size_t i = 0; i < steps; ++i) {
+      transaction.add(command, i);
+      if (transaction.size() > dht::kMaxTotalTransactionSteps) return;
+    }
+  }
+}
+
+bool fits_one_transaction(const SlotTransaction& transaction, const JobContext& context) {
+  if (transaction.exceeded_limit().empty()) return true;
+  const ClusterAdmin& admin = context.service.admin;
+  const KeyLocator locator(admin, context.database);
+  const dht::ClusterMapPtr map = admin.map();
+  return transaction.fits_partitions(
+      [&](std::string_view key) { return partition_of(locator.group_of(key), admin, *map); });
+}
+
+/// Returns the limit that the job exceeds, or an empty text. Changes `whole_if_it_fits` to `by_slot` if it must.
+std::string_view group_steps(KeyJob& job, const JobContext& context, std::deque<SlotTransaction>& transactions) {
+  if (job.grouping != Grouping::by_slot) {
+    SlotTransaction& whole = transactions.emplace_back(job.watched, context.service, /*has_all_slots=*/true);
+    add_all_steps(job, whole);
+    const bool fits = fits_one_transaction(whole, context);
+    if (!fits || whole.size() == 0) transactions.clear();
+    if (fits) return {};
+    if (job.grouping == Grouping::whole) return kPartitionLimits;
+    job.grouping = Grouping::by_slot;
+    // The parts run side by side, so a script must stay away from the keys of other parts.
+    for (const TranslatedCommand& command : job.commands) {
+      if (command.script) command.script->keep_in_one_slot();
+    }
+  }
+  transactions = group_by_slot(job, context);
   for (const SlotTransaction& transaction : transactions) {
     if (const std::string_view limit = transaction.exceeded_limit(); !limit.empty()) return limit;
   }
@@ -60,25 +96,46 @@ class KeyJobRun : public std::enable_shared_from_this<KeyJobRun> {
   void start() {
     result_.replies = std::move(job_.earlier_replies);
     earlier_bytes_ = result_.replies.size();
-    transactions_ = group_by_slot(job_, context_);
-    if (const std::string_view limit = exceeded_limit_of(transactions_); !limit.empty())
+    prefers_whole_ = job_.grouping == Grouping::whole_if_it_fits;
+    group_and_begin();
+  }
+
+ private:
+  using Progress = SlotTransaction::Progress;
+
+  void group_and_begin() {
+    if (const std::string_view limit = group_steps(job_, context_, transactions_); !limit.empty())
       fail(dht::Errc::too_large, limit);
     begin_transactions();
     if (steps_under_way_ == 0) context_.host.post([self = shared_from_this()] { self->finish(); });
   }
 
- private:
-  using Progress = SlotTransaction::Progress;
+  /// Only the primaries know that the values are too large for one transaction.
+  void read_again_by_slot() {
+    job_.grouping = Grouping::by_slot;
+    next_ = 0;
+    steps_under_way_ = 0;
+    group_and_begin();
+  }
 
   void begin_transactions() {
     const dht::Instant give_up_at = context_.service.now() + context_.service.deadline();
     while (!result_.error && next_ < transactions_.size() && steps_under_way_ < kStepWindow &&
            arrived_bytes_ < kResultWindowBytes) {
       SlotTransaction& transaction = transactions_[next_++];
-      if (transaction.begin(give_up_at) == Progress::failed) return fail(transaction.error());
+      const Progress progress = transaction.begin(give_up_at);
+      if (progress == Progress::failed) return fail(transaction.error());
       steps_under_way_ += transaction.size();
-      send(transaction);
+      if (progress == Progress::send) {
+        send(transaction);
+      } else {
+        decide_later(transaction);
+      }
     }
+  }
+
+  void decide_later(SlotTransaction& transaction) {
+    context_.host.post([self = shared_from_this(), &transaction] { self->go_on(transaction, Progress::deciding); });
   }
 
   void send(SlotTransaction& transaction) {
@@ -112,8 +169,7 @@ class KeyJobRun : public std::enable_shared_from_this<KeyJobRun> {
       case Progress::send:
         return send(transaction);
       case Progress::deciding:
-        return context_.host.post(
-            [self = shared_from_this(), &transaction] { self->go_on(transaction, Progress::deciding); });
+        return decide_later(transaction);
       case Progress::needs_interpreter:
         return run_scripts(transaction);
       case Progress::done:
@@ -128,7 +184,13 @@ class KeyJobRun : public std::enable_shared_from_this<KeyJobRun> {
         fail(dht::Errc::not_applied, {}, transaction.stop_reply());
         break;
       case Progress::failed:
-        fail(transaction.error());
+        if (transaction.error() != dht::Errc::too_large || job_.grouping == Grouping::by_slot) {
+          fail(transaction.error());
+        } else if (job_.grouping == Grouping::whole_if_it_fits && transaction.has_only_read()) {
+          return read_again_by_slot();
+        } else {
+          fail(dht::Errc::too_large, kPartitionLimits);
+        }
         break;
     }
     steps_under_way_ -= transaction.size();
@@ -192,6 +254,8 @@ class KeyJobRun : public std::enable_shared_from_this<KeyJobRun> {
   }
 
   void end() {
+    if (prefers_whole_ && job_.grouping == Grouping::by_slot && result_.has_written)
+      context_.service.unsupported.note_split_write();
     context_.host.memory().release_collected(returned_bytes_);
     const bool is_about_replies = result_.limit == kReplyLimit || result_.error == dht::Errc::overloaded;
     result_.is_only_reply_dropped = is_about_replies && done_ == transactions_.size();
@@ -208,13 +272,15 @@ class KeyJobRun : public std::enable_shared_from_this<KeyJobRun> {
   std::atomic<std::size_t> arrived_bytes_ = 0;
   std::size_t returned_bytes_ = 0;
   std::size_t earlier_bytes_ = 0;  ///< see `KeyJob::earlier_replies`
+  bool prefers_whole_ = false;
   JobResult result_;
 };
 
 }  // namespace
 
 std::string_view KeyJob::exceeded_limit(const JobContext& context) {
-  return exceeded_limit_of(group_by_slot(*this, context));
+  std::deque<SlotTransaction> transactions;
+  return group_steps(*this, context, transactions);
 }
 
 std::string JobResult::to_reply(const ClusterAdmin& admin) && {
@@ -230,8 +296,9 @@ void run_key_job(const JobContext& context, KeyJob job, JobHandler handler) {
   std::make_shared<KeyJobRun>(context, std::move(job), std::move(handler))->start();
 }
 
-void run_key_job(const JobContext& context, Translation command, RespVersion version, JobHandler handler) {
-  KeyJob job{.version = version, .may_split_slots = !command.decide};
+void run_key_job(const JobContext& context, Translation command, RespVersion version, JobHandler handler,
+                 Grouping grouping) {
+  KeyJob job{.version = version, .grouping = grouping, .may_split_slots = !command.decide};
   job.commands.push_back({.translation = std::move(command)});
   run_key_job(context, std::move(job), std::move(handler));
 }

@@ -1,10 +1,12 @@
-// run_key_job: carries out commands whose keys may be in any hash slots. The part of each slot is one transaction, and
-// the parts run side by side. The job goes on if the client disconnects, so that no command is left half done.
+// run_key_job: carries out commands whose keys may be in any hash slots. They are one transaction, or the part of
+// each slot is, and the parts run side by side. The job goes on if the client disconnects, so that no command is left
+// half done.
 //
 // Thread rule: called on the connection's thread. The handler is called there, too, in a later task.
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <optional>
 #include <string>
 #include <system_error>
@@ -26,10 +28,18 @@ struct JobContext {
   access::Database database{};  ///< of `table`
 };
 
+/// Which steps share a transaction. Only `by_slot` works without `RedisService::has_cross_partition_transactions`.
+enum class Grouping : std::uint8_t {
+  by_slot,
+  whole_if_it_fits,  ///< by slot if the job exceeds the limits of one transaction, so that bulk loads work
+  whole,
+};
+
 struct KeyJob {
   std::vector<TranslatedCommand> commands{};  ///< their arguments must be valid until the handler is called
   RespVersion version = RespVersion::two;
-  WatchedVersions watched{};  ///< if not empty, these keys and the commands' keys must be in one slot
+  Grouping grouping = Grouping::by_slot;
+  WatchedVersions watched{};  ///< if not empty, the job must be one transaction: `whole`, or with keys of one slot
   /// True: a slot gets several transactions if it has too many steps, or spans partitions. False: the job fails.
   bool may_split_slots = false;
   /// If all replies together are larger, the job fails with kReplyLimit after its transactions, and builds no reply.
@@ -57,6 +67,7 @@ using JobHandler = dht::Function<void(JobResult)>;
 
 void run_key_job(const JobContext& context, KeyJob job, JobHandler handler);
 /// The same for one command.
-void run_key_job(const JobContext& context, Translation command, RespVersion version, JobHandler handler);
+void run_key_job(const JobContext& context, Translation command, RespVersion version, JobHandler handler,
+                 Grouping grouping = Grouping::by_slot);
 
 }  // namespace dhtd::redis

@@ -69,12 +69,17 @@ OptimisticTransaction::Next OptimisticTransaction::take(std::error_code error, d
   }
   if (error || commits_ > 0) return end(error);
   for (std::size_t i = 0; i < result.steps.size(); ++i) {
-    read_size_.add(value_of(result.steps[i]).size());
-    entries_.add(steps_[i].key, std::move(result.steps[i]));
+    dht::StepResult& read = result.steps[i];
+    if (steps_[i].amount != dht::base::kAbsoluteExpiry) {
+      read_size_.add(value_of(read).size());
+      entries_.add(steps_[i].key, std::move(read));
+    } else if (read.ttl > milliseconds(0) && read.ttl < dht::Ttl::kLongest) {  // a later expiry was cut off
+      entries_.set_absolute_expiry(steps_[i].key, read.ttl);
+    }
   }
   steps_.clear();
   ++reads_;
-  const bool fits = !read_size_.is_too_large() && entries_.size() <= dht::kMaxTransactionSteps;
+  const bool fits = limits_.allow(read_size_) && entries_.size() <= limits_.steps();
   return fits ? Next::compute : end(dht::Errc::too_large);
 }
 

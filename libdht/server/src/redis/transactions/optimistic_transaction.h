@@ -1,4 +1,4 @@
-// OptimisticTransaction: one attempt to read entries of a hash slot, compute on their copies, and write if they are
+// OptimisticTransaction: one attempt to read entries, compute on their copies, and write if they are
 // unchanged. It has the rules for retries and deadlines of EXEC and EVAL. Pure logic: the owner computes, sends
 // `steps()` to the table, and passes the answer to `take`.
 //
@@ -44,6 +44,17 @@ struct Participant {
   bool runs_last = false;                ///< it may lose again, so others should not build on its writes
 };
 
+/// The limits of a transaction in one partition, or those of a transaction over several.
+struct TransactionLimits {
+  bool are_total = false;
+
+  std::size_t steps() const noexcept { return are_total ? dht::kMaxTotalTransactionSteps : dht::kMaxTransactionSteps; }
+  std::size_t bytes() const noexcept { return are_total ? dht::kMaxTotalTransactionBytes : dht::kMaxTransactionBytes; }
+  bool allow(const dht::base::TransactionSize& size) const noexcept {
+    return !size.is_too_large() || size.bytes() <= bytes();
+  }
+};
+
 class OptimisticTransaction {
  public:
   enum class Next : std::uint8_t { send, compute, end };
@@ -51,12 +62,17 @@ class OptimisticTransaction {
   static constexpr unsigned kMostCommits = 4;
   static constexpr std::chrono::milliseconds kLeastTime{500};  ///< a shorter timeout proves no fault of the cluster
 
-  explicit OptimisticTransaction(std::size_t max_value_bytes) noexcept : entries_(max_value_bytes) {}
+  explicit OptimisticTransaction(std::size_t max_value_bytes, TransactionLimits limits = {}) noexcept
+      : limits_(limits), entries_(max_value_bytes) {}
 
   /// Returns false if it is too late. Otherwise the participant must live until `commit`, and then while it is open.
   bool join(Participant& participant, dht::Instant now);
   /// Adds a key to the next read, unless it is known. The key must stay valid until `take`.
   void need(std::string_view key);
+  /// Adds the key's `EntryCopies::absolute_expiry` to the read that has its entry.
+  void need_absolute_expiry(std::string_view key) {
+    steps_.push_back({.key = key, .amount = dht::base::kAbsoluteExpiry});
+  }
   /// May be called again for keys that the computation finds.
   Next read() const noexcept { return steps_.empty() ? Next::compute : Next::send; }
   /// False after several reads. Only the commit then proves that the entries have existed together.
@@ -88,6 +104,7 @@ class OptimisticTransaction {
   Next end_in_conflict(dht::Instant now);
   Next end(std::error_code error);
 
+  TransactionLimits limits_;
   EntryCopies entries_;
   std::vector<Step> steps_;
   std::vector<Part> waiting_;  ///< for the answer to `steps_`

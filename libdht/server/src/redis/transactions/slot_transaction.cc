@@ -1,10 +1,12 @@
 #include "redis/transactions/slot_transaction.h"
 
+#include <algorithm>
 #include <list>
 #include <set>
 #include <string_view>
 #include <utility>
 
+#include "model/transaction_parts.h"
 #include "model/transaction_run.h"
 #include "redis/protocol/arguments.h"
 #include "redis/protocol/error_texts.h"
@@ -21,9 +23,19 @@ std::optional<Translation> try_command(Translation& translation, std::span<const
   copies.run(decided.steps);
   return decided;
 } catch (const CommandError& error) {
-  // A command with steps in other slots keeps its translation. The primary then finds the same error.
+  // A command with further steps keeps its translation. The primary then finds the same error.
   if (steps.size() != translation.steps.size()) return std::nullopt;
   return fixed_reply(error_reply(error.what()));
+}
+
+/// Makes a put with kExpiryOfNextKey independent of the next key, which may be in another partition. Without an
+/// absolute expiry the put keeps its TTL, which is exact if the same transaction has set it.
+void detach_expiry(Step& put, std::optional<std::chrono::milliseconds> absolute_expiry, EntryCopies& copies) {
+  put.amount = 0;
+  if (!absolute_expiry || put.ttl.kind() != dht::Ttl::Kind::after) return;
+  put.amount = dht::base::kAbsoluteExpiry;
+  put.ttl = *absolute_expiry;
+  copies.set_absolute_expiry(put.key, absolute_expiry);
 }
 
 }  // namespace
@@ -33,29 +45,45 @@ struct SlotTransaction::Decision {
   std::vector<CommandStep> chosen{};  ///< one for each of `steps_`
   EntryCopies script_writes{};        ///< not chosen yet, so that scripts in a row write each key once
   std::list<dht::OwnedSteps> script_steps{};
+  std::set<std::string_view> written_unread{};  ///< the keys that chosen steps may change, and that have no copy
   dht::base::TransactionSize computed{};
   std::size_t next = 0;  ///< an index into `added_`
 };
 
-SlotTransaction::SlotTransaction(const WatchedVersions& watched, RedisService& service) noexcept
-    : watched_(watched), service_(service) {}
+SlotTransaction::SlotTransaction(const WatchedVersions& watched, RedisService& service, bool has_all_slots) noexcept
+    : watched_(watched), service_(service), has_all_slots_(has_all_slots) {}
 
 SlotTransaction::~SlotTransaction() = default;
 
 void SlotTransaction::add(TranslatedCommand& command, std::size_t step) {
   added_.push_back({&command, step});
-  if (command.translation.decide || command.script) must_read_ = true;
+  if (command.computes()) must_read_ = true;
 }
 
 std::string_view SlotTransaction::exceeded_limit() const {
   dht::base::TransactionSize bytes;
   std::set<std::string_view> guarded;
-  for (const auto& [command, index] : added_) {
-    bytes.add(command->translation.steps[index]);
-    if (must_read_) guarded.insert(command->translation.steps[index].key);
+  for (const CommandStep& added : added_) {
+    const Step* const step = added.get();
+    if (step == nullptr) continue;
+    bytes.add(*step);
+    if (must_read_) guarded.insert(step->key);
   }
   if (bytes.is_too_large()) return kTransactionBytesLimit;
   return size() + guarded.size() > dht::kMaxTransactionSteps ? kStepsLimit : "";
+}
+
+bool SlotTransaction::fits_partitions(dht::Function<dht::PartitionId(std::string_view)> partition_of) const {
+  if (size() > limits_.steps()) return false;
+  std::vector<Step> steps = watch_checks();
+  std::set<std::string_view> guarded;
+  for (const CommandStep& added : added_) {
+    const Step* const step = added.get();
+    if (step == nullptr) continue;
+    steps.push_back(*step);
+    if (added.command->computes() && guarded.insert(step->key).second) steps.push_back(read_without_value(step->key));
+  }
+  return steps.empty() || dht::base::TransactionParts(steps, std::move(partition_of)).are_within_limits();
 }
 
 std::vector<Step> SlotTransaction::watch_checks() const {
@@ -75,17 +103,34 @@ SlotTransaction::Progress SlotTransaction::begin(dht::Instant deadline) {
   return Progress::send;
 }
 
+bool SlotTransaction::needs_copy(const TranslatedCommand& command, const Step& step) const noexcept {
+  if (!has_all_slots_ || command.computes()) return true;
+  return step.action == Step::Action::add && (reads_all_counters_ || step.key == failed_counter_);
+}
+
+/// After the second failure all counters are read, so that many failures take few attempts. Returns false if they were.
+bool SlotTransaction::note_failed_addition(const dht::TransactionResult& result) {
+  if (reads_all_counters_ || !has_all_slots_) return false;
+  reads_all_counters_ = !failed_counter_.empty() || !result.failed_step;
+  if (result.failed_step) failed_counter_ = steps()[*result.failed_step].key;
+  return true;
+}
+
 SlotTransaction::Progress SlotTransaction::begin_attempt() {
   steps_.clear();
   returned_bytes_ = 0;
-  decision_ = std::make_unique<Decision>(Decision{OptimisticTransaction(service_.limits.max_value_bytes)});
+  decision_ = std::make_unique<Decision>(Decision{OptimisticTransaction(service_.limits.max_value_bytes, limits_)});
   OptimisticTransaction& attempt = decision_->attempt;
   if (!attempt.join(participant_, service_.now())) return fail(error() ? error() : dht::Errc::not_applied);
-  for (const auto& [command, index] : added_) {
-    attempt.need(command->translation.steps[index].key);
-    if (command->script && index == 0) command->script->add_keys_to(attempt);
+  for (const CommandStep& added : added_) {
+    const TranslatedCommand& command = *added.command;
+    const Step* const step = added.get();
+    if (step != nullptr && needs_copy(command, *step)) attempt.need(step->key);
+    if (added.index != 0) continue;
+    if (command.script) command.script->add_keys_to(attempt);
+    if (has_all_slots_ && command.translation.copies_expiry) attempt.need_absolute_expiry(step->key);
   }
-  return Progress::send;
+  return attempt.read() == OptimisticTransaction::Next::send ? Progress::send : Progress::deciding;
 }
 
 std::span<const Step> SlotTransaction::steps() const noexcept {
@@ -99,13 +144,14 @@ std::chrono::milliseconds SlotTransaction::timeout() const {
 SlotTransaction::Progress SlotTransaction::take(std::error_code error, dht::TransactionResult result) {
   const bool has_changed = error == dht::Errc::precondition_failed;
   if (has_changed && result.failed_step.value_or(0) < watched_.size()) return Progress::watched_key_changed;
+  const bool has_addition_failed = error == dht::Errc::not_an_integer || error == dht::Errc::out_of_range;
+  if (has_addition_failed && note_failed_addition(result)) return begin_attempt();
   if (decision_) {
     const OptimisticTransaction::Next next = decision_->attempt.take(error, result, service_.now());
     return follow(next, std::move(result));
   }
   if (!error) return finish(result, added_);
-  const bool has_step_failed = has_changed || error == dht::Errc::not_an_integer || error == dht::Errc::out_of_range;
-  return has_step_failed ? begin_attempt() : fail(error);
+  return has_changed || has_addition_failed ? begin_attempt() : fail(error);
 }
 
 SlotTransaction::Progress SlotTransaction::follow(OptimisticTransaction::Next next, dht::TransactionResult result) {
@@ -119,7 +165,7 @@ SlotTransaction::Progress SlotTransaction::decide_next() {
   Decision& decision = *decision_;
   const bool is_script = decision.next < added_.size() && added_[decision.next].command->script;
   if (!is_script) choose_script_writes();
-  if (decision.computed.is_too_large()) return fail(dht::Errc::too_large);
+  if (!limits_.allow(decision.computed)) return fail(dht::Errc::too_large);
   if (is_script) return Progress::needs_interpreter;
   if (decision.next == added_.size()) return follow(decision.attempt.commit(watch_checks(), steps_));
   const std::size_t first = decision.next;
@@ -127,15 +173,32 @@ SlotTransaction::Progress SlotTransaction::decide_next() {
   std::vector<Step> own_steps;
   for (; decision.next < added_.size() && added_[decision.next].command == &command; ++decision.next)
     own_steps.push_back(command.translation.steps[added_[decision.next].index]);
-  std::optional<Translation> decided = try_command(command.translation, own_steps, decision.attempt.entries());
-  // A command with steps in other slots is never decided, and other threads may be reading it.
-  if (decided || command.decided) command.decided = std::move(decided);
+  decide(command, own_steps);
   for (std::size_t i = 0; i < (command.decided ? command.decided->steps : own_steps).size(); ++i) {
     decision.chosen.push_back({&command, command.decided ? i : added_[first + i].index});
     steps_.push_back(command.effective().steps[decision.chosen.back().index]);
   }
   if (command.decided && command.decided->value) decision.computed.add(command.decided->value->size());
   return Progress::deciding;
+}
+
+/// Runs those of the command's `steps` whose keys have copies.
+void SlotTransaction::decide(TranslatedCommand& command, std::span<const Step> steps) {
+  EntryCopies& copies = decision_->attempt.entries();
+  std::vector<Step> on_copies;
+  for (const Step& step : steps) {
+    if (copies.has(step.key)) {
+      on_copies.push_back(step);
+    } else if (step.may_write()) {
+      decision_->written_unread.insert(step.key);
+    }
+  }
+  const bool detaches_expiry = has_all_slots_ && command.translation.copies_expiry;
+  const auto expiry = detaches_expiry ? copies.absolute_expiry(steps.front().key) : std::nullopt;
+  std::optional<Translation> decided = try_command(command.translation, on_copies, copies);
+  if (detaches_expiry && decided && !decided->steps.empty()) detach_expiry(decided->steps.front(), expiry, copies);
+  // A command with steps in other slots is never decided, and other threads may be reading it.
+  if (decided || command.decided) command.decided = std::move(decided);
 }
 
 ScriptRun& SlotTransaction::present_script() const { return *added_[decision_->next].command->script; }
@@ -156,12 +219,16 @@ SlotTransaction::Progress SlotTransaction::run_scripts(Interpreter& interpreter)
 }
 
 SlotTransaction::Progress SlotTransaction::run_script(Interpreter& interpreter) {
-  auto& [attempt, chosen, script_writes, script_steps, computed, next] = *decision_;
+  auto& [attempt, chosen, script_writes, script_steps, written_unread, computed, next] = *decision_;
   TranslatedCommand& command = *added_[next].command;
   dht::Instant now = service_.now();
   if (!participant_.has_time(now)) return error() ? Progress::failed : Progress::script_stopped;
   const auto used = command.script->attempt(interpreter, service_, attempt.entries(), participant_.deadline, now);
-  if (!used) {  // only this script runs again
+  if (!used) {
+    // The earlier commands must run on the copy of a key that the script has found. Otherwise only it runs again.
+    for (const std::string& key : command.script->request().found_keys) {
+      if (written_unread.contains(key)) return begin_attempt();
+    }
     command.script->add_keys_to(attempt);
     return follow(attempt.read());
   }
@@ -175,9 +242,9 @@ SlotTransaction::Progress SlotTransaction::run_script(Interpreter& interpreter) 
   command.decided = fixed_reply(std::move(reply));
   attempt.entries().merge(*used);
   script_writes.merge(*used);
-  next += command.translation.steps.size();
+  next += std::max<std::size_t>(command.translation.steps.size(), 1);
   // The entries that were read, and those that are written, may each fill a transaction.
-  const bool may_fit = script_writes.bytes() <= 2 * (dht::kMaxTransactionBytes + service_.limits.max_value_bytes);
+  const bool may_fit = script_writes.bytes() <= 2 * (limits_.bytes() + service_.limits.max_value_bytes);
   return may_fit ? Progress::deciding : fail(dht::Errc::too_large);
 }
 

@@ -1,9 +1,10 @@
-// SlotTransaction: carries out the steps that some commands have in one hash slot, at one moment. Pure logic: the owner
-// sends `steps()` to the table, and passes the answer to `take`, until the transaction has ended.
+// SlotTransaction: carries out the steps that some commands have in one hash slot, or in all slots, at one moment. Pure
+// logic: the owner sends `steps()` to the table, and passes the answer to `take`, until the transaction has ended.
 //
-// Usually the commands' steps are sent as they are. In two cases the entries are read first: a command must compute
+// Usually the commands' steps are sent as they are. In two cases entries are read first: a command must compute
 // (`Translation::decide`, or a Lua script), or an addition has failed, which in Redis does not stop the other commands.
-// The commands then run in an OptimisticTransaction, as its only participant.
+// The commands then run in an OptimisticTransaction, as its only participant. A transaction of all slots reads only the
+// keys of such commands, so that changes of its other keys cause no conflict.
 //
 // Thread rule: use an object from one thread at a time.
 #pragma once
@@ -24,7 +25,7 @@
 
 namespace dhtd::redis {
 
-/// The keys of WATCH, each with its version at that time. Zero means that the key was absent.
+/// The keys of WATCH, each with its version at that time. An absent key has zero, or an absence mark.
 using WatchedVersions = std::map<std::string, dht::Version, std::less<>>;
 
 /// A command with the results of its steps.
@@ -35,6 +36,7 @@ struct TranslatedCommand {
   std::shared_ptr<ScriptRun> script{};  ///< if set, `translation` only reads its KEYS
 
   Translation& effective() noexcept { return decided ? *decided : translation; }
+  bool computes() const noexcept { return translation.decide || script; }
 };
 
 class SlotTransaction {
@@ -42,13 +44,18 @@ class SlotTransaction {
   enum class Progress { send, deciding, needs_interpreter, done, watched_key_changed, script_stopped, failed };
 
   /// `watched` and the added commands must outlive this object, and must not move.
-  SlotTransaction(const WatchedVersions& watched, RedisService& service) noexcept;
+  SlotTransaction(const WatchedVersions& watched, RedisService& service, bool has_all_slots = false) noexcept;
   ~SlotTransaction();
-  /// Adds step number `step` of the command's translation. Add the commands in their order.
+  /// Adds step number `step` of the command's translation. Add the commands in their order. A script without KEYS
+  /// counts as step 0, and needs `has_all_slots`.
   void add(TranslatedCommand& command, std::size_t step);
   std::size_t size() const noexcept { return added_.size() + watched_.size(); }
-  /// The limit for which the table would certainly refuse the first send (see `limit_text`), or an empty text.
+  /// The limit of one slot that the steps certainly exceed (see `limit_text`), or an empty text.
   std::string_view exceeded_limit() const;
+  /// False if the steps certainly exceed the limits of a transaction over several partitions.
+  bool fits_partitions(dht::Function<dht::PartitionId(std::string_view)> partition_of) const;
+  /// True if all its steps were sent as they are, and none may write.
+  bool has_only_read() const noexcept { return !decision_ && dht::base::only_reads(steps_); }
 
   Progress begin(dht::Instant deadline);
   // Call these after `send`.
@@ -75,12 +82,20 @@ class SlotTransaction {
   struct CommandStep {
     TranslatedCommand* command = nullptr;  ///< null for a write of scripts
     std::size_t index = 0;
+
+    /// Null for a script without KEYS.
+    const Step* get() const noexcept {
+      return command->translation.steps.empty() ? nullptr : &command->translation.steps[index];
+    }
   };
 
   struct Decision;
 
   std::vector<Step> watch_checks() const;
+  bool needs_copy(const TranslatedCommand& command, const Step& step) const noexcept;
+  bool note_failed_addition(const dht::TransactionResult& result);
   Progress begin_attempt();
+  void decide(TranslatedCommand& command, std::span<const Step> steps);
   Progress follow(OptimisticTransaction::Next next, dht::TransactionResult result = {});
   Progress run_script(Interpreter& interpreter);
   void choose_script_writes();
@@ -89,9 +104,13 @@ class SlotTransaction {
 
   const WatchedVersions& watched_;
   RedisService& service_;
+  const bool has_all_slots_;
+  const TransactionLimits limits_{.are_total = has_all_slots_};
   std::vector<CommandStep> added_;
   Participant participant_;
   bool must_read_ = false;
+  std::string failed_counter_;  ///< the key of the first addition that has failed
+  bool reads_all_counters_ = false;
   bool has_written_ = false;
   std::size_t returned_bytes_ = 0;
   std::vector<Step> steps_;  ///< of the commands; without a Decision they follow the checks of the watched keys

@@ -31,11 +31,14 @@ struct Translation {
   /// Gets one result for each step. Must not refer to the command's arguments, which may be gone by then. May be
   /// called twice, to measure the reply and to build it.
   ReplyFunction reply{};
-  /// Replaces `reply` if steps alone cannot express the command, as for RENAME. `steps` then only read, in one hash
-  /// slot. `decide` gets their results, and returns the steps that write. These steps take effect only if the entries
-  /// are unchanged. Otherwise `decide` is called again. It may refer to the arguments, and may throw CommandError.
+  /// Replaces `reply` if steps alone cannot express the command, as for RENAME. `steps` then only read, in one
+  /// transaction. `decide` gets their results, and returns the steps that write. These steps take effect only if the
+  /// entries are unchanged. Otherwise `decide` is called again. It may refer to the arguments, and may throw
+  /// CommandError.
   std::function<Translation(StepResults)> decide{};
   std::unique_ptr<const std::string> value{};  ///< an edit, or a value that `decide` has computed
+  /// True if the first step that `decide` returns may copy the expiry of the first key, by dht::base::kExpiryOfNextKey.
+  bool copies_expiry = false;
 };
 
 // Translations without steps.

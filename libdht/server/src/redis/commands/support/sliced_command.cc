@@ -113,9 +113,12 @@ class SlicedCommand : public std::enable_shared_from_this<SlicedCommand> {
 bool run_in_slices(const CommandCall& call, Replier& replier) {
   const std::size_t stride = call.command.keys.stride();
   if (call.size() <= 2 * kSliceKeys || (call.size() - 1) % stride != 0) return false;
+  const bool prefers_whole = prefers_one_transaction(call);
+  if (prefers_whole && (call.size() - 1) / stride <= dht::kMaxTotalTransactionSteps) return false;
   // A command is refused as a whole, or not at all.
   for (std::size_t word = 1; word < call.size(); word += stride)
     check_entry(call.service.limits, call[word], stride == 1 ? "" : call[word + 1]);
+  if (prefers_whole && call.command.access == Access::writes) call.service.unsupported.note_split_write();
   call.host.post([command = std::make_shared<SlicedCommand>(call, std::move(replier))] { command->sort_by_slot(); });
   return true;
 }

@@ -9,7 +9,8 @@
 
 namespace dhtd::redis {
 
-/// For `Command::run`. Returns false if the command has few keys. The command's reply must be OK or a count of keys.
+/// For `Command::run`. Returns false if the command has few keys, or if it may fit into one transaction. The command's
+/// reply must be OK or a count of keys.
 bool run_in_slices(const CommandCall& call, Replier& replier);
 
 }  // namespace dhtd::redis
