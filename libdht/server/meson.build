@@ -67,6 +67,7 @@ server_common_sources = files(
   'src/http/text.cc',
   'src/metrics/request_metrics.cc',
   'src/native/native_protocol.cc',
+  'src/pipeline/group_sender.cc',
 )
 server_http_sources = files(
   'src/http/allowed_hosts.cc',
@@ -81,6 +82,7 @@ server_http_sources = files(
   'src/http/response.cc',
   'src/http/session.cc',
   'src/http/target.cc',
+  'src/http/write_queue.cc',
   'src/routes/entries/batch.cc',
   'src/routes/entries/batch_line.cc',
   'src/routes/entries/entry.cc',

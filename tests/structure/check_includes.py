@@ -12,8 +12,8 @@ import sys
 PARTS_IN_QUOTES = ("base", "model", "table", "codec", "map", "wire", "agreement", "lease", "plan", "leader",
                    "membership", "replica", "storage", "pubsub", "request", "net", "node", "client", "client_server",
                    "coordination")
-SERVER_PARTS = ("admin", "access", "activity", "metrics", "listener", "http", "routes", "redis", "lua", "native",
-                "doctor", "config", "lifecycle")
+SERVER_PARTS = ("admin", "access", "activity", "metrics", "listener", "pipeline", "http", "routes", "redis", "lua",
+                "native", "doctor", "config", "lifecycle")
 
 # The folders of each part. A file belongs to the first part whose folder it is in.
 PLACES = {
@@ -73,11 +73,12 @@ ALLOWED = {
     "doctor": {"base", "contracts", "codec", "facade", "admin"},
     "metrics": {"base", "contracts", "facade", "admin", "access", "activity", "doctor"},
     "listener": {"base", "contracts", "asio", "net", "access", "activity", "metrics"},
-    "http": {"base", "contracts", "access", "listener"},
+    "pipeline": {"contracts", "admin"},
+    "http": {"base", "contracts", "admin", "access", "listener", "pipeline"},
     "routes": {"base", "model", "contracts", "facade", "wire", "coordination", "server", "admin", "access", "activity",
                "metrics", "listener", "http", "doctor"},
     "redis": {"base", "model", "table", "contracts", "codec", "facade", "pubsub", "admin", "access", "metrics",
-              "listener"},
+              "listener", "pipeline"},
     "lua": {"base", "contracts", "redis"},
     "native": {"base", "contracts", "facade", "wire", "client_server", "admin", "metrics", "listener"},
     "config": {"base", "contracts", "facade", "server", "node", "access", "http", "doctor", "gnutls"},

@@ -63,7 +63,10 @@ class HostedSession final : public listener::ProtocolSession, public ResponseSin
   void stop_taking_requests() override { session_.stop_taking_requests(); }
   void announce_last_input() noexcept override { session_.announce_last_input(); }
   void end_after_stall() override { session_.end_after_stall(); }
-  void on_closed() override { is_closed_ = true; }
+  void on_closed() override {
+    is_closed_ = true;
+    session_.drop_waiting_writes();
+  }
   SessionEnd end() const noexcept override {
     if (session_.broken()) return SessionEnd::close;
     if (session_.upgraded()) return upgrade_;

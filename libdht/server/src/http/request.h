@@ -20,6 +20,8 @@ struct Route;
 
 namespace dhtd::http {
 
+class WriteQueue;
+
 enum class Method : std::uint8_t { get, head, put, post, del, patch, options, other };
 
 constexpr bool is_read(Method method) noexcept { return method == Method::get || method == Method::head; }
@@ -53,6 +55,7 @@ struct Request {
   access::Account* account = nullptr;            ///< set by the session; stays valid after the handler's call
   const access::ClientOrigin* origin = nullptr;  ///< set by the session
   const Route* route = nullptr;                  ///< set by the session: see RequestKind
+  WriteQueue* write_queue = nullptr;             ///< set by the session
   std::string_view path;                         ///< still percent-encoded
   std::string_view query;                        ///< the text after the `?`, still percent-encoded
   std::optional<access::Database> database;      ///< set by the router for `?db=N`; `account` is then in it

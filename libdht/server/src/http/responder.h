@@ -3,6 +3,7 @@
 // Thread rule: use one object from one thread at a time. The object may be moved to another thread and answer there.
 #pragma once
 
+#include <cstdint>
 #include <memory>
 #include <span>
 #include <string_view>
@@ -67,6 +68,8 @@ class Responder {
   void upgrade(std::string_view answer = {}) { std::exchange(sink_, nullptr)->upgrade(ticket_, answer); }
   /// For `ResponseSink::post`. Null after the answer.
   std::shared_ptr<ResponseSink> sink() const noexcept { return sink_; }
+  /// The position of the request in its connection.
+  std::uint64_t number() const noexcept { return ticket_.number; }
   /// True if the connection ends after this answer.
   bool is_last() const noexcept { return ticket_.close; }
 

@@ -96,6 +96,7 @@ bool HttpSession::take_head(bool is_complete, const std::shared_ptr<ResponseSink
   client_.use(*request.account);
   const RequestKind kind = batch.handler().classify(request);
   request.route = kind.route;
+  request.write_queue = &writes_;
   const auto refuse_with = [&](const HttpFailure& failure) {
     refuse(failure, kTryAgainSoon, request.method == Method::head, kind.operation);
     return false;
@@ -215,12 +216,14 @@ void HttpSession::stop_taking_requests() {
   stopped_ = true;
   for (PendingAnswer& waiting : waiting_)
     waiting.unwanted = nullptr;
+  writes_.refuse_waiting(dht::Errc::stopped);
   refuse_deferred({503, "stopped", "The request was not carried out: this node is stopping."});
   end_requests({503, "stopped",
                 "The request was not carried out: this node is stopping, and a part of the request was missing."});
 }
 
 void HttpSession::end_after_stall() {
+  writes_.refuse_waiting(dht::Errc::not_applied);
   refuse_deferred({503, "not_applied",
                    "The request was not applied: this node stood still while the request waited for an earlier one. "
                    "Send it again on a new connection."});
@@ -253,6 +256,7 @@ void HttpSession::finish() noexcept {
 bool HttpSession::accept_answer(RequestTag tag, unsigned status, std::size_t bytes) {
   OpenRequest& request = open_[tag.number - first_unanswered_];
   request.status = status;
+  writes_.note_answer(tag.number);
   if (!request.is_refusable || memory_.try_add(bytes)) return true;
   refuse_read(tag);
   expected_answer_.add_answer(bytes);
@@ -272,6 +276,13 @@ void HttpSession::watch_time(RequestTag tag, const Request& request) {
   OpenRequest& open = open_[tag.number - first_unanswered_];
   open.path = {path, kKeptPathBytes};
   open.database = database;
+}
+
+/// Later requests already wait for a write without a single key.
+void HttpSession::note_if_writing(RequestTag tag) noexcept {
+  const OpenRequest& open = open_[tag.number - first_unanswered_];
+  if (open.read_write_set.writes && open.read_write_set.key_hash != 0 && !open.is_done)
+    writes_.note_unanswered(tag.number);
 }
 
 void HttpSession::close_oldest_request() {

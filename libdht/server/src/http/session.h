@@ -2,7 +2,7 @@
 // handlers may answer in any order; the session sends the answers in the order of the requests.
 //
 // A request that must follow an unanswered one (read_write_set.h) is deferred until that one is answered. No input is
-// taken meanwhile.
+// taken meanwhile. Writes to different entries keep their order in a WriteQueue.
 //
 // The answer to the oldest unanswered request is written directly into the output. Answers to later requests wait for
 // their turn. The owner sends the output to the client, many answers in one write.
@@ -37,6 +37,7 @@
 #include "http/request_batch.h"
 #include "http/responder.h"
 #include "http/response.h"
+#include "http/write_queue.h"
 #include "listener/answer_size.h"
 #include "listener/output_buffer.h"
 #include "listener/protocol.h"
@@ -73,6 +74,8 @@ class HttpSession {
   void stop_taking_requests();
   /// Takes no more requests. An incomplete request gets a 503. Waiting reads and watches go on until their own end.
   void end_after_stall();
+  /// Call this when the connection is closed. The writes that have not begun are dropped.
+  void drop_waiting_writes() { writes_.refuse_waiting(dht::Errc::cancelled); }
 
   // Call these to answer requests, in any order.
   void respond(RequestTag tag, const Response& response);
@@ -86,6 +89,7 @@ class HttpSession {
   /// Call this when the handler has returned. Only a request that is not answered yet needs a copy of its key.
   void on_handled(RequestTag tag, const Request& request) {
     if (tag.number >= first_unanswered_ || client_.is_worth_timing()) watch_time(tag, request);
+    if (tag.number >= first_unanswered_) note_if_writing(tag);
   }
   /// See Responder::when_unwanted.
   void when_unwanted(RequestTag tag, dht::Function<void()> action) { waiting_for(tag).unwanted = std::move(action); }
@@ -166,6 +170,7 @@ class HttpSession {
   bool accept_answer(RequestTag tag, unsigned status, std::size_t bytes);
   void refuse_read(RequestTag tag);
   void watch_time(RequestTag tag, const Request& request);
+  void note_if_writing(RequestTag tag) noexcept;
   void close_oldest_request();
   bool may_go_on_after(const Request& request) const noexcept;
   void conclude(Parser::Outcome outcome);
@@ -186,6 +191,7 @@ class HttpSession {
   listener::MemoryShare& memory_;
   metrics::RequestMeter& meter_;
   Parser parser_;
+  WriteQueue writes_{client_};
 
   std::size_t last_operation_ = 0;
   std::uint64_t next_ticket_ = 0;

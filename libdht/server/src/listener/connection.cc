@@ -92,7 +92,7 @@ void Connection::end_input(std::error_code error) {
     login_.log_refusal(access::RefusalReason::tls_error, stream_.tls()->failure());
   input_ended_ = error == asio::error::eof;
   session_->end_of_input();
-  if (!input_ended_) close();
+  if (!input_ended_ && !session_->goes_on_without_client()) close();
 }
 
 void Connection::take() {

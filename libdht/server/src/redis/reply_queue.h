@@ -75,6 +75,12 @@ class ReplyQueue {
   /// True if a command on `slots` must wait for a command that is under way.
   bool has_conflict(SlotUse slots) const noexcept;
 
+  /// The number that the next command gets.
+  CommandNumber next_number() const noexcept { return oldest_ + pending_.size(); }
+  /// True if all commands with lower numbers are complete.
+  bool is_complete_before(CommandNumber number) const noexcept { return number <= oldest_; }
+  bool is_last_complete() const noexcept { return pending_.empty() || pending_[pending_.size() - 1].is_complete; }
+
   CommandNumber add(const BegunCommand& command);
   /// Sets the slots of the last command, which must be in flight.
   void set_slots(SlotUse slots) noexcept { pending_.back().slots = slots; }

@@ -57,13 +57,15 @@ const Route& HttpRouter::route_of(const http::Request& request) const {
 
 http::RequestKind HttpRouter::classify(const http::Request& request) const {
   const Route& route = route_of(request);
+  http::ReadWriteSet keys = route.read_write_set_of(request);
+  if (keys.writes && EntryHandler::reads_before_write(request)) keys.key_hash = 0;
   return {.operation = static_cast<std::size_t>(route.operation_of(request)),
           .is_for_clients = route.is_for_clients(),
           .is_denied = is_denied(route, request),
           .is_upgrade = route.operation == HttpOperation::peer && asks_for_upgrade(request, dht::kPeerUpgrade) &&
                         parts_.state != ServiceState::left,
           .route = &route,
-          .read_write_set = route.read_write_set_of(request)};
+          .read_write_set = keys};
 }
 
 void HttpRouter::handle(const http::Request& request, http::Responder responder) {

@@ -54,6 +54,7 @@ class RedisWire {
   RedisWire& operator=(const RedisWire&) = delete;
 
   listener::ProtocolSession& session() noexcept { return *host_->session; }
+  dht::base::Flow& flow() noexcept { return host_->client(); }
 
   bool is_killed() const noexcept { return host_->listed.is_closed; }
   /// A turn is over when the session has asked for time so often.

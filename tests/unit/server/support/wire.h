@@ -75,6 +75,7 @@ class Wire {
   }
 
   http::HttpSession& session() noexcept { return session_; }
+  dht::base::Flow& flow() noexcept { return *listed_.client; }
   metrics::RequestMeter& meter() noexcept { return meter_; }
   std::size_t unread() const noexcept { return unread_.size(); }
 

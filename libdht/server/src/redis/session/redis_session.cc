@@ -31,6 +31,11 @@ std::size_t memory_of_command(Arguments arguments) noexcept {
   return bytes_of(arguments) + arguments.size() * kWordOverhead;
 }
 
+/// Without Lua, the known scripts are translated like other commands.
+bool is_lua_script(const Command& command, const RedisService& service) noexcept {
+  return command.script != nullptr && service.lua != nullptr;
+}
+
 /// In RESP2 a client cannot tell the reply to another command from a message.
 void check_use_by_subscriber(const Command& command, RespVersion version) {
   if (command.is_for_subscribers || version == RespVersion::three) return;
@@ -129,8 +134,11 @@ std::size_t RedisSession::held_bytes() const noexcept {
 bool RedisSession::wants_input() const noexcept {
   if (is_closing_ || has_input_ended_) return false;
   if (!reader_.has_command()) return true;
-  return !refusal_ && replies_.is_output_full() && reader_.waiting_bytes() < service_.limits.max_batch_bytes &&
-         memory_.is_fair(held_bytes());
+  // The writes that arrive during a wait join the next group.
+  const bool fills_group =
+      waits_for_write_ && grouping_ != pipeline::Grouping::none && reader_.waiting_bytes() < pipeline::kMostGroupBytes;
+  return !refusal_ && (fills_group || replies_.is_output_full()) &&
+         reader_.waiting_bytes() < service_.limits.max_batch_bytes && memory_.is_fair(held_bytes());
 }
 
 bool RedisSession::refuse_backlog() {
@@ -189,7 +197,7 @@ void RedisSession::run_commands() {
     }
     if (!begin(reader_.front())) break;
     reader_.pop();
-    if (!reader_.has_command()) send_slot_batch();  // the next parse invalidates its arguments
+    if (!slot_batch_.empty() && !reader_.has_command()) release_arguments();
     ++begun;
     ++client_.commands;
     unauthenticated_commands_ = login_.account().is_authenticated() ? 0 : unauthenticated_commands_ + 1;
@@ -217,10 +225,20 @@ void RedisSession::on_closed() {
   subscriber_.clear();
 }
 
+/// The next parse invalidates the arguments of the batch. A group stays open if more input has arrived.
+void RedisSession::release_arguments() {
+  if (grouping_ == pipeline::Grouping::none || reader_.waiting_bytes() == 0) return send_slot_batch();
+  slot_batch_.copy_arguments();
+}
+
 void RedisSession::send_slot_batch() {
   if (slot_batch_.empty()) return;
   uses_slot_batches_ = slot_batch_.size() > 1;
+  if (!uses_slot_batches_ || grouping_ == pipeline::Grouping::once) grouping_ = pipeline::Grouping::none;
+  const bool is_in_one_slot = slot_batch_.is_in_one_slot();
+  observed_.is_write_ordered = false;
   slot_batch_.send();
+  if (!is_in_one_slot || !observed_.is_write_ordered) end_of_writes_ = end_of_batch_;
 }
 
 /// Returns true if it has found a complete command.
@@ -242,7 +260,7 @@ bool RedisSession::read_commands() {
 
 /// False if nothing depends on the slots of the next command before it has begun.
 bool RedisSession::needs_slots() const noexcept {
-  return !replies_.empty() || uses_slot_batches_ || client_.queued || client_.view == View::cluster;
+  return !replies_.empty() || uses_slot_batches_ || waits_for_write_ || client_.queued || client_.view == View::cluster;
 }
 
 /// For a node with a Sentinel port. Returns false if the command must wait, or if the connection ends. The client gets
@@ -290,16 +308,9 @@ bool RedisSession::begin(Arguments arguments) {
     queue(*command, arguments, slots);
     return true;
   }
+  const bool writes = client_.queued ? client_.queued->writes : command->access == Access::writes;
   std::optional<Translation> batched;
-  if (!slot_batch_.empty()) batched = slot_batch_.translate(call, slots);
-  if (!batched && !defers_slot) {
-    send_slot_batch();
-    if (replies_.has_conflict(slots)) {
-      uses_slot_batches_ = true;
-      return false;
-    }
-    if (uses_slot_batches_) batched = slot_batch_.translate(call, slots);
-  }
+  if (!defers_slot && !take_turn(call, slots, writes, batched)) return false;
   const BegunCommand begun{.operation = operation_of(command),
                            .slots = slots,
                            .only_reads = client_.queued ? !client_.queued->writes : command->access == Access::reads,
@@ -316,9 +327,18 @@ bool RedisSession::begin(Arguments arguments) {
     if (client_.view == View::cluster && !redirector_.admit(call, slots, reader_.is_at_last_command())) return false;
     observed_.count_request(command->name);
     replier.emplace(replies_, replies_.add(begun), client_.version);
-    batched ? slot_batch_.add(call, slots, *std::move(batched), *std::move(replier))
-            : run_command(call, slots, *replier);
-    if (defers_slot && !replies_.empty()) replies_.set_slots(slots_of(call));
+    if (batched) {
+      slot_batch_.add(call, slots, *std::move(batched), *std::move(replier));
+      end_of_batch_ = replies_.next_number();
+    } else {
+      observed_.is_write_ordered = false;
+      run_command(call, slots, *replier);
+    }
+    if (!replies_.empty()) {
+      const SlotUse used = defers_slot ? slots_of(call) : slots;
+      if (defers_slot) replies_.set_slots(used);
+      if (writes && !batched) note_write_in_flight(*command, begun, used);
+    }
     if (!replies_.empty() || observed_.is_worth_timing()) watch_time(*command, arguments);
   } catch (const CommandError& error) {
     if (client_.queued && command->name == "exec") client_.end_transaction();
@@ -326,6 +346,52 @@ bool RedisSession::begin(Arguments arguments) {
     replier ? replier->send_raw(reply) : reply_with(reply, command);
   }
   return true;
+}
+
+/// Returns false if the command must wait for an earlier one. Sets `batched` if the command joins the batch.
+bool RedisSession::take_turn(const CommandCall& call, SlotUse slots, bool writes, std::optional<Translation>& batched) {
+  if (!slot_batch_.empty()) {
+    // No command outside of the batch is in flight in a slot of the batch.
+    const bool shares_slot = slot_batch_.has_slot(slots);
+    const bool is_independent =
+        !shares_slot && grouping_ != pipeline::Grouping::none && slots.only_slot() && !replies_.has_conflict(slots);
+    if (is_independent && call.command.access == Access::reads) return true;
+    if (shares_slot || is_independent) batched = slot_batch_.translate(call, slots);
+    if (batched) return true;
+    send_slot_batch();
+  }
+  if (writes && must_follow_write(call.command)) {
+    if (!waits_for_write_) grouping_ = group_policy_.after_wait(*service_.admin.map(), replies_.next_number());
+    waits_for_write_ = true;
+    if (grouping_ != pipeline::Grouping::none || replies_.has_conflict(slots)) uses_slot_batches_ = true;
+    return false;
+  }
+  waits_for_write_ = false;
+  if (replies_.has_conflict(slots)) {
+    uses_slot_batches_ = true;
+    return false;
+  }
+  if (uses_slot_batches_) batched = slot_batch_.translate(call, slots);
+  return true;
+}
+
+bool RedisSession::must_follow_write(const Command& command) const {
+  const auto end = is_lua_script(command, service_) ? end_of_writes_ : std::max(end_of_writes_, end_of_scripts_);
+  if (replies_.is_complete_before(end)) return false;
+  return client_.view == View::one_redis && !service_.exec_by_slot && service_.has_cross_partition_transactions();
+}
+
+/// Call this after a write has begun outside of a batch, unless all commands are complete.
+void RedisSession::note_write_in_flight(const Command& command, const BegunCommand& begun, SlotUse slots) {
+  if (replies_.is_last_complete()) return;
+  if (is_lua_script(command, service_)) {
+    end_of_scripts_ = replies_.next_number();
+    return;
+  }
+  // Any other command may be several writes, of which only one is ordered.
+  const bool is_one_write = slots.only_slot() && begun.keys <= dht::kMaxTransactionSteps &&
+                            (begun.keys == 1 || service_.admin.custom_partitioner() == nullptr);
+  if (!is_one_write || !observed_.is_write_ordered) end_of_writes_ = replies_.next_number();
 }
 
 void RedisSession::watch_time(const Command& command, Arguments arguments) {

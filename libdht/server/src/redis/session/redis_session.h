@@ -4,6 +4,10 @@
 // table may reorder operations that are under way together. Once a command has had to wait for this reason, the session
 // sends such commands in a SlotBatch, until a batch has only one command.
 //
+// On the plain port, writes also keep their order across slots. A write waits in the reader while an earlier write is
+// in flight, and later commands wait behind it. The SlotBatch then takes the writes of any slots, and reads of other
+// slots run beside it. Scripts in different slots do not wait for each other, because they cannot join a batch.
+//
 // Backpressure: no command begins while too many replies wait. Many clients send a whole pipeline before they read the
 // first reply. So the session goes on reading while its output is full, up to `max_batch_bytes`. The session buffers
 // these commands without running them, because their replies may be much larger. If such a client is stuck at the
@@ -21,6 +25,7 @@
 #include <vector>
 
 #include "listener/protocol.h"
+#include "pipeline/group_policy.h"
 #include "redis/command.h"
 #include "redis/protocol/command_reader.h"
 #include "redis/reply_queue.h"
@@ -104,9 +109,13 @@ class RedisSession final : public listener::ProtocolSession {
   bool admit();
   std::size_t operation_of(const Command* command) const noexcept;
   bool begin(Arguments arguments);
+  bool take_turn(const CommandCall& call, SlotUse slots, bool writes, std::optional<Translation>& batched);
+  bool must_follow_write(const Command& command) const;
+  void note_write_in_flight(const Command& command, const BegunCommand& begun, SlotUse slots);
   bool passes_sentinel(const Command& command);
   bool needs_slots() const noexcept;
   void watch_time(const Command& command, Arguments arguments);
+  void release_arguments();
   void send_slot_batch();
   void write_messages();
   void refuse_command(Arguments arguments, std::string_view error, const Command* command);
@@ -128,12 +137,19 @@ class RedisSession final : public listener::ProtocolSession {
   Redirector redirector_;
   SlotBatch slot_batch_;         ///< empty outside of `resume`
   std::string transaction_key_;  ///< the first key after MULTI, for a slow EXEC
+  pipeline::GroupPolicy group_policy_;
+  pipeline::Grouping grouping_ = pipeline::Grouping::none;  ///< whether `slot_batch_` takes writes of several slots
+  // The next write waits for the commands before these numbers. A script ignores the second one.
+  ReplyQueue::CommandNumber end_of_writes_ = 0;
+  ReplyQueue::CommandNumber end_of_scripts_ = 0;
+  ReplyQueue::CommandNumber end_of_batch_ = 0;  ///< the number after the last command in `slot_batch_`
   std::uint64_t begun_commands_ = 0;
   std::size_t last_operation_ = commands_.size();
   std::optional<Refusal> refusal_;
   unsigned unauthenticated_commands_ = 0;  ///< in a row
   bool is_client_ = false;
   bool uses_slot_batches_ = false;
+  bool waits_for_write_ = false;  ///< the first command in `reader_` waits for an earlier write
   bool waits_for_room_ = false;   ///< a command waits because of the limits of ReplyQueue
   bool has_input_ended_ = false;  ///< the complete commands in `reader_` are the last ones
   bool is_dropped_ = false;       ///< the subscriber is too slow, so its output is not sent

@@ -1,17 +1,17 @@
-// SlotBatch: sends commands that follow each other in one hash slot as one transaction. Otherwise each of them would
-// wait for the backups and the disk before the next one begins.
-//
-// After a definite failure nothing was applied, so the commands are sent singly, and each gets its own result. After an
-// unknown outcome nothing is repeated.
+// SlotBatch: collects commands that follow each other, and sends them as one transaction (pipeline::GroupSender).
+// Otherwise each of them would wait for the backups and the disk before the next one begins. Each command has one hash
+// slot. The session decides whether a command of another slot may join.
 //
 // Thread rule: used from the connection's thread.
 #pragma once
 
-#include <chrono>
 #include <cstddef>
+#include <memory>
 #include <optional>
+#include <string>
 #include <vector>
 
+#include "pipeline/group_sender.h"
 #include "redis/command.h"
 
 namespace dhtd::redis {
@@ -19,7 +19,7 @@ namespace dhtd::redis {
 class SlotBatch {
  public:
   struct Member {
-    std::size_t steps = 0;
+    SlotUse slots{};
     bool writes = false;
     ReplyFunction reply;
     Replier replier;
@@ -27,21 +27,27 @@ class SlotBatch {
 
   bool empty() const noexcept { return members_.empty(); }
   std::size_t size() const noexcept { return members_.size(); }
+  /// True if `slots` is one slot, and a command of the batch has it.
+  bool has_slot(SlotUse slots) const noexcept;
+  /// True if all keys are in one slot and one partition.
+  bool is_in_one_slot() const noexcept;
   /// Returns the command's translation if the command may be added. The first command must write. The translation
-  /// refers to the command's arguments, so call `send` before they end.
+  /// refers to the command's arguments, so call `send` or `copy_arguments` before they end.
   std::optional<Translation> translate(const CommandCall& call, SlotUse slots) const;
   void add(const CommandCall& call, SlotUse slots, Translation translation, Replier replier);
+  void copy_arguments();
   /// Sends the commands, of which there must be at least one. The batch is empty afterwards.
   void send();
 
  private:
   dht::Table* table_ = nullptr;
-  std::chrono::milliseconds deadline_{};
-  SlotUse slots_;
+  const RedisService* service_ = nullptr;
   std::vector<Step> steps_;
   std::size_t bytes_ = 0;
   std::vector<std::unique_ptr<const std::string>> edits_;  ///< `steps_` refer to them
+  std::optional<dht::OwnedSteps> copies_;                  ///< the same after `copy_arguments`
   std::vector<Member> members_;
+  std::vector<pipeline::GroupSender::Member> shapes_;  ///< one for each of `members_`
 };
 
 }  // namespace dhtd::redis

@@ -9,6 +9,7 @@
 
 #include "http/target.h"
 #include "http/text.h"
+#include "http/write_queue.h"
 #include "routes/entries/etag.h"
 #include "routes/entries/fields.h"
 #include "routes/parameter_reader.h"
@@ -90,6 +91,17 @@ std::optional<http::HttpFailure> read_new_ttl(const http::Request& request, Entr
   return reader.failure();
 }
 
+/// True for an addition or a new TTL.
+bool is_update(const dht::TransactionStep& step) noexcept {
+  return step.action != dht::TransactionStep::Action::put && step.action != dht::TransactionStep::Action::erase;
+}
+
+void send_written(Responder& responder, dht::WriteResult result, bool is_strict) {
+  const bool is_erase = result.version == 0;
+  const unsigned strict_status = is_erase ? 204 : result.existed ? 200 : 201;
+  responder.send({is_strict ? strict_status : 200, ContentType::none, result.version, {}, {}});
+}
+
 /// The end of a wait has no TTL, so this reads it, without the value.
 void send_unchanged(dht::Table& table, std::string_view key, dht::Version version, Responder responder) {
   const dht::TransactionStep check{.key = key};
@@ -150,13 +162,19 @@ void EntryHandler::handle(const http::Request& request, Responder&& responder) {
               : request.method == Method::patch ? Step::expire(*key, parameters.ttl)
                                                 : Step::put(*key, request.body, {}, parameters.ttl);
   dht::Table& table = request.account->table();
-  if (!has_conditions(request)) return write(table, step, context, std::move(responder));
-  EntityConditions conditions(request);
-  if (!conditions.is_well_formed()) return responder.fail({400, "bad_request", kMalformedCondition});
-  const std::optional<dht::Precondition> precondition = conditions.as_precondition();
-  if (!precondition) return read_then_write(table, step, std::move(conditions), context, std::move(responder));
-  step.condition = *precondition;
-  write(table, step, context, std::move(responder));
+  if (has_conditions(request)) {
+    EntityConditions conditions(request);
+    if (!conditions.is_well_formed()) return responder.fail({400, "bad_request", kMalformedCondition});
+    const std::optional<dht::Precondition> precondition = conditions.as_precondition();
+    if (!precondition) return read_then_write(table, step, std::move(conditions), context, std::move(responder));
+    step.condition = *precondition;
+  }
+  if (request.write_queue->try_begin(admin_)) return write(table, step, context, std::move(responder));
+  queue(*request.write_queue, table, step, context, std::move(responder));
+}
+
+bool EntryHandler::reads_before_write(const http::Request& request) {
+  return has_conditions(request) && !EntityConditions(request).as_precondition();
 }
 
 void EntryHandler::get(std::string_view key, const http::Request& request, AnswerContext context,
@@ -221,17 +239,14 @@ void EntryHandler::read_then_write(dht::Table& table, const dht::TransactionStep
 
 void EntryHandler::write(dht::Table& table, const dht::TransactionStep& step, AnswerContext context,
                          Responder&& responder) {
+  if (is_update(step)) return update(table, step, context, std::move(responder));
   const bool is_put = step.action == dht::TransactionStep::Action::put;
-  if (!is_put && step.action != dht::TransactionStep::Action::erase)
-    return update(table, step, context, std::move(responder));
   table.write(
       {is_put ? dht::WriteRequest::Kind::put : dht::WriteRequest::Kind::erase, step.key, step.value},
       {.deadline = admin_.deadline(), .precondition = step.condition, .ttl = step.ttl},
       [this, context, responder = std::move(responder)](std::error_code error, dht::WriteResult result) mutable {
         if (error) return send_error(responder, error, context);
-        const bool is_erase = result.version == 0;
-        const unsigned strict_status = is_erase ? 204 : result.existed ? 200 : 201;
-        responder.send({context.is_strict ? strict_status : 200, ContentType::none, result.version, {}, {}});
+        send_written(responder, result, context.is_strict);
       });
 }
 
@@ -241,11 +256,25 @@ void EntryHandler::update(dht::Table& table, const dht::TransactionStep& step, A
       {&step, 1}, {admin_.deadline()},
       [this, context, responder = std::move(responder)](std::error_code error, dht::TransactionResult result) mutable {
         if (error) return send_error(responder, error, context);
-        dht::StepResult& updated = result.steps.front();
-        if (updated.version == 0) return responder.fail(no_such_key());
-        send_entry(responder, {},
-                   dht::Entry{std::move(updated.value).value_or(dht::Value()), updated.version, updated.ttl}, context);
+        send_updated(responder, std::move(result.steps.front()), context);
       });
+}
+
+void EntryHandler::queue(http::WriteQueue& writes, dht::Table& table, const dht::TransactionStep& step,
+                         AnswerContext context, Responder&& responder) {
+  auto answer = [this, context, updates = is_update(step)](Responder& late, std::error_code error,
+                                                           dht::StepResult result) {
+    if (error) return send_error(late, error, context);
+    if (updates) return send_updated(late, std::move(result), context);
+    send_written(late, {.version = result.version, .existed = result.existed}, context.is_strict);
+  };
+  writes.add({table, admin_, context.group, dht::OwnedSteps({&step, 1}), std::move(responder), std::move(answer)});
+}
+
+void EntryHandler::send_updated(Responder& responder, dht::StepResult updated, AnswerContext context) const {
+  if (updated.version == 0) return responder.fail(no_such_key());
+  send_entry(responder, {}, dht::Entry{std::move(updated.value).value_or(dht::Value()), updated.version, updated.ttl},
+             context);
 }
 
 void EntryHandler::send_error(Responder& responder, std::error_code error, AnswerContext context) const {

@@ -30,6 +30,8 @@ class EntryHandler {
 
   /// Returns the key in the path of an entry, still percent-encoded.
   static std::string_view key_in(std::string_view path) noexcept { return path.substr(kPrefixBytes); }
+  /// True for a write whose conditions need a read first. It cannot wait in the WriteQueue, so it must run alone.
+  static bool reads_before_write(const http::Request& request);
   /// Answers a request for one entry.
   void handle(const http::Request& request, http::Responder&& responder);
 
@@ -52,7 +54,11 @@ class EntryHandler {
                        AnswerContext context, http::Responder&& responder);
   /// For an addition or a new TTL, which only a transaction can express.
   void update(dht::Table& table, const dht::TransactionStep& step, AnswerContext context, http::Responder&& responder);
+  /// Like `write`, but behind the connection's earlier writes.
+  void queue(http::WriteQueue& writes, dht::Table& table, const dht::TransactionStep& step, AnswerContext context,
+             http::Responder&& responder);
 
+  void send_updated(http::Responder& responder, dht::StepResult updated, AnswerContext context) const;
   void send_error(http::Responder& responder, std::error_code error, AnswerContext context) const;
   void send_entry(http::Responder& responder, std::error_code error, const std::optional<dht::Entry>& entry,
                   AnswerContext context) const;

@@ -8,8 +8,10 @@
 #include <dht/collections.h>
 #include <dht/export_format.h>
 
+#include "admin/key_locator.h"
 #include "http/target.h"
 #include "http/text.h"
+#include "http/write_queue.h"
 #include "model/collection.h"
 #include "routes/entries/etag.h"
 #include "routes/parameter_reader.h"
@@ -136,12 +138,20 @@ void serve_elements(std::string_view key, const ClusterAdmin& admin, std::size_t
   }
   dht::TransactionStep step = edit.on(key, wanted.ttl);
   step.condition = conditions.as_precondition().value_or(dht::Precondition());
-  table.transact({&step, 1}, {admin.deadline()},
-                 [&admin, method = request.method, is_sum = wanted.add.has_value(), responder = std::move(responder)](
-                     std::error_code error, const dht::TransactionResult& result) mutable {
-                   if (error) return send_failure(responder, describe_table_error(error, admin));
-                   send_edited(result.steps.front(), method, is_sum, responder);
-                 });
+  auto answer = [&admin, method = request.method, is_sum = wanted.add.has_value()](
+                    http::Responder& late, std::error_code error, const dht::StepResult& edited) {
+    if (error) return send_failure(late, describe_table_error(error, admin));
+    send_edited(edited, method, is_sum, late);
+  };
+  if (!request.write_queue->try_begin(admin)) {
+    const KeyGroup keys = KeyLocator(admin, request.database.value_or(access::Database())).group_of(key);
+    return request.write_queue->add({table, admin, keys, dht::OwnedSteps({&step, 1}), std::move(responder), answer});
+  }
+  table.transact(
+      {&step, 1}, {admin.deadline()},
+      [answer, responder = std::move(responder)](std::error_code error, dht::TransactionResult result) mutable {
+        answer(responder, error, error ? dht::StepResult() : std::move(result.steps.front()));
+      });
 }
 
 }  // namespace dhtd

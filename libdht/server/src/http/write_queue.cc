@@ -1,0 +1,114 @@
+#include "http/write_queue.h"
+
+#include <memory>
+#include <span>
+#include <vector>
+
+#include "pipeline/group_sender.h"
+
+namespace dhtd::http {
+namespace {
+
+/// Such a step is skipped in a group if its condition does not hold, so that the other writes need not go singly.
+bool is_put_or_erase(const dht::TransactionStep& step) noexcept {
+  return step.action == dht::TransactionStep::Action::put || step.action == dht::TransactionStep::Action::erase;
+}
+
+class SentWrites final : public pipeline::GroupSender {
+ public:
+  SentWrites(std::span<const dht::TransactionStep> steps, std::vector<Member> members,
+             std::vector<WriteQueue::Write> writes)
+      : GroupSender(writes.front().table, writes.front().admin, writes.front().admin.deadline(), steps,
+                    std::move(members)),
+        sink_(writes.front().responder.sink()),
+        writes_(std::move(writes)) {}
+
+ private:
+  void post(dht::Function<void()> task) override { sink_->post(std::move(task)); }
+
+  void answer(std::size_t member, std::error_code error, std::span<dht::StepResult> results) override {
+    WriteQueue::Write& write = writes_[member];
+    if (!error && !results.front().is_done && is_put_or_erase(write.step.get().front()))
+      error = dht::Errc::precondition_failed;
+    write.answer(write.responder, error, error ? dht::StepResult() : std::move(results.front()));
+  }
+
+  const std::shared_ptr<ResponseSink> sink_;
+  std::vector<WriteQueue::Write> writes_;
+};
+
+}  // namespace
+
+void WriteQueue::refuse_waiting(std::error_code error) {
+  for (Write& write : std::exchange(waiting_, {}))
+    write.answer(write.responder, error, {});
+}
+
+/// The writes begin in a task, because the session is about to store an answer.
+void WriteQueue::end_wait() {
+  awaited_ = kNone;
+  if (waiting_.empty() || is_sending_) return;
+  is_sending_ = true;
+  const std::shared_ptr<ResponseSink> sink = waiting_.front().responder.sink();
+  sink->post([this, sink] { send_waiting(); });
+}
+
+void WriteQueue::send_waiting() {
+  if (!waiting_.empty()) {
+    const Write& first = waiting_.front();
+    const pipeline::Grouping grouping = policy_.after_wait(*first.admin.map(), first.responder.number());
+    while (awaited_ == kNone && !waiting_.empty()) {
+      const std::size_t size = grouping == pipeline::Grouping::none ? 1 : group_size();
+      if (size == 1) {
+        send_first();
+      } else {
+        send_group(size);
+      }
+    }
+  }
+  is_sending_ = false;
+}
+
+void WriteQueue::send_first() {
+  Write write = std::move(waiting_.front());
+  waiting_.pop_front();
+  awaited_ = write.responder.number();
+  flow_.is_write_ordered = false;
+  write.table.transact(write.step.get(), {write.admin.deadline()},
+                       [responder = std::move(write.responder), answer = std::move(write.answer)](
+                           std::error_code error, dht::TransactionResult result) mutable {
+                         answer(responder, error, error ? dht::StepResult() : std::move(result.steps.front()));
+                       });
+  if (flow_.is_write_ordered) awaited_ = kNone;
+}
+
+std::size_t WriteQueue::group_size() const noexcept {
+  std::size_t size = 0;
+  std::size_t bytes = 0;
+  for (const Write& write : waiting_) {
+    const dht::TransactionStep& step = write.step.get().front();
+    bytes += step.key.size() + step.value.size();
+    const bool fits = bytes <= pipeline::kMostGroupBytes && size < dht::kMaxTransactionSteps;
+    if (size > 0 && (!fits || &write.table != &waiting_.front().table)) break;
+    ++size;
+  }
+  return size;
+}
+
+void WriteQueue::send_group(std::size_t size) {
+  std::vector<dht::TransactionStep> steps;
+  std::vector<SentWrites::Member> members;
+  std::vector<Write> writes;
+  writes.reserve(size);
+  while (writes.size() < size) {
+    const Write& write = writes.emplace_back(std::move(waiting_.front()));
+    waiting_.pop_front();
+    dht::TransactionStep& step = steps.emplace_back(write.step.get().front());
+    step.skips = is_put_or_erase(step);
+    members.push_back({.steps = 1, .keys = write.keys});
+  }
+  awaited_ = writes.back().responder.number();
+  std::make_shared<SentWrites>(steps, std::move(members), std::move(writes))->start();
+}
+
+}  // namespace dhtd::http

@@ -1,0 +1,77 @@
+// WriteQueue: keeps the order of one connection's writes to entries. While a write is in flight, the later ones wait
+// here, and then go as a group (pipeline::GroupSender). The session's limits bound their number and their bytes.
+//
+// Thread rule: used from the connection's thread.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <list>
+#include <system_error>
+#include <utility>
+
+#include <dht/function.h>
+#include <dht/table.h>
+
+#include "admin/cluster_admin.h"
+#include "admin/key_locator.h"
+#include "base/accounting/flow.h"
+#include "http/responder.h"
+#include "pipeline/group_policy.h"
+
+namespace dhtd::http {
+
+class WriteQueue {
+ public:
+  /// Answers the request, on any thread. After an error the StepResult is empty.
+  using Answer = dht::Function<void(Responder&, std::error_code, dht::StepResult)>;
+
+  struct Write {
+    dht::Table& table;
+    const ClusterAdmin& admin;
+    KeyGroup keys;
+    dht::OwnedSteps step;  ///< exactly one
+    Responder responder;
+    Answer answer;
+  };
+
+  explicit WriteQueue(dht::base::Flow& flow) noexcept : flow_(flow) {}
+
+  /// Call this before each write to an entry. Returns false if the write must go to `add`, and not to the table. No
+  /// write waits while the cluster has no transactions over several partitions.
+  bool try_begin(const ClusterAdmin& admin) {
+    flow_.is_write_ordered = false;
+    if (!waiting_.empty()) return false;
+    return awaited_ == kNone || !admin.map()->has_cross_partition_transactions();
+  }
+  void add(Write write) { waiting_.push_back(std::move(write)); }
+
+  /// Call this when the handler of a write has returned without an answer.
+  void note_unanswered(std::uint64_t request) noexcept {
+    if (waiting_.empty() && !flow_.is_write_ordered) awaited_ = request;
+  }
+  /// Call this for each answer.
+  void note_answer(std::uint64_t request) {
+    if (request == awaited_) end_wait();
+  }
+  /// Answers the writes that have not begun with `error`.
+  void refuse_waiting(std::error_code error);
+
+ private:
+  static constexpr std::uint64_t kNone = UINT64_MAX;
+
+  void end_wait();
+  void send_waiting();
+  void send_first();
+  /// The number of waiting writes, from the first on, that can share a transaction.
+  std::size_t group_size() const noexcept;
+  void send_group(std::size_t size);
+
+  dht::base::Flow& flow_;
+  std::uint64_t awaited_ = kNone;  ///< the request whose answer the next write waits for
+  std::list<Write> waiting_;
+  pipeline::GroupPolicy policy_;
+  bool is_sending_ = false;  ///< `send_waiting` runs, or is posted
+};
+
+}  // namespace dhtd::http

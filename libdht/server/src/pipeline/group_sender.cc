@@ -1,0 +1,89 @@
+#include "pipeline/group_sender.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace dhtd::pipeline {
+namespace {
+
+bool has_serving_primary(KeyGroup keys, const ClusterAdmin& admin, const dht::ClusterMap& map) noexcept {
+  const dht::PartitionId number = partition_of(keys, admin, map);
+  if (number >= map.partitions.size()) return true;  // the table refuses the key at once
+  const dht::PartitionRecord& partition = map.partitions[number];
+  const dht::NodeRecord* const primary = map.find(partition.primary);
+  return primary != nullptr && primary->state != dht::NodeState::down && !map.is_short(partition);
+}
+
+}  // namespace
+
+GroupSender::GroupSender(dht::Table& table, const ClusterAdmin& admin, std::chrono::milliseconds deadline,
+                         std::span<const dht::TransactionStep> steps, std::vector<Member> members)
+    : table_(table),
+      admin_(admin),
+      deadline_(deadline),
+      steps_(steps),
+      members_(std::move(members)),
+      has_several_slots_(
+          std::ranges::any_of(members_, [this](const Member& one) { return one.keys != members_.front().keys; })) {}
+
+GroupSender::Run GroupSender::next_run() const {
+  const std::size_t most = next_ < singly_until_ ? 1 : members_.size() - next_;
+  if (!has_several_slots_) return {.count = most};
+  const dht::ClusterMapPtr map = admin_.map();
+  Run run{.count = 1, .is_served = has_serving_primary(members_[next_].keys, admin_, *map)};
+  while (run.count < most && has_serving_primary(members_[next_ + run.count].keys, admin_, *map) == run.is_served)
+    ++run.count;
+  return run;
+}
+
+void GroupSender::send_next() {
+  while (next_ < members_.size()) {
+    const Run run = next_run();
+    if (run.is_served || !has_timed_out_) return send(run.count);
+    answer_next(run.count, dht::Errc::not_applied, {});
+  }
+}
+
+void GroupSender::send(std::size_t count) {
+  std::size_t steps = 0;
+  for (const Member& member : std::span(members_).subspan(next_, count))
+    steps += member.steps;
+  table_.transact(steps_.get().subspan(next_step_, steps), {deadline_},
+                  [self = shared_from_this(), count](std::error_code error, dht::TransactionResult result) {
+                    self->post([self, count, error, results = std::move(result.steps)]() mutable {
+                      self->take(count, error, results);
+                    });
+                  });
+}
+
+void GroupSender::take(std::size_t count, std::error_code error, std::span<dht::StepResult> results) {
+  // These errors come at the deadline, and each request would wait for them again.
+  const bool has_waited = error == dht::Errc::outcome_unknown || error == dht::Errc::not_applied;
+  if (has_waited) has_timed_out_ = true;
+  if (error && !has_waited && count > 1) {
+    singly_until_ = next_ + count;
+    return send_next();
+  }
+  if (error && count == 1) {
+    dht::Function<void(std::error_code)> go_on = [self = shared_from_this()](std::error_code cause) {
+      self->post([self, cause] {
+        self->answer_next(1, cause, {});
+        self->send_next();
+      });
+    };
+    if (explain(error, steps_.get()[next_step_].key, go_on)) return;
+  }
+  answer_next(count, error, results);
+  send_next();
+}
+
+void GroupSender::answer_next(std::size_t count, std::error_code error, std::span<dht::StepResult> results) {
+  for (const std::size_t end = next_ + count; next_ < end; ++next_) {
+    const std::size_t own_results = error ? 0 : members_[next_].steps;
+    answer(next_, error, results.first(own_results));
+    results = results.subspan(own_results);
+    next_step_ += members_[next_].steps;
+  }
+}
+
+}  // namespace dhtd::pipeline

@@ -1,0 +1,86 @@
+// GroupSender: sends consecutive requests of one connection as one transaction, so that they take effect in their order
+// without a round trip for each. It answers them in this order, and goes on if the client disconnects.
+//
+// After a definite failure nothing was applied, so the requests are sent singly, and each gets its own result. An error
+// at the deadline is the result of all requests in the transaction, and nothing is repeated.
+//
+// Requests for partitions that the map shows as unserved go in transactions of their own, so that the others do not
+// fail with them. Only the first such transaction waits until its deadline.
+//
+// Thread rule: used from the connection's thread.
+#pragma once
+
+#include <chrono>
+#include <cstddef>
+#include <memory>
+#include <span>
+#include <string_view>
+#include <system_error>
+#include <vector>
+
+#include <dht/function.h>
+#include <dht/table.h>
+
+#include "admin/cluster_admin.h"
+#include "admin/key_locator.h"
+
+namespace dhtd::pipeline {
+
+/// The most bytes of keys and values in a group. For more, a round trip counts little beside the time of copying.
+inline constexpr std::size_t kMostGroupBytes = std::size_t{256} * 1024;
+
+class GroupSender : public std::enable_shared_from_this<GroupSender> {
+ public:
+  struct Member {
+    std::size_t steps = 0;
+    KeyGroup keys{};
+  };
+
+  /// `steps` are those of all members, of which there must be at least one. `table` and `admin` must outlive the work.
+  GroupSender(dht::Table& table, const ClusterAdmin& admin, std::chrono::milliseconds deadline,
+              std::span<const dht::TransactionStep> steps, std::vector<Member> members);
+  virtual ~GroupSender() = default;
+
+  /// Call this once.
+  void start() { send_next(); }
+
+ protected:
+  dht::Table& table() const noexcept { return table_; }
+
+ private:
+  /// Runs `task` later on the connection's thread. Called from any thread.
+  virtual void post(dht::Function<void()> task) = 0;
+  /// After an error `results` is empty.
+  virtual void answer(std::size_t member, std::error_code error, std::span<dht::StepResult> results) = 0;
+  /// May replace the error of a member that was sent singly. The next member waits for `handler`, which may be called
+  /// from any thread. Returns false, and leaves `handler` untouched, if the error stays.
+  virtual bool explain(std::error_code /*error*/, std::string_view /*first_key*/,
+                       dht::Function<void(std::error_code)>& /*handler*/) {
+    return false;
+  }
+
+  /// Consecutive members whose partitions are all served, or all unserved.
+  struct Run {
+    std::size_t count = 0;
+    bool is_served = true;
+  };
+
+  Run next_run() const;
+  void send_next();
+  void send(std::size_t count);
+  void take(std::size_t count, std::error_code error, std::span<dht::StepResult> results);
+  void answer_next(std::size_t count, std::error_code error, std::span<dht::StepResult> results);
+
+  dht::Table& table_;
+  const ClusterAdmin& admin_;
+  const std::chrono::milliseconds deadline_;
+  const dht::OwnedSteps steps_;
+  const std::vector<Member> members_;
+  const bool has_several_slots_;
+  std::size_t next_ = 0;  ///< index of the first member without an answer
+  std::size_t next_step_ = 0;
+  std::size_t singly_until_ = 0;  ///< the members before this index go singly
+  bool has_timed_out_ = false;
+};
+
+}  // namespace dhtd::pipeline

@@ -1,0 +1,205 @@
+// The writes of a pipeline on the plain port take effect in their order.
+#include <algorithm>
+#include <random>
+#include <string>
+#include <vector>
+
+#include <doctest/doctest.h>
+
+#include "../../seeds.h"
+#include "support/redis_wire.h"
+#include "support/served_cluster.h"
+#include "support/stepped_table.h"
+
+namespace dhtd::testing::write_order {
+namespace {
+
+struct Pipeline : ServiceOver<SteppedTable> {
+  Pipeline() { set_members(admin, {}); }
+
+  /// Ends an operation, and returns the operations that are in flight afterwards.
+  std::string finish(std::error_code error = {}, std::size_t index = 0) {
+    table.finish(index, error);
+    replies += wire.receive();
+    return table.in_flight();
+  }
+  std::string send(std::string_view lines) {
+    replies += wire.ask(lines);
+    return table.in_flight();
+  }
+  /// The first word of each line of the replies.
+  std::string reply_words() const {
+    std::string words;
+    for (std::size_t at = 0; at < replies.size(); at = replies.find('\n', at) + 1)
+      words += (at == 0 ? "" : " ") + replies.substr(at, replies.find_first_of(" \r", at) - at);
+    return words;
+  }
+
+  std::string replies;
+};
+
+TEST_CASE_FIXTURE(Pipeline, "the writes behind a write in flight wait, and go as one group") {
+  CHECK(send("SET data 1\nDEL lock") == "data");
+  CHECK(send("INCR n\nSET data 2") == "data");
+  CHECK(finish() == "lock n data");
+  CHECK(send("SET later 1") == "lock n data");
+  CHECK(finish() == "later");
+  CHECK(finish().empty());
+  CHECK(reply_words() == "+OK :0 :1 +OK +OK");
+}
+
+TEST_CASE_FIXTURE(Pipeline,
+                  "reads of other slots run beside the writes, and a read of a written slot joins the group") {
+  CHECK(send("SET a 1\nGET x\nSET b 2\nGET y\nGET b\nSET c 3") == "a | x");
+  CHECK(finish() == "x | y | b b c");
+  finish({}, 2);
+  finish();
+  finish();
+  CHECK(reply_words() == "+OK $-1 +OK $-1 $1 2 +OK");
+}
+
+TEST_CASE_FIXTURE(Pipeline, "a write does not join a group while a read of its slot is in flight") {
+  send("SET a 1\nSET b 1\nGET x\nSET x 1");
+  CHECK(finish() == "x | b");
+  CHECK(finish({}, 1) == "x");
+  CHECK(finish() == "x");
+  finish();
+  CHECK(reply_words() == "+OK +OK $-1 +OK");
+}
+
+TEST_CASE_FIXTURE(Pipeline, "a write that joins no group keeps its place") {
+  CHECK(send("SET a 1\nMULTI\nINCR b\nEXEC\nSET c 1 PXAT 1900000000000\nDEL d") == "a");
+  CHECK(finish() == "b");
+  CHECK(finish() == "c");
+  CHECK(finish() == "d");
+}
+
+TEST_CASE_FIXTURE(Pipeline, "after a definite failure the writes of a group go singly, and the later ones still wait") {
+  send("SET text x\nSET a 1\nINCR text\nSET b 1");
+  CHECK(finish() == "a text b");
+  send("SET c 1");
+  CHECK(finish() == "a");
+  CHECK(finish() == "text");
+  CHECK(finish() == "text");  // the read that chooses the error
+  CHECK(finish() == "b");
+  CHECK(finish() == "c");
+  finish();
+  CHECK(reply_words() == "+OK +OK -ERR +OK +OK");
+}
+
+TEST_CASE_FIXTURE(Pipeline, "a group with an unknown outcome is not repeated, and the later writes go on") {
+  send("SET a 1\nSET b 1\nSET c 1");
+  finish();
+  send("SET d 1");
+  CHECK(finish(dht::Errc::outcome_unknown) == "d");
+  finish();
+  CHECK(reply_words() == "+OK -OUTCOMEUNKNOWN -OUTCOMEUNKNOWN +OK");
+}
+
+TEST_CASE_FIXTURE(Pipeline, "writes to unserved partitions fail alone, and wait for one deadline together") {
+  set_members(admin, {.unserved_keys = {"x", "y"}});
+  send("SET a 1\nSET b 1\nSET c 1\nSET x 1\nSET d 1\nSET y 1\nSET e 1\nSET f 1");
+  CHECK(finish() == "b c");
+  CHECK(finish() == "x");
+  CHECK(finish(dht::Errc::not_applied) == "d");
+  CHECK(finish() == "e f");
+  finish();
+  CHECK(reply_words() == "+OK +OK +OK -TRYAGAIN +OK -TRYAGAIN +OK +OK");
+}
+
+TEST_CASE_FIXTURE(Pipeline, "a bulk load goes in groups as large as the limits allow, and its input stays bounded") {
+  std::string load;
+  for (int i = 0; i < 1000; ++i)
+    load += resp_command({"SET", "k" + std::to_string(i), std::string(300, 'v') + std::to_string(i)});
+  wire.send(load);
+  CHECK_FALSE(wire.session().wants_input());
+  std::size_t rounds = 1;
+  while (!finish().empty())
+    ++rounds;
+  CHECK(rounds <= 3 + 1000 / limits.max_in_flight);
+  CHECK(replies == repeated("+OK\r\n", 1000));
+  for (int i = 0; i < 1000; ++i) {
+    const auto entry = table.stored.get("k" + std::to_string(i));
+    REQUIRE((entry && entry->value.view() == std::string(300, 'v') + std::to_string(i)));
+  }
+}
+
+TEST_CASE_FIXTURE(Pipeline,
+                  "writes of different slots run side by side with by-slot, and before the protocol is raised") {
+  SUBCASE("by-slot") { service.exec_by_slot = true; }
+  SUBCASE("not raised") { set_members(admin, {.least_protocol = dht::kCopiesProtocol}); }
+  CHECK(send("SET a 1\nSET b 1\nSET a 2\nSET a 3\nSET c 1") == "a | b");
+  CHECK(finish() == "b | a a | c");
+}
+
+TEST_CASE_FIXTURE(Pipeline, "no write waits for one that the node reports as ordered") {
+  set_members(admin, {.count = 1, .is_durable = true});
+  dht::base::Flow& flow = wire.flow();
+  table.on_write = [&flow] { flow.is_write_ordered = true; };
+  CHECK(send("SET a 1\nINCR b\nSET a 2\nSET c 1\nSET d 1") == "a | b");
+  CHECK(finish() == "b | a | c | d");
+  table.on_write = [] {};
+  CHECK(send("SET e 1\nSET f 1") == "b | a | c | d | e");
+}
+
+TEST_CASE_FIXTURE(Pipeline, "the only member tries a single write after each group, and forms none in memory") {
+  SUBCASE("durable") {
+    set_members(admin, {.count = 1, .is_durable = true});
+    send("SET a 1\nSET b 1\nSET c 1");
+    CHECK(finish() == "b c");
+    send("SET d 1\nSET e 1\nSET f 1");
+    CHECK(finish() == "d");
+    CHECK(finish() == "e f");
+  }
+  SUBCASE("in memory") {
+    set_members(admin, {.count = 1});
+    send("SET a 1\nSET b 1\nSET c 1");
+    CHECK(finish() == "b");
+    CHECK(finish() == "c");
+  }
+}
+
+TEST_CASE_FIXTURE(Pipeline, "in whatever order the table works, a pipeline's writes take effect in their order") {
+  const std::vector<std::string> others{
+      "GET @",      "INCR @",     "SET @ text",          "DEL @",       "TTL @", "PING",
+      "HSET @ f 1", "SET @ 1 NX", "MULTI\nINCR @\nEXEC", "SETBIT @ 1 1"};
+  ServiceOver<dht::testing::FakeTable> model;
+  std::mt19937_64 random(1);  // NOLINT(cert-msc32-c,cert-msc51-cpp): the test must be repeatable
+  for (std::uint64_t round = 0; round < dht::testing::seeds(40); ++round) {
+    std::vector<std::string> marks;
+    std::string pipeline;
+    for (std::uint64_t left = 1 + random() % 80; left > 0; --left) {
+      std::string command = others[random() % others.size()];
+      if (const std::size_t at = command.find('@'); at != std::string::npos)
+        command.replace(at, 1, "k" + std::to_string(random() % 8));
+      if (random() % 2 == 0) command = "SET " + marks.emplace_back(std::to_string(random())) + " 1";
+      pipeline += command + '\n';
+    }
+    CAPTURE(pipeline);
+    replies.clear();
+    const auto exists = [this](const std::string& key) { return table.stored.get(key).has_value(); };
+    for (std::string in_flight = send(pipeline); !in_flight.empty();) {
+      in_flight = finish({}, random() % static_cast<std::size_t>(1 + std::ranges::count(in_flight, '|')));
+      REQUIRE(std::ranges::is_partitioned(marks, exists));
+    }
+    REQUIRE(replies == model.wire.ask(pipeline));
+  }
+}
+
+TEST_CASE_FIXTURE(ServedCluster, "a pipeline of writes in many slots takes far fewer rounds than it has commands") {
+  const auto time_of = [this](std::size_t commands) {
+    std::string pipeline;
+    for (std::size_t i = 0; i < commands; ++i)
+      pipeline += "SET k" + std::to_string(i) + " v\n";
+    const dht::Instant begun = cluster.timeline().now();
+    CHECK(ask(plain, pipeline) == repeated("+OK\r\n", commands));
+    return cluster.timeline().now() - begun;
+  };
+  dht::Duration one_by_one{0};
+  for (int i = 0; i < 64; ++i)
+    one_by_one += time_of(1);
+  CHECK(time_of(64) < one_by_one / 4);
+}
+
+}  // namespace
+}  // namespace dhtd::testing::write_order

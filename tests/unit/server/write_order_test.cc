@@ -1,0 +1,163 @@
+// The writes of an HTTP pipeline take effect in their order. A node tells when a write is already ordered.
+#include <future>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <system_error>
+
+#include <doctest/doctest.h>
+
+#include <dht/node.h>
+#include <dht/rocksdb.h>
+#include <dht/testing/cluster.h>
+
+#include "../../temp_directory.h"
+#include "base/accounting/flow.h"
+#include "support/server_double.h"
+#include "support/stepped_table.h"
+
+namespace dhtd::testing::write_order {
+namespace {
+
+std::string put(const std::string& key, std::string_view more = {}) {
+  return http_request("PUT /kv/" + key, "1", more);
+}
+
+struct Pipeline : ServerOver<SteppedTable> {
+  Pipeline() {
+    set_members(admin, {});
+    send(put("first"));  // the session takes one request at a time until it knows the size of an answer
+    finish();
+    answers.clear();
+  }
+
+  /// Ends an operation, and returns the operations that are in flight afterwards.
+  std::string finish(std::error_code error = {}, std::size_t index = 0) {
+    table.finish(index, error);
+    return send("");
+  }
+  std::string send(std::string_view requests) {
+    answers += exchange(requests);
+    return table.in_flight();
+  }
+  std::string statuses() const {
+    std::string all;
+    for (std::size_t at = answers.find("HTTP/1.1 "); at != std::string::npos; at = answers.find("HTTP/1.1 ", at + 1))
+      all += (all.empty() ? "" : " ") + status_of(answers.substr(at));
+    return all;
+  }
+
+  std::string answers;
+};
+
+TEST_CASE_FIXTURE(Pipeline, "the requests that write behind a write in flight go as one group, and reads pass them") {
+  CHECK(send(put("data") + http_request("DELETE /kv/lock") + http_request("GET /kv/other") + put("first") +
+             http_request("POST /kv/n?add=5") + http_request("PUT /kv/h?field=f", "v") +
+             http_request("PATCH /kv/absent?ttl=5") + http_request("GET /kv/n")) == "data | other");
+  CHECK(finish() == "other | lock first n h absent");
+  CHECK(finish({}, 1) == "other | n");
+  finish();
+  finish();
+  CHECK(statuses() == "201 204 404 200 200 201 404 200");
+  CHECK(answers.ends_with("\r\n\r\n5"));
+  CHECK(contains(answers, "ETag: \"" + std::to_string(table.stored.get("first").value_or(dht::Entry()).version)));
+}
+
+TEST_CASE_FIXTURE(Pipeline, "a condition that does not hold fails only its own request of a group") {
+  send(put("a") + put("first", "If-None-Match: *\r\n") + put("b", "If-None-Match: *\r\n"));
+  CHECK(finish() == "first b");
+  CHECK(finish().empty());
+  CHECK(statuses() == "201 412 201");
+}
+
+TEST_CASE_FIXTURE(Pipeline, "after a definite failure the requests of a group go singly") {
+  send(put("a") + put("b") + put("c"));
+  finish();
+  send(put("d"));
+  CHECK(finish(dht::Errc::out_of_memory) == "b");
+  CHECK(finish(dht::Errc::out_of_memory) == "c");
+  CHECK(finish() == "d");
+  finish();
+  CHECK(statuses() == "201 507 201 201");
+}
+
+TEST_CASE_FIXTURE(Pipeline, "a write that must read its entry first keeps its place") {
+  CHECK(send(put("a") + put("b", "If-None-Match: \"1\", \"2\"\r\n") + put("c")) == "a");
+  CHECK(finish() == "b");
+  CHECK(finish() == "b");
+  CHECK(finish() == "c");
+  finish();
+  CHECK(statuses() == "201 201 201");
+}
+
+TEST_CASE_FIXTURE(Pipeline, "a group has one database, and a limited size") {
+  const std::string large(200 * 1024, 'v');
+  send(put("a") + http_request("PUT /kv/b", large) + http_request("PUT /kv/c", large) + put("d") + put("e?db=1"));
+  CHECK(finish() == "b");
+  CHECK(finish() == "c d");
+  CHECK(finish() == std::string(access::Database(1).prefix()) + "e");
+}
+
+TEST_CASE_FIXTURE(Pipeline, "the writes that have not begun are refused when the connection must end") {
+  send(put("a") + put("b"));
+  SUBCASE("stop") { wire.session().stop_taking_requests(); }
+  SUBCASE("stall") { wire.session().end_after_stall(); }
+  SUBCASE("close") { wire.session().drop_waiting_writes(); }
+  CHECK(finish().empty());
+  CHECK(statuses() == "201 503");
+}
+
+TEST_CASE_FIXTURE(Pipeline, "no request waits before the protocol is raised, or for a write that is already ordered") {
+  SUBCASE("not raised") { set_members(admin, {.least_protocol = dht::kCopiesProtocol}); }
+  SUBCASE("ordered") {
+    table.on_write = [this] { wire.flow().is_write_ordered = true; };
+  }
+  CHECK(send(put("a") + put("b") + put("c")) == "a | b | c");
+}
+
+TEST_CASE_FIXTURE(Pipeline, "the only member returns to single writes as soon as they are ordered again") {
+  set_members(admin, {.count = 1});
+  CHECK(send(put("a") + put("b") + put("c")) == "a");
+  table.on_write = [this] { wire.flow().is_write_ordered = true; };
+  CHECK(finish() == "b | c");
+  CHECK(send(put("d")) == "b | c | d");
+}
+
+/// Begins a put, and returns what the node says about its order.
+bool is_put_ordered(dht::Table& table, std::string_view value, dht::WriteHandler handler) {
+  const auto flow = std::make_shared<dht::base::Flow>();
+  const dht::base::FlowScope scope(*flow);
+  table.put("k", value, {}, std::move(handler));
+  return flow->is_write_ordered;
+}
+
+TEST_CASE("a write is not ordered while it waits for a backup, or for a storage that promises no common log") {
+  const auto is_ordered_in = [](dht::testing::ClusterOptions options) {
+    dht::testing::Cluster cluster(std::move(options));
+    return is_put_ordered(cluster.node(0), "v", [](std::error_code, dht::WriteResult) {});
+  };
+  CHECK(is_ordered_in({.nodes = 1}));
+  CHECK_FALSE(is_ordered_in({.nodes = 3}));
+  CHECK_FALSE(is_ordered_in({.nodes = 1, .durable = true}));
+}
+
+#ifdef DHT_HAS_ROCKSDB
+TEST_CASE("on the only member a write is ordered when RocksDB's batch has it, which is later for a large value") {
+  const dht::testing::TempDirectory folder;
+  dht::Node node({.listen = "127.0.0.1:0", .partitions = 8},
+                 {.storage = dht::make_rocksdb_storage({.directory = folder.path() / "data"})});
+  node.put("ready", "");
+  const auto is_ordered = [&node](std::size_t bytes) {
+    std::promise<std::error_code> result;
+    const bool ordered = is_put_ordered(
+        node, std::string(bytes, 'v'), [&result](std::error_code error, dht::WriteResult) { result.set_value(error); });
+    CHECK_FALSE(result.get_future().get());
+    return ordered;
+  };
+  CHECK(is_ordered(10));
+  CHECK_FALSE(is_ordered(std::size_t{1} << 20U));
+}
+#endif
+
+}  // namespace
+}  // namespace dhtd::testing::write_order
