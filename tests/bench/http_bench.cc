@@ -117,7 +117,8 @@ void serve(benchmark::State& state, const std::string& request) {
   dht::testing::ManualScheduler reports;
   activity::Reporter reporter(activity, large_values, reports, {});
   HttpRouter router({admin, limits, service, audit, reporter, {}});
-  http::HttpSession session(limits, login, client, memory, meter);
+  http::DateLine date(limits);
+  http::HttpSession session(limits, login, client, memory, meter, date);
   http::RequestBatch requests(router);
   const auto sink = std::make_shared<SessionSink>(session);
   const auto depth = state.range(0);

@@ -58,12 +58,28 @@ TEST_CASE_FIXTURE(OneEntry, "the host of an absolute target replaces the Host fi
 
 TEST_CASE("the date has the form of RFC 9110") {
   http::Limits limits;
+  http::DateLine date(limits);
   limits.wall_clock_s = []() -> std::int64_t { return 784111777; };
-  CHECK(http::current_date_line(limits) == "Date: Sun, 06 Nov 1994 08:49:37 GMT\r\n");
+  CHECK(date.current() == "Date: Sun, 06 Nov 1994 08:49:37 GMT\r\n");
   limits.wall_clock_s = []() -> std::int64_t { return 951868799; };
-  CHECK(http::current_date_line(limits) == "Date: Tue, 29 Feb 2000 23:59:59 GMT\r\n");
+  CHECK(date.current() == "Date: Tue, 29 Feb 2000 23:59:59 GMT\r\n");
   limits.wall_clock_s = []() -> std::int64_t { return 951868800; };
-  CHECK(http::current_date_line(limits) == "Date: Wed, 01 Mar 2000 00:00:00 GMT\r\n");
+  CHECK(date.current() == "Date: Wed, 01 Mar 2000 00:00:00 GMT\r\n");
+}
+
+TEST_CASE("an answer that another thread has written gets the worker's date") {
+  http::Limits limits;
+  SUBCASE("without a clock") {}
+  SUBCASE("with a clock") {
+    limits.wall_clock_s = []() -> std::int64_t { return 784111777; };
+  }
+  http::DateLine date(limits);
+  std::string expected;
+  http::append_response(expected, {}, {}, date.current());
+  std::string answer;
+  http::append_response(answer, {}, {}, date.placeholder());
+  date.fill_in(answer);
+  CHECK(answer == expected);
 }
 
 }  // namespace

@@ -14,11 +14,12 @@ using listener::SessionEnd;
 /// An HttpSession on a connection. Brings the answers of other threads to the connection's thread.
 class HostedSession final : public listener::ProtocolSession, public ResponseSink {
  public:
-  HostedSession(listener::SessionHost& host, metrics::RequestMeter& meter, const Limits& limits, RequestBatch& batch)
+  HostedSession(listener::SessionHost& host, metrics::RequestMeter& meter, const Limits& limits, RequestBatch& batch,
+                DateLine& date)
       : host_(host),
-        limits_(limits),
+        date_(date),
         batch_(batch),
-        session_(limits, host.login(), host.client(), host.memory(), meter) {}
+        session_(limits, host.login(), host.client(), host.memory(), meter, date) {}
 
   /// If the session does not take all bytes, handles the batch and then offers the rest.
   std::size_t take(std::string_view bytes) override {
@@ -81,7 +82,7 @@ class HostedSession final : public listener::ProtocolSession, public ResponseSin
   void respond(RequestTag tag, const Response& response) override {
     if (host_.runs_here()) return deliver_here([&] { session_.respond(tag, response); });
     std::string bytes;
-    append_response(bytes, response, tag, current_date_line(limits_));
+    append_response(bytes, response, tag, date_.placeholder());
     deliver([this, tag, bytes = std::move(bytes)]() mutable { session_.respond_written(tag, std::move(bytes)); });
   }
   void stream(RequestTag tag, ContentType type, BodyPiece first, std::unique_ptr<BodySource> source) override {
@@ -139,7 +140,7 @@ class HostedSession final : public listener::ProtocolSession, public ResponseSin
   }
 
   listener::SessionHost& host_;
-  const Limits& limits_;
+  const DateLine& date_;
   RequestBatch& batch_;
   HttpSession session_;
   SessionEnd upgrade_ = SessionEnd::none;
@@ -149,7 +150,7 @@ class HostedSession final : public listener::ProtocolSession, public ResponseSin
 }  // namespace
 
 std::unique_ptr<listener::ProtocolSession> HttpProtocol::open(listener::SessionHost& host) {
-  return std::make_unique<HostedSession>(host, meter(), limits_, batch_);
+  return std::make_unique<HostedSession>(host, meter(), limits_, batch_, date_);
 }
 
 }  // namespace dhtd::http

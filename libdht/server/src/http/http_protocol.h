@@ -5,6 +5,7 @@
 
 #include <memory>
 
+#include "http/date_line.h"
 #include "http/limits.h"
 #include "http/request_batch.h"
 #include "http/responder.h"
@@ -24,6 +25,7 @@ class HttpProtocol final : public listener::Protocol {
  private:
   const Limits& limits_;
   RequestBatch batch_;
+  DateLine date_{limits_};
 };
 
 }  // namespace dhtd::http

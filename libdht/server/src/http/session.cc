@@ -7,7 +7,6 @@
 #include <dht/units.h>
 
 #include "base/assert.h"
-#include "http/date_line.h"
 #include "http/target.h"
 
 namespace dhtd::http {
@@ -55,12 +54,13 @@ metrics::RequestResult result_of(unsigned status) noexcept {
 }  // namespace
 
 HttpSession::HttpSession(const Limits& limits, access::Login& login, activity::Client& client,
-                         listener::MemoryShare& memory, metrics::RequestMeter& meter)
+                         listener::MemoryShare& memory, metrics::RequestMeter& meter, DateLine& date)
     : limits_(limits),
       authorization_(login),
       client_(client),
       memory_(memory),
       meter_(meter),
+      date_(date),
       parser_(limits),
       expected_answer_(limits.max_value_bytes) {}
 
@@ -300,18 +300,19 @@ void HttpSession::respond(RequestTag tag, const Response& response) {
   if (tag.number == first_unanswered_) {
     DHT_ASSERT(source_ == nullptr);
     const std::size_t before = output_.text().size();
-    append_response(output_.text(), response, tag, current_date_line(limits_));
+    append_response(output_.text(), response, tag, date_.current());
     expected_answer_.add_answer(output_.text().size() - before);
     answered();
     return;
   }
   std::string bytes;
-  append_response(bytes, response, tag, current_date_line(limits_));
+  append_response(bytes, response, tag, date_.current());
   keep_aside(tag, std::move(bytes), nullptr);
 }
 
 void HttpSession::respond_written(RequestTag tag, std::string written) {
   if (!accept_answer(tag, status_in(written), written.size())) return;
+  date_.fill_in(written);
   if (tag.number != first_unanswered_) return keep_aside(tag, std::move(written), nullptr);
   DHT_ASSERT(source_ == nullptr);
   output_.text().append(written);
@@ -329,7 +330,7 @@ void HttpSession::stream(RequestTag tag, ContentType type, BodyPiece first, std:
     tag.close = true;
   }
   std::string bytes;
-  append_stream_head(bytes, type, tag, current_date_line(limits_));
+  append_stream_head(bytes, type, tag, date_.current());
   append_stream_piece(bytes, first.bytes, tag);
   const bool complete = first.last || tag.head;
   if (complete) append_stream_end(bytes, tag);

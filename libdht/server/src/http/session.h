@@ -31,6 +31,7 @@
 
 #include "base/ring_queue.h"
 #include "http/authorization.h"
+#include "http/date_line.h"
 #include "http/kept_request.h"
 #include "http/limits.h"
 #include "http/parser.h"
@@ -48,7 +49,7 @@ class HttpSession {
  public:
   /// The arguments must exist as long as the session is used.
   HttpSession(const Limits& limits, access::Login& login, activity::Client& client, listener::MemoryShare& memory,
-              metrics::RequestMeter& meter);
+              metrics::RequestMeter& meter, DateLine& date);
 
   /// Parses requests from `bytes` and adds them to `batch`. Returns the number of bytes taken. The caller passes the
   /// rest again once the batch is handled and `wants_input()` is true. The caller must handle the batch before it
@@ -79,7 +80,7 @@ class HttpSession {
 
   // Call these to answer requests, in any order.
   void respond(RequestTag tag, const Response& response);
-  /// Answers with text that `append_response` has already written.
+  /// Answers with text that `append_response` has already written, with `DateLine::placeholder`.
   void respond_written(RequestTag tag, std::string written);
   void stream(RequestTag tag, ContentType type, BodyPiece first, std::unique_ptr<BodySource> source,
               const std::shared_ptr<ResponseSink>& sink);
@@ -190,6 +191,7 @@ class HttpSession {
   activity::Client& client_;
   listener::MemoryShare& memory_;
   metrics::RequestMeter& meter_;
+  DateLine& date_;
   Parser parser_;
   WriteQueue writes_{client_};
 

@@ -28,7 +28,7 @@ class Wire {
         listed_(shared, login_, "http"),
         memory_(shared.memory, shared.audit),
         meter_("http", http_operation_labels(), shared.meter_options()),
-        session_(limits_, login_, *listed_.client, memory_, meter_),
+        session_(limits_, login_, *listed_.client, memory_, meter_, date_),
         batch_(std::move(batch)),
         sink_(std::make_shared<Sink>(&session_)) {}
   ~Wire() { sink_->close(); }
@@ -148,6 +148,7 @@ class Wire {
   ListedClient listed_;
   listener::MemoryShare memory_;
   metrics::RequestMeter meter_;
+  http::DateLine date_{limits_};
   http::HttpSession session_;
   std::shared_ptr<http::RequestBatch> batch_;
   std::shared_ptr<Sink> sink_;
