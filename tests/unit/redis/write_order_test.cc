@@ -1,5 +1,6 @@
 // The writes of a pipeline on the plain port take effect in their order.
 #include <algorithm>
+#include <chrono>
 #include <random>
 #include <string>
 #include <vector>
@@ -7,6 +8,8 @@
 #include <doctest/doctest.h>
 
 #include "../../seeds.h"
+#include "replica/write_records.h"
+#include "request/transact.h"
 #include "support/redis_wire.h"
 #include "support/served_cluster.h"
 #include "support/stepped_table.h"
@@ -116,7 +119,7 @@ TEST_CASE_FIXTURE(Pipeline, "a bulk load goes in groups as large as the limits a
   std::size_t rounds = 1;
   while (!finish().empty())
     ++rounds;
-  CHECK(rounds <= 3 + 1000 / limits.max_in_flight);
+  CHECK(rounds <= 10);
   CHECK(replies == repeated("+OK\r\n", 1000));
   for (int i = 0; i < 1000; ++i) {
     const auto entry = table.stored.get("k" + std::to_string(i));
@@ -184,6 +187,25 @@ TEST_CASE_FIXTURE(Pipeline, "in whatever order the table works, a pipeline's wri
     }
     REQUIRE(replies == model.wire.ask(pipeline));
   }
+}
+
+TEST_CASE_FIXTURE(Pipeline, "the result of a group is small enough for the record that survives a failover") {
+  std::string command = "SET @ 1 EX 100\n";
+  dht::StepResult result{.ttl = std::chrono::seconds(100)};
+  SUBCASE("without values") {}
+  SUBCASE("with sums") {
+    command = "INCR @\n";
+    result.value = dht::Value("12345678901");
+  }
+  std::string pipeline;
+  for (int i = 0; i < 200; ++i)
+    pipeline += std::string(command).replace(command.find('@'), 1, std::to_string(i));
+  send(pipeline);
+  const auto steps = static_cast<std::size_t>(1 + std::ranges::count(finish(), ' '));
+  dht::wire::EncodedSize size;
+  dht::request::Transact::put_result(size, {.steps = std::vector(steps, result)});
+  CHECK(size.size() <= dht::replica::kLargestRecordedResult);
+  CHECK(size.size() > dht::replica::kLargestRecordedResult / 2);
 }
 
 TEST_CASE_FIXTURE(ServedCluster, "a pipeline of writes in many slots takes far fewer rounds than it has commands") {

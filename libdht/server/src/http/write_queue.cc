@@ -85,11 +85,13 @@ void WriteQueue::send_first() {
 std::size_t WriteQueue::group_size() const noexcept {
   std::size_t size = 0;
   std::size_t bytes = 0;
+  std::size_t result_bytes = 0;
   for (const Write& write : waiting_) {
     const dht::TransactionStep& step = write.step.get().front();
     bytes += step.key.size() + step.value.size();
-    const bool fits = bytes <= pipeline::kMostGroupBytes && size < dht::kMaxTransactionSteps;
+    const bool fits = bytes <= pipeline::kMostGroupBytes && result_bytes < pipeline::kFullResultBytes;
     if (size > 0 && (!fits || &write.table != &waiting_.front().table)) break;
+    result_bytes += pipeline::estimate_result_bytes(step);
     ++size;
   }
   return size;

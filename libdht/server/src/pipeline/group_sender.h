@@ -29,6 +29,17 @@ namespace dhtd::pipeline {
 /// The most bytes of keys and values in a group. For more, a round trip counts little beside the time of copying.
 inline constexpr std::size_t kMostGroupBytes = std::size_t{256} * 1024;
 
+/// A group takes no further request when the estimate of its result has this size. Above 2 KiB the primary does not
+/// record a result (replica/write_records.h), so a failover would leave the outcome of the whole group unknown.
+inline constexpr std::size_t kFullResultBytes = 1920;
+
+/// Estimates the size of a step's encoded result. A returned value counts as a short number.
+inline std::size_t estimate_result_bytes(const dht::TransactionStep& step) noexcept {
+  const bool returns_value =
+      step.returns != dht::TransactionStep::Returns::nothing || step.action == dht::TransactionStep::Action::edit;
+  return returns_value ? 32 : 17;
+}
+
 class GroupSender : public std::enable_shared_from_this<GroupSender> {
  public:
   struct Member {

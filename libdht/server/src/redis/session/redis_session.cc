@@ -356,7 +356,8 @@ bool RedisSession::take_turn(const CommandCall& call, SlotUse slots, bool writes
     const bool is_independent =
         !shares_slot && grouping_ != pipeline::Grouping::none && slots.only_slot() && !replies_.has_conflict(slots);
     if (is_independent && call.command.access == Access::reads) return true;
-    if (shares_slot || is_independent) batched = slot_batch_.translate(call, slots);
+    const bool is_full = grouping_ != pipeline::Grouping::none && slot_batch_.has_full_result();
+    if ((shares_slot || is_independent) && !is_full) batched = slot_batch_.translate(call, slots);
     if (batched) return true;
     send_slot_batch();
   }

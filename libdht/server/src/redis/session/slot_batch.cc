@@ -78,6 +78,8 @@ void SlotBatch::add(const CommandCall& call, SlotUse slots, Translation translat
   service_ = &call.service;
   bytes_ += bytes_of(call.arguments);
   steps_.insert(steps_.end(), translation.steps.begin(), translation.steps.end());
+  for (const Step& step : translation.steps)
+    result_bytes_ += pipeline::estimate_result_bytes(step);
   if (translation.value) edits_.push_back(std::move(translation.value));
   const KeyLocator locator(call.service.admin, call.database);
   shapes_.push_back({.steps = translation.steps.size(), .keys = locator.group_of(translation.steps.front().key)});

@@ -27,6 +27,7 @@ class SlotBatch {
 
   bool empty() const noexcept { return members_.empty(); }
   std::size_t size() const noexcept { return members_.size(); }
+  bool has_full_result() const noexcept { return result_bytes_ >= pipeline::kFullResultBytes; }
   /// True if `slots` is one slot, and a command of the batch has it.
   bool has_slot(SlotUse slots) const noexcept;
   /// True if all keys are in one slot and one partition.
@@ -44,6 +45,7 @@ class SlotBatch {
   const RedisService* service_ = nullptr;
   std::vector<Step> steps_;
   std::size_t bytes_ = 0;
+  std::size_t result_bytes_ = 0;                           ///< an estimate
   std::vector<std::unique_ptr<const std::string>> edits_;  ///< `steps_` refer to them
   std::optional<dht::OwnedSteps> copies_;                  ///< the same after `copy_arguments`
   std::vector<Member> members_;
