@@ -117,6 +117,7 @@ SUBFOLDERS = {
         "session/routing": {"", "runtime", "session/table", "session/operations", "session/reads"},
         "session/reads": {"session/table"},
         "session/replication": {"join", "runtime", "session/table"},
+        "session/transactions": {"session/table", "session/routing"},
         "session/sweeps": {"runtime", "session/table"},
     },
     "routes": {"cluster": {""}},

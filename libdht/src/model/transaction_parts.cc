@@ -28,7 +28,7 @@ TransactionParts::TransactionParts(std::span<const TransactionStep> steps,
     order.emplace_back(partition_of(step.key), static_cast<std::uint32_t>(order.size()));
   const std::pair first = order.front();
   std::ranges::sort(order);
-  std::ranges::rotate(order, std::ranges::lower_bound(order, first));
+  std::rotate(order.begin(), std::ranges::lower_bound(order, first), order.end());
 
   // The parts point into both vectors, which must not grow beyond this size.
   steps_.reserve(steps.size());

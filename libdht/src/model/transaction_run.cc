@@ -216,7 +216,8 @@ std::error_code TransactionRun::run_step(const TransactionStep& step, KeyState& 
   }
   const Returns returns = result.error || step.action == Action::edit ? Returns::nothing : step.returns;
   if ((returns == Returns::value_before || returns == Returns::string_before) && entry) result.value = entry->value;
-  const bool holds = condition_holds(step.condition, state);
+  const bool holds = entry ? step.condition.holds(entry->version, entry->value.view())
+                           : holds_if_absent(step.condition, state.key, state.is_changed ? nullptr : marks_);
   if (!holds && !step.skips) return Errc::precondition_failed;
   const std::uint64_t ends_at_ms = entry ? entry->expires_at_ms : 0;
   const std::uint64_t next_end_ms = expiry_after(step.ttl, now_ms, ends_at_ms);
@@ -269,12 +270,6 @@ std::error_code TransactionRun::run_step(const TransactionStep& step, KeyState& 
     result.value = entry->value;
   }
   return {};
-}
-
-inline bool TransactionRun::condition_holds(const Precondition& condition, const KeyState& state) const noexcept {
-  if (state.entry) return condition.holds(state.entry->version, state.entry->value.view());
-  if (!is_absence_mark(condition.version) || condition.kind != Precondition::Kind::version) return condition.holds(0);
-  return marks_ != nullptr && !state.is_changed && marks_->has_no_erase_since(condition.version, state.key);
 }
 
 std::uint64_t TransactionRun::expiry_of_put(const TransactionStep& step, std::uint64_t by_ttl_ms) noexcept {

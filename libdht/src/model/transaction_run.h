@@ -107,6 +107,12 @@ class AbsenceMarks {
   ~AbsenceMarks() = default;
 };
 
+/// True if the condition holds for a key that is absent. Without `marks`, no condition with a mark holds.
+inline bool holds_if_absent(const Precondition& condition, std::string_view key, const AbsenceMarks* marks) noexcept {
+  if (!is_absence_mark(condition.version) || condition.kind != Precondition::Kind::version) return condition.holds(0);
+  return marks != nullptr && marks->has_no_erase_since(condition.version, key);
+}
+
 class EntryIndex;
 
 class TransactionRun {
@@ -152,7 +158,7 @@ class TransactionRun {
 
   /// Carries out all steps at the cluster time `now_ms`. `next_version` gives the version of each change. After an
   /// error nothing may be stored, and `result()` names the step that failed, if any step ran. `max_value_bytes` limits
-  /// what edits make. Without `marks`, an absent key has version zero, and no condition with a mark holds.
+  /// what edits make. Without `marks`, an absent key always has version zero.
   std::error_code run(std::uint64_t now_ms, std::size_t max_value_bytes, Function<Version()> next_version,
                       const AbsenceMarks* marks = nullptr);
   TransactionResult& result() noexcept { return result_; }
@@ -163,7 +169,6 @@ class TransactionRun {
   KeyState& state_of_step(std::size_t i) noexcept { return keys()[key_of_step(i)]; }
   std::error_code run_step(const TransactionStep& step, KeyState& state, StepResult& result, std::uint64_t now_ms,
                            Function<Version()>& next_version);
-  bool condition_holds(const Precondition& condition, const KeyState& state) const noexcept;
   std::uint64_t expiry_of_put(const TransactionStep& step, std::uint64_t by_ttl_ms) noexcept;
   bool edit(const TransactionStep& step, KeyState& state, StepResult& result, std::uint64_t now_ms);
   EditResult edit_value(const TransactionStep& step, KeyState& state);

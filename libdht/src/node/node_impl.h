@@ -37,6 +37,7 @@
 #include "node/session/operations/operation_table.h"
 #include "node/session/session.h"
 #include "node/session/table/partition_dropper.h"
+#include "node/transactions/transaction_groups.h"
 #include "node/watch/cut_finder.h"
 #include "node/watch/watch_service.h"
 #include "pubsub/cluster_broker.h"
@@ -174,7 +175,7 @@ class Node::Impl final : public detail::OutcomeFinder,
   std::size_t widest_window() const noexcept { return options_.max_requests_in_flight / 8 + 1; }
   std::error_code check_node(std::error_code own = {}, node::Scope scope = {}) const;
   std::error_code check_key(std::string_view key) const;
-  std::error_code check_transaction(std::span<const TransactionStep> steps) const;
+  std::error_code check_steps(std::span<const TransactionStep> steps) const;
   bool start_admitted(OperationId id, node::Admission::Ticket ticket, Instant waited_since);
   /// Ends operations whose deadline has passed, and gives the broker and the sessions their time. Runs on the strand,
   /// and schedules its next run.
@@ -231,6 +232,8 @@ class Node::Impl final : public detail::OutcomeFinder,
   std::unique_ptr<Membership> own_membership_;         ///< the default, or a wrapper around a static one, or null
   Membership* const membership_;
   const node::WatchParts watch_parts_{id_, strand_, operations_, *membership_, [this] { return current(); }};
+  node::TransactionGroups groups_{
+      {strand_, operations_, *request_memory_, *this, metrics_, [this] { return current(); }}};
   node::WatchService watches_{watch_parts_, watch_budgets()};
   const std::shared_ptr<pubsub::ClusterBroker> broker_ =
       std::make_shared<pubsub::ClusterBroker>(pubsub::ClusterBroker::Parts{

@@ -10,6 +10,7 @@
 #include "node/list_call.h"
 #include "node/node_impl.h"
 #include "node/takeover_wait.h"
+#include "node/transactions/snapshot_read.h"
 #include "table/blocking_call.h"
 
 namespace dht {
@@ -17,6 +18,17 @@ namespace {
 
 /// The time between two runs of `evict`, while members must evict.
 constexpr Duration kEvictionInterval = std::chrono::milliseconds(10);
+
+/// Until the protocol version is raised, a node refuses what release 0.7.0 does.
+std::error_code check_placement(std::span<const TransactionStep> steps, bool is_cross_partition, bool is_raised) {
+  if (is_raised && is_cross_partition) return {};
+  if (!base::fits_one_partition(steps)) return Errc::too_large;
+  if (is_raised) return {};
+  const auto is_in_slot = [slot = hash_slot(steps.front().key)](const TransactionStep& step) {
+    return hash_slot(step.key) == slot;
+  };
+  return is_cross_partition || !std::ranges::all_of(steps, is_in_slot) ? Errc::different_slots : std::error_code();
+}
 
 }  // namespace
 
@@ -51,23 +63,30 @@ OperationId Node::Impl::write(const WriteRequest& request, const WriteOptions& o
                                       options.deadline, handler, check_node(error, scope));
 }
 
-std::error_code Node::Impl::check_transaction(std::span<const TransactionStep> steps) const {
+std::error_code Node::Impl::check_steps(std::span<const TransactionStep> steps) const {
   if (const auto error = base::check_steps(steps, options_.max_key_bytes, options_.max_value_bytes)) return error;
   const auto lacks_partition = [this](const TransactionStep& step) { return static_cast<bool>(check_key(step.key)); };
   if (checked_.partitioner() && std::ranges::any_of(steps, lacks_partition)) return Errc::invalid_argument;
-  if (steps.size() == 1) return {};
-  const auto is_in_slot = [slot = hash_slot(steps.front().key)](const TransactionStep& step) {
-    return hash_slot(step.key) == slot;
-  };
-  const bool are_together =
-      std::ranges::all_of(steps.subspan(1), is_in_slot) && current()->table().share_partition(steps);
-  return are_together ? std::error_code() : Errc::different_slots;
+  return {};
 }
 
 OperationId Node::Impl::transact(std::span<const TransactionStep> steps, const TransactionOptions& options,
                                  TransactionHandler handler, node::Scope scope) {
-  return current()->requests().submit(request::Transact{steps, {}, options.attempt}, options.deadline, handler,
-                                      check_node(check_transaction(steps), scope));
+  const SessionPtr session = current();
+  const node::PartitionTable& table = session->table();
+  std::error_code error = check_steps(steps);
+  const bool is_cross_partition = !error && !table.share_partition(steps);
+  if (!error && steps.size() > 1) error = check_placement(steps, is_cross_partition, table.has_transactions());
+  error = check_node(error, scope);
+  if (!error && is_cross_partition) {
+    if (base::only_reads(steps))
+      return node::read_snapshot({session, operations_, metrics_}, steps, options.deadline, std::move(handler));
+    // An attempt needs a write record of its own. A transaction that must wait for a failover would delay its group.
+    if (!options.attempt && !table.lacks_primary(steps))
+      return groups_.submit(steps, options.deadline, std::move(handler));
+  }
+  return session->requests().submit(request::Transact{steps, {}, options.attempt, is_cross_partition}, options.deadline,
+                                    handler, error);
 }
 
 OperationId Node::Impl::find_outcome(const request::FindOutcome& question, std::chrono::milliseconds deadline,
@@ -159,6 +178,7 @@ void Node::Impl::run_housekeeping() {
     const auto is_former = [this](const node::Operation& one) { return one.in_cluster == former_->cluster(); };
     if (!needs_former_ && !operations_.has(is_former)) forget_former();
   }
+  groups_.run(now);
   broker_->run();
   scrubber_.run();
   const Instant wake_at = session->tick(now);

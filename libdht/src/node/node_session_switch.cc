@@ -31,8 +31,13 @@ void Node::Impl::on_target_map(ClusterMapPtr map) {
 }
 
 void Node::Impl::finish_copy(StatusHandler done) {
-  current()->table().pause();
-  copy_->finish(std::move(done));
+  auto on_drained = [this, done = std::move(done)](std::error_code error) mutable {
+    if (error) return done({error, "this node could not complete the transactions in its own table; try again"});
+    current()->table().pause();
+    current()->join_drain().end();
+    copy_->finish(std::move(done));
+  };
+  current()->join_drain().begin(options_.join_step_timeout, std::move(on_drained));
 }
 
 void Node::Impl::switch_to(ClusterMapPtr map) {
@@ -54,6 +59,7 @@ void Node::Impl::switch_to(ClusterMapPtr map) {
 }
 
 void Node::Impl::abandon_join(Function<void()> done) {
+  current()->join_drain().end();
   if (!standing_.is_listening()) current()->resume();
   copy_->undo([this, done = std::move(done)]() mutable {
     copy_.reset();

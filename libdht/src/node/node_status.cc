@@ -148,6 +148,7 @@ NodeStatus Node::Impl::status() const {
     status.outage = std::string(kHasLeft) + (inspection_.keeps_table ? kKeepsTable : "");
   status.possible_loss = view.possible_loss;
   status.protocol_raise_in = view.protocol_raise_in;
+  status.oldest_intent = session->oldest_intent();
   return status;
 }
 

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/hash.h"
+#include "model/reserved_keys.h"
 
 namespace dht::replica {
 namespace {
@@ -66,8 +67,9 @@ void Journal::add_records(ChangeStamp after, std::size_t page_bytes, const auto&
   std::size_t at = records_.size();
   while (at > 0 && records_[at - 1].mark.stamp > after)
     --at;
+  const auto is_shown = [&](std::string_view key) { return !base::is_reserved_key(key) && is_wanted(key); };
   for (std::size_t bytes = 0; at < records_.size(); ++at) {
-    wire::JournalRecord record{records_[at].mark, select(records_[at].changes, is_wanted)};
+    wire::JournalRecord record{records_[at].mark, select(records_[at].changes, is_shown)};
     if (record.changes.empty()) continue;
     bytes += bytes_of(record);
     if (bytes > page_bytes && !answer.records.empty()) {
@@ -172,7 +174,9 @@ wire::Feed Journal::sent_form(const FeedTable::Feeds::value_type& feed, std::siz
 }
 
 bool Journal::covers(std::span<const StorageChange> changes) const noexcept {
-  return std::ranges::any_of(changes, [this](const StorageChange& change) { return feeds_.covers(change.key); });
+  return std::ranges::any_of(changes, [this](const StorageChange& change) {
+    return feeds_.covers(change.key) && !base::is_reserved_key(change.key);
+  });
 }
 
 wire::JournalMark Journal::record(const wire::Changes& changes, ChangeCause cause) {

@@ -27,10 +27,12 @@ PartitionCopy::PartitionCopy(PartitionId id, std::unique_ptr<PartitionStorage> e
   if (!state || (!state->is_complete && !state->patched_from)) return;
   is_complete = state->is_complete;
   patched_from = state->patched_from;
+  ledger = state->ledger;
   stream = {.partition = partition, .term = state->followed, .since = state->since};
   clock.observe(state->clock);
   if (!is_complete) return;
   history.begin_copy(state->seq, state->starts);
+  erases.begin_at(state->seq);
   for (const wire::LastMergedBatch& mark : state->merges)
     note_merge(mark);
 }
@@ -56,7 +58,8 @@ StoredReplicaState PartitionCopy::state() const {
           .seq = history.seq(),
           .clock = clock.last(),
           .starts = history.starts(),
-          .merges = last_merged_batches()};
+          .merges = last_merged_batches(),
+          .ledger = ledger};
 }
 
 std::string PartitionCopy::state_after(const std::vector<wire::LastMergedBatch>& merged) const {

@@ -24,8 +24,10 @@
 #include "base/accounting/large_values.h"
 #include "model/hybrid_clock.h"
 #include "replica/collection_cache.h"
+#include "replica/erase_history.h"
 #include "replica/given_grants.h"
 #include "replica/journal.h"
+#include "replica/ledger_format.h"
 #include "replica/replica_actions.h"
 #include "replica/replica_runner.h"
 #include "replica/replication_log.h"
@@ -106,6 +108,17 @@ struct PartitionCopy {
   /// The encoded state as it will be after the next change; empty if the storage is not durable.
   std::string state_after(const std::vector<wire::LastMergedBatch>& merged) const;
   std::string state_after(const wire::StreamPiece& piece) const;
+  /// Gives the storage `changes`, with the state after them. `next` is the argument of `state_after`.
+  std::optional<StorageWriteResult> apply(std::span<const StorageChange> changes, const auto& next) {
+    const LedgerState before = std::exchange(ledger, ledger_state_after(ledger, changes));
+    auto written = storage.apply(changes, state_after(next));
+    if (written && written->error) {
+      ledger = before;
+    } else {
+      erases.note(changes);
+    }
+    return written;
+  }
   /// Makes the present state durable, then calls `then`.
   void persist(SyncPurpose purpose, Function<void(ReplicaActions&)> then, ReplicaActions& effects);
   void sync_then(SyncPurpose purpose, auto then, ReplicaActions& effects) {
@@ -124,6 +137,7 @@ struct PartitionCopy {
 
   // The state that is stored with the entries. History, clock and merges are also sent with every copy.
   bool is_complete = false;  ///< the copy has every change up to its position
+  LedgerState ledger = LedgerState::absent;
   /// The former position of an old copy that is being brought up to date. The copy has every change up to this
   /// position.
   std::optional<ReplicaPosition> patched_from;
@@ -137,6 +151,7 @@ struct PartitionCopy {
   CollectionCache collections{options.collection_budget};  ///< valid only in the term in which it was filled
   Seq committed = 0;  ///< of the present term, because an accepted loss can bring an older history
   GivenGrants read_grants;
+  EraseHistory erases{history, stream.term};
   ScanCursor next_to_evict = 0;
   /// A primary notes the key of each change that it numbers, whatever its cause, in `ReplicaActions::written_keys`. A
   /// joining node must copy these keys again.

@@ -52,7 +52,14 @@ class Replica final : public CopyOwner {
   /// False while a copy or a comparison is in flight, and after a read has met damage.
   bool is_whole() const noexcept { return copy_.is_complete && !copy_.storage.has_hole(); }
   ReplicaPosition position() const noexcept { return copy_.history.position(); }
-  StorageStatistics statistics() const { return copy_.storage.statistics(); }
+  /// A primary does not count the entries of its ledger.
+  StorageStatistics statistics() const {
+    StorageStatistics stored = copy_.storage.statistics();
+    if (copy_.ledger != LedgerState::absent && copy_.role == Role::primary)
+      stored.entries -= std::min(stored.entries, primary_->ledger().stored_entries());
+    return stored;
+  }
+  const base::AbsenceMarks& absence_marks() const noexcept { return copy_.erases; }
   std::uint64_t expiring_entries() const { return copy_.storage.expiring_entries(); }
   /// See `StorageCalls::fill_index`.
   bool fill_index(std::size_t max_bytes) { return copy_.storage.fill_index(max_bytes); }

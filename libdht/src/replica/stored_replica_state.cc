@@ -41,6 +41,7 @@ std::string encode(const StoredReplicaState& state) {
       out.put(mark.number);
       out.put(mark.by);
     }
+    if (state.ledger != LedgerState::absent) out.put(state.ledger);
   });
 }
 
@@ -59,6 +60,10 @@ std::optional<StoredReplicaState> decode_replica_state(std::string_view bytes) {
   state.clock = in.get<Version>();
   state.starts = wire::read_list(in, get_stored_start);
   state.merges = wire::read_list(in, get_stored_merge);
+  if (in.left() > 0) {
+    state.ledger = in.get_enum(LedgerState::has_intents);
+    if (state.ledger == LedgerState::absent) in.fail();
+  }
   if (!in.complete()) return std::nullopt;
   return state;
 }

@@ -11,6 +11,7 @@
 
 #include <dht/types.h>
 
+#include "replica/ledger_format.h"
 #include "replica/replica_actions.h"
 #include "wire/replication.h"
 
@@ -29,6 +30,8 @@ struct StoredReplicaState {
   Version clock = 0;
   std::vector<wire::TermHistoryEntry> starts{};
   std::vector<wire::LastMergedBatch> merges{};
+  /// Spares a restart a read in each partition. It has a byte only if there is a ledger, and so only in format 7.
+  LedgerState ledger = LedgerState::absent;
 
   bool operator==(const StoredReplicaState&) const = default;
 };

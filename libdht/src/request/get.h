@@ -43,12 +43,10 @@ struct Get {
 
   auto run(auto& primary, Duration wait, GetHandler& handler) { return primary.get(key, changed_from, wait, handler); }
   /// Only a primary can wait for a change.
-  bool run_at_backup(const auto& read_entry, Result& entry) const { return !changed_from && read_entry(entry); }
+  bool run_at_backup(const auto& backup, Result& entry) const { return !changed_from && backup.read(key, entry); }
   OperationId start(Table& table, std::chrono::milliseconds deadline, GetHandler handler) const {
     return table.get(key, {deadline, changed_from}, std::move(handler));
   }
 };
-
-static_assert(RunsAtBackup<Get>);
 
 }  // namespace dht::request

@@ -8,9 +8,10 @@
 //   last_field               optional: a view that nodes send without a copy if it is large
 //   attempt                  if it may write: `RequestHeader::attempt`
 //   touched_bytes            optional: what a result has cost, if the request does not tell that
+//   kIsPartOfRequest         optional: its sender counts no memory for it
 //   fits                     optional: lets a client refuse a result that does not match the request
 //   run                      for PeerKinds: runs it on a node::Primary. It returns the outcome, or takes the handler
-//   run_at_backup            optional, for a read of the one key in `facts()`: see `RunsAtBackup`
+//   run_at_backup            optional, for a read: see `RunsAtBackup`
 //   start                    for ClientKinds: begins it on a Table
 //
 // Thread rule: plain values. A decoded request borrows the bytes that were decoded.
@@ -74,13 +75,12 @@ struct Reply {
   typename Kind::Result result{};
 };
 
-/// A backup on the caller's node may answer such a kind (libdht/doc/internals/backup_reads.md). `read_entry` sets the
-/// entry of the request's key, or returns false. `run_at_backup` sets the result, or returns false if the primary must
-/// answer. The kind also needs `touched_bytes`.
-template <typename Kind>
-concept RunsAtBackup = requires(const Kind& request, bool (*read_entry)(std::optional<Entry>&),
-                                typename Kind::Result& result) {
-  request.run_at_backup(read_entry, result);
+/// A backup on the caller's node may answer such a kind (libdht/doc/internals/backup_reads.md). `run_at_backup` gets a
+/// node::LocalBackup. It sets the result, or returns false if the primary must answer. The kind also needs
+/// `touched_bytes`.
+template <typename Kind, typename Backup>
+concept RunsAtBackup = requires(const Kind& request, const Backup& backup, typename Kind::Result& result) {
+  request.run_at_backup(backup, result);
 };
 
 /// For `wire::encode_fixed` or `wire::EncodedMessage`.

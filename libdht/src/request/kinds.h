@@ -14,6 +14,7 @@
 #include "request/poll.h"
 #include "request/read_changes.h"
 #include "request/transact.h"
+#include "request/two_phase.h"
 #include "request/write.h"
 
 namespace dht::request {
@@ -31,7 +32,8 @@ struct KindList {
 };
 
 /// Between nodes.
-using PeerKinds = KindList<Get, Write, Transact, ListPartition, Merge, DropCopies, Poll, Hold, GroupPoll, FindOutcome>;
+using PeerKinds = KindList<Get, Write, Transact, ListPartition, Merge, DropCopies, Poll, Hold, GroupPoll, FindOutcome,
+                           Prepare, Finish, Push>;
 /// From a dht::Client to a server.
 using ClientKinds = KindList<Get, Write, Transact, ListTable, ReadChanges, FindOutcome>;
 

@@ -1,4 +1,4 @@
-// Transact: runs the steps of a transaction in one partition. See kind.h.
+// Transact: runs a transaction. It goes to the partition of the first step, which coordinates any others. See kind.h.
 #pragma once
 
 #include <algorithm>
@@ -23,6 +23,9 @@ struct Transact {
   std::span<const TransactionStep> borrowed{};  ///< unused if `owned` has the steps
   std::vector<TransactionStep> owned{};
   wire::WriteAttempt attempt{};
+  // These two are not sent to another node.
+  bool is_cross_partition = false;  ///< it may be routed again after it has begun, so it must keep its steps
+  bool may_run_at_backup = false;
 
   std::span<const TransactionStep> steps() const noexcept { return owned.empty() ? borrowed : owned; }
   Facts facts() const {
@@ -115,8 +118,33 @@ struct Transact {
     return std::max(all.touched_bytes, base::value_bytes_in(all));
   }
 
-  auto run(auto& primary, Duration /*wait*/, TransactionHandler& handler) {
-    return primary.transact(steps(), attempt, handler);
+  auto run(auto& primary, Duration wait, TransactionHandler& handler) {
+    return primary.transact(steps(), attempt, wait, handler);
+  }
+  /// A backup answers only plain reads whose conditions hold.
+  bool run_at_backup(const auto& backup, Result& all) const {
+    if (!may_run_at_backup || !std::ranges::all_of(steps(), is_plain_read)) return false;
+    all.steps.reserve(steps().size());
+    for (const TransactionStep& step : steps()) {
+      std::optional<Entry> entry;
+      if (!backup.read(step.key, entry)) return false;
+      const bool holds = entry ? step.condition.holds(entry->version, entry->value.view())
+                               : base::holds_if_absent(step.condition, step.key, &backup.marks());
+      if (!holds) return false;
+      StepResult& result = all.steps.emplace_back(StepResult{.is_done = true, .existed = entry.has_value()});
+      if (!entry && base::has_flag(step, base::kMarksAbsence)) result.version = backup.marks().present_mark();
+      if (!entry) continue;
+      result.version = entry->version;
+      result.ttl = entry->ttl;
+      all.touched_bytes += entry->value.size();
+      if (all.touched_bytes > kMaxTransactionBytes) return false;
+      if (step.returns != TransactionStep::Returns::nothing) result.value = std::move(entry->value);
+    }
+    return true;
+  }
+  static bool is_plain_read(const TransactionStep& step) noexcept {
+    return step.action == TransactionStep::Action::read && step.returns != TransactionStep::Returns::string_before &&
+           (step.amount == 0 || step.amount == base::kMarksAbsence);
   }
   OperationId start(Table& table, std::chrono::milliseconds deadline, TransactionHandler handler) const {
     return table.transact(steps(), {deadline, attempt}, std::move(handler));

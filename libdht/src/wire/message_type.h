@@ -26,6 +26,9 @@ enum class MessageType : std::uint16_t {
   group_poll = 15,
   outcome = 24,
   outcome_reply = 25,
+  prepare = 30,
+  finish = 31,
+  push = 34,
   // replication lane
   stream_piece = 16,
   stream_ack = 17,

@@ -19,8 +19,13 @@ void JoinSource::scan(PartitionId partition, ScanCursor from, std::size_t max_by
 }
 
 Version JoinSource::last_version(PartitionId partition) const {
-  return table_.with_slot(partition,
-                          [](const PartitionSlot& slot) { return slot.replica ? slot.replica->last_version() : 0; });
+  return table_.with_slot(partition, [](const PartitionSlot& slot) -> Version {
+    if (!slot.replica) return 0;
+    const PrimaryRole* const primary = slot.as_primary();
+    const std::optional<Version> unapplied =
+        primary != nullptr ? primary->ledger().intents().lowest_version() : std::nullopt;
+    return unapplied ? *unapplied - 1 : slot.replica->last_version();
+  });
 }
 
 void JoinSource::peek(std::string_view key, Function<void(std::error_code, std::optional<StoredEntry>)> handler) {

@@ -23,6 +23,7 @@ class JoinSource {
   /// Like KeyOperations::scan. Returns no entries unless this node is primary. Calls `handler` in a later task
   /// on the strand, unless the replica is closed first.
   void scan(PartitionId partition, ScanCursor from, std::size_t max_bytes, StorageScanHandler handler);
+  /// Each entry that is written from now on has a greater version, even if its intent exists already.
   Version last_version(PartitionId partition) const;
   /// Reads one key, even while the table is paused. This node must be the key's primary.
   void peek(std::string_view key, Function<void(std::error_code, std::optional<StoredEntry>)> handler);

@@ -111,7 +111,7 @@ void MapFollower::adopt(const ClusterMapPtr& map) {
 
 bool MapFollower::adopt_unchanged(PartitionId partition, Revision revision, bool nobody_joins) {
   return table_.with_slot(partition, [&](PartitionSlot& slot) {
-    if (!slot.parked.operations.empty() || !slot.parked.requests.empty()) return false;
+    if (!slot.parked.empty()) return false;
     if (slot.has_role(replica::Role::learner)) return false;
     if (slot.replica && nobody_joins) slot.replica->forget_merges(revision);
     slot.revision = revision;

@@ -1,6 +1,7 @@
 // PartitionHold: stops all partitions of which this node is the primary for a moment, for a consistent export. If every
 // node confirms a hold that began before any node was released, there was an instant at which all partitions stood
-// still.
+// still. A partition with a decision confirms nothing, so that this instant has no half of a transaction. A drain in a
+// round before the hold makes that rare.
 //
 // Thread rule: the strand.
 #pragma once
@@ -12,6 +13,7 @@
 
 #include "node/session/sweeps/expiry_sweep.h"
 #include "node/session/table/partition_table.h"
+#include "node/session/transactions/transaction_drain.h"
 
 namespace dht::node {
 
@@ -40,6 +42,8 @@ class PartitionHold {
     ReplicaPosition position{};
   };
 
+  void drain(std::uint64_t id, Handler handler);
+  void release(std::uint64_t id, Handler handler);
   void answer_when_still();
   std::vector<PartitionStamp> confirm();
 
@@ -49,6 +53,8 @@ class PartitionHold {
   std::uint64_t id_ = 0;
   Instant began_{};
   Duration next_length_ = kUsualHold;
+  TransactionDrain drain_{table_, strand_};
+  Duration drain_length_ = kUsualHold;  ///< grows while drains end too early, as on slow disks
   Handler waiting_;
   std::vector<Standstill> still_;
   std::unique_ptr<Scheduler::Timer> end_timer_;  ///< set during a hold

@@ -81,6 +81,8 @@ void ClusterSession::before_unlock(PartitionSlot& slot, ReplicaActions& effects)
     if (slot.as_primary() != nullptr && slot.as_primary()->has_waiting_reads())
       expiry_.note_waiting_read(slot.replica->partition());
   }
+  if (effects.has_ledger_work) ledgers_.note_work(slot.replica->partition());
+  if (effects.unblocks) effects.unblocks = !slot.parked.empty();
   if (effects.grown_bytes != 0) evictor_.note_write(slot.replica->partition(), effects.grown_bytes);
   if (!effects.written_keys.empty()) join_source_.add_written_keys(std::exchange(effects.written_keys, {}));
   if (!effects.chunk_asks.empty()) copies_.queue(std::exchange(effects.chunk_asks, {}));
@@ -132,10 +134,16 @@ void ClusterSession::measure_waits(const ReplicaActions& effects) {
 }
 
 void ClusterSession::rerun(Parked parked) {
-  for (const OperationId id : parked.operations)
-    requests_.route(id);
-  for (Parked::Request& request : parked.requests)
+  std::size_t routed = 0;
+  const auto route_up_to = [&](std::size_t end) {
+    while (routed < std::min(end, parked.operations.size()))
+      requests_.route(parked.operations[routed++]);
+  };
+  for (Parked::Request& request : parked.requests) {
+    route_up_to(request.earlier_operations);
     peers_.on_request(request.from, {request.type, request.payload}, std::move(request.memory), request.parked_at);
+  }
+  route_up_to(parked.operations.size());
 }
 
 Instant ClusterSession::tick(Instant now) {
@@ -145,6 +153,7 @@ Instant ClusterSession::tick(Instant now) {
   forwarder_.end_writes_to_down_members(now, parts_.view.excluded);
   journals_.run(now);
   indexes_.run();
+  ledgers_.run(now);
   Duration until_expiry = kSweepInterval;
   if (now >= next_expiry_run_) {
     until_expiry = expiry_.run(now);
@@ -186,7 +195,7 @@ void ClusterSession::retry() {
 
 bool ClusterSession::has_put_off() const {
   return peers_.has_parked_requests() || streams_.awaits_followers() || !retries_.is_empty() ||
-         follower_.has_beginnings() || forwarder_.has_former_members() || indexes_.has_work();
+         follower_.has_beginnings() || forwarder_.has_former_members() || indexes_.has_work() || ledgers_.has_work();
 }
 
 NodeReport ClusterSession::report() {

@@ -24,6 +24,8 @@
 #include "node/session/sweeps/expiry_sweep.h"
 #include "node/session/sweeps/index_sweep.h"
 #include "node/session/sweeps/journal_sweep.h"
+#include "node/session/transactions/coordinator.h"
+#include "node/session/transactions/ledger_sweep.h"
 
 namespace dht::node {
 
@@ -62,7 +64,7 @@ struct SessionParts {
   bool reads_at_backups = true;
 };
 
-class ClusterSession final : private EffectRunner {
+class ClusterSession final : public std::enable_shared_from_this<ClusterSession>, private EffectRunner {
  public:
   ClusterSession(const SessionParts& parts, ClusterMapPtr map)
       : parts_(parts),
@@ -90,6 +92,8 @@ class ClusterSession final : private EffectRunner {
   JoinSource& join_source() noexcept { return join_source_; }
   const MemoryLimit& memory() const noexcept { return parts_.memory; }
   CopyOrigins& origins() noexcept { return origins_; }
+  TransactionDrain& join_drain() noexcept { return join_drain_; }
+  std::optional<IntentStatus> oldest_intent() const { return ledgers_.oldest_intent(); }
 
   // Frames from peers, except control messages.
   void on_request(const LinkInfo& from, Frame frame);
@@ -138,7 +142,9 @@ class ClusterSession final : private EffectRunner {
   PartitionTable table_;
   CopyOrigins origins_;
   const LogSink log_ = parts_.log ? parts_.log : [](LogLevel, std::string_view) {};
-  const Primary::Parts primaries_{table_, parts_.scheduler, parts_.memory, origins_, parts_.host, waiting_memory_};
+  Coordinators coordinators_{{primaries_, requests_, parts_.operations, resolver_}};
+  const Primary::Parts primaries_{table_,      parts_.scheduler, parts_.memory, origins_,
+                                  parts_.host, waiting_memory_,  coordinators_, parts_.metrics};
   RetryList retries_{table_, parts_.operations, parts_.host};
   Forwarder forwarder_{
       table_,
@@ -149,6 +155,9 @@ class ClusterSession final : private EffectRunner {
   RequestRouter requests_{primaries_,      forwarder_, read_grants_, retries_, parts_.operations, parts_.request_memory,
                           parts_.admission};
   PeerServer peers_{primaries_, parts_.transport, parts_.membership, parts_.request_memory};
+  Resolver resolver_{table_, requests_, parts_.operations, [this] { return weak_from_this().lock(); }};
+  LedgerSweep ledgers_{table_, resolver_, parts_.host};
+  TransactionDrain join_drain_{table_, parts_.scheduler};
   CopyGate gate_{table_, parts_.memory, parts_.membership};
   ReplicationStreams streams_{table_, origins_, parts_.transport, parts_.host};
   CopySender copies_{table_, streams_, parts_.host, parts_.memory, parts_.metrics};

@@ -24,15 +24,15 @@ class CutFinder final : public std::enable_shared_from_this<CutFinder> {
       if (map_->find(record.primary)->state == NodeState::down) return finish(Errc::not_applied);
       nodes_.insert(record.primary);
     }
-    ask_all(false, &CutFinder::on_held);
+    if (!map_->has_cross_partition_transactions()) return ask_all({id_}, &CutFinder::on_held);
+    ask_all({.id = id_, .drains = true}, &CutFinder::on_drained);
   }
 
  private:
   using Stamps = request::Hold::Result;
 
-  void ask_all(bool releases, void (CutFinder::*on_answer)(std::error_code, const Stamps&)) {
+  void ask_all(const request::Hold& request, void (CutFinder::*on_answer)(std::error_code, const Stamps&)) {
     const auto session = parts_.current_session();
-    const request::Hold request{id_, releases};
     for (const NodeId node : nodes_) {
       PartitionHold::Handler handler =
           parts_.on_strand([self = shared_from_this(), on_answer](std::error_code error, const Stamps& stamps) {
@@ -50,13 +50,20 @@ class CutFinder final : public std::enable_shared_from_this<CutFinder> {
     }
   }
 
+  void on_drained(std::error_code error, const Stamps& none) {
+    if (error) return on_held(error, none);
+    if (has_failed_ || ++drained_ < nodes_.size()) return;
+    began_ = parts_.strand.now();
+    ask_all({id_}, &CutFinder::on_held);
+  }
+
   /// After an early failure the other nodes are released at once. A late release would make their next holds longer,
   /// which is of no use beside a member that does not answer.
   void on_held(std::error_code error, const Stamps& /*none*/) {
     if (has_failed_) return;
     has_failed_ = static_cast<bool>(error);
     if (has_failed_ && parts_.strand.now() - began_ >= kUsualHold) return finish(Errc::not_applied);
-    if (has_failed_ || ++held_ == nodes_.size()) ask_all(true, &CutFinder::on_released);
+    if (has_failed_ || ++held_ == nodes_.size()) ask_all({.id = id_, .releases = true}, &CutFinder::on_released);
   }
 
   void on_released(std::error_code error, const Stamps& stamps) {
@@ -79,9 +86,10 @@ class CutFinder final : public std::enable_shared_from_this<CutFinder> {
   const OperationId call_;
   const std::shared_ptr<CutHandler> handler_;
   const std::uint64_t id_ = parts_.strand.random();
-  const Instant began_ = parts_.strand.now();
+  Instant began_ = parts_.strand.now();
   ClusterMapPtr map_;
   std::set<NodeId> nodes_;
+  std::size_t drained_ = 0;
   std::size_t held_ = 0;
   std::size_t released_ = 0;
   bool has_failed_ = false;
@@ -94,7 +102,7 @@ void find_cut(const WatchParts& parts, CutHandler handler) {
   auto shared = std::make_shared<CutHandler>(std::move(handler));
   const OperationId call = parts.operations.next_id();
   const auto on_error = [shared](std::error_code error) { (*shared)(error, {}); };
-  if (!parts.operations.add_call(call, parts.strand.now() + 4 * kHoldDeadline, on_error)) return;
+  if (!parts.operations.add_call(call, parts.strand.now() + 5 * kHoldDeadline, on_error)) return;
   parts.strand.post([&parts, call, shared] { std::make_shared<CutFinder>(parts, call, shared)->start(); });
 }
 

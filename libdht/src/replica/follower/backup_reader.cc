@@ -47,6 +47,8 @@ std::optional<ForwardCause> BackupReader::read(std::string_view key, Instant now
   if (now >= grant_.time || !receiver_.follows(grant_.stream) || !is_sound()) return ForwardCause::no_grant;
   // The storage may show a piece before the history keeps it.
   if (!receiver_.is_idle()) return ForwardCause::write_in_flight;
+  // The transaction of an intent may be committed already.
+  if (copy_.ledger == LedgerState::has_intents) return ForwardCause::write_in_flight;
   if (may_be_uncommitted(key)) {
     ++dirty_reads_;
     return ForwardCause::write_in_flight;

@@ -145,6 +145,7 @@ void FollowerRole::apply_pieces(ReplicaActions& effects) {
 }
 
 std::optional<StorageWriteResult> FollowerRole::forget_then_apply(const wire::StreamPiece& piece) {
+  copy_.ledger = LedgerState::absent;
   if (auto dropped = copy_.storage.drop()) return dropped->error ? dropped : apply_piece(piece);
   copy_.storage.await<StorageWriteResult>([this](StorageWriteResult dropped, ReplicaActions& effects) {
     const wire::StreamPiece* current = followed_.current();
@@ -165,7 +166,7 @@ std::optional<StorageWriteResult> FollowerRole::apply_piece(const wire::StreamPi
   if (!is_news && !says_more) return StorageWriteResult{};
   if (piece.changes.empty() && !copy_.is_durable) return StorageWriteResult{};
   if (lacks_room(copy_, piece)) return StorageWriteResult{.error = Errc::out_of_memory};
-  return await_piece(copy_.storage.apply(ChangeViews(piece.changes), copy_.state_after(piece)));
+  return await_piece(copy_.apply(ChangeViews(piece.changes), piece));
 }
 
 std::optional<StorageWriteResult> FollowerRole::apply_to_full_copy(const wire::StreamPiece& piece) {
@@ -174,7 +175,7 @@ std::optional<StorageWriteResult> FollowerRole::apply_to_full_copy(const wire::S
   if (!is_chunk && full_copy_ == FullCopy::awaits_chunk) return StorageWriteResult{};
   if (lacks_room(copy_, piece)) return StorageWriteResult{.error = Errc::out_of_memory};
   if (is_chunk) full_copy_ = copy_.storage.expect_chunk() ? FullCopy::staging : FullCopy::writing;
-  return await_piece(copy_.storage.apply(ChangeViews(piece.changes), copy_.state_after(piece)));
+  return await_piece(copy_.apply(ChangeViews(piece.changes), piece));
 }
 
 std::optional<StorageWriteResult> FollowerRole::await_piece(std::optional<StorageWriteResult> written) {
@@ -234,6 +235,7 @@ void FollowerRole::note_applied(wire::StreamPiece&& piece) {
   if (piece.start == wire::PieceKind::copied) {
     copy_.is_complete = true;
     copy_.is_suspect = false;
+    copy_.erases.begin_at(piece.seq);
     copy_.patched_from.reset();
   }
   if (piece.start == wire::PieceKind::compare) {
@@ -374,7 +376,7 @@ std::optional<StorageWriteResult> FollowerRole::finish_ranges(RangeJob& job) {
   for (const std::string& key : job.keys) {
     if (!staying.contains(key)) changes.push_back({.kind = StorageChange::Kind::erase, .key = key});
   }
-  return await_piece(copy_.storage.apply(changes, copy_.state_after(piece)));
+  return await_piece(copy_.apply(changes, piece));
 }
 
 }  // namespace dht::replica

@@ -7,7 +7,7 @@ namespace {
 
 /// No other operation runs between the scan and this call. So the entries still have the versions that were found
 /// unread, and the erases need no condition.
-void erase_unread(PartitionCopy& copy, Sequencer& sequencer, const StorageScanResult& scanned,
+void erase_unread(PartitionCopy& copy, Sequencer& sequencer, const Intents& intents, const StorageScanResult& scanned,
                   ReplicaActions& effects) {
   if (scanned.error || !sequencer.status().is_serving()) {
     copy.next_to_evict = 0;
@@ -15,8 +15,10 @@ void erase_unread(PartitionCopy& copy, Sequencer& sequencer, const StorageScanRe
   }
   copy.next_to_evict = scanned.chunk.next == kScanEnd ? 0 : scanned.chunk.next;
   std::vector<StorageChange> erases;
-  for (const ScannedEntry& unread : scanned.chunk.entries)
+  for (const ScannedEntry& unread : scanned.chunk.entries) {
+    if (base::is_reserved_key(unread.key) || intents.is_promised(unread.key)) continue;
     erases.push_back(sequencer.end_of(unread.key, unread.entry, effects));
+  }
   if (erases.empty()) return;
   effects.evicted += erases.size();
   copy.clock.next();  // a later put must be newer than the erases
@@ -25,7 +27,8 @@ void erase_unread(PartitionCopy& copy, Sequencer& sequencer, const StorageScanRe
 
 }  // namespace
 
-Eviction evict(PartitionCopy& copy, Sequencer& sequencer, std::size_t most_bytes, ReplicaActions& effects) {
+Eviction evict(PartitionCopy& copy, Sequencer& sequencer, const Intents& intents, std::size_t most_bytes,
+               ReplicaActions& effects) {
   // If operations wait for the storage, leave this partition out: eviction would have to wait for them.
   if (!sequencer.status().is_serving() || !sequencer.turns().is_idle()) return {.ends_pass = true};
   const ScanCursor from = copy.next_to_evict;
@@ -34,12 +37,13 @@ Eviction evict(PartitionCopy& copy, Sequencer& sequencer, std::size_t most_bytes
     const double part = static_cast<double>(scanned->chunk.next - from) / static_cast<double>(kScanEnd);
     const Eviction done{.checked_bytes = part * static_cast<double>(copy.storage.statistics().bytes),
                         .ends_pass = scanned->chunk.next == kScanEnd};
-    erase_unread(copy, sequencer, *scanned, effects);
+    erase_unread(copy, sequencer, intents, *scanned, effects);
     return done;
   }
-  sequencer.await<StorageScanResult>({}, [&copy, &sequencer](const StorageScanResult& scanned, ReplicaActions& later) {
-    erase_unread(copy, sequencer, scanned, later);
-  });
+  sequencer.await<StorageScanResult>(
+      {}, [&copy, &sequencer, &intents](const StorageScanResult& scanned, ReplicaActions& later) {
+        erase_unread(copy, sequencer, intents, scanned, later);
+      });
   return {.checked_bytes = static_cast<double>(most_bytes), .ends_pass = true};
 }
 

@@ -6,6 +6,7 @@
 
 #include <cstddef>
 
+#include "replica/primary/intents.h"
 #include "replica/primary/sequencer.h"
 
 namespace dht::replica {
@@ -17,6 +18,7 @@ struct Eviction {
 
 /// Checks about `most_bytes` of the entries, and erases those that `PartitionStorage::scan_unread` finds. The next
 /// call goes on from there.
-Eviction evict(PartitionCopy& copy, Sequencer& sequencer, std::size_t most_bytes, ReplicaActions& effects);
+Eviction evict(PartitionCopy& copy, Sequencer& sequencer, const Intents& intents, std::size_t most_bytes,
+               ReplicaActions& effects);
 
 }  // namespace dht::replica

@@ -17,9 +17,10 @@ void Expiry::begin_grace(Instant since) noexcept {
   grace_up_to_ = copy_.clock.last();
 }
 
-bool Expiry::may_end(const StoredEntry& entry, const ClusterTime& time) noexcept {
+bool Expiry::may_end(std::string_view key, const StoredEntry& entry, const ClusterTime& time) noexcept {
   if (entry.expires_at_ms == 0 || entry.expires_at_ms > time.now_ms) return false;
   note_lease(time);
+  if (intents_.is_promised(key)) return false;
   if (entry.expires_at_ms <= overdue_up_to_ms(time)) return true;
   return entry.version > grace_up_to_ || !is_in_grace(time.at);
 }
@@ -30,7 +31,7 @@ std::uint64_t Expiry::overdue_up_to_ms(const ClusterTime& time) const noexcept {
 
 std::uint64_t Expiry::next_expiry_ms(const ClusterTime& time) const noexcept {
   if (!sequencer_.status().is_serving()) return PartitionStorage::kNeverExpires;
-  const std::uint64_t next_ms = copy_.storage.next_expiry_ms();
+  const std::uint64_t next_ms = std::max(copy_.storage.next_expiry_ms(), intents_.empty() ? 0 : postponed_to_ms_);
   const auto grace_ms = std::chrono::ceil<std::chrono::milliseconds>(grace_left(time.at)).count();
   if (grace_ms <= 0) return next_ms;
   const std::uint64_t grace_end_ms = time.now_ms + static_cast<std::uint64_t>(grace_ms);
@@ -44,7 +45,7 @@ void Expiry::erase_expired(StorageScanResult& scanned, const ClusterTime& time, 
   std::vector<StorageChange> erases;
   std::size_t erased_bytes = 0;
   for (const ScannedEntry& found : chunk.entries) {
-    if (!may_end(found.entry, time)) continue;
+    if (!may_end(found.key, found.entry, time)) continue;
     if (erased_bytes >= kMostErasedBytesOfScan) {
       chunk.next = std::min(chunk.next, found.at);
       continue;
@@ -64,8 +65,9 @@ void Expiry::erase_expired(StorageScanResult& scanned, const ClusterTime& time, 
     scanned = {.error = Errc::not_applied};
     return;
   }
-  std::erase_if(chunk.entries,
-                [&](const ScannedEntry& found) { return found.at >= chunk.next || may_end(found.entry, time); });
+  std::erase_if(chunk.entries, [&](const ScannedEntry& found) {
+    return found.at >= chunk.next || may_end(found.key, found.entry, time);
+  });
 }
 
 }  // namespace dht::replica

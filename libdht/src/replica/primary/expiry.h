@@ -9,13 +9,15 @@
 
 #include <cstdint>
 
+#include "replica/primary/intents.h"
 #include "replica/primary/sequencer.h"
 
 namespace dht::replica {
 
 class Expiry {
  public:
-  Expiry(PartitionCopy& copy, Sequencer& sequencer) noexcept : copy_(copy), sequencer_(sequencer) {}
+  Expiry(PartitionCopy& copy, Sequencer& sequencer, const Intents& intents) noexcept
+      : copy_(copy), sequencer_(sequencer), intents_(intents) {}
 
   /// Entries that exist now do not expire for `ReplicaOptions::grace`, because their clients could not renew them
   /// while nobody served. Newer entries expire on time. Call this when the replica begins to serve. `note_lease`
@@ -27,7 +29,9 @@ class Expiry {
   }
   bool is_in_grace(Instant now) const noexcept { return grace_left(now) > Duration{0}; }
   /// True if the entry has expired and may be ended now.
-  bool may_end(const StoredEntry& entry, const ClusterTime& time) noexcept;
+  bool may_end(std::string_view key, const StoredEntry& entry, const ClusterTime& time) noexcept;
+  /// Call it if an intent keeps an expired entry. Otherwise the sweep would find that entry again and again.
+  void postpone(const ClusterTime& time) noexcept { postponed_to_ms_ = time.now_ms + kPostponementMs; }
   /// Entries whose expiry is at or before this cluster time are overdue.
   std::uint64_t overdue_up_to_ms(const ClusterTime& time) const noexcept;
   /// Erases the entries of `scanned` that may expire, and removes them from it.
@@ -40,10 +44,14 @@ class Expiry {
   }
 
  private:
+  static constexpr std::uint64_t kPostponementMs = 100;
+
   Duration grace_left(Instant now) const noexcept { return grace_since_ + copy_.options.grace - now; }
 
   PartitionCopy& copy_;
   Sequencer& sequencer_;
+  const Intents& intents_;
+  std::uint64_t postponed_to_ms_ = 0;
   Instant grace_since_{};    ///< when the last grace began
   Version grace_up_to_ = 0;  ///< entries up to this version are older than the grace
 };

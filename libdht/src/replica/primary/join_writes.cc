@@ -68,7 +68,8 @@ void JoinWrites::decide_merge(MergeJob job, ReplicaActions& effects) {
 /// an erase it does not: the entry is still stored, and a later primary could show it again.
 void JoinWrites::decide_entry(MergeJob& job, std::optional<StoredEntry> entry, ReplicaActions& effects) {
   if (entry) sequencer_.note_written(*job.decision.next_key(), entry->version, effects);
-  if (entry && job.decision.is_next_put() && expiry_.may_end(*entry, job.time.cluster)) entry.reset();
+  if (entry && job.decision.is_next_put() && expiry_.may_end(*job.decision.next_key(), *entry, job.time.cluster))
+    entry.reset();
   job.decision.decide(std::move(entry), copy_.clock.wrong_versions(job.time.wall_ms));
 }
 
@@ -148,6 +149,12 @@ void JoinWrites::start_drop(DropJob job, ReplicaActions& effects) {
 
 void JoinWrites::erase_copies(DropJob job, const StorageScanResult& scanned, ReplicaActions& effects) {
   if (scanned.error) return effects.done.push_back({std::move(job.handler), Errc::not_applied});
+  // A vote may depend on a copy. The joining node repeats its request.
+  const auto is_promised = [&](const ScannedEntry& found) {
+    return found.entry.copy_of == job.cluster && intents_.is_promised(found.key);
+  };
+  if (std::ranges::any_of(scanned.chunk.entries, is_promised))
+    return effects.done.push_back({std::move(job.handler), Errc::not_applied});
   job.cursor = scanned.chunk.next;
   std::vector<StorageChange> erases;
   for (const ScannedEntry& entry : scanned.chunk.entries) {

@@ -13,8 +13,8 @@ namespace dht::replica {
 
 class JoinWrites {
  public:
-  JoinWrites(PartitionCopy& copy, Sequencer& sequencer, Expiry& expiry) noexcept
-      : copy_(copy), sequencer_(sequencer), expiry_(expiry) {}
+  JoinWrites(PartitionCopy& copy, Sequencer& sequencer, Expiry& expiry, const Intents& intents) noexcept
+      : copy_(copy), sequencer_(sequencer), expiry_(expiry), intents_(intents) {}
 
   // Call these only while the primary serves.
 
@@ -47,6 +47,7 @@ class JoinWrites {
   PartitionCopy& copy_;
   Sequencer& sequencer_;
   Expiry& expiry_;
+  const Intents& intents_;
 };
 
 }  // namespace dht::replica

@@ -59,7 +59,7 @@ std::optional<ReadOutcome> KeyOperations::finish_get(const ReadRequest& request,
   if (read.entry) {
     effects.touched_bytes += read.entry->value.size();
     copy_.options.note_value(request.key, read.entry->value.view());
-    if (read.entry->expires_at_ms != 0 && expiry_.may_end(*read.entry, time)) {
+    if (read.entry->expires_at_ms != 0 && expiry_.may_end(request.key, *read.entry, time)) {
       get_after_expiry(request, time, std::move(handler), effects);
       return std::nullopt;
     }
@@ -169,7 +169,7 @@ std::optional<WriteOutcome> KeyOperations::apply_write(WriteJob& job, const Stor
   if (const auto refusal = sequencer_.refusal_of(job.attempt)) return WriteOutcome{*refusal, {}};
   job.existed = read.entry.has_value();
   const std::uint64_t ends_at_ms = job.existed ? read.entry->expires_at_ms : 0;
-  if (ends_at_ms != 0 && expiry_.may_end(*read.entry, job.time.cluster)) {
+  if (ends_at_ms != 0 && expiry_.may_end(job.key(), *read.entry, job.time.cluster)) {
     write_as_transaction(job, std::move(handler), effects);
     return std::nullopt;
   }
@@ -265,6 +265,7 @@ std::optional<StorageScanResult> KeyOperations::start_scan(std::string_view pref
 std::optional<StorageScanResult> KeyOperations::finish_scan(StorageScanResult scanned, const ClusterTime& time,
                                                             StorageScanHandler& handler, ReplicaActions& effects) {
   expiry_.erase_expired(scanned, time, effects);
+  drop_reserved_keys(scanned.chunk);
   if (sequencer_.pending().empty()) return scanned;
   sequencer_.pending().hold(copy_.history.seq(), ReplicaActions::Scan{std::move(handler), std::move(scanned)});
   return std::nullopt;

@@ -120,6 +120,7 @@ void Polls::list_for(Poll poll, const ClusterTime& time, ReplicaActions& effects
 /// before, and then the entries. So the watcher has all keys before the new position as they are at the cursor.
 void Polls::finish_listing(Poll poll, StorageScanResult scanned, const ClusterTime& time, ReplicaActions& effects) {
   expiry_.erase_expired(scanned, time, effects);
+  drop_reserved_keys(scanned.chunk);
   if (scanned.error) return refuse_poll(std::move(poll), effects);
   if (ScanMeter* const meter = copy_.options.scan_meter)
     meter->note(poll.prefix, copy_.partition, poll.fields.position, scanned.chunk);

@@ -21,6 +21,7 @@ void PrimaryRole::fetch_ahead(unsigned step) const noexcept {
 
 void PrimaryRole::take_over(const PartitionRecord& record, ReplicaActions& effects) {
   copy_.read_grants.recall_all(effects);
+  ledger_.decisions().abort_all(effects);
   status_ = {.is_deposed = status_.is_deposed, .is_short = status_.is_short};
   followers_.clear();  // acknowledgements of an earlier term do not count, even if this node was primary
   to_activate_ = record;
@@ -34,10 +35,12 @@ void PrimaryRole::activate(ReplicaActions& effects) {
   copy_.journal.begin_term(record.floor);
   sequencer_.begin_term();
   copy_.collections.clear();
+  copy_.erases.begin_at(copy_.history.seq());
   copy_.is_complete = true;
   copy_.patched_from.reset();
   copy_.clock.raise_floor(record.floor);
   followers_.begin(record, effects);
+  load_ledger(effects);
   configure(record, effects);
   // Store the new term before serving. Otherwise this node could use the same change numbers again after a restart.
   const auto begin = [this, term = copy_.stream.term](ReplicaActions& later) {
@@ -50,9 +53,14 @@ void PrimaryRole::activate(ReplicaActions& effects) {
   copy_.persist(SyncPurpose::role, begin, effects);
 }
 
+void PrimaryRole::load_ledger(ReplicaActions& effects) {
+  ledger_.load([this](ReplicaActions& later) { open_when_level(later); }, effects);
+}
+
 void PrimaryRole::open_when_level(ReplicaActions& effects) {
   if (status_.is_open || to_activate_ || !status_.is_begun || !followers_.are_backups_level()) return;
   if (copy_.pending_check != PendingCheck::none || copy_.read_grants.is_recalling()) return;
+  if (!ledger_.is_loaded()) return;
   status_.is_open = true;
   effects.opened = true;
 }
@@ -154,6 +162,7 @@ void PrimaryRole::check_drained(ReplicaActions& effects) {
 
 void PrimaryRole::send_readers_back(ReplicaActions& effects) {
   polls_.send_back(effects);
+  ledger_.decisions().abort_all(effects);
   for (const std::string& key : sequencer_.waiting_reads().keys()) {
     for (WaitingReads::WaitingRead& read : sequencer_.waiting_reads().take(key))
       effects.reads.push_back({std::move(read.handler), {.error = Errc::not_applied}});

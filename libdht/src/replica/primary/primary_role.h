@@ -21,6 +21,7 @@
 #include "replica/primary/eviction.h"
 #include "replica/primary/join_writes.h"
 #include "replica/primary/key_operations.h"
+#include "replica/primary/ledger.h"
 #include "replica/primary/polls.h"
 #include "replica/primary/sequencer.h"
 
@@ -42,6 +43,10 @@ class PrimaryRole {
   bool is_idle() const noexcept { return sequencer_.is_idle() && chunks_.is_idle(); }
   /// True while an operation waits for the storage, so that the statistics may lack its changes.
   bool waits_for_storage() const noexcept { return !sequencer_.turns().is_idle(); }
+  /// False if each transaction that this partition has committed is applied everywhere.
+  bool may_have_decisions() const noexcept {
+    return ledger_.is_loaded() && !to_activate_ ? !ledger_.decisions().decided().empty() : !ledger_.is_empty();
+  }
   bool has_waiting_reads() noexcept { return !sequencer_.waiting_reads().empty(); }
   void add_to(PartitionReport& report) const;
   void fetch_ahead(unsigned step) const noexcept;
@@ -49,6 +54,8 @@ class PrimaryRole {
   KeyOperations& keys() noexcept { return keys_; }
   Sequencer& sequencer() noexcept { return sequencer_; }
   Transactions& transactions() noexcept { return transactions_; }
+  Ledger& ledger() noexcept { return ledger_; }
+  const Ledger& ledger() const noexcept { return ledger_; }
   Polls& polls() noexcept { return polls_; }
   JoinWrites& joins() noexcept { return joins_; }
   Expiry& expiry() noexcept { return expiry_; }
@@ -56,7 +63,7 @@ class PrimaryRole {
   ChunkReader& chunks() noexcept { return chunks_; }
   Comparison& comparison() noexcept { return comparison_; }
   Eviction evict(std::size_t most_bytes, ReplicaActions& effects) {
-    return replica::evict(copy_, sequencer_, most_bytes, effects);
+    return replica::evict(copy_, sequencer_, ledger_.intents(), most_bytes, effects);
   }
 
   /// Enters the term of `record`. Call `activate` when the copy has applied all pieces of its former primary.
@@ -64,6 +71,8 @@ class PrimaryRole {
   /// Operations from before a deposition must fail first: what they have read may be outdated.
   bool awaits_activation() const noexcept { return to_activate_ && !(status_.is_deposed && waits_for_storage()); }
   void activate(ReplicaActions& effects);
+  /// `activate` calls this. Call it again after `Ledger::has_failed_to_load`.
+  void load_ledger(ReplicaActions& effects);
   /// Takes the followers from a newer map with the same primary. Writes no longer wait for those that it lacks.
   void configure(const PartitionRecord& record, ReplicaActions& effects);
   /// Call it when `backup` is down or out of reach. If the backup has every change and `may_return` with its copy, it
@@ -88,7 +97,7 @@ class PrimaryRole {
   void resign() noexcept;
   void check_drained(ReplicaActions& effects);
   /// Fails all reads and polls that wait for a change with Errc::not_applied, so that the present primary is asked
-  /// again.
+  /// again. Open transactions are routed again, too.
   void send_readers_back(ReplicaActions& effects);
 
  private:
@@ -99,11 +108,12 @@ class PrimaryRole {
   TermStatus status_;
   Followers followers_{copy_};
   Sequencer sequencer_{copy_, status_, followers_, std::bind_front(&Polls::on_record, &polls_)};
-  Expiry expiry_{copy_, sequencer_};
-  Transactions transactions_{copy_, sequencer_, expiry_};
+  Ledger ledger_{copy_, sequencer_};
+  Expiry expiry_{copy_, sequencer_, ledger_.intents()};
+  Transactions transactions_{copy_, sequencer_, expiry_, ledger_};
   KeyOperations keys_{copy_, sequencer_, expiry_, transactions_};
   Polls polls_{copy_, sequencer_, expiry_};
-  JoinWrites joins_{copy_, sequencer_, expiry_};
+  JoinWrites joins_{copy_, sequencer_, expiry_, ledger_.intents()};
   ChunkReader chunks_{copy_, followers_, sequencer_};
   Comparison comparison_{copy_, followers_, sequencer_};
   std::optional<PartitionRecord> to_activate_;

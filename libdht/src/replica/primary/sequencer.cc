@@ -12,7 +12,7 @@ std::optional<StorageWriteResult> Sequencer::make_change(std::span<const Storage
                                                          std::string_view record) {
   if (status_.is_deposed) return StorageWriteResult{.error = Errc::not_applied};
   const bool is_nothing = changes.empty() && !copy_.is_durable;
-  const auto written = is_nothing ? StorageWriteResult{} : copy_.storage.apply(changes, copy_.state_after(merges));
+  const auto written = is_nothing ? StorageWriteResult{} : copy_.apply(changes, merges);
   if (written && written->error) return written;
   for (const StorageChange& change : changes)
     effects.is_due_earlier |= change.expires_at_ms != 0;

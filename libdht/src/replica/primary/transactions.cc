@@ -19,6 +19,38 @@ std::optional<TransactionOutcome> Transactions::transact(std::span<const Transac
   DHT_ASSERT(sequencer_.status().is_serving());
   TransactionJob job(steps, time, shortage);
   job.attempt = attempt;
+  return start(job, handler, effects);
+}
+
+std::optional<TransactionOutcome> Transactions::prepare(const request::Prepare& request, const OperationTime& time,
+                                                        TransactionHandler& handler, ReplicaActions& effects,
+                                                        Shortage shortage) {
+  DHT_ASSERT(sequencer_.status().is_serving());
+  const wire::TransactionId id = request.transaction.id;
+  if (ledger_.intents().find(id) != nullptr) return TransactionOutcome{.error = Errc::invalid_argument};
+  ledger_.claims().erase(id);
+  ledger_.intents().add(request.transaction, request.steps(), time.cluster.at);
+  TransactionJob job(request.steps(), time, shortage);
+  job.attempt = request.attempt;
+  job.prepares = id;
+  std::optional<TransactionOutcome> outcome = start(job, handler, effects);
+  ledger_.unlock_after_failure(id, effects);
+  return outcome;
+}
+
+std::optional<TransactionOutcome> Transactions::commit(Commit commit, const OperationTime& time,
+                                                       TransactionHandler& handler, ReplicaActions& effects,
+                                                       Shortage shortage, wire::WriteAttempt attempt) {
+  DHT_ASSERT(sequencer_.status().is_serving());
+  effects.unblocks |= ledger_.claims().erase(commit.decision.stored.id);
+  TransactionJob job(commit.part.steps, time, shortage);
+  job.attempt = attempt;
+  job.commit = std::make_unique<Commit>(std::move(commit));
+  return start(job, handler, effects);
+}
+
+inline std::optional<TransactionOutcome> Transactions::start(TransactionJob& job, TransactionHandler& handler,
+                                                             ReplicaActions& effects) {
   if (sequencer_.turns().is_free(job.scope())) return read_entries(job, handler, effects);
   job.run.own_bytes();
   const std::string scope(job.scope());
@@ -68,7 +100,7 @@ std::optional<TransactionOutcome> Transactions::end_entries(TransactionJob& job,
   if (!sequencer_.may_answer()) return TransactionOutcome{.error = Errc::not_applied};
   std::vector<StorageChange> erases;
   for (base::TransactionRun::KeyState& state : job.run.keys()) {
-    if (!state.entry || !expiry_.may_end(*state.entry, job.time.cluster)) continue;
+    if (!state.entry || !expiry_.may_end(state.key, *state.entry, job.time.cluster)) continue;
     erases.push_back(sequencer_.end_of(state.key, *state.entry, effects));
     state.entry.reset();
     state.version_before = 0;
@@ -92,6 +124,8 @@ std::optional<TransactionOutcome> Transactions::run_steps(TransactionJob& job, T
                                                           ReplicaActions& effects) {
   if (!sequencer_.may_answer()) return TransactionOutcome{.error = Errc::not_applied};
   if (const auto refusal = sequencer_.refusal_of(job.attempt)) return TransactionOutcome{.error = *refusal};
+  if (job.commit && !ledger_.decisions().is_open(job.commit->decision.stored.id))
+    return TransactionOutcome{.error = kWounded};
   expiry_.note_lease(job.time.cluster);
   if (job.run.read_bytes() >= base::LargeValues::kLeastBytes) {
     for (const base::TransactionRun::KeyState& state : job.run.keys())
@@ -101,8 +135,9 @@ std::optional<TransactionOutcome> Transactions::run_steps(TransactionJob& job, T
   copy_.collections.note_read(job.run);
   std::optional<ShortageCheck> check;
   if (job.shortage.exists) check.emplace(job.shortage, job.run);
-  const std::error_code error = job.run.run(upper_bound_ms(job.time.cluster), copy_.options.max_value_bytes,
-                                            [&] { return copy_.clock.next(job.time.wall_ms); });
+  const std::error_code error = job.run.run(
+      upper_bound_ms(job.time.cluster), copy_.options.max_value_bytes,
+      [&] { return copy_.clock.next(job.time.wall_ms); }, &copy_.erases);
   TransactionOutcome outcome{error, std::move(job.run.result())};
   const std::span<const StorageChange> changes = error ? std::span<const StorageChange>() : job.run.changes();
   std::size_t changed_bytes = 0;
@@ -115,7 +150,13 @@ std::optional<TransactionOutcome> Transactions::run_steps(TransactionJob& job, T
   if (outcome.result.touched_bytes == 0) outcome.result.touched_bytes = base::value_bytes_in(outcome.result);
   effects.touched_bytes += outcome.result.touched_bytes;
   if (copy_.storage.must_refuse(changed_bytes)) return TransactionOutcome{.error = Errc::overloaded};
-  if (changes.empty()) return answer_unchanged(job, std::move(outcome), handler);
+  if (job.commit && !error) {
+    job.commit->part.add_result(std::move(outcome.result), job.commit->whole);
+    outcome.result = std::move(job.commit->whole);
+    if (base::value_bytes_in(outcome.result) > kMaxTotalTransactionBytes)
+      return TransactionOutcome{.error = Errc::too_large};
+  }
+  if (changes.empty() && (error || !job.uses_ledger())) return answer_unchanged(job, std::move(outcome), handler);
   if (check && !check->admits(job.run, upper_bound_ms(job.time.cluster)))
     return TransactionOutcome{.error = Errc::out_of_memory};
   sequencer_.set_time(job.time.cluster);
@@ -124,10 +165,13 @@ std::optional<TransactionOutcome> Transactions::run_steps(TransactionJob& job, T
     job.is_write ? put_record<request::Write>(out, job.attempt.id, as_write_result(outcome.result))
                  : put_record<request::Transact>(out, job.attempt.id, outcome.result);
   });
-  const auto written = sequencer_.make_change(changes, ChangeCause::client, effects, {}, record.bytes());
-  if (written && written->error) return TransactionOutcome{.error = Errc::not_applied};
+  const auto written = store(job, changes, record.bytes(), effects);
+  if (written && written->error) {
+    const bool is_intent_too_large = job.prepares && written->error == Errc::too_large;
+    return TransactionOutcome{.error = is_intent_too_large ? Errc::too_large : Errc::not_applied};
+  }
   for (const base::TransactionRun::KeyState& state : job.run.keys()) {
-    if (state.is_changed) sequencer_.note_written(state.key, state.version_before, effects);
+    if (state.is_changed && !job.prepares) sequencer_.note_written(state.key, state.version_before, effects);
   }
   if (!sequencer_.may_answer()) return TransactionOutcome{.error = Errc::outcome_unknown};
   if (written && !sequencer_.pending().contains(copy_.history.seq())) return outcome;
@@ -135,6 +179,14 @@ std::optional<TransactionOutcome> Transactions::run_steps(TransactionJob& job, T
                                                                              true, job.time.cluster.at});
   if (!written) sequencer_.await_change(job.scope());
   return std::nullopt;
+}
+
+inline std::optional<StorageWriteResult> Transactions::store(TransactionJob& job,
+                                                             std::span<const StorageChange> changes,
+                                                             std::string_view record, ReplicaActions& effects) {
+  if (job.prepares) return ledger_.store_intent(*job.prepares, job.run, changes, record, effects);
+  if (job.commit) return ledger_.store_decision(std::move(job.commit->decision), changes, record, effects);
+  return sequencer_.make_change(changes, ChangeCause::client, effects, {}, record);
 }
 
 /// Answers a transaction that changed nothing. The answer depends on the present entries, so it waits for the pending
@@ -153,6 +205,8 @@ bool Transactions::end_expired(const OperationTime& time, std::size_t most, Repl
   const auto steady_ms = static_cast<std::uint64_t>(time.cluster.at.since_start / std::chrono::milliseconds(1));
   sequencer_.waiting_reads().end_reads(steady_ms, [&](std::string_view key, WaitingReads::WaitingRead ended) {
     ReplicaActions::Read answer{std::move(ended.handler), {.error = Errc::unchanged}};
+    // The key may have changed already, if the transaction of its intent is committed. The read is repeated.
+    if (ledger_.intents().is_written(key)) answer.outcome.error = Errc::not_applied;
     // The answer may depend on a pending write, which could still be lost.
     if (const Seq seen = sequencer_.pending().last_of(key); seen != 0)
       return sequencer_.pending().hold(seen, std::move(answer));
@@ -171,14 +225,16 @@ bool Transactions::end_expired(const OperationTime& time, std::size_t most, Repl
   }
   const auto end_scanned = [this, time](const StorageScanResult& scanned, ReplicaActions& later) {
     std::vector<std::string> keys;
-    for (const ScannedEntry& expired : scanned.chunk.entries)
+    for (const ScannedEntry& expired : scanned.chunk.entries) {
+      if (ledger_.intents().is_promised(expired.key)) expiry_.postpone(time.cluster);
       keys.push_back(expired.key);
+    }
     end_keys(keys, time, later);
   };
   auto scanned = copy_.storage.scan_expired(up_to_ms, most);
   const bool may_have_more = scanned && scanned->chunk.entries.size() == most;
   sequencer_.when_done(std::move(scanned), effects, end_scanned);
-  return may_have_more;
+  return may_have_more && expiry_.next_expiry_ms(time.cluster) <= time.cluster.now_ms;
 }
 
 /// Erases the expired entries among `keys`. A transaction that only reads the keys does this: see `end_entries`.

@@ -5,16 +5,21 @@
 // even if a condition fails. The answer waits for the erases, because the answer may say that a key is absent. The time
 // is read once for the whole transaction.
 //
+// The parts of a transaction over several partitions take the same path, but store their changes through the Ledger.
+//
 // Thread rule: guarded by the replica's lock.
 #pragma once
 
 #include <cstddef>
+#include <memory>
 #include <optional>
 #include <span>
 #include <string_view>
 
+#include "model/transaction_parts.h"
 #include "model/transaction_run.h"
 #include "replica/primary/expiry.h"
+#include "replica/primary/ledger.h"
 #include "replica/primary/shortage.h"
 
 namespace dht::replica {
@@ -23,6 +28,13 @@ namespace dht::replica {
 inline WriteResult as_write_result(const TransactionResult& result) noexcept {
   return {.version = result.steps.front().version, .existed = result.steps.front().existed};
 }
+
+/// What the home adds to its own steps when all participants have voted.
+struct Commit {
+  Decision decision{};
+  base::TransactionPart part{};  ///< the home's; its places must be valid until the answer
+  TransactionResult whole{};     ///< has the results of the participants
+};
 
 struct TransactionJob {
   TransactionJob(std::span<const TransactionStep> steps, const OperationTime& at, Shortage lack)
@@ -37,25 +49,37 @@ struct TransactionJob {
   Shortage shortage;
   wire::WriteAttempt attempt{};
   bool is_write = false;  ///< the sender of the attempt expects a WriteResult
-  std::size_t next = 0;   ///< index of the key whose entry is read next
+  std::optional<wire::TransactionId> prepares{};
+  std::unique_ptr<Commit> commit{};
+  std::size_t next = 0;  ///< index of the key whose entry is read next
 
+  bool uses_ledger() const noexcept { return prepares || commit; }
   /// What the transaction occupies in the queue. A transaction on several keys needs the whole partition: otherwise two
   /// of them could wait for each other.
-  std::string_view scope() const noexcept { return run.keys().size() == 1 ? run.keys().front().key : kWholePartition; }
+  std::string_view scope() const noexcept {
+    return run.keys().size() == 1 && !uses_ledger() ? run.keys().front().key : kWholePartition;
+  }
   bool is_read() const noexcept { return next == run.keys().size() || run.has_read_too_much(); }
   void take(StorageReadResult read) noexcept { run.set_entry(next++, std::move(read.entry)); }
 };
 
 class Transactions {
  public:
-  Transactions(PartitionCopy& copy, Sequencer& sequencer, Expiry& expiry) noexcept
-      : copy_(copy), sequencer_(sequencer), expiry_(expiry) {}
+  Transactions(PartitionCopy& copy, Sequencer& sequencer, Expiry& expiry, Ledger& ledger) noexcept
+      : copy_(copy), sequencer_(sequencer), expiry_(expiry), ledger_(ledger) {}
 
   /// Answers like the calls of KeyOperations. All keys of `steps`, of which there is at least one, must be in this
   /// partition.
   std::optional<TransactionOutcome> transact(std::span<const TransactionStep> steps, const OperationTime& time,
                                              TransactionHandler& handler, ReplicaActions& effects,
                                              Shortage shortage = {}, wire::WriteAttempt attempt = {});
+  /// Like `transact`, but locks the keys, and stores the changes in an intent. No intent may block it.
+  std::optional<TransactionOutcome> prepare(const request::Prepare& request, const OperationTime& time,
+                                            TransactionHandler& handler, ReplicaActions& effects, Shortage shortage);
+  /// Like `transact`, but also stores the decision, and gives the whole result. Fails with kWounded if the id is not
+  /// open. After any error but Errc::outcome_unknown there is no decision.
+  std::optional<TransactionOutcome> commit(Commit commit, const OperationTime& time, TransactionHandler& handler,
+                                           ReplicaActions& effects, Shortage shortage, wire::WriteAttempt attempt);
   /// For an operation that already has the turn of the keys. Answers through `effects`. `attempt` is that of a write.
   void run_in_turn(std::span<const TransactionStep> steps, const OperationTime& time, TransactionHandler handler,
                    ReplicaActions& effects, Shortage shortage = {}, wire::WriteAttempt attempt = {});
@@ -64,12 +88,15 @@ class Transactions {
   bool end_expired(const OperationTime& time, std::size_t most, ReplicaActions& effects);
 
  private:
+  std::optional<TransactionOutcome> start(TransactionJob& job, TransactionHandler& handler, ReplicaActions& effects);
   std::optional<TransactionOutcome> read_entries(TransactionJob& job, TransactionHandler& handler,
                                                  ReplicaActions& effects);
   std::optional<TransactionOutcome> end_entries(TransactionJob& job, TransactionHandler& handler,
                                                 ReplicaActions& effects);
   std::optional<TransactionOutcome> run_steps(TransactionJob& job, TransactionHandler& handler,
                                               ReplicaActions& effects);
+  std::optional<StorageWriteResult> store(TransactionJob& job, std::span<const StorageChange> changes,
+                                          std::string_view record, ReplicaActions& effects);
   std::optional<TransactionOutcome> answer_unchanged(const TransactionJob& job, TransactionOutcome outcome,
                                                      TransactionHandler& handler);
   void end_keys(const std::vector<std::string>& keys, const OperationTime& time, ReplicaActions& effects);
@@ -77,6 +104,7 @@ class Transactions {
   PartitionCopy& copy_;
   Sequencer& sequencer_;
   Expiry& expiry_;
+  Ledger& ledger_;
 };
 
 }  // namespace dht::replica

@@ -27,6 +27,11 @@ using base::kLongestTime;
 /// arrives before the operation ends without one.
 inline constexpr std::chrono::milliseconds kWaitMargin{250};
 
+/// A request that waits is refused after this part of its time, so that the refusal reaches its sender in time.
+constexpr Duration before_refusal(Duration time_left) noexcept {
+  return time_left - std::clamp<Duration>(time_left / 4, Duration{0}, std::chrono::milliseconds(250));
+}
+
 class Primary;
 class RetryList;
 
@@ -39,8 +44,9 @@ struct EndWrite {
 using WriteMark = std::unique_ptr<std::atomic<std::uint32_t>, EndWrite>;
 
 struct Operation : DeadlineWheel::Link {
-  /// A parked write was certainly not carried out. In the other states, a write may have been carried out.
-  enum class State { parked, in_replica, sent };
+  /// A parked write was certainly not carried out. In the other states, a write may have been carried out. A
+  /// `grouped` transaction is a part of another operation.
+  enum class State { parked, in_replica, sent, grouped };
 
   Operation(const request::Traits& of_kind, const request::Facts& of_request) : traits(of_kind), facts(of_request) {}
   virtual ~Operation() = default;
@@ -49,6 +55,8 @@ struct Operation : DeadlineWheel::Link {
   virtual void fail(std::error_code error) = 0;
   /// Calls the handler with the result in a reply of its type. Returns false if the reply is malformed.
   virtual bool complete(std::string_view /*reply*/) { return false; }
+  /// See `Primary::must_wait`.
+  virtual bool must_wait(Primary& /*primary*/) const { return false; }
   virtual void run(Primary& /*primary*/, RetryList& /*retries*/) {}
   virtual SendResult send(Transport& /*transport*/, const Peer& /*peer*/, const wire::RequestHeader& /*header*/) {
     return {.error = Errc::not_applied};
@@ -96,6 +104,7 @@ struct Operation : DeadlineWheel::Link {
   ClusterId in_cluster{};     ///< the cluster of the session that handles it
   PartitionId partition = 0;  ///< for an operation with a key the router sets it
   bool is_relayed = false;    ///< a dht::Client has made `attempt`, and only that client may ask for its outcome
+  bool has_waited = false;    ///< a transaction has blocked it on this node
   request::Inquiry inquiry = request::Inquiry::none;
   std::uint8_t round = 0;  ///< grows when a write is sent after an inquiry, so that older replies are ignored
   wire::WriteAttempt attempt{};

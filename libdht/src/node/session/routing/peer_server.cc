@@ -17,8 +17,6 @@ using wire::ReplyHeader;
 
 /// The longest time for which a request is parked, even if its deadline is later.
 constexpr std::chrono::milliseconds kLongestParked = std::chrono::minutes(10);
-/// Parked requests are refused this long before their deadline, so that the refusal reaches the sender in time.
-constexpr std::chrono::milliseconds kRefusalMargin{250};
 /// See Transport::has_room_for_reply. A small reply is not much larger than a refusal.
 constexpr std::size_t kSmallReplyBytes = 512;
 
@@ -106,7 +104,7 @@ bool PeerServer::serve(const LinkInfo& from, Frame frame, RequestMemory::Reserva
           return send_reply<Kind>(transport, link, wrong_node(id, 0));
         cost.cause = was_parked ? base::DelayCause::failover : base::StorageScope::cause_of_wait();
       }
-      if constexpr (std::is_same_v<Kind, request::Transact>) cost.touched_bytes = error ? 0 : result.touched_bytes;
+      if constexpr (std::is_base_of_v<request::Transact, Kind>) cost.touched_bytes = error ? 0 : result.touched_bytes;
       send_reply<Kind>(transport, link, reply_header(id, error, cost), std::move(result), is_refusable);
     };
   };
@@ -116,6 +114,13 @@ bool PeerServer::serve(const LinkInfo& from, Frame frame, RequestMemory::Reserva
     enum class Fate { taken, wrong_node, sender_down, overloaded } fate = Fate::wrong_node;
     Revision revision = 0;
     const auto is_late = [&] { return std::is_same_v<Kind, request::Merge> && has_join_ended(from, header.revision); };
+    const auto park_in = [&](PartitionSlot& slot) {
+      // A joining node sends few batches, and a refused batch would end the join. Polls are limited by their sender.
+      const bool is_limited = Kind::kTraits.origin == request::Traits::Origin::client;
+      if (is_limited && !memory) memory = request_memory_.take(frame.payload.size());
+      fate = is_limited && !memory ? Fate::overloaded : Fate::taken;
+      if (fate == Fate::taken) park(slot, from, frame, header.deadline_ms, std::move(memory), parked_at);
+    };
     const auto take = [&](Primary& primary) {
       revision = primary.revision();
       if (is_late()) return;
@@ -124,18 +129,19 @@ bool PeerServer::serve(const LinkInfo& from, Frame frame, RequestMemory::Reserva
           header.attempt && header.revision < revision && !cluster::is_member(table_.map()->find(from.node));
       fate = may_be_late ? Fate::sender_down : Fate::taken;
       if (may_be_late) return;
-      primary.run(message->body, std::chrono::milliseconds(header.deadline_ms) - kWaitMargin,
-                  reply_to(parked_at.value_or(primary.now())));
+      const Instant arrived = parked_at.value_or(primary.now());
+      if (primary.must_wait(message->body, {arrived, header.revision})) {
+        if (!parked_at) primary.count_wait();
+        return park_in(primary.slot());
+      }
+      const Instant deadline = arrived + std::chrono::milliseconds(header.deadline_ms);
+      primary.run(message->body, deadline - primary.now() - kWaitMargin, reply_to(arrived));
     };
     const auto wait = [&](PartitionSlot& slot) {
       revision = slot.revision;
       if (table_.is_retired() || table_.is_detached() || is_late()) return;
       if (slot.primary != table_.self() && header.revision <= revision) return;
-      // A joining node sends few batches, and a refused batch would end the join. Polls are limited by their sender.
-      const bool is_limited = Kind::kTraits.origin == request::Traits::Origin::client;
-      if (is_limited && !memory) memory = request_memory_.take(frame.payload.size());
-      fate = is_limited && !memory ? Fate::overloaded : Fate::taken;
-      if (fate == Fate::taken) park(slot, from, frame, header.deadline_ms, std::move(memory), parked_at);
+      park_in(slot);
     };
     with_primary(parts_, header.partition, take, wait, Kind::kTraits.origin == request::Traits::Origin::join);
     if (fate == Fate::wrong_node) {
@@ -152,11 +158,11 @@ bool PeerServer::serve(const LinkInfo& from, Frame frame, RequestMemory::Reserva
 
 void PeerServer::park(PartitionSlot& slot, const LinkInfo& from, Frame frame, std::uint32_t deadline_ms,
                       RequestMemory::Reservation memory, std::optional<Instant> parked_at) {
-  const std::chrono::milliseconds left{deadline_ms};
-  const Instant now = table_.now();
-  const Instant expires = now + std::min(left - std::min(left / 4, kRefusalMargin), kLongestParked);
+  const Instant since = parked_at ? *parked_at : table_.now();
+  const Instant expires =
+      since + std::min<Duration>(before_refusal(std::chrono::milliseconds(deadline_ms)), kLongestParked);
   slot.parked.requests.push_back(
-      {from, frame.type, std::string(frame.payload), expires, std::move(memory), parked_at.value_or(now)});
+      {from, frame.type, std::string(frame.payload), expires, std::move(memory), since, slot.parked.operations.size()});
   if (!has_parked_requests_.exchange(true)) parts_.host.wake_housekeeping();
 }
 

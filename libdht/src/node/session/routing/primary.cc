@@ -8,6 +8,7 @@
 #include "model/edit.h"
 #include "model/transaction_run.h"
 #include "node/listing.h"
+#include "node/session/operations/operation.h"
 
 namespace dht::node {
 namespace {
@@ -135,12 +136,10 @@ std::optional<replica::WriteOutcome> Primary::write(const WriteRequest& request,
   });
 }
 
-std::optional<replica::TransactionOutcome> Primary::transact(std::span<const TransactionStep> steps,
-                                                             const wire::WriteAttempt& attempt,
-                                                             TransactionHandler& handler) {
+template <typename Run>
+std::optional<replica::TransactionOutcome> Primary::run_steps(std::span<const TransactionStep> steps,
+                                                              TransactionHandler& handler, Run run) {
   ++slot_.operations;
-  // The node that began the transaction may have joined another cluster since.
-  if (!table_.share_partition(steps)) return replica::TransactionOutcome{.error = Errc::different_slots};
   if (role_.waits_for_storage() && !reserve_for_wait(bytes_of(steps), handler))
     return replica::TransactionOutcome{.error = Errc::overloaded};
   const std::uint64_t added_bytes = bytes_added_by(steps);
@@ -148,9 +147,67 @@ std::optional<replica::TransactionOutcome> Primary::transact(std::span<const Tra
   const replica::Shortage shortage = parts_.memory.may_refuse()
                                          ? shortage_for(added_bytes, std::ranges::any_of(steps, sets_expiry))
                                          : replica::Shortage();
-  return measure_growth(shortage.exists ? 0 : added_bytes, [&] {
-    return role_.transactions().transact(steps, table_.operation_time(now_), handler, effects_, shortage, attempt);
+  return measure_growth(shortage.exists ? 0 : added_bytes, [&] { return run(table_.operation_time(now_), shortage); });
+}
+
+std::optional<replica::TransactionOutcome> Primary::transact(std::span<const TransactionStep> steps,
+                                                             const wire::WriteAttempt& attempt, Duration wait,
+                                                             TransactionHandler& handler) {
+  if (!table_.share_partition(steps)) return coordinate(steps, attempt, wait, handler);
+  return run_steps(steps, handler, [&](const replica::OperationTime& time, replica::Shortage shortage) {
+    return role_.transactions().transact(steps, time, handler, effects_, shortage, attempt);
   });
+}
+
+std::optional<replica::TransactionOutcome> Primary::coordinate(std::span<const TransactionStep> steps,
+                                                               const wire::WriteAttempt& attempt, Duration wait,
+                                                               TransactionHandler& handler) {
+  // The node that began the transaction may have joined another cluster since.
+  if (!table_.has_transactions()) return replica::TransactionOutcome{.error = Errc::different_slots};
+  if (!reserve_for_wait(bytes_of(steps), handler)) return replica::TransactionOutcome{.error = Errc::overloaded};
+  const Instant deadline = now_ + before_refusal(wait + kWaitMargin);
+  auto begin = [&host = parts_.transactions, steps = OwnedSteps(steps), attempt, deadline,
+                handler = std::move(handler)](std::error_code) mutable {
+    host.coordinate(std::move(steps), attempt, deadline, std::move(handler));
+  };
+  effects_.done.push_back({std::move(begin), {}});
+  return std::nullopt;
+}
+
+bool Primary::open(replica::OpenTransaction transaction) {
+  if (!may_open()) return false;
+  ledger().decisions().open(std::move(transaction));
+  return true;
+}
+
+std::optional<replica::TransactionOutcome> Primary::prepare(const request::Prepare& request,
+                                                            TransactionHandler& handler) {
+  if (!table_.has_transactions()) return replica::TransactionOutcome{.error = Errc::different_slots};
+  if (request.transaction.home >= table_.size() || !table_.share_partition(request.steps()))
+    return replica::TransactionOutcome{.error = Errc::invalid_argument};
+  return run_steps(request.steps(), handler, [&](const replica::OperationTime& time, replica::Shortage shortage) {
+    return role_.transactions().prepare(request, time, handler, effects_, shortage);
+  });
+}
+
+void Primary::commit(replica::Commit commit, const wire::WriteAttempt& attempt, TransactionHandler handler) {
+  const auto run = [&](const replica::OperationTime& time, replica::Shortage shortage) {
+    return role_.transactions().commit(std::move(commit), time, handler, effects_, shortage, attempt);
+  };
+  effects_.answer(handler, run_steps(commit.part.steps, handler, run));
+}
+
+void Primary::finish(const request::Finish& request, request::Handler<request::Finish> handler) {
+  // Its sender repeats it, also while a disk hangs.
+  if (role_.waits_for_storage() && !reserve_for_wait(0, handler))
+    return effects_.done.push_back({without_result(std::move(handler)), Errc::not_applied});
+  ledger().finish(request, table_.cluster_time(now_), without_result(std::move(handler)), effects_);
+}
+
+void Primary::push(const request::Push& request, request::Handler<request::Push> handler) {
+  const bool was_open = ledger().decisions().is_open(request.id);
+  ledger().push(request, table_.patience(), std::move(handler), effects_);
+  if (was_open && !ledger().decisions().is_open(request.id)) ++parts_.metrics.transactions.wounds;
 }
 
 replica::Shortage Primary::shortage_for(std::uint64_t added_bytes, bool rewrites) const {
@@ -210,12 +267,7 @@ void Primary::list(const request::ListPartition& request, PageHandler handler) {
   // The statistics count expired entries until the sweep erases them. So scan if the sweep is far behind.
   if (request.only_counts && request.prefix.empty() && request.from == 0 &&
       !role_.expiry().may_have_overdue(table_.cluster_time(now_))) {
-    // The statistics include pending writes. So answer after an empty scan, which waits for these writes.
-    StorageScanHandler on_scanned = [count = slot_.replica->statistics().entries,
-                                     handler = std::move(handler)](const StorageScanResult& scanned) mutable {
-      handler(scanned.error ? Errc::not_applied : std::error_code(), {.count = count});
-    };
-    return effects_.answer(on_scanned, role_.keys().scan(kScanEnd - 1, 1, on_scanned, effects_));
+    return count(std::move(handler));
   }
   const std::size_t page_bytes = std::min<std::size_t>(request.page_bytes, request.page_entries * kUsualEntryBytes);
   std::size_t scan_bytes = std::max(page_bytes, request.prefix.empty() ? kUsualEntryBytes : kPrefixScanBytes);
@@ -226,6 +278,19 @@ void Primary::list(const request::ListPartition& request, PageHandler handler) {
     scan_bytes = std::max<std::size_t>(scan_bytes, std::min(wanted, kMostKeyScanBytes));
   }
   scan_for_page(request, {.next = request.from}, scan_bytes, std::move(handler));
+}
+
+/// The statistics are exact while no call of the storage is in flight. They include pending writes, so the answer
+/// waits for these.
+void Primary::count(PageHandler handler) {
+  auto read = [&replica = *slot_.replica, &sequencer = role_.sequencer(),
+               handler = std::move(handler)](ReplicaActions& later) mutable {
+    auto answer = [entries = replica.statistics().entries, inner = std::move(handler)](std::error_code error) mutable {
+      inner(error, {.count = error ? 0 : entries});
+    };
+    sequencer.answer_when_committed(std::move(answer), later);
+  };
+  role_.sequencer().turns().wait(replica::kWholePartition, std::move(read), effects_);
 }
 
 void Primary::scan_for_page(const request::ListPartition& request, ScanChunk read, std::size_t scan_bytes,

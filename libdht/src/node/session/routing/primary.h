@@ -10,6 +10,7 @@
 #include <type_traits>
 
 #include "node/runtime/memory_limit.h"
+#include "node/session/routing/transaction_host.h"
 #include "node/session/table/copy_origins.h"
 #include "node/session/table/partition_table.h"
 #include "node/session/table/session_host.h"
@@ -18,6 +19,12 @@
 namespace dht::node {
 
 using PageHandler = request::Handler<request::ListPartition>;
+
+/// How a request has come to a primary.
+struct Arrival {
+  Instant at{};           ///< before it was parked
+  Revision revision = 0;  ///< of the sender's map; zero for a request of this node
+};
 
 class Primary {
  public:
@@ -28,6 +35,8 @@ class Primary {
     CopyOrigins& origins;
     SessionHost& host;
     RequestMemory& waiting_memory;  ///< for the requests that wait for a replica's storage
+    TransactionHost& transactions;
+    NodeMetrics& metrics;
   };
 
   Primary(const Parts& parts, PartitionSlot& slot, Instant now, ReplicaActions& effects)
@@ -44,15 +53,31 @@ class Primary {
     if (slot_.followers != 0 || !effects_.has_logged_write || role_.waits_for_storage()) return false;
     return table_.has_one_log() && table_.read_map([](const ClusterMap& map) { return map.nodes.size() == 1; });
   }
+  PartitionSlot& slot() noexcept { return slot_; }
   void set_operation(OperationId id) noexcept { operation_ = id; }
 
-  // These three return the outcome, and leave `handler` untouched. Or they return nullopt, and call `handler` later.
+  /// True if a transaction blocks the request, which must then be parked. Ask this before each request runs.
+  template <typename Kind>
+  bool must_wait(const Kind& request, const Arrival& arrival) {
+    const bool may_be_blocked = std::is_base_of_v<request::Transact, Kind> || !ledger().intents().empty();
+    return may_be_blocked && is_blocked(request, arrival);
+  }
+  /// The same for the commit of the home's own `steps`.
+  bool must_wait(const wire::TransactionRef& transaction, std::span<const TransactionStep> steps);
+  /// Counts a request that is parked for the first time, because of `must_wait`.
+  void count_wait() noexcept { ++parts_.metrics.transactions.waits; }
+  /// Returns false if the home cannot take a further transaction now.
+  bool open(replica::OpenTransaction transaction);
+
+  // These return the outcome, and leave `handler` untouched. Or they return nullopt, and call `handler` later.
   std::optional<replica::ReadOutcome> get(std::string_view key, std::optional<Version> changed_from, Duration wait,
                                           GetHandler& handler);
   std::optional<replica::WriteOutcome> write(const WriteRequest& request, const WriteOptions& options,
                                              WriteHandler& handler);
   std::optional<replica::TransactionOutcome> transact(std::span<const TransactionStep> steps,
-                                                      const wire::WriteAttempt& attempt, TransactionHandler& handler);
+                                                      const wire::WriteAttempt& attempt, Duration wait,
+                                                      TransactionHandler& handler);
+  std::optional<replica::TransactionOutcome> prepare(const request::Prepare& request, TransactionHandler& handler);
 
   // These call their handlers after the unlock.
   /// A read may `wait` so long for a change.
@@ -70,8 +95,35 @@ class Primary {
   void merge(wire::MergeBatch batch, request::Handler<request::Merge> handler);
   void drop_copies(ClusterId cluster, request::Handler<request::DropCopies> handler);
   void find_outcome(const wire::WriteAttempt& attempt, request::Handler<request::FindOutcome> handler);
+  void commit(replica::Commit commit, const wire::WriteAttempt& attempt, TransactionHandler handler);
+  void finish(const request::Finish& request, request::Handler<request::Finish> handler);
+  void push(const request::Push& request, request::Handler<request::Push> handler);
 
  private:
+  replica::Ledger& ledger() noexcept { return role_.ledger(); }
+  bool may_open() noexcept { return !table_.is_draining() && !ledger().decisions().is_full(); }
+  // In primary_waits.cc.
+  bool is_blocked(const request::Get& request, const Arrival& arrival);
+  bool is_blocked(const request::Write& request, const Arrival& arrival);
+  bool is_blocked(const request::Transact& request, const Arrival& arrival);
+  bool is_blocked(const request::Prepare& request, const Arrival& arrival);
+  bool is_blocked(const request::ListPartition& request, const Arrival& arrival);
+  bool is_blocked(const request::Poll& request, const Arrival& arrival);
+  bool is_blocked(const request::GroupPoll& request, const Arrival& arrival);
+  bool is_blocked(const request::Merge& request, const Arrival& arrival);
+  static bool is_blocked(const auto& /*other*/, const Arrival& /*arrival*/) noexcept { return false; }
+  /// Returns false if `intent` is null. `waiter` is that of `Intent::block`.
+  bool wait_for(replica::Intent* intent, const wire::TransactionRef* waiter = nullptr);
+  void claim(const wire::TransactionRef& transaction, std::span<const TransactionStep> steps);
+  bool awaits_raise(const Arrival& arrival) const noexcept;
+
+  std::optional<replica::TransactionOutcome> coordinate(std::span<const TransactionStep> steps,
+                                                        const wire::WriteAttempt& attempt, Duration wait,
+                                                        TransactionHandler& handler);
+  /// Calls `run(time, shortage)`, within the limits of memory.
+  template <typename Run>
+  std::optional<replica::TransactionOutcome> run_steps(std::span<const TransactionStep> steps,
+                                                       TransactionHandler& handler, Run run);
   /// A request that waits for the storage stays in the replica beyond its deadline, for as long as a disk hangs. So its
   /// handler gets a reservation, which ends with the handler. Returns false if there is no memory left for that.
   template <typename Handler>
@@ -83,6 +135,7 @@ class Primary {
   /// Returns `write()`, and sets `ReplicaActions::grown_bytes`. `added_bytes` ignores the entries that are replaced.
   template <typename Write>
   auto measure_growth(std::uint64_t added_bytes, Write write);
+  void count(PageHandler handler);
   /// `read` has the entries from `request.from` up to `read.next`, where the scan begins.
   void scan_for_page(const request::ListPartition& request, ScanChunk read, std::size_t scan_bytes,
                      PageHandler handler);

@@ -50,10 +50,11 @@ class RequestOperation final : public Operation {
     auto reply = request::decode_reply<Kind>(bytes);
     if (!reply) return false;
     const wire::ReplyCost cost = wire::ReplyCost::unpack(reply->header.revision);
-    if constexpr (std::is_same_v<Kind, request::Transact>) reply->result.touched_bytes = cost.touched_bytes;
+    if constexpr (std::is_base_of_v<request::Transact, Kind>) reply->result.touched_bytes = cost.touched_bytes;
     answer(reply->header.error_code(), std::move(reply->result), cost);
     return true;
   }
+  bool must_wait(Primary& primary) const override { return primary.must_wait(request_, {timing.began}); }
   void run(Primary& primary, RetryList& retries) override {
     if constexpr (Kind::kTraits.target != request::Traits::Target::node)
       primary.run(request_, deadline - primary.now() - kWaitMargin, ender(retries, id));
@@ -71,6 +72,7 @@ class RequestOperation final : public Operation {
     return transport.send(peer, Lane::request, {kType, wire::EncodedMessage(fields_of(header, request_)).bytes()});
   }
   std::size_t request_bytes() const override {
+    if constexpr (requires { Kind::kIsPartOfRequest; }) return 0;
     wire::EncodedSize counter;
     request_.put(counter);
     if constexpr (requires { request_.owned; }) return counter.size() + std::span(request_.owned).size_bytes();

@@ -95,8 +95,14 @@ void RequestRouter::route(OperationId id) {
     if (const auto lost = operations_.take(id)) lost->fail(Errc::not_applied);
     return;
   }
+  Admission::Ticket unused;  // while the operation is parked, those for other keys need its place
   const auto serve = [&](Primary& primary) {
     operations_.visit(id, [&](Operation& operation) {
+      if (operation.must_wait(primary)) {
+        if (!std::exchange(operation.has_waited, true)) primary.count_wait();
+        unused = std::move(operation.ticket);
+        return table_.park(primary.slot(), id);
+      }
       operation.state = Operation::State::in_replica;
       operation.timing.run_at = primary.now();
       primary.set_operation(id);
@@ -112,7 +118,6 @@ void RequestRouter::route(OperationId id) {
   };
   if (with_primary(parts_, partition, serve, find_primary)) return;
   if (is_parked) {
-    Admission::Ticket unused;  // operations for other partitions need its place
     operations_.visit(id, [&unused](Operation& operation) { unused = std::move(operation.ticket); });
     return;
   }

@@ -10,7 +10,7 @@
 #include <system_error>
 
 #include "base/handler_scope.h"
-#include "node/session/reads/read_grants.h"
+#include "node/session/reads/local_backup.h"
 #include "node/session/routing/forwarder.h"
 #include "node/session/routing/request_operation.h"
 
@@ -93,6 +93,11 @@ class RequestRouter {
     if constexpr (std::is_same_v<Kind, request::Get>) return {};
     return call.writes && call.flow != nullptr ? call.flow->stall_at(now) : Duration{0};
   }
+  template <typename Kind>
+  static bool needs_operation(const Kind& request) noexcept {
+    if constexpr (std::is_same_v<Kind, request::Transact>) return request.is_cross_partition;
+    return false;
+  }
   /// True for a write whose caller has given up, and may have made later writes since.
   bool is_late(const Operation& operation, Instant now) const;
   /// Returns a parked operation, which takes the call's handler.
@@ -126,13 +131,10 @@ class RequestRouter {
 
   /// Returns true, and sets `result`, if this node's backup can answer. Call it under the lock of a slot whose primary
   /// is another node.
-  template <request::RunsAtBackup Kind>
+  template <request::RunsAtBackup<LocalBackup> Kind>
   bool run_at_backup(const Call<Kind>& call, PartitionSlot& slot, typename Kind::Result& result) {
-    const auto read_entry = [&](std::optional<Entry>& entry) {
-      const bool awaits_write = operations_.may_await_write(call.partition);
-      return read_grants_.read(call.partition, slot, call.request.facts().key, awaits_write, entry);
-    };
-    if (!call.request.run_at_backup(read_entry, result)) return false;
+    const LocalBackup backup{read_grants_, call.partition, slot, operations_.may_await_write(call.partition)};
+    if (!call.request.run_at_backup(backup, result)) return false;
     if (call.flow != nullptr) note_cost(call, static_cast<std::int64_t>(Kind::touched_bytes(result)), true);
     return true;
   }
@@ -201,7 +203,8 @@ OperationId RequestRouter::run_or_dispatch(const Call<Kind>& call, std::chrono::
   bool has_run = false;
   bool is_ordered = false;
   const auto serve = [&](Primary& primary) {
-    has_run = stall_of(call, primary.now()) == Duration{0};
+    has_run = stall_of(call, primary.now()) == Duration{0} && !needs_operation(call.request) &&
+              !primary.must_wait(call.request, {primary.now()});
     if (!has_run) return;
     primary.set_operation(call.id);
     outcome = call.request.run(primary, time, later);
@@ -215,7 +218,7 @@ OperationId RequestRouter::run_or_dispatch(const Call<Kind>& call, std::chrono::
   const auto when_not_serving = [&](PartitionSlot& slot) {
     remote = remote_primary(slot);
     followers = slot.followers;
-    if constexpr (request::RunsAtBackup<Kind>) {
+    if constexpr (request::RunsAtBackup<Kind, LocalBackup>) {
       if (!remote) return;
       auto& [error, result] = outcome.emplace();
       has_run = run_at_backup(call, slot, result);

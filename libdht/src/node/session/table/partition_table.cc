@@ -9,6 +9,7 @@
 #include "base/fetch.h"
 #include "base/handler_scope.h"
 #include "base/small_vector.h"
+#include "map/node_roles.h"
 #include "wire/message_type.h"
 
 namespace dht::node {
@@ -31,6 +32,7 @@ PartitionTable::PartitionTable(const Parts& parts, ClusterMapPtr map, EffectRunn
       size_(map->settings.partitions),
       slots_(std::make_unique<LockedSlot[]>(size_)),
       map_(map) {
+  note_map(*map);
   for_each_slot([&](PartitionId partition, PartitionSlot& slot) {
     slot.primary = map->partitions[partition].primary;
     slot.followers = member_bits_.followers_of(partition, *map);
@@ -55,8 +57,22 @@ bool PartitionTable::awaits_hand_over(PartitionId partition, std::error_code err
 
 void PartitionTable::set_map(ClusterMapPtr map) {
   cluster_.store(map->cluster, std::memory_order_relaxed);
+  note_map(*map);
   map_.exchange(std::move(map));
   hand_over_due_ = Instant{};
+}
+
+void PartitionTable::note_map(const ClusterMap& map) noexcept {
+  has_transactions_ = map.has_cross_partition_transactions();
+  has_down_members_ =
+      std::ranges::any_of(map.nodes, [](const NodeRecord& node) { return node.state == NodeState::down; });
+}
+
+bool PartitionTable::has_down_primary(std::span<const TransactionStep> steps) const {
+  const ClusterMapPtr map = this->map();
+  return std::ranges::any_of(steps, [&](const TransactionStep& step) {
+    return cluster::is_down(*map, map->partitions[partition_of(step.key)].primary);
+  });
 }
 
 bool PartitionTable::share_partition(std::span<const TransactionStep> steps) const noexcept {

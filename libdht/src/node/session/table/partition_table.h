@@ -39,8 +39,9 @@ using replica::PrimaryRole;
 using replica::Replica;
 using replica::ReplicaActions;
 
-/// Requests that wait in a slot, because this node is primary but does not serve, because no primary is known, or
-/// because the table is paused. They run again when a newer map comes, or when this node serves again.
+/// Requests that wait in a slot, because this node is primary but does not serve, because no primary is known,
+/// because the table is paused, or because a transaction blocks them. They run again in their order when a newer map
+/// comes, when this node serves again, or when a transaction ends.
 struct Parked {
   struct Request {
     LinkInfo from;
@@ -49,7 +50,10 @@ struct Parked {
     Instant expires{};
     RequestMemory::Reservation memory;  ///< counts the bytes of `payload`
     Instant parked_at{};
+    std::size_t earlier_operations = 0;  ///< its place among `operations`
   };
+
+  bool empty() const noexcept { return operations.empty() && requests.empty(); }
   std::vector<OperationId> operations{};  ///< of this node's clients
   std::vector<Request> requests{};        ///< of peers
 };
@@ -139,6 +143,8 @@ class PartitionTable final : public replica::ReplicaRunner {
   /// On the strand.
   MemberBits& member_bits() noexcept { return member_bits_; }
   Duration lease() const { return std::chrono::milliseconds(map()->settings.lease_ms); }
+  /// How long a transaction may block a request, and how often its intents are pushed.
+  Duration patience() const { return lease() / 4; }
   PartitionId partition_of(std::string_view key) const noexcept { return parts_.partitioner.partition_of(key, size_); }
   /// The partition of all keys with this prefix, if they have the same one.
   std::optional<PartitionId> only_partition_of(std::string_view prefix) const {
@@ -147,6 +153,12 @@ class PartitionTable final : public replica::ReplicaRunner {
   }
   /// True if all keys are in one partition. A program's own partitioner may separate the keys of one hash slot.
   bool share_partition(std::span<const TransactionStep> steps) const noexcept;
+  /// True if the primary of one of the keys is down.
+  bool lacks_primary(std::span<const TransactionStep> steps) const {
+    return has_down_members_.load(std::memory_order_relaxed) && has_down_primary(steps);
+  }
+  /// See `ClusterMap::has_cross_partition_transactions`.
+  bool has_transactions() const noexcept { return has_transactions_.load(std::memory_order_relaxed); }
 
   /// Calls `visit(slot)` under the slot's lock, and returns its result.
   template <typename Visit>
@@ -178,7 +190,7 @@ class PartitionTable final : public replica::ReplicaRunner {
   void after_unlock(PartitionId partition, ReplicaActions& effects) {
     unreported_.add(partition);
     runner_.after_unlock(effects);
-    if (effects.opened) rerun_parked(partition);
+    if (effects.opened || effects.unblocks) rerun_parked(partition);
   }
   void reenter(PartitionId partition, replica::Step run) override;
   bool has_congested_backup(PartitionId partition) override { return runner_.has_congested_backup(partition); }
@@ -257,6 +269,10 @@ class PartitionTable final : public replica::ReplicaRunner {
   bool is_paused() const noexcept { return is_paused_; }
   /// While the table is held, it parks the requests for this node's own partitions, and forwards the others.
   void set_held(bool is_held) noexcept { is_held_ = is_held; }
+  /// While a drain is under way, this node's primaries open no transaction over several partitions.
+  void begin_drain() noexcept { ++drains_; }
+  void end_drain() noexcept { --drains_; }
+  bool is_draining() const noexcept { return drains_ != 0; }
   /// After this call no newer map comes, so nothing may be parked.
   void detach() noexcept { is_detached_ = true; }
   bool is_detached() const noexcept { return is_detached_; }
@@ -272,6 +288,8 @@ class PartitionTable final : public replica::ReplicaRunner {
 
   struct Subject;
 
+  void note_map(const ClusterMap& map) noexcept;
+  bool has_down_primary(std::span<const TransactionStep> steps) const;
   void rerun_parked(PartitionId partition);
   void fetch_ahead(std::span<Subject> subjects) noexcept DHT_UNCHECKED_LOCKS;
 
@@ -293,6 +311,9 @@ class PartitionTable final : public replica::ReplicaRunner {
   PartitionSet unreported_{size_};
   std::atomic<bool> is_paused_ = false;
   std::atomic<bool> is_held_ = false;
+  std::atomic<unsigned> drains_ = 0;
+  std::atomic<bool> has_transactions_ = false;
+  std::atomic<bool> has_down_members_ = false;
   std::atomic<bool> is_detached_ = false;
   std::atomic<bool> is_retired_ = false;
   std::atomic<bool> notes_written_keys_ = false;

@@ -1,0 +1,79 @@
+// TransactionGroups: lets the transactions of this node's clients share a commit if they use the same keys. An intent
+// holds its key for two replicated writes, so a hot key would otherwise take few transactions a second.
+//
+// A transaction over several partitions is held back while one of its keys is in a *flight*, which is another such
+// transaction from this node. When the flight ends, the waiting ones go as one transaction, in their order. The home
+// cannot form the groups, because a change has only one write record.
+//
+// Thread rule: may be called from any thread, with no lock held.
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <span>
+#include <vector>
+
+#include <dht/metrics.h>
+#include <dht/table.h>
+
+#include "base/hash.h"
+#include "base/id_map.h"
+#include "base/mutex.h"
+#include "node/session/session.h"
+
+namespace dht::node {
+
+class TransactionGroups {
+ public:
+  struct Parts {
+    Scheduler& strand;
+    OperationTable& operations;
+    RequestMemory& memory;
+    SessionHost& host;
+    NodeMetrics& metrics;
+    std::function<std::shared_ptr<ClusterSession>()> current_session;
+  };
+
+  explicit TransactionGroups(Parts parts) : parts_(std::move(parts)) {}
+
+  /// As `Table::transact`, for steps that write and have no attempt.
+  OperationId submit(std::span<const TransactionStep> steps, std::chrono::milliseconds deadline,
+                     TransactionHandler handler);
+  /// Sends the transactions that wait for a slow flight, which they may then wound. Called regularly.
+  void run(Instant now);
+
+ private:
+  struct Member;
+  struct Flight;
+  class Group;
+  using FlightPtr = std::shared_ptr<Flight>;
+
+  static constexpr std::size_t kMostKeptKeys = 4096;
+
+  FlightPtr make_flight(std::span<const TransactionStep> steps) const;
+  Flight* find_conflict(const Flight& flight) const DHT_REQUIRES(mutex_);
+  void take_off(Flight& flight) DHT_REQUIRES(mutex_);
+  void wait_for(Flight& flight, Member member) DHT_REQUIRES(mutex_);
+  /// Frees the keys of the flight, and returns the transactions that have waited for it.
+  std::vector<Member> land(Flight& flight);
+  /// Sends the first transaction with those that fit to it. The others wait for this flight.
+  void launch(std::vector<Member> waiting);
+  void on_result(Flight& flight, std::vector<Member> members, std::error_code error, TransactionResult result);
+  void split_result(const std::vector<Member>& members, TransactionResult result);
+  /// Answers the members for which the failure is final, and returns the others.
+  std::vector<Member> split_failure(std::vector<Member> members, std::error_code error,
+                                    const TransactionResult& result);
+  bool set_state(const Member& member, Operation::State state);
+  void answer(const Member& member, std::error_code error, TransactionResult result = {});
+
+  const Parts parts_;
+  /// No result depends on the seed, which is an address so that clients cannot choose keys that collide.
+  const base::SeededHash hash_{reinterpret_cast<std::uintptr_t>(this)};
+  base::Mutex mutex_;
+  base::IdMap<Flight*, kMostKeptKeys> flights_ DHT_GUARDED_BY(mutex_);  ///< the latest one with each key's hash
+  std::vector<FlightPtr> awaited_ DHT_GUARDED_BY(mutex_);               ///< those for which transactions wait
+};
+
+}  // namespace dht::node

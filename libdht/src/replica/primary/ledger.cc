@@ -1,0 +1,246 @@
+#include "replica/primary/ledger.h"
+
+#include <algorithm>
+#include <chrono>
+#include <string>
+#include <utility>
+
+#include "base/assert.h"
+
+namespace dht::replica {
+namespace {
+
+/// A busy home forgets its decisions with its next transaction, which saves a change.
+constexpr Duration kForgetAfter = std::chrono::seconds(1);
+
+bool is_stored_intent(const std::unique_ptr<Intent>& intent) noexcept { return !intent->stored.empty(); }
+bool has_failed(const std::optional<StorageWriteResult>& written) noexcept { return written && written->error; }
+
+}  // namespace
+
+std::uint64_t Ledger::stored_entries() const noexcept {
+  if (copy_.ledger == LedgerState::absent) return 0;
+  return 1 + static_cast<std::uint64_t>(std::ranges::count_if(intents_.all(), is_stored_intent));
+}
+
+// Loading.
+
+struct Ledger::LoadJob {
+  Epoch term = 0;
+  OperationQueue::Task then;
+  std::vector<std::string> unread_keys{};  ///< the last one is next
+};
+
+void Ledger::load(OperationQueue::Task then, ReplicaActions& effects) {
+  if (is_empty()) {
+    decisions_.drop_decided();
+    loading_ = Loading::done;
+    return;
+  }
+  loading_ = Loading::running;
+  const auto begin = [this](LoadJob job, ReplicaActions& later) {
+    intents_.clear();
+    decisions_.drop_decided();
+    is_outdated_ = true;
+    job.unread_keys.emplace_back(kLedgerKey);
+    read_next(std::move(job), later);
+  };
+  sequencer_.turns().wait(
+      kWholePartition,
+      [begin, job = LoadJob{copy_.stream.term, std::move(then)}](ReplicaActions& later) mutable {
+        begin(std::move(job), later);
+      },
+      effects);
+}
+
+void Ledger::read_next(LoadJob job, ReplicaActions& effects) {
+  while (!job.unread_keys.empty()) {
+    // A follower changes the entries, so they would not fit together.
+    if (copy_.role != Role::primary) return end_load(std::move(job), false, effects);
+    auto read = copy_.storage.get(job.unread_keys.back());
+    if (!read) {
+      auto go_on = [this, job = std::move(job)](StorageReadResult late, ReplicaActions& later) mutable {
+        if (!take(job, std::move(late))) return end_load(std::move(job), false, later);
+        read_next(std::move(job), later);
+      };
+      return sequencer_.await<StorageReadResult>({}, std::move(go_on));
+    }
+    if (!take(job, *std::move(read))) return end_load(std::move(job), false, effects);
+  }
+  end_load(std::move(job), true, effects);
+}
+
+bool Ledger::take(LoadJob& job, StorageReadResult read) {
+  if (read.error || copy_.role != Role::primary) return false;
+  const bool is_ledger = job.unread_keys.back() == kLedgerKey;
+  job.unread_keys.pop_back();
+  if (!read.entry) return true;
+  if (!is_ledger) {
+    intents_.inherit(std::move(read.entry->value).release());
+    return true;
+  }
+  StoredLedger ledger = decode_ledger(read.entry->value.view()).value_or(StoredLedger{});
+  for (const wire::TransactionId id : ledger.intents)
+    job.unread_keys.push_back(intent_key(id));
+  for (StoredDecision& decision : ledger.decisions)
+    decisions_.add({std::move(decision)});
+  return true;
+}
+
+void Ledger::end_load(LoadJob job, bool is_complete, ReplicaActions& effects) {
+  if (job.term != copy_.stream.term) return;  // the later term has a load of its own
+  loading_ = is_complete ? Loading::done : Loading::failed;
+  effects.has_ledger_work = true;
+  if (is_complete) job.then(effects);
+}
+
+// Changes.
+
+StoredLedger Ledger::present() const {
+  StoredLedger ledger;
+  for (const std::unique_ptr<Intent>& intent : intents_.all()) {
+    if (is_stored_intent(intent)) ledger.intents.push_back(intent->transaction.id);
+  }
+  for (const Decision& decision : decisions_.decided())
+    ledger.decisions.push_back(decision.stored);
+  return ledger;
+}
+
+std::optional<StorageWriteResult> Ledger::store(const StoredLedger& ledger, std::vector<StorageChange> changes,
+                                                std::optional<ChangeCause> cause, std::string_view record,
+                                                ReplicaActions& effects) {
+  const std::string value = ledger.empty() ? std::string() : encode(ledger);
+  if (ledger.empty()) {
+    changes.push_back({.kind = StorageChange::Kind::erase, .key = kLedgerKey});
+  } else {
+    changes.push_back({StorageChange::Kind::put, kLedgerKey, value, copy_.clock.next()});
+  }
+  const auto written = sequencer_.make_change(changes, cause, effects, {}, record);
+  if (has_failed(written)) return written;
+  is_outdated_ = false;
+  forget_at_.reset();
+  effects.has_ledger_work |= !ledger.empty();
+  return written;
+}
+
+std::optional<StorageWriteResult> Ledger::store_intent(wire::TransactionId id, const base::TransactionRun& run,
+                                                       std::span<const StorageChange> changes, std::string_view record,
+                                                       ReplicaActions& effects) {
+  Intent* const intent = intents_.find(id);
+  DHT_ASSERT(intent != nullptr);
+  StoredIntent contents{.transaction = intent->transaction, .changes = {changes.begin(), changes.end()}};
+  for (const base::TransactionRun::KeyState& state : run.keys())
+    contents.locks.push_back({state.key, intents_.is_written(state.key), state.version_before});
+  std::string value = encode(contents);
+  if (value.size() > kMaxValueBytes) return StorageWriteResult{.error = Errc::too_large};
+
+  StoredLedger ledger = present();
+  ledger.intents.push_back(id);
+  const std::string key = intent_key(id);
+  const StorageChange put{StorageChange::Kind::put, key, value, copy_.clock.next()};
+  const auto written = store(ledger, {put}, std::nullopt, record, effects);
+  if (!has_failed(written)) intent->stored = std::move(value);
+  return written;
+}
+
+std::optional<StorageWriteResult> Ledger::store_decision(Decision decision, std::span<const StorageChange> changes,
+                                                         std::string_view record, ReplicaActions& effects) {
+  DHT_ASSERT(decisions_.is_open(decision.stored.id));
+  StoredLedger ledger = present();
+  ledger.decisions.push_back(decision.stored);
+  // A storage that fails inside `store` aborts all open transactions, but this one is numbered by then.
+  decision.seq = copy_.history.seq() + 1;
+  const wire::TransactionId id = decision.stored.id;
+  decisions_.add(std::move(decision));
+  const auto written = store(ledger, {changes.begin(), changes.end()}, ChangeCause::client, record, effects);
+  if (has_failed(written)) note_applied(id, ledger.decisions.back().participants, {}, effects);
+  return written;
+}
+
+void Ledger::unlock_after_failure(wire::TransactionId id, ReplicaActions& effects) {
+  const auto unlock = [this, id](ReplicaActions& later) {
+    const Intent* const intent = intents_.find(id);
+    if (intent == nullptr || !intent->stored.empty()) return;
+    intents_.erase(*intent);
+    later.unblocks = true;
+  };
+  sequencer_.turns().wait(kWholePartition, unlock, effects);
+}
+
+void Ledger::finish(const request::Finish& request, const ClusterTime& time, DoneHandler handler,
+                    ReplicaActions& effects) {
+  if (sequencer_.turns().is_idle()) return finish_in_turn(request, time, std::move(handler), effects);
+  sequencer_.turns().wait(
+      kWholePartition,
+      [this, request, time, handler = std::move(handler)](ReplicaActions& later) mutable {
+        finish_in_turn(request, time, std::move(handler), later);
+      },
+      effects);
+}
+
+void Ledger::finish_in_turn(const request::Finish& request, const ClusterTime& time, DoneHandler handler,
+                            ReplicaActions& effects) {
+  const auto refuse = [&] { effects.done.push_back({std::move(handler), Errc::not_applied}); };
+  if (!sequencer_.may_answer()) return refuse();
+  const Intent* const intent = intents_.find(request.id);
+  // A release may overtake its prepare. The intent is then pushed later.
+  if (intent == nullptr || intent->stored.empty()) return sequencer_.answer_when_committed(std::move(handler), effects);
+  if (request.applies && copy_.storage.must_refuse(intent->stored.size())) return refuse();
+
+  const StoredIntent applied =
+      request.applies ? decode_intent(intent->stored).value_or(StoredIntent{}) : StoredIntent{};
+  std::vector<StorageChange> changes = applied.changes;
+  const std::string key = intent_key(request.id);
+  changes.push_back({.kind = StorageChange::Kind::erase, .key = key});
+  StoredLedger ledger = present();
+  std::erase(ledger.intents, request.id);
+  sequencer_.set_time(time);
+  const auto cause = applied.changes.empty() ? std::nullopt : std::optional(ChangeCause::client);
+  const auto written = store(ledger, std::move(changes), cause, {}, effects);
+  if (has_failed(written)) return refuse();
+
+  if (copy_.notes_written_keys) note_written(applied, effects);
+  intents_.erase(*intent);
+  effects.unblocks = true;
+  sequencer_.answer_when_committed(std::move(handler), effects);
+  if (!written) sequencer_.await_change(kWholePartition);
+}
+
+void Ledger::note_written(const StoredIntent& intent, ReplicaActions& effects) const {
+  auto change = intent.changes.begin();
+  for (const StoredIntent::Lock& lock : intent.locks) {
+    if (change == intent.changes.end() || change->key != lock.key) continue;
+    sequencer_.note_written(lock.key, lock.version_before, effects);
+    ++change;
+  }
+}
+
+void Ledger::push(const request::Push& request, Duration patience, request::Handler<request::Push> handler,
+                  ReplicaActions& effects) {
+  const request::Push::Result state = decisions_.push(request, patience, effects);
+  sequencer_.answer_when_committed(
+      [state, handler = std::move(handler)](std::error_code error) mutable {
+        handler(error, error ? request::Push::Result{} : state);
+      },
+      effects);
+}
+
+void Ledger::note_applied(wire::TransactionId id, std::span<const PartitionId> participants, Instant next_apply,
+                          ReplicaActions& effects) {
+  effects.unblocks |= decisions_.is_full();
+  is_outdated_ |= decisions_.note_applied(id, participants, next_apply);
+}
+
+void Ledger::forget_applied(Instant now, ReplicaActions& effects) {
+  if (!is_outdated_) return;
+  if (!forget_at_) forget_at_ = now + kForgetAfter;
+  if (now < *forget_at_) return;
+  forget_at_.reset();
+  const auto forget = [this](ReplicaActions& later) {
+    if (!is_outdated_ || !is_loaded() || !sequencer_.status().is_serving()) return;
+    if (!store(present(), {}, std::nullopt, {}, later)) sequencer_.await_change(kWholePartition);
+  };
+  sequencer_.turns().wait(kWholePartition, forget, effects);
+}
+
+}  // namespace dht::replica
