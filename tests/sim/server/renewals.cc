@@ -9,18 +9,18 @@ Request lock_request(const std::string& key, const std::string& holder) {
   return {.name = "SET " + key + ' ' + holder, .bytes = redis_command({"SET", key, holder, "EX", "86400"})};
 }
 
-std::string renewal_script(bool also_writes) {
+std::string renewal_script(const std::string& refused_end) {
   return std::string(
              "local held = {} for i, key in ipairs(KEYS) do held[i] = 0 if redis.call('get', key) == 'owner' then "
              "redis.call('expire', '{' .. key .. '}:reader', 864000) held[i] = redis.call('expire', key, 864000) "
              "end end ") +
-         (also_writes ? "redis.call('del', KEYS[1])" : "return held");
+         (refused_end.empty() ? "return held" : refused_end);
 }
 
 }  // namespace
 
-void Renewals::begin_race(std::string_view kind, bool also_writes, Client& owner, Client& rival) {
-  Race& race = races_.emplace_back(Race{kind, also_writes});
+void Renewals::begin_race(std::string_view kind, std::string refused_end, Client& owner, Client& rival) {
+  Race& race = races_.emplace_back(Race{kind, std::move(refused_end)});
   // Keys that differ only in their last character are in different slots.
   for (std::size_t left = 2 + dice_.below(2); left > 0; --left)
     race.locks.push_back({fmt::format("lock{}-{}", races_.size(), left)});
@@ -37,7 +37,7 @@ void Renewals::begin_race(std::string_view kind, bool also_writes, Client& owner
 }
 
 void Renewals::renew(Race& race, Client& owner, Client& rival) {
-  Words words{"EVAL", renewal_script(race.also_writes), std::to_string(race.locks.size())};
+  Words words{"EVAL", renewal_script(race.refused_end), std::to_string(race.locks.size())};
   for (const Lock& lock : race.locks)
     words.push_back(lock.key);
   owner.send({.name = fmt::format("{} of {}", race.kind, race.locks.front().key),
@@ -50,7 +50,9 @@ void Renewals::renew(Race& race, Client& owner, Client& rival) {
 }
 
 void Renewals::settle(Race& race, Client& owner, const Reply& reply) {
-  if (race.also_writes && reply[0].text.starts_with("CROSSSLOT")) return seen_.reach(race.kind);
+  const bool was_stopped =
+      reply[0].text.starts_with("CROSSSLOT") || reply[0].text.starts_with("ERR the script was stopped");
+  if (!race.refused_end.empty() && was_stopped) return seen_.reach(race.kind);
   race.fate = owner.fate_of(reply[0]);
   if (race.fate != Fate::applied) return;
   if (reply.size() != race.locks.size())
@@ -87,7 +89,7 @@ std::string_view Renewals::broken_promise(Fate fate, const Lock& lock, const Ent
 void Renewals::check_end(const Entries& entries) {
   for (const Race& race : races_) {
     if (race.missing_keys > 0) continue;
-    const Fate fate = race.also_writes ? Fate::refused : race.fate;
+    const Fate fate = race.refused_end.empty() ? race.fate : Fate::refused;
     for (const Lock& lock : race.locks) {
       const std::string_view reason = broken_promise(fate, lock, entries);
       if (!reason.empty()) seen_.wrong("safe renewals", fmt::format("{}: {} ({})", reason, lock.key, name_of(fate)));

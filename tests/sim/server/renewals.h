@@ -14,9 +14,9 @@ class Renewals {
  public:
   Renewals(Observations& seen, std::uint64_t seed) : seen_(seen), dice_(seed) {}
 
-  /// The clients speak the Redis protocol, and need not differ. `kind` must be static. A script that `also_writes`
-  /// must be refused.
-  void begin_race(std::string_view kind, bool also_writes, Client& owner, Client& rival);
+  /// The clients speak the Redis protocol, and need not differ. `kind` must be static. A script with a `refused_end`
+  /// ends with that Lua, and must change nothing.
+  void begin_race(std::string_view kind, std::string refused_end, Client& owner, Client& rival);
 
   Words all_keys() const;
   void check_end(const Entries& entries);
@@ -31,7 +31,7 @@ class Renewals {
   };
   struct Race {
     std::string_view kind;
-    bool also_writes = false;
+    std::string refused_end{};
     std::vector<Lock> locks{};
     std::size_t missing_keys = 0;  ///< the race begins when all keys are set
     Fate fate = Fate::unknown;

@@ -21,6 +21,8 @@ Fleet::Setting draw_server_setting(Dice& dice, const dht::testing::SimulationOpt
   setting.pace = std::clamp<Duration>(setting.pace, 100ms, 500ms);
   if (!setting.durable) setting.node.replicas = std::max(*setting.node.replicas, 2U);
   setting.node.refuse_after_leave = true;  // as in every server
+  // As after an upgrade: renames across slots and renewals take other paths, and other scripts need one slot.
+  setting.node.keep_protocol = options.seed % 4 == 1;
   if (options.trace) options.trace(describe(setting));
   return setting;
 }

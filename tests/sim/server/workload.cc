@@ -42,6 +42,12 @@ Request transaction_of(const std::vector<Words>& commands) {
 
 bool is_own_error(const Item& item) { return item.is_error && item.text.find("half-way") != std::string::npos; }
 
+/// Lua that makes the server stop a script.
+std::string stopping_call(const Fleet& fleet) {
+  if (fleet.setting().node.keep_protocol) return "redis.call('get', 'far') ";
+  return "for j = 0, 1024 do redis.call('publish', 'far', '') end ";
+}
+
 bool is_stop(const Item& item) {
   return item.text.starts_with("CROSSSLOT") || item.text.starts_with("ERR the script was stopped");
 }
@@ -154,7 +160,7 @@ Words Workload::eval(Script script, std::span<const Addition> additions) {
   std::string text =
       "local sums = {} for i = 1, #ARGV, 2 do sums[#sums + 1] = redis.call('incrby', ARGV[i], ARGV[i + 1]) ";
   if (script == Script::is_slow) text += "for j = 1, 5000 do end ";
-  if (script == Script::is_stopped) text += dice_.percent(10) ? "while true do end " : "redis.call('get', 'far') ";
+  if (script == Script::is_stopped) text += dice_.percent(10) ? "while true do end " : stopping_call(fleet_);
   text += "end ";
   if (script == Script::raises_error) text += "error('half-way') redis.call('incr', KEYS[1]) ";
   const std::size_t declared = script == Script::has_hidden_keys ? 1 : additions.size();
@@ -347,7 +353,10 @@ void Workload::rename(const Call& call, bool is_in_one_slot) {
 }
 
 void Workload::renewal(const Call& call) {
-  renewals_.begin_race(call.kind.name, call.kind.script == Script::is_stopped, call.client,
+  // Before the raise, the write alone makes the server refuse the script.
+  std::string refused_end = "redis.call('del', KEYS[1]) ";
+  if (!fleet_.setting().node.keep_protocol) refused_end += stopping_call(fleet_);
+  renewals_.begin_race(call.kind.name, call.kind.script == Script::is_stopped ? refused_end : "", call.client,
                        *dice_.pick(redis_clients_));
 }
 
