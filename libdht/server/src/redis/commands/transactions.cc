@@ -99,7 +99,8 @@ class ExecRun : public std::enable_shared_from_this<ExecRun> {
   void add_script(const CommandCall& call, ScriptRequest request) {
     const bool has_key = request.key_count > 0 && !request.words.get().front().empty();
     if (!has_key && !may_span_slots_) return add_script_without_keys(std::move(request));
-    // It may find keys in the slots of the other commands.
+    // It may find keys in the slots of other commands, also of those after EXEC.
+    if (may_span_slots_) replier_.hold_later_commands();
     group_at_least(has_key && !has_scattered_keys(call) ? Grouping::whole_if_it_fits : Grouping::whole);
     request.may_span_slots = may_span_slots_;
     const auto script = std::make_shared<ScriptRun>(std::move(request));
