@@ -7,7 +7,6 @@ from command_table import parse_case, script_case
 _KEYS = ["{a}1", "{a}2", "b", "c"]
 _WORDS = {
     "key": _KEYS,
-    "tagged": _KEYS[:2],
     "value": ["0", "1", "7", "-3", "42", "1.5", "007", "text", '""', r"\x00\r\n", "9223372036854775806"],
     "amount": ["0", "1", "-1", "5", "-20", "9223372036854775807", "x"],
     "fraction": ["0.5", "-0.25", "2", "1e2"],
@@ -23,15 +22,15 @@ _WORDS = {
 _COMMANDS = """GET key; GET key; SET key value; SET key value exists get; SET key value get EX seconds exists;
     SET key value exists KEEPTTL get; SET key value PX millis; SETNX key value; SETEX key seconds value;
     PSETEX key millis value; GETSET key value; GETDEL key; GETEX key; GETEX key EX seconds; GETEX key PERSIST;
-    MGET key key key; MSET key value key value; MSETNX tagged value tagged value; DEL key; DEL key key; UNLINK key;
+    MGET key key key; MSET key value key value; MSETNX key value key value; DEL key; DEL key key; UNLINK key;
     EXISTS key key key; TOUCH key key; TYPE key; STRLEN key; INCR key; DECR key; INCRBY key amount; DECRBY key amount;
     INCRBYFLOAT key fraction; APPEND key value; GETRANGE key index index; SETRANGE key index value;
     EXPIRE key seconds only; PEXPIRE key millis only; EXPIRE key -1 only; PERSIST key; TTL key ~near; PTTL key ~near;
-    RENAME tagged tagged; RENAMENX tagged tagged; COPY tagged tagged; COPY tagged tagged REPLACE; GETBIT key index;
+    RENAME key key; RENAMENX key key; COPY key key; COPY key key REPLACE; GETBIT key index;
     SETBIT key index bit; BITCOUNT key index index; BITPOS key bit index; ECHO value;
     HSET key field value; HSET key field value field value; HSETNX key field value; HDEL key field field;
     HGET key field; HGETALL key; HINCRBY key field amount; HINCRBYFLOAT key field fraction; SADD key index index;
-    SREM key index; SMEMBERS key; SMOVE tagged tagged index; SDIFFSTORE tagged tagged tagged;
+    SREM key index; SMEMBERS key; SMOVE key key index; SDIFFSTORE key key key;
     SINTER key key; ZADD key how fraction field; ZADD key fraction field fraction index;
     ZINCRBY key fraction field; ZREM key field index; ZRANGE key index index WITHSCORES; ZPOPMAX key bit;
     ZREMRANGEBYSCORE key bound bound; ZREMRANGEBYRANK key index index; ZREVRANGEBYSCORE key bound bound""".split(";")
