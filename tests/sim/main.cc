@@ -16,6 +16,9 @@ namespace {
 sim::Report simulate_and_count(const dht::testing::SimulationOptions& options) {
   sim::Report report = dht::testing::simulate(options);
   report.coverage["backup_reads"] = report.backup_reads;
+  report.coverage["cross_partition_commits"] = report.transactions.commits;
+  report.coverage["wounds"] = report.transactions.wounds;
+  report.coverage["grouped_transactions"] = report.transactions.grouped;
   return report;
 }
 

@@ -43,6 +43,7 @@ if not many_threads_only
       'simulation/properties/sickness_test.cc',
       'simulation/request_run_test.cc',
       'simulation/simulation_test.cc',
+      'simulation/strict_serializability_test.cc',
     ),
     include_directories: dht_testing_src,
     dependencies: [dht_testing_dep, doctest_main_dep, fmt_dep], override_options: in_units)

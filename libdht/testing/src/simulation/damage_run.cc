@@ -66,7 +66,7 @@ class DamageRun {
       world_.stop(place);
     judge_answers(recorder_);
     const std::size_t undecided = judge_histories(recorder_.ledger(), findings_);
-    return report_of(recorder_, undecided, {});
+    return report_of(recorder_, undecided, clients_.transactions());
   }
 
  private:
@@ -111,6 +111,8 @@ class DamageRun {
       dice_.percent(50) ? network_.lose_connections() : network_.cut(/*one_way=*/false);
       return;
     }
+    clients_.transactions().burst();
+    world_.cluster().run_for(dice_.any_scale(plan_.lease() / 1000, plan_.lease() / 20));
     const std::size_t place = any_member();
     trace_.line("fault: the process of {} crashes", world_.name(place));
     world_.crash(place, MemoryNetwork::Crash::process);
@@ -204,7 +206,7 @@ class DamageRun {
   void check_data() {
     world_.cluster().run_until([this] { return !recorder_.answers().unanswered(); }, plan_.lease() * kMostLeases);
     if (flips_.empty()) {
-      clients_.read_all_keys();
+      clients_.read_all_keys(storage_watch_);
       return findings_.add("equal copies", difference_of_copies(world_, storage_watch_));
     }
     for (const auto& entry : clients_.ballast()) {

@@ -55,7 +55,7 @@ class DiskRun {
     await_rest();
     clients_.stop();
     await("progress", "a request is not answered", [this] { return !recorder_.answers().unanswered(); });
-    if (findings_.empty()) clients_.read_all_keys();
+    if (findings_.empty()) clients_.read_all_keys(storage_watch_);
     if (findings_.empty()) findings_.add("equal copies", difference_of_copies(world_, storage_watch_));
     if (has_notice_ && !is_anybody_late_ && !has_operator_acted_)
       findings_.add("no false notice", "possible_loss is set, although all members have returned in time");
@@ -67,7 +67,13 @@ class DiskRun {
     const auto is_declared_lost = [&](std::string_view key) {
       return may_lose && last_map && last_map->partitions[world_.partitions().of(key)].floor != 0;
     };
-    return report_of(recorder_, judge_histories(recorder_.ledger(), findings_, is_declared_lost), {});
+    Rounds& rounds = clients_.transactions().rounds();
+    for (PartitionId partition = 0; may_lose && last_map && partition < last_map->partitions.size(); ++partition) {
+      if (last_map->partitions[partition].floor != 0 && rounds.uses(partition))
+        rounds.excuse(forgotten_at_, Operation::kNever);
+    }
+    return report_of(recorder_, judge_histories(recorder_.ledger(), findings_, is_declared_lost),
+                     clients_.transactions());
   }
 
  private:
@@ -98,6 +104,10 @@ class DiskRun {
     clients_.add_ballast(dice_.between(1, 4));
     if (accident == Accident::lie && chases_map_) await_new_map(earlier);
 
+    if (!chases_map_) {
+      clients_.transactions().burst();
+      run_for(dice_.any_scale(plan_.lease() / 1000, plan_.lease() / 20));
+    }
     const std::vector<std::size_t> running = world_.running();
     if (dice_.percent(25)) {
       stop_all();
@@ -109,6 +119,7 @@ class DiskRun {
       trace_.line("fault: the disk of {} returns to an earlier state", world_.name(bad_));
       disk().copy_from(earlier);
       has_forgotten_ = true;
+      forgotten_at_ = world_.timeline().now();
     } else if (accident == Accident::unreadable) {
       trace_.line("fault: the disk of {} becomes unreadable", world_.name(bad_));
       disk().make_unreadable();
@@ -392,6 +403,7 @@ class DiskRun {
   bool may_need_operator_ = false;  ///< not if the only outage was an orderly stop of all members
   bool has_operator_acted_ = false;
   bool has_forgotten_ = false;
+  Instant forgotten_at_{};
   bool is_anybody_late_ = false;
   bool has_notice_ = false;
 };

@@ -18,6 +18,7 @@
 #include "key_partitions.h"
 #include "mixed_versions.h"
 #include "trace.h"
+#include "transactions/transaction_client.h"
 #include "wire/data.h"
 
 namespace dht::testing::simulation {
@@ -41,22 +42,32 @@ class FailoverRun {
         {&cluster_.add_client({.servers = to_string(cluster_.address(relay)), .use_advertised_addresses = false}),
          {"client1", kDefaultPort}});
     cluster_.run_for(kLease * 10);
+    transactions_.emplace(cluster_, findings_,
+                          SenderRules{.is_member = [](std::size_t) { return true; },
+                                      .remotes = {senders_[cluster_.size()].table, senders_.back().table}},
+                          TransactionHabits{.rest = kLease * 20, .deadline = kPatience}, dice_.roll());
+    transactions_->start();
     write_for(kBurst);
     cluster_.run_for(dice_.any_scale(kBurst, kLease * 4));
     is_single_ ? fail_once((relay + dice_.between(1, cluster_.size() - 1)) % cluster_.size()) : fail_often();
     cluster_.network().heal();
     for (std::size_t place = 0; place < cluster_.size(); ++place)
       bring_back(place);
+    transactions_->stop();
     await_answers();
     cluster_.run_for(kLease * 6);
+    transactions_->finish();
     for (const Write& write : writes_) {
-      if (findings_.empty()) judge(write, read(write));
+      if (findings_.empty()) judge(write, read(write.key));
     }
+    transactions_->await_end(storage_watch_);
+    transactions_->judge();
     SimulationReport report = findings_.report();
     report.virtual_time = cluster_.timeline().now().since_start;
     report.backup_reads = cluster_.backup_reads();
     report.operations = writes_.size();
     report.fingerprint = fingerprint_;
+    transactions_->add_counts(report);
     return report;
   }
 
@@ -65,7 +76,8 @@ class FailoverRun {
   static constexpr std::chrono::milliseconds kPatience = kLease * 20;
   static constexpr std::chrono::milliseconds kBurst{12};
 
-  enum class Kind : std::uint8_t { put, erase, increment, edit, large_result };
+  /// `pair` increments a second key, too, which is usually in another partition.
+  enum class Kind : std::uint8_t { put, erase, increment, edit, large_result, pair };
   /// The last four hit only some links.
   enum class Mishap : std::uint8_t {
     kill,
@@ -112,6 +124,7 @@ class FailoverRun {
       process.options.log = [place = process.node, trace = Trace(options.trace, process.scheduler.timeline())](
                                 LogLevel, std::string_view line) { trace.line("log of node{}: {}", place, line); };
       const auto of_user = options.on_new_process ? options.on_new_process(process) : nullptr;
+      storage_watch_.watch(process);
       has_own_partitioner_ = process.parts.partitioner != nullptr;
       return std::make_shared<std::vector<std::shared_ptr<void>>>(
           std::vector{of_user, partitions_.learn_from(process), MixedVersions::install(process, old_percent)});
@@ -123,6 +136,7 @@ class FailoverRun {
 
   void fail_once(std::size_t victim) {
     victim_ = victim;
+    transactions_->burst();
     const ClusterMapPtr before = cluster_.node(victim).map();
     write_for(kBurst);
     inject(victim, Mishap::reset);
@@ -134,12 +148,13 @@ class FailoverRun {
     for (Write& write : writes_) {
       const bool was_for_victim = before->partitions[partitions_.of(write.key)].primary == cluster_.node(victim).id();
       if (write.answer == Errc::outcome_unknown && was_for_victim && can_ask(write))
-        write.was_absent_after_takeover = !is_applied(write, read(write));
+        write.was_absent_after_takeover = !is_applied(write, read(write.key));
     }
   }
 
   void fail_often() {
     for (std::size_t left = dice_.between(3, 8); left > 0; --left) {
+      if (dice_.percent(50)) transactions_->burst();
       write_for(kBurst);
       const std::size_t victim = dice_.below(cluster_.size());
       bring_back(victim);
@@ -194,7 +209,7 @@ class FailoverRun {
 
   Write& plan_write(std::size_t sender) {
     Write& write = writes_.emplace_back(
-        Write{static_cast<Kind>(dice_.below(5)), fmt::format("write{}", writes_.size()), sender, dice_.percent(85)});
+        Write{static_cast<Kind>(dice_.below(6)), fmt::format("write{}", writes_.size()), sender, dice_.percent(85)});
     if (write.kind != Kind::erase) return write;
     const auto put = std::ranges::find_if(writes_, [](const Write& one) {
       return one.kind == Kind::put && one.answer == std::error_code() && !one.is_erased_later;
@@ -219,6 +234,8 @@ class FailoverRun {
       }));
   }
 
+  static std::string second_key(const Write& write) { return write.key + "-second"; }
+
   static OperationId send(Table& table, Write& write, std::chrono::milliseconds deadline) {
     const auto on_written = [&write](std::error_code error, WriteResult result) {
       write.answer = error;
@@ -229,6 +246,8 @@ class FailoverRun {
     if (write.kind == Kind::erase) return table.erase(write.key, {deadline}, on_written);
     const Edit edit(Edit::Kind::put_fields, {"field", "1"});
     std::vector steps{write.kind == Kind::edit ? edit.on(write.key) : TransactionStep::add(write.key, 1)};
+    const std::string second = second_key(write);
+    if (write.kind == Kind::pair) steps.push_back(TransactionStep::add(second, 1));
     if (write.kind == Kind::large_result) steps.resize(100, TransactionStep::read(write.key));
     return table.transact(steps, {deadline}, [on_written](std::error_code error, const TransactionResult& result) {
       on_written(error,
@@ -244,8 +263,12 @@ class FailoverRun {
 
   // Verdicts.
 
-  std::optional<Entry> read(const Write& write) {
-    return cluster_.table(victim_ == 0U ? 1 : 0).get(write.key, {std::chrono::minutes(2)});
+  std::optional<Entry> read(const std::string& key) {
+    return cluster_.table(victim_ == 0U ? 1 : 0).get(key, {std::chrono::minutes(2)});
+  }
+  bool is_whole_pair(const Write& write, bool has_first) {
+    const std::optional<Entry> second = read(second_key(write));
+    return second ? has_first && second->value.view() == "1" : !has_first;
   }
   static bool is_applied(const Write& write, const std::optional<Entry>& entry) {
     return entry.has_value() != (write.kind == Kind::erase);
@@ -266,6 +289,8 @@ class FailoverRun {
     const bool counts_twice = entry && write.kind != Kind::edit && entry->value.view() != "1";
     if (counts_twice || (!error && !write.is_first) || error == Errc::precondition_failed)
       return blame("true outcomes", "was applied twice");
+    if (write.kind == Kind::pair && !is_whole_pair(write, entry.has_value()))
+      return blame("true outcomes", "has different effects on its two keys");
     if (write.is_erased_later) return;
     if (!error && (!is_applied(write, entry) || (entry && entry->version != write.version)))
       blame("true outcomes", "has a result that the table lacks");
@@ -286,6 +311,7 @@ class FailoverRun {
   bool has_own_partitioner_ = false;
   KeyPartitions partitions_;
   std::deque<Write> writes_;  ///< must outlive the cluster, whose handlers refer to them
+  StorageWatch storage_watch_;
   Cluster cluster_;
   Trace trace_;
   ManualScheduler timers_{cluster_.timeline(), 1};
@@ -294,6 +320,7 @@ class FailoverRun {
   std::optional<std::size_t> victim_;
   Findings findings_;
   std::uint64_t fingerprint_ = 0;
+  std::optional<TransactionClient> transactions_;
 };
 
 }  // namespace
@@ -305,6 +332,8 @@ SimulationReport simulate_failovers(const SimulationOptions& options) {
   SimulationReport busy = simulate_busy_key(options);
   busy.virtual_time += report.virtual_time;
   busy.operations += report.operations;
+  busy.undecided += report.undecided;
+  busy.transactions = report.transactions;
   busy.backup_reads += report.backup_reads;
   busy.fingerprint = report.fingerprint ^ static_cast<std::uint64_t>(busy.virtual_time.count());
   return busy;

@@ -8,6 +8,7 @@ namespace {
 constexpr std::size_t kWeightMax = 4;
 constexpr int kAttempts = 4;
 constexpr unsigned kCutWhileJoiningPercent = 15;
+constexpr unsigned kTrapWhileMovingPercent = 5;
 constexpr unsigned kStrikeShortPercent = 40;
 /// In a run about the minimum few disks may be lost, so most of these losses wait for a short partition.
 constexpr unsigned kAimlessLossPercent = 10;
@@ -31,7 +32,8 @@ FaultSchedule::FaultSchedule(World& world, Findings& findings, Lifecycle& lifecy
       processes_(world, lifecycle, crash_limits, setting, trace, dice_.roll()),
       leases_(world, setting, trace, dice_.roll()),
       disks_(world, findings, lifecycle, *setting.node.lease, trace, dice_.roll()),
-      disk_delays_(world, setting, trace, dice_.roll()) {
+      disk_delays_(world, setting, trace, dice_.roll()),
+      trap_(world.cluster(), trace, dice_.roll()) {
   for (const FaultDescription& description : fault_descriptions()) {
     const bool is_setting = description.fault == Fault::slow_storage || description.fault == Fault::disk ||
                             description.fault == Fault::forced_recovery || description.fault == Fault::lost_zone ||
@@ -55,6 +57,7 @@ void FaultSchedule::start() {
 void FaultSchedule::heal() {
   running_ = false;
   planned_.clear();
+  trap_.disarm();
   leases_.end();
   disks_.end_duplicate();
   disk_delays_.heal();
@@ -76,8 +79,29 @@ void FaultSchedule::on_new_map() {
   if (setting_.first_minimum > 1 && dice_.percent(kStrikeShortPercent)) strike_short_partition();
   const bool may_cut = setting_.faults.contains(Fault::two_way_cut);
   if (may_cut && dice_.percent(kCutWhileJoiningPercent) && network_.cut_off_joiner()) ++counts_[Fault::two_way_cut];
+  // Large clusters have so many maps that these crashes would multiply.
+  const bool may_trap =
+      setting_.faults.contains(Fault::transaction_crash) && !setting_.is_large() && !setting_.has_default_sizes;
+  if (may_trap && dice_.percent(kTrapWhileMovingPercent)) set_trap();
   if (!dice_.percent(setting_.chase_percent)) return;
   planned_.after(dice_.between(Duration{0}, setting_.network.latency_max * 3), [this] { strike(); });
+}
+
+/// Without a burst of its own the trap meets a later one, perhaps that of an export.
+void FaultSchedule::set_trap() {
+  trap_.arm();
+  if (dice_.percent(70)) on_trap_();
+}
+
+void FaultSchedule::see(const Address& from, const Address& to, Lane lane, Frame frame) {
+  const std::optional<std::size_t> victim = trap_.see(from, to, lane, frame);
+  if (!victim) return;
+  const Duration delay = dice_.percent(50) ? Duration{0} : dice_.between(Duration{0}, setting_.network.latency_max);
+  planned_.after(delay, [this, place = *victim] {
+    if (!world_.is_running(place) || world_.cluster().is_paused(place)) return;
+    if (processes_.crash(place, dice_.percent(70) ? MemoryNetwork::Crash::process : MemoryNetwork::Crash::machine))
+      ++counts_[Fault::transaction_crash];
+  });
 }
 
 void FaultSchedule::strike_later() {
@@ -91,7 +115,7 @@ void FaultSchedule::strike() {
   for (int attempt = 0; attempt < kAttempts; ++attempt) {
     const Fault fault = dice_.pick(urn_);
     if (!inject(fault)) continue;
-    ++counts_[fault];
+    if (fault != Fault::transaction_crash) ++counts_[fault];  // that one counts when its step comes
     return;
   }
 }
@@ -111,8 +135,10 @@ bool FaultSchedule::inject(Fault fault) {
     case Fault::forced_recovery:
     case Fault::lost_zone:
     case Fault::unsynced:
-    case Fault::transaction_crash:
       return false;  // these are settings of the run, or come at its end
+    case Fault::transaction_crash:
+      set_trap();
+      return true;
     case Fault::drift:
       return processes_.drift();
     case Fault::wall_clock:

@@ -5,6 +5,7 @@
 #pragma once
 
 #include <optional>
+#include <utility>
 #include <vector>
 
 #include "dice.h"
@@ -17,6 +18,7 @@
 #include "planned_tasks.h"
 #include "process_faults.h"
 #include "setting.h"
+#include "transactions/step_trap.h"
 
 namespace dht::testing::simulation {
 
@@ -29,6 +31,10 @@ class FaultSchedule {
   /// Stops injecting faults, and heals what can be healed.
   void heal();
   void on_new_map();
+  /// Takes each frame just before its delivery.
+  void see(const Address& from, const Address& to, Lane lane, Frame frame);
+  /// `listener` is called when a fault waits for a transaction.
+  void on_trap(Function<void()> listener) { on_trap_ = std::move(listener); }
   FaultCounts& counts() noexcept { return counts_; }
 
  private:
@@ -41,6 +47,7 @@ class FaultSchedule {
   bool lose_disk(std::optional<NodeId> member);
   /// Soon takes the data from the primary of a short partition.
   void strike_short_partition();
+  void set_trap();
   bool zone_outage();
   bool join();
   bool leave();
@@ -57,6 +64,8 @@ class FaultSchedule {
   LeaseFaults leases_;
   DiskFaults disks_;
   DiskDelays disk_delays_;
+  StepTrap trap_;
+  Function<void()> on_trap_ = [] {};
   std::vector<Fault> urn_;  ///< has each fault as often as its weight says
   bool running_ = false;
   FaultCounts counts_;

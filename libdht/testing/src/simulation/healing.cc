@@ -58,9 +58,11 @@ bool Healing::run() {
   if (!recorder_.findings().empty() || !come_to_rest()) return false;
   end_clients();
   if (!recorder_.findings().empty()) return false;
+  workload_.finish_transactions();
   use_every_key();
   if (recorder_.findings().empty())
     workload_.check_at_rest(world_.cluster().table(dice_.pick(world_.all(Standing::member))));
+  workload_.transactions().await_end(storage_watch_);
   // The erase of an entry that has just ended may be on its way to a backup.
   const Duration on_its_way = (setting_.network.latency_max + setting_.storage_delay_max) * 4;
   if (recorder_.findings().empty() &&

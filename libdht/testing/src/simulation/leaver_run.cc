@@ -33,6 +33,7 @@ class LeaverRun : StagedRun {
     while (findings_.empty() && !all(Role::leaver).empty())
       rejoin();
     read_table();
+    finish_transactions();
     return report();
   }
 

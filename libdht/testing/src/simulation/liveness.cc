@@ -46,7 +46,9 @@ class LivenessRun {
         recorder_(world_, findings_),
         observer_(world_, storage_watch_, plan.setting, findings_, trace_, dice.roll()),
         probes_(recorder_, plan.lease(), plan.fault != FrozenFault::all_disks_slow, trace_, dice.roll()),
-        watch_(world_, plan, probes_, findings_) {}
+        watch_(world_, plan, probes_, findings_),
+        transactions_(world_.cluster(), findings_, members_of(recorder_),
+                      {.rest = plan.lease() * 5, .deadline = *plan.setting.node.lease * 10}, dice.roll()) {}
 
   SimulationReport run() {
     observer_.on_new_map([this](const ClusterMapPtr& map) {
@@ -57,11 +59,12 @@ class LivenessRun {
     if (come_to_rest() && endure_fault() && heal()) check_data();
     is_watching_ = false;
     probes_.stop();
+    transactions_.stop();
     for (const std::size_t place : world_.running())
       world_.stop(place);
     judge_answers(recorder_);
     const std::size_t undecided = judge_histories(recorder_.ledger(), findings_);
-    return report_of(recorder_, undecided, {});
+    return report_of(recorder_, undecided, transactions_);
   }
 
  private:
@@ -104,9 +107,12 @@ class LivenessRun {
     const ClusterMapPtr map = world_.newest_map();
     watch_.on_new_map(map);
     probes_.start(*map);
+    transactions_.start();
     if (!run_for(dice_.between(plan_.lease() * 2, plan_.lease() * 3))) return false;
     if (plan_.has_busy_past && !endure_busy_disks()) return false;
 
+    transactions_.burst();
+    if (!run_for(dice_.any_scale(plan_.lease() / 1000, plan_.lease() / 20))) return false;
     const ClusterMapPtr before = world_.newest_map();
     InjectedFault fault = inject_frozen_fault(world_, plan_, dice_);
     trace_.line("fault: {}", fault.text);
@@ -200,6 +206,7 @@ class LivenessRun {
     trace_.line("everything is healed");
     if (!run_for(plan_.lease() * 2)) return false;
     probes_.stop();
+    transactions_.stop();
     return come_to_rest();
   }
 
@@ -243,9 +250,11 @@ class LivenessRun {
   }
 
   void check_data() {
+    transactions_.finish();
     probes_.read_all_keys();
     if (!await("answered once", plan_.allowance(kHealingLeases), [this] { return recorder_.answers().unanswered(); }))
       return;
+    transactions_.await_end(storage_watch_);
     findings_.add("equal copies", difference_of_copies(world_, storage_watch_));
   }
 
@@ -260,6 +269,7 @@ class LivenessRun {
   Observer observer_;
   Probes probes_;
   LivenessWatch watch_;
+  TransactionClient transactions_;
   bool is_watching_ = false;
   std::map<std::size_t, PendingStatus> joins_;  ///< by place, the last one
 };

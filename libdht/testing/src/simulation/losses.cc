@@ -77,6 +77,8 @@ void Losses::follow(const ClusterMapPtr& map, const std::set<std::string>& keys,
   if (map->former.empty()) std::erase_if(losses, [this](const auto& item) { return !may_lose_entries(item.first); });
   follow_holders(*map);
   if (losses.empty()) return;
+  for (const auto& [partition, loss] : losses)
+    on_loss_({partition, loss->at});
   const auto lose_those_of = [&](const std::set<std::string>& some, bool are_certain) {
     for (const std::string& key : some) {
       const PartitionId partition = recorder_.world().partitions().of(key);

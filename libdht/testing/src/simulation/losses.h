@@ -16,6 +16,7 @@
 #include <set>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include <dht/cluster_map.h>
@@ -27,6 +28,12 @@ namespace dht::testing::simulation {
 
 class Losses {
  public:
+  /// A partition has lost entries between `since` and now.
+  struct Loss {
+    PartitionId partition = 0;
+    Instant since{};
+  };
+
   Losses(OperationRecorder& recorder, const StorageWatch& storage_watch, const Setting& setting)
       : recorder_(recorder), storage_watch_(storage_watch), setting_(setting) {}
 
@@ -43,6 +50,8 @@ class Losses {
   /// True if the partition may have lost entries since the start.
   bool has_lost(PartitionId partition) const { return lost_.contains(partition); }
   bool has_lost_any() const noexcept { return !lost_.empty(); }
+  /// `listener` gets each loss from within `follow`.
+  void on_loss(Function<void(const Loss&)> listener) { on_loss_ = std::move(listener); }
 
  private:
   /// The time of the first command to give up a node, and all nodes' entries at the last command.
@@ -74,6 +83,7 @@ class Losses {
   Instant last_map_at_ = began_;
   ClusterMapPtr map_;
   std::set<PartitionId> lost_;  ///< partitions that may have lost entries
+  Function<void(const Loss&)> on_loss_ = [](const Loss&) {};
   std::map<NodeId, GivenUp> given_up_;
   std::set<NodeId> removed_;
   std::vector<Holders> holders_;                          ///< by partition; empty until the cluster has a minimum

@@ -52,20 +52,24 @@ bool ProcessFaults::may_crash(std::size_t place) {
 
 bool ProcessFaults::crash(MemoryNetwork::Crash kind) {
   const auto place = draw_running();
-  if (!place || !may_crash(*place)) return false;
+  return place && crash(*place, kind);
+}
+
+bool ProcessFaults::crash(std::size_t place, MemoryNetwork::Crash kind) {
+  if (!may_crash(place)) return false;
   if (kind == MemoryNetwork::Crash::process && setting_.group_commit && dice_.percent(kFailedSyncPercent)) {
-    trace_.line("fault: the next sync of {} fails, which ends its process", world_.name(*place));
-    world_.cluster().disk(*place).fail_next_sync();
+    trace_.line("fault: the next sync of {} fails, which ends its process", world_.name(place));
+    world_.cluster().disk(place).fail_next_sync();
   } else if (kind == MemoryNetwork::Crash::process && dice_.percent(30)) {
-    trace_.line("fault: {} ends without leaving", world_.name(*place));
-    lifecycle_.stop(*place);
+    trace_.line("fault: {} ends without leaving", world_.name(place));
+    lifecycle_.stop(place);
   } else {
     trace_.line("fault: the {} of {} crashes", kind == MemoryNetwork::Crash::process ? "process" : "machine",
-                world_.name(*place));
-    lifecycle_.crash(*place, kind);
+                world_.name(place));
+    lifecycle_.crash(place, kind);
   }
   if (setting_.faults.contains(Fault::restart) && dice_.percent(kSupervisedPercent)) {
-    restart_after(dice_.any_scale(1ms, 500ms), *place);
+    restart_after(dice_.any_scale(1ms, 500ms), place);
   }
   return true;
 }

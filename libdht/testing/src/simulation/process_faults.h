@@ -27,6 +27,7 @@ class ProcessFaults {
   // Each returns false if the fault was not possible.
 
   bool crash(MemoryNetwork::Crash kind);
+  bool crash(std::size_t place, MemoryNetwork::Crash kind);
   bool restart();
   /// Only if nodes have disks.
   bool power_cut();

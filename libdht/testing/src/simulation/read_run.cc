@@ -53,7 +53,9 @@ class ReadRun {
         recorder_(world_, findings_),
         observer_(world_, storage_watch_, plan_.setting, findings_, trace_, dice.roll()),
         members_(recorder_, plan_, trace_, dice.roll()),
-        planned_(world_.timeline()) {}
+        planned_(world_.timeline()),
+        transactions_(world_.cluster(), findings_, members_of(recorder_),
+                      {.rest = lease(), .deadline = *plan_.setting.node.lease * 2}, dice.roll()) {}
 
   SimulationReport run() {
     trace_.line("read run: {} members{}, {} copies, at least {}; lease {} ms", world_.size(),
@@ -62,6 +64,7 @@ class ReadRun {
     log_watch_.expect_faults();
     observer_.on_new_map([this](const ClusterMapPtr& map) { chase(*map); });
     observer_.start();
+    transactions_.start();
     for (std::size_t key = 0; key < plan_.setting.hot_keys; ++key) {
       write(key);
       for (std::size_t place = 0; place < plan_.setting.places; ++place)
@@ -74,7 +77,7 @@ class ReadRun {
       if (dice_.percent(70)) network().heal();
     }
     finish();
-    return report_of(recorder_, judge_histories(recorder_.ledger(), findings_), {});
+    return report_of(recorder_, judge_histories(recorder_.ledger(), findings_), transactions_);
   }
 
  private:
@@ -211,10 +214,13 @@ class ReadRun {
   void finish() {
     has_clients_ = false;
     planned_.clear();
+    transactions_.stop();
     network().heal();
     network().probe_idle_connections();
     run_for(lease() * 3);
     observer_.on_new_map([](const ClusterMapPtr&) {});
+    transactions_.finish();
+    transactions_.await_end(storage_watch_);
     for (const std::size_t place : world_.running())
       world_.stop(place);
     judge_answers(recorder_);
@@ -231,6 +237,7 @@ class ReadRun {
   Observer observer_;
   RoomMembers members_;
   PlannedTasks planned_;
+  TransactionClient transactions_;
   bool has_clients_ = true;
 };
 

@@ -45,12 +45,12 @@ class ReplacementRun {
     await_rest();
     clients_.stop();
     await("a request is not answered", [this] { return !recorder_.answers().unanswered(); });
-    if (findings_.empty()) clients_.read_all_keys();
+    if (findings_.empty()) clients_.read_all_keys(storage_watch_);
     if (findings_.empty()) findings_.add("equal copies", difference_of_copies(world_, storage_watch_));
     for (const std::size_t place : world_.running())
       world_.stop(place);
     judge_answers(recorder_);
-    return report_of(recorder_, judge_histories(recorder_.ledger(), findings_), {});
+    return report_of(recorder_, judge_histories(recorder_.ledger(), findings_), clients_.transactions());
   }
 
  private:

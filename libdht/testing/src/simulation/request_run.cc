@@ -123,6 +123,7 @@ class RequestRun : StagedRun {
     for (std::size_t left = dice_.between(1, 4); left > 0; --left) {
       send(subject_, kind);
       put_new_key();
+      if (dice_.percent(50)) transactions_.burst();
       if (dice_.percent(60)) run_up_to(std::chrono::milliseconds(20));
       if (has_faults_ && dice_.percent(70)) inject_fault();
       if (dice_.percent(40)) run_up_to(kLongestPause / 3);
@@ -145,6 +146,7 @@ class RequestRun : StagedRun {
     read_table();
     for (const std::string& key : std::exchange(acknowledged_, {}))
       read(dice_.pick(all(Role::member)), key, key);
+    finish_transactions();
     stop_all();
     return report();
   }
@@ -373,7 +375,9 @@ class RequestRun : StagedRun {
     };
     if (std::ranges::none_of(map->partitions, is_lost)) return;
     const std::string name = map->find(std::exchange(ended_with_copies_, {}))->name;
+    const Instant asked_at = cluster_.timeline().now();
     repeat("a forced removal", [&] { return cluster_.force_forget(host_, name); });
+    transactions_.rounds().excuse(asked_at, cluster_.timeline().now());
     acknowledged_.clear();
     change_table();
   }

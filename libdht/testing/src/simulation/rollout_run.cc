@@ -18,6 +18,7 @@
 #include "findings.h"
 #include "properties/one_owner.h"
 #include "trace.h"
+#include "transactions/transaction_client.h"
 
 namespace dht::testing::simulation {
 namespace {
@@ -42,7 +43,8 @@ class RolloutRun {
         pods_(is_durable_ ? (dice_.percent(60) ? 3 : dice_.between(4, kMostPods)) : 1),
         waits_for_members_(is_durable_ && dice_.percent(60)),
         cluster_(draw_options(options)),
-        trace_(options.trace, cluster_.timeline()) {}
+        trace_(options.trace, cluster_.timeline()),
+        transactions_(cluster_, findings_, sender_rules(), transaction_habits(), dice_.roll()) {}
 
   SimulationReport run() {
     const Duration cache = has_one_seed_ ? 0s : dice_.percent(50) ? kLongestCache : dice_.between(0s, kLongestCache);
@@ -58,13 +60,17 @@ class RolloutRun {
     cluster_.network().cache_names(cache);
     if (await("the first pods are not ready", [this] { return ready().size() == pods_; })) {
       home_ = cluster_.node(0).map()->table();
+      transactions_.start();
       is_durable_ ? roll_members() : scale_workers();
     }
+    transactions_.stop();
+    transactions_.judge();
     SimulationReport report = findings_.report();
     report.virtual_time = cluster_.timeline().now().since_start;
     report.backup_reads = cluster_.backup_reads();
     report.operations = operations_;
     report.fingerprint = home_.value ^ static_cast<std::uint64_t>(report.virtual_time.count()) ^ operations_;
+    transactions_.add_counts(report);
     for (const std::size_t pod : running())
       cluster_.stop(pod);
     return report;
@@ -84,11 +90,13 @@ class RolloutRun {
     if (is_durable_) node.min_copies = 2;
     node.stop_waits_for_members = waits_for_members_;
     node.forward_after_last_leave = true;
-    auto hook = [sink = options.trace, of_user = options.on_new_process](const NewProcess& process) {
+    auto hook = [this, sink = options.trace, of_user = options.on_new_process](const NewProcess& process) {
       process.options.advertise = to_string(name_of(process.node));
       process.options.log = [pod = process.node, trace = Trace(sink, process.scheduler.timeline())](
                                 LogLevel, std::string_view line) { trace.line("log of node{}: {}", pod, line); };
-      return of_user ? of_user(process) : nullptr;
+      auto kept = of_user ? of_user(process) : nullptr;
+      storage_watch_.watch(process);
+      return kept;
     };
     return {.nodes = 0,
             .seed = dice_.roll(),
@@ -114,6 +122,7 @@ class RolloutRun {
       if (!cluster_.is_running(0)) start(0);
       await("the pods are not ready", [this] { return ready().size() == pods_; });
     }
+    finish_transactions();
     if (dice_.percent(30)) kill(0);
     stop_all();
   }
@@ -133,6 +142,7 @@ class RolloutRun {
       await("the workers are not ready", [this] { return ready().size() == pods_; });
       run_for(dice_.any_scale(kRolloutStep, 15s));
     }
+    finish_transactions();
   }
 
   void replace(std::size_t pod) {
@@ -161,6 +171,7 @@ class RolloutRun {
     take_from_clients(pod);
     trace_.line("node{} is told to stop", pod);
     const auto ask = [&] { return is_durable_ ? cluster_.step_aside(pod) : cluster_.leave_for_good(pod); };
+    transactions_.burst();
     PendingStatus pending = ask();
     const Instant repair_at = cluster_.timeline().now() + dice_.any_scale(3s, 90s);
     await(fmt::format("node{} does not stop", pod), [&] {
@@ -262,13 +273,32 @@ class RolloutRun {
   void take_from_clients(std::size_t pod) {
     ending_.insert(pod);
     await("a request is not answered", [&] {
-      return std::ranges::none_of(counters_, [pod](const Counter& counter) { return counter.pod_in_use == pod; });
+      return !transactions_.senders().has_call_at(pod) &&
+             std::ranges::none_of(counters_, [pod](const Counter& counter) { return counter.pod_in_use == pod; });
     });
   }
 
   void pause_clients() {
     for (const std::size_t pod : running())
       take_from_clients(pod);
+  }
+
+  SenderRules sender_rules() {
+    return {.is_member = [this](std::size_t pod) { return !ending_.contains(pod); }};
+  }
+
+  TransactionHabits transaction_habits() {
+    const auto judge = [this](const Sender& sender, std::error_code error, Duration wait) {
+      if ((!error || error == Errc::precondition_failed) && wait <= 2 * kLease) return;
+      findings_.add("unnoticed rollout", fmt::format("node{} answers a transaction after {} ms with: {}", sender.place,
+                                                     wait / 1ms, error.message()));
+    };
+    return {.rest = 12s, .gives_up = false, .on_answer = judge};
+  }
+
+  void finish_transactions() {
+    transactions_.finish();
+    transactions_.await_end(storage_watch_);
   }
 
   void send_request() {
@@ -331,8 +361,10 @@ class RolloutRun {
   // The handlers of requests use these, so they outlive the cluster.
   Findings findings_;
   std::vector<Counter> counters_{kKeys};
+  StorageWatch storage_watch_;
   Cluster cluster_;
   const Trace trace_;
+  TransactionClient transactions_;
   Owners owners_;
   ClusterId home_{};
   std::map<std::size_t, Address> addresses_;  ///< by pod

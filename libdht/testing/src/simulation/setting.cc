@@ -48,7 +48,8 @@ FaultSet draw_faults_for_duels(Dice& dice, FaultSet allowed) {
 }
 
 FaultSet draw_faults_for_moves(Dice& dice, FaultSet allowed) {
-  return draw_each(dice, allowed, set_of({Fault::join, Fault::leave, Fault::slow_storage}), 95, 15);
+  return draw_each(dice, allowed, set_of({Fault::join, Fault::leave, Fault::slow_storage, Fault::transaction_crash}),
+                   95, 15);
 }
 
 /// Any other loss of data, or a lower minimum, would excuse the loss of entries.
@@ -65,11 +66,11 @@ FaultSet draw_faults_for_minimum(Dice& dice, FaultSet allowed) {
 /// The checks of joins, leaves and old directories assume that a node keeps what it has acknowledged.
 FaultSet draw_faults_without_syncs(Dice& dice, FaultSet allowed) {
   using enum Fault;
-  FaultSet drawn = draw_each(
-      dice, allowed,
-      set_of({drift, wall_clock, slow_storage, delay, lost_connection, one_way_cut, two_way_cut, long_cut, small_frames,
-              pause, machine_crash, process_crash, restart, orderly_restart, zone_outage, slow_disk}),
-      50, 0);
+  FaultSet drawn = draw_each(dice, allowed,
+                             set_of({drift, wall_clock, slow_storage, delay, lost_connection, one_way_cut, two_way_cut,
+                                     long_cut, small_frames, pause, machine_crash, process_crash, restart,
+                                     orderly_restart, zone_outage, slow_disk, transaction_crash}),
+                             50, 0);
   for (const Fault fault : {unsynced, disk, power_cut})
     drawn.insert(fault);
   return drawn;
@@ -268,7 +269,7 @@ std::string describe(const Setting& setting) {
       : setting.moves ? ", moves"
                       : "",
       std::string(setting.has_two_loops ? ", two loops" : "") + (setting.has_tcp_backoff ? ", growing back-off" : "") +
-          (setting.node.refuse_after_leave ? "" : ", leavers serve") +
+          (setting.node.refuse_after_leave ? "" : ", leavers serve") + (setting.is_upgraded ? ", upgraded" : "") +
           (setting.first_minimum > 1 ? fmt::format(", a minimum of {} copies", setting.first_minimum) : ""),
       faults.empty() ? " none" : faults);
 }

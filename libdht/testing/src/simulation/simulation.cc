@@ -18,6 +18,7 @@
 #include "long_outage.h"
 #include "mixed_versions.h"
 #include "observer.h"
+#include "protocol_raise.h"
 #include "read_run.h"
 #include "request_run.h"
 #include "rollout_run.h"
@@ -45,6 +46,7 @@ constexpr unsigned kReadsPercent = 5;
 constexpr unsigned kDefaultSizesPercent = 1;
 /// Of the runs with disks. In the others each partition loses its changes by itself, as dht/storage.h allows.
 constexpr unsigned kGroupCommitPercent = 50;
+constexpr unsigned kUpgradedPercent = 15;
 
 /// Combines the user's hook with the watches.
 ProcessHook hook_of(const SimulationOptions& options, StorageWatch& storage_watch, LogWatch& log_watch) {
@@ -75,7 +77,8 @@ class Run {
         faults_(world_, findings_, lifecycle_, operator_, observer_.crash_limits(), setting, trace_, dice.roll()),
         recovery_(world_, findings_, lifecycle_, operator_, trace_, dice.roll()),
         healing_(recorder_, workload_, lifecycle_, operator_, storage_watch_, setting, trace_, dice.roll()),
-        outage_(world_, findings_, lifecycle_, trace_, dice.roll()) {}
+        outage_(world_, findings_, lifecycle_, trace_, dice.roll()),
+        raise_(recorder_, trace_, dice.roll()) {}
   /// After an exception nodes still run. Their end calls handlers, which use the members behind `world_`.
   ~Run() {
     for (const std::size_t place : world_.running())
@@ -90,10 +93,17 @@ class Run {
       losses_.follow(map, workload_.home_keys(), workload_.arriving_keys());
       faults_.on_new_map();
     });
+    losses_.on_loss([this](const Losses::Loss& loss) { workload_.excuse(loss); });
     observer_.on_cast_out([this](std::size_t place) { lifecycle_.cast_out(place); });
     observer_.on_return([this](std::size_t place) { lifecycle_.welcome_back(place); });
     observer_.on_guest([this](std::size_t place) { lifecycle_.end_host(place); });
+    observer_.set_filter([this](const Address& from, const Address& to, Lane lane, Frame frame) {
+      faults_.see(from, to, lane, frame);
+      return true;
+    });
+    faults_.on_trap([this] { workload_.transactions().burst(); });
     observer_.start();
+    if (setting_.is_upgraded) raise_.start(setting_.duration);
     workload_.start();
     if (!setting_.faults.empty()) log_watch_.expect_faults();
     const Duration lease = *setting_.node.lease;
@@ -103,6 +113,7 @@ class Run {
     world_.cluster().run_until([this] { return !findings_.empty(); }, setting_.duration);
     world_.loops().set_longest_lags(lease / 1000, lease / 1000);
     faults_.heal();
+    raise_.stop();
     if (setting_.faults.contains(Fault::forced_recovery) && recovery_.run()) ++faults_.counts()[Fault::forced_recovery];
     const bool is_healed = findings_.empty() && healing_.run();
     if (is_healed && setting_.faults.contains(Fault::lost_zone) && healing_.lose_zone())
@@ -116,7 +127,9 @@ class Run {
     if (setting_.group_commit) judge_syncs(world_, findings_);
     const std::size_t undecided = judge_histories(recorder_.ledger(), findings_);
     workload_.judge();  // last: a history explains more
-    return report_of(recorder_, undecided, faults_.counts());
+    SimulationReport report = report_of(recorder_, undecided, faults_.counts());
+    workload_.add_counts(report);
+    return report;
   }
 
  private:
@@ -136,6 +149,7 @@ class Run {
   ForcedRecovery recovery_;
   Healing healing_;
   LongOutage outage_;
+  ProtocolRaise raise_;
 };
 
 SimulationReport simulate_chaos(const SimulationOptions& options, bool has_default_sizes) {
@@ -145,6 +159,7 @@ SimulationReport simulate_chaos(const SimulationOptions& options, bool has_defau
   setting.group_commit = setting.durable && Dice(options.seed ^ (std::uint64_t{1} << 63U)).percent(kGroupCommitPercent);
   setting.has_two_loops = LaggingLoops::dice_of(options.seed).percent(LaggingLoops::kPercent);
   setting.has_tcp_backoff = draws_tcp_backoff(options.seed);
+  setting.is_upgraded = dice.percent(kUpgradedPercent);
   if (options.trace) options.trace(describe(setting));
   return Run(options, dice, setting).run();
 }

@@ -14,14 +14,27 @@ StagedRun::StagedRun(const SimulationOptions& options, std::size_t least_nodes)
       values_(dice_.percent(35) ? 0 : dice_.between(1, 3)),
       is_durable_(dice_.percent(50)),
       cluster_(draw_options(options)),
-      trace_(options.trace, cluster_.timeline()) {}
+      trace_(options.trace, cluster_.timeline()),
+      transactions_(cluster_, findings_, sender_rules(), {.rest = kLongestPause}, dice_.roll()),
+      has_transactions_(!values_.empty() && dice_.percent(50)) {}
+
+SenderRules StagedRun::sender_rules() {
+  return {.is_member = [this](std::size_t place) { return roles_[place] == Role::member && is_at_home(place); }};
+}
+
+void StagedRun::finish_transactions() {
+  transactions_.finish();
+  transactions_.await_end(storage_watch_);
+}
 
 SimulationReport StagedRun::report() {
+  transactions_.judge();
   SimulationReport report = findings_.report();
   report.virtual_time = cluster_.timeline().now().since_start;
   report.backup_reads = cluster_.backup_reads();
   report.operations = operations_;
   report.fingerprint = home_.value ^ static_cast<std::uint64_t>(report.virtual_time.count());
+  transactions_.add_counts(report);
   return report;
 }
 
@@ -34,10 +47,12 @@ ClusterOptions StagedRun::draw_options(const SimulationOptions& options) {
   node.join_step_timeout = std::chrono::seconds(5);
   for (std::size_t place = 0; place < roles_.size(); ++place)
     node.join += fmt::format("node{}:9876,", place);
-  auto hook = [sink = options.trace, of_user = options.on_new_process](const NewProcess& process) {
+  auto hook = [this, sink = options.trace, of_user = options.on_new_process](const NewProcess& process) {
     process.options.log = [place = process.node, trace = Trace(sink, process.scheduler.timeline())](
                               LogLevel, std::string_view line) { trace.line("log of node{}: {}", place, line); };
-    return of_user ? of_user(process) : nullptr;
+    auto kept = of_user ? of_user(process) : nullptr;
+    storage_watch_.watch(process);
+    return kept;
   };
   return {.nodes = 0,
           .seed = dice_.roll(),
@@ -66,6 +81,7 @@ void StagedRun::await_one_cluster() {
   if (used && used != home_) findings_.add("members stay", "a used cluster has joined an unused one");
   std::ranges::fill(roles_, Role::member);
   await_rest();
+  if (has_transactions_) transactions_.start();
 }
 
 std::optional<std::size_t> StagedRun::begin_move(Role role, std::size_t least, std::string_view what) {
@@ -74,6 +90,7 @@ std::optional<std::size_t> StagedRun::begin_move(Role role, std::size_t least, s
   const std::size_t place = dice_.pick(places);
   trace_.line("node{} {}", place, what);
   roles_[place] = Role::moving;
+  transactions_.burst();
   return place;
 }
 

@@ -19,6 +19,7 @@
 #include "findings.h"
 #include "properties/one_owner.h"
 #include "trace.h"
+#include "transactions/transaction_client.h"
 
 namespace dht::testing::simulation {
 
@@ -60,24 +61,31 @@ class StagedRun {
   void change_table();
   void write(std::size_t place, std::size_t key, const std::optional<std::string>& value);
   void read_table();
+  /// Call this at rest, when the last stage is over.
+  void finish_transactions();
   void read(std::size_t place, std::string_view key, std::string_view expected);
 
   Dice dice_;
   std::vector<Role> roles_;                         ///< by place
   std::vector<std::optional<std::string>> values_;  ///< by key; without keys the table is never used
   const bool is_durable_;
+  StorageWatch storage_watch_;
   Cluster cluster_;
   const Trace trace_;
   Findings findings_;
   Owners owners_;
   ClusterId home_{};  ///< the table of the members
+  /// It runs only in half of the runs with keys, so that the table is often empty.
+  TransactionClient transactions_;
 
  private:
   static std::string key_name(std::size_t key) { return "key" + std::to_string(key); }
 
   ClusterOptions draw_options(const SimulationOptions& options);
+  SenderRules sender_rules();
   void look();
 
+  const bool has_transactions_;
   std::size_t operations_ = 0;
 };
 

@@ -59,4 +59,12 @@ SimulationReport report_of(OperationRecorder& recorder, std::size_t undecided, c
   return report;
 }
 
+SimulationReport report_of(OperationRecorder& recorder, std::size_t undecided, TransactionClient& transactions,
+                           const FaultCounts& faults) {
+  transactions.judge();
+  SimulationReport report = report_of(recorder, undecided, faults);
+  transactions.add_counts(report);
+  return report;
+}
+
 }  // namespace dht::testing::simulation

@@ -10,6 +10,7 @@
 #include "findings.h"
 #include "ledger.h"
 #include "operation_recorder.h"
+#include "transactions/transaction_client.h"
 
 namespace dht::testing::simulation {
 
@@ -24,5 +25,8 @@ std::size_t judge_histories(const Ledger& ledger, Findings& findings,
                             Function<bool(std::string_view key)> is_exempt = nullptr);
 
 SimulationReport report_of(OperationRecorder& recorder, std::size_t undecided, const FaultCounts& faults);
+/// Also judges the histories of `transactions`.
+SimulationReport report_of(OperationRecorder& recorder, std::size_t undecided, TransactionClient& transactions,
+                           const FaultCounts& faults = {});
 
 }  // namespace dht::testing::simulation

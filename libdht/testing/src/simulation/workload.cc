@@ -18,6 +18,8 @@ namespace {
 constexpr std::size_t kContestedKeys = 2;
 constexpr std::size_t kPrivateKeys = 2;  ///< of each kind
 constexpr int kSlower = 10;
+/// Of transactions, while the faults last.
+constexpr int kBursts = 6;
 constexpr unsigned kWatchPercent = 33;
 constexpr unsigned kEditPercent = 33;
 constexpr unsigned kPubSubPercent = 33;
@@ -29,7 +31,13 @@ constexpr std::size_t kBallastBytes = 40'000;
 }  // namespace
 
 Workload::Workload(OperationRecorder& recorder, const Losses& losses, const Setting& setting, std::uint64_t seed)
-    : recorder_(recorder), setting_(setting), dice_(seed), remote_(recorder.world(), setting, ~seed) {
+    : recorder_(recorder),
+      setting_(setting),
+      dice_(seed),
+      remote_(recorder.world(), setting, ~seed),
+      transactions_(recorder.world().cluster(), recorder.findings(), members_of(recorder, remote_.tables()),
+                    {.rest = setting.duration / kBursts, .deadline = setting.deadline}, seed + 3),
+      joiners_(recorder, setting, seed + 4) {
   for (std::size_t i = 0; i < setting.hot_keys; ++i)
     hot_keys_.push_back(fmt::format("{{hot-{}}}", i));
   for (std::size_t i = 0; i < kContestedKeys; ++i)
@@ -56,6 +64,10 @@ Workload::Workload(OperationRecorder& recorder, const Losses& losses, const Sett
   if (share_dice.percent(kPubSubPercent) && !setting.is_large()) {
     member_clients_.push_back(
         std::make_unique<PubSubClient>(recorder, losses, setting, remote_.tables(), share_dice.roll()));
+  }
+  if (!setting.has_default_sizes) {
+    const bool watches = share_dice.percent(kWatchPercent) && !setting.is_large();
+    views_.emplace(transactions_, recorder.findings(), watches, setting.deadline, share_dice.roll());
   }
 }
 
@@ -88,7 +100,31 @@ void Workload::check_at_rest(Table& table) {
     client->check_at_rest(table);
 }
 
+void Workload::finish_transactions() {
+  joiners_.finish();
+  transactions_.finish();
+}
+
+std::vector<TransactionClient*> Workload::transaction_clients() {
+  std::vector<TransactionClient*> clients = joiners_.clients();
+  clients.push_back(&transactions_);
+  return clients;
+}
+
+void Workload::excuse(const Losses::Loss& loss) {
+  for (TransactionClient* const client : transaction_clients()) {
+    if (client->rounds().uses(loss.partition)) client->rounds().excuse(loss.since, recorder_.world().timeline().now());
+  }
+}
+
+void Workload::add_counts(SimulationReport& report) {
+  for (const TransactionClient* const client : transaction_clients())
+    client->add_counts(report);
+}
+
 void Workload::judge() {
+  for (TransactionClient* const client : transaction_clients())
+    client->judge();
   for (const auto& client : member_clients_)
     client->judge();
 }
@@ -118,6 +154,7 @@ void Workload::put_ballast() {
 void Workload::start() {
   if (setting_.ballast) put_ballast();
   remote_.start();
+  transactions_.start();
   for (const auto& client : clients_)
     client->start();
   for (const auto& client : member_clients_)
@@ -126,6 +163,9 @@ void Workload::start() {
 
 void Workload::stop() {
   remote_.stop();
+  transactions_.stop();
+  if (views_) views_->stop();
+  joiners_.stop();
   for (const auto& client : clients_)
     client->stop();
   for (const auto& client : member_clients_)
@@ -137,6 +177,7 @@ void Workload::stop() {
 bool Workload::is_idle() const { return recorder_.under_way() == 0; }
 
 void Workload::slow_down() {
+  transactions_.set_rest(setting_.duration);
   for (const auto& client : clients_)
     client->set_rest(setting_.rest * kSlower);
   for (const auto& client : member_clients_)
@@ -166,6 +207,7 @@ void Workload::begin_stay(std::size_t place) {
                                             .deadline = setting_.deadline,
                                             .choose = [this, place, &stay] { return choose_private(place, stay); }});
   stay.client->start();
+  joiners_.begin_stay(place);
 }
 
 std::optional<Target> Workload::choose_private(std::size_t place, NodeClient& stay) {
@@ -186,8 +228,21 @@ std::string Workload::fleeting_key(const NodeClient& stay, std::size_t i) {
   return fmt::format("fleeting-{}-{}-{}", stay.number, stay.attempt, i);
 }
 
-void Workload::pause_stay(std::size_t place) { stays_.at(place).client->stop(); }
-void Workload::resume_stay(std::size_t place) { stays_.at(place).client->start(); }
+void Workload::pause_stay(std::size_t place) {
+  stays_.at(place).client->stop();
+  joiners_.pause(place);
+}
+
+void Workload::resume_stay(std::size_t place) {
+  stays_.at(place).client->start();
+  joiners_.resume(place);
+}
+
+void Workload::expect_return(std::size_t place) {
+  stays_.at(place).may_return = true;
+  joiners_.end_stay(place);
+}
+
 void Workload::suspend_stay(std::size_t place) {
   if (stays_.contains(place)) pause_stay(place);
 }
@@ -211,6 +266,7 @@ bool Workload::fail_attempt(std::size_t place) {
   NodeClient& stay = stays_.at(place);
   departed_keys_.merge(keys_of(stay));
   ++stay.attempt;
+  joiners_.fail_attempt(place);
   return !stay.was_home && recorder_.world().cluster_of(place) == stay.outside;
 }
 
@@ -218,6 +274,7 @@ void Workload::settle_stay(std::size_t place) {
   NodeClient& stay = stays_.at(place);
   stay.was_home = true;
   stay.is_settled = true;
+  joiners_.settle(place);
   home_keys_.merge(keys_of(stay));
 }
 
@@ -240,6 +297,7 @@ std::set<std::string> Workload::arriving_keys() const {
 }
 
 void Workload::end_stay(std::size_t place) {
+  joiners_.end_stay(place);
   auto stay = stays_.extract(place);
   if (stay.empty()) return;
   if (!stay.mapped().is_settled) departed_keys_.merge(keys_of(stay.mapped()));

@@ -9,6 +9,7 @@
 //
 // Further clients use keys of their own, which are checked exactly (MemberClient): counters, a token that transactions
 // move, a lock, listings, watches, and edits of hashes and sets. One more client publishes and subscribes.
+// Transactions over several partitions come from a TransactionClient, and from the nodes that are going to join.
 //
 // Thread rule: that of the timeline.
 #pragma once
@@ -16,6 +17,7 @@
 #include <cstddef>
 #include <map>
 #include <memory>
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
@@ -27,6 +29,9 @@
 #include "remote_clients.h"
 #include "setting.h"
 #include "token_client.h"
+#include "transactions/joiner_transactions.h"
+#include "transactions/transaction_client.h"
+#include "transactions/transaction_views.h"
 
 namespace dht::testing::simulation {
 
@@ -40,8 +45,14 @@ class Workload {
   void slow_down();
   /// Call this at rest, outside of the timeline's tasks: checks the keys of each MemberClient.
   void check_at_rest(Table& table);
-  /// Adds the findings of each MemberClient.
+  /// Call this at rest, too. See `TransactionClient::finish`.
+  void finish_transactions();
+  TransactionClient& transactions() noexcept { return transactions_; }
+  /// A loss may leave half a transaction, also in other partitions. So the present rounds end.
+  void excuse(const Losses::Loss& loss);
+  /// Adds the findings of each MemberClient and TransactionClient.
   void judge();
+  void add_counts(SimulationReport& report);
 
   /// Whether this is a private key, whose entry goes with a joining node into the cluster.
   static bool is_luggage(std::string_view key);
@@ -57,7 +68,7 @@ class Workload {
   bool fail_attempt(std::size_t place);
   /// The node may join by itself. Such a join replaces nothing that a failed one has left, and its own failures are not
   /// seen here. So the client uses only fleeting keys, and erases none.
-  void expect_return(std::size_t place) { stays_.at(place).may_return = true; }
+  void expect_return(std::size_t place);
   /// The node has joined: its private keys now belong to the home cluster.
   void settle_stay(std::size_t place);
   void end_stay(std::size_t place);
@@ -84,6 +95,7 @@ class Workload {
   void add_remote_client(Table& table);
   void add_member_clients(const Losses& losses);
   void put_ballast();
+  std::vector<TransactionClient*> transaction_clients();
   std::optional<Target> choose_home();
   std::optional<Target> choose_private(std::size_t place, NodeClient& stay);
   bool is_where_it_was(std::size_t place, NodeClient& stay);
@@ -106,6 +118,9 @@ class Workload {
   std::map<std::size_t, NodeClient> stays_;       ///< by place
   std::vector<std::unique_ptr<Client>> retired_;  ///< their operations may still be answered
   std::size_t stays_begun_ = 0;
+  TransactionClient transactions_;
+  std::optional<TransactionViews> views_;
+  JoinerTransactions joiners_;
 };
 
 }  // namespace dht::testing::simulation

@@ -7,6 +7,7 @@
 #include <fmt/format.h>
 
 #include "tcp_backoff.h"
+#include "transactions/rounds.h"
 #include "watched_keys.h"
 
 namespace dht::testing::simulation {
@@ -21,6 +22,7 @@ World::World(const Setting& setting, std::uint64_t seed, ProcessHook hook, const
     : clock_limits_(setting),
       is_durable_(setting.durable),
       do_leavers_serve_(!setting.node.refuse_after_leave),
+      keeps_protocol_(setting.is_upgraded),
       loops_(setting.has_two_loops, seed),
       partitions_(options.partitioner),
       places_(setting.first_members, Place{.standing = Standing::member}),
@@ -44,32 +46,47 @@ World::World(const Setting& setting, std::uint64_t seed, ProcessHook hook, const
   // Wait until the founding is durable: if the first node crashed before, it could not come back to its cluster.
   cluster_.run_until([this] { return cluster_.node(0).is_ready(); });
   join_together(setting.first_members);
+  if (setting.is_upgraded) restart_founder();
   if (setting.first_minimum > 1) set_minimum(setting.first_minimum);
 }
 
+/// The founder's first process prevents a raise of the protocol version. A founder in memory needs another member.
+void World::restart_founder() {
+  if (!is_durable_) {
+    if (cluster_.size() == 1) return;
+    await_success(cluster_.leave_for_good(0), "the founder cannot leave");
+  }
+  cluster_.stop(0);
+  cluster_.restart(0);
+  if (!is_durable_) await_success(cluster_.join(0, 1), "the founder cannot join");
+  cluster_.run_until([this] { return cluster_.node(0).is_ready(); }, std::chrono::minutes(5));
+}
+
+void World::await_success(const PendingStatus& request, const std::string& otherwise) {
+  const bool is_done = cluster_.run_until([&] { return request.is_done(); }, std::chrono::minutes(5));
+  const Status status = is_done ? request.status() : Status{Errc::not_applied, "no answer"};
+  if (status) throw std::system_error(status.code, otherwise + ": " + status.message);
+}
+
 void World::set_minimum(std::uint32_t minimum) {
-  const PendingStatus change = cluster_.set_copies(0, {.min_copies = minimum});
-  const bool is_done = cluster_.run_until([&] { return change.is_done(); }, std::chrono::minutes(5));
-  const Status status = is_done ? change.status() : Status{Errc::not_applied, "no answer"};
-  if (status) throw std::system_error(status.code, "the minimum cannot be set: " + status.message);
+  await_success(cluster_.set_copies(0, {.min_copies = minimum}), "the minimum cannot be set");
 }
 
 void World::join_together(std::size_t members) {
   std::vector<PendingStatus> joins;
   while (cluster_.size() < members)
     joins.push_back(cluster_.join(cluster_.add_node(), 0));
-  for (const PendingStatus& join : joins) {
-    const bool is_done = cluster_.run_until([&] { return join.is_done(); }, std::chrono::minutes(5));
-    const Status status = is_done ? join.status() : Status{Errc::not_applied, "no answer"};
-    if (status) throw std::system_error(status.code, "a node cannot join: " + status.message);
-  }
+  for (const PendingStatus& join : joins)
+    await_success(join, "a node cannot join");
 }
 
 ProcessHook World::listening(const Setting& setting, ProcessHook hook) {
   return [this, setting, hook = std::move(hook)](const NewProcess& process) mutable {
     if (!setting.zones.empty()) process.options.zone = fmt::format("zone{}", setting.zone_of(process.node));
+    if (std::exchange(keeps_protocol_, false)) process.options.keep_protocol = true;
     // The results must not depend on which nodes have an index.
-    if (process.node % 3 != 1) process.options.index_prefixes = {"listed", std::string(kWatchedPrefix), "{expiring}"};
+    if (process.node % 3 != 1)
+      process.options.index_prefixes = {"listed", std::string(kWatchedPrefix), "{expiring}", std::string(kRoundPrefix)};
     process.options.on_failure = [this, place = process.node](std::string_view) {
       places_[place].is_unusable = true;
       on_unusable_(place);

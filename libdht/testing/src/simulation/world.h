@@ -115,6 +115,8 @@ class World {
   void end(std::size_t i);
   ProcessHook listening(const Setting& setting, ProcessHook hook);
   void join_together(std::size_t members);
+  void restart_founder();
+  void await_success(const PendingStatus& request, const std::string& otherwise);
   void set_minimum(std::uint32_t minimum);
 
   Function<void(std::size_t)> on_unusable_ = [](std::size_t) {};
@@ -122,6 +124,7 @@ class World {
   const ClockLimits clock_limits_;
   const bool is_durable_;
   const bool do_leavers_serve_;
+  bool keeps_protocol_;  ///< for the next process
   LaggingLoops loops_;
   KeyPartitions partitions_;
   std::vector<Place> places_;  ///< nodes may fail while `cluster_` is made or destroyed

@@ -133,6 +133,17 @@ TEST_CASE("a room run is clean, and its seed repeats it") {
   CHECK(report.fingerprint == simulate(options).fingerprint);
 }
 
+TEST_CASE("every kind of run commits transactions over several partitions") {
+  using enum testing::RunKind;
+  for (const auto kind : {chaos, liveness, room, damage, twins, leavers, requests, disks, failovers, rollouts, reads}) {
+    CAPTURE(kind);
+    std::uint64_t commits = 0;
+    for (std::uint64_t seed = 1; seed <= 20 && commits == 0; ++seed)
+      commits = simulate({.seed = seed, .kind = kind}).transactions.commits;
+    CHECK(commits > 0);
+  }
+}
+
 TEST_CASE("the log line of the watchdog of copies fails a run without a fault") {
   const auto raise_alarm = [](const testing::NewProcess& process) {
     process.options.log(LogLevel::warning, describe(Symptom{.kind = Symptom::Kind::stalled_copies}, ClusterMap{}));

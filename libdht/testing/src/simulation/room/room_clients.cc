@@ -10,11 +10,24 @@
 namespace dht::testing::simulation {
 
 RoomClients::RoomClients(OperationRecorder& recorder, const RoomPlan& plan, std::uint64_t seed)
-    : recorder_(recorder), world_(recorder.world()), plan_(plan), dice_(seed), planned_(world_.timeline()) {}
+    : recorder_(recorder),
+      world_(recorder.world()),
+      plan_(plan),
+      dice_(seed),
+      planned_(world_.timeline()),
+      transactions_(world_.cluster(), recorder.findings(), members_of(recorder),
+                    {.rest = plan.lease() * 6, .deadline = *plan.setting.node.lease * 5, .may_lack_room = true},
+                    ~seed) {}
 
 void RoomClients::start() {
   has_started_ = true;
   use_small_key();
+  transactions_.start();
+}
+
+void RoomClients::stop() {
+  planned_.clear();
+  transactions_.stop();
 }
 
 void RoomClients::use_small_key() {
@@ -65,12 +78,14 @@ bool RoomClients::erase_ballast() {
   });
 }
 
-void RoomClients::read_all_keys() {
+void RoomClients::read_all_keys(const StorageWatch& storage_watch) {
+  transactions_.finish();
   for (const auto& [key, history] : recorder_.ledger().histories()) {
     if (succeeds(question(Operation::Kind::get, key))) continue;
     return recorder_.findings().add(
         {Ending::stall, "progress", fmt::format("at rest, and yet a get of {} fails", key), {}});
   }
+  transactions_.await_end(storage_watch);
 }
 
 Question RoomClients::question(Operation::Kind kind, std::string key) {

@@ -1,5 +1,5 @@
 // RoomClients: the clients of a room run. One uses a few small keys all the time. The other one writes the *ballast*:
-// large entries that are put once, and erased at most once.
+// large entries that are put once, and erased at most once. A third one makes transactions.
 //
 // Thread rule: that of the timeline.
 #pragma once
@@ -12,6 +12,7 @@
 
 #include "../operation_recorder.h"
 #include "../planned_tasks.h"
+#include "../transactions/transaction_client.h"
 #include "room_plan.h"
 
 namespace dht::testing::simulation {
@@ -26,9 +27,10 @@ class RoomClients {
 
   RoomClients(OperationRecorder& recorder, const RoomPlan& plan, std::uint64_t seed);
 
-  /// Starts the client of the small keys.
+  /// Starts the clients of the small keys and of the transactions.
   void start();
-  void stop() { planned_.clear(); }
+  void stop();
+  TransactionClient& transactions() noexcept { return transactions_; }
   /// The acknowledged entries that no client has tried to erase.
   const Ballast& ballast() const noexcept { return ballast_; }
   /// A tag with its braces. Heavy ones are likelier.
@@ -42,8 +44,8 @@ class RoomClients {
   void erase_tag(std::string_view tag, unsigned percent);
   /// Returns false if an erase fails.
   bool erase_ballast();
-  /// Adds a finding if a get fails.
-  void read_all_keys();
+  /// Adds a finding if a get fails, or if the transactions do not end.
+  void read_all_keys(const StorageWatch& storage_watch);
 
  private:
   void use_small_key();
@@ -55,6 +57,7 @@ class RoomClients {
   const RoomPlan& plan_;
   Dice dice_;
   PlannedTasks planned_;
+  TransactionClient transactions_;
   Ballast ballast_;
   bool has_started_ = false;
 };

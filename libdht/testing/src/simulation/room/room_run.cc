@@ -11,6 +11,7 @@
 #include "../observer.h"
 #include "../properties/copies.h"
 #include "../properties/rest.h"
+#include "../transactions/step_trap.h"
 #include "../verdict.h"
 #include "exchange_watch.h"
 #include "map/node_roles.h"
@@ -32,7 +33,8 @@ class RoomRun {
         observer_(world_, storage_watch_, plan_.setting, findings_, trace_, dice.roll()),
         clients_(recorder_, plan_, dice.roll()),
         members_(recorder_, plan_, trace_, dice.roll()),
-        watch_(world_, plan_, storage_watch_, clients_.ballast(), findings_) {}
+        watch_(world_, plan_, storage_watch_, clients_.ballast(), findings_),
+        trap_(world_.cluster(), trace_, dice.roll()) {}
 
   SimulationReport run() {
     is_watching_ = true;
@@ -41,7 +43,8 @@ class RoomRun {
       watch_exchanges(map);
       last_map_at_ = now();
     });
-    observer_.set_filter([this](const Address&, const Address& to, Lane lane, Frame frame) {
+    observer_.set_filter([this](const Address& from, const Address& to, Lane lane, Frame frame) {
+      if (!trapped_) trapped_ = trap_.see(from, to, lane, frame);
       return lane != Lane::replication || frame.size() < 2 * plan_.value_bytes || passes_chunk(to);
     });
     observer_.start();
@@ -56,7 +59,7 @@ class RoomRun {
       world_.stop(place);
     judge_answers(recorder_);
     const std::size_t undecided = judge_histories(recorder_.ledger(), findings_);
-    return report_of(recorder_, undecided, {});
+    return report_of(recorder_, undecided, clients_.transactions(), counts_);
   }
 
  private:
@@ -154,6 +157,7 @@ class RoomRun {
       clients_.add_ballast(dice_.between(5, 30));
     }
     if (dice_.percent(50)) disturb_copy();
+    if (dice_.percent(30)) crash_in_transaction();
     run_for(dice_.any_scale(plan_.lease() / 4, plan_.lease() * 8));
   }
 
@@ -210,6 +214,19 @@ class RoomRun {
     if (dice_.percent(50) || !members_.crash(place)) return shrink_disk(place, dice_.between(90, 125));
     run_for(dice_.any_scale(plan_.lease() / 16, plan_.lease() * 2));
     members_.restart(place);
+  }
+
+  /// The disks may be full, and copies may be in flight.
+  void crash_in_transaction() {
+    trap_.arm();
+    clients_.transactions().burst();
+    run_for(plan_.lease() / 2, [this] { return trapped_.has_value(); });
+    trap_.disarm();
+    const std::optional<std::size_t> victim = std::exchange(trapped_, std::nullopt);
+    if (!victim || !members_.crash(*victim)) return;
+    ++counts_[Fault::transaction_crash];
+    run_for(dice_.any_scale(plan_.lease() / 16, plan_.lease() * 2));
+    members_.restart(*victim);
   }
 
   // The end. Chunks still break connections, because every copy must end in spite of that.
@@ -320,7 +337,7 @@ class RoomRun {
   void check_data() {
     clients_.stop();
     world_.cluster().network().probe_idle_connections();
-    clients_.read_all_keys();
+    clients_.read_all_keys(storage_watch_);
     if (await("answered once", [this] { return recorder_.answers().unanswered(); }) &&
         await("progress", [this] { return lack_of_health(); }))
       findings_.add("equal copies", difference_of_copies(world_, storage_watch_));
@@ -339,6 +356,9 @@ class RoomRun {
   RoomClients clients_;
   RoomMembers members_;
   RoomWatch watch_;
+  StepTrap trap_;
+  std::optional<std::size_t> trapped_;  ///< the victim that `trap_` has named
+  FaultCounts counts_;
   std::optional<ExchangeWatch> exchange_watch_;
   std::vector<NodeId> idle_in_memory_;
   bool is_join_in_flight_ = false;

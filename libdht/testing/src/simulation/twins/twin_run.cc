@@ -21,19 +21,27 @@ class TwinRun {
   explicit TwinRun(const SimulationOptions& options) : dice_(options.seed), site_(options, dice_) {}
 
   SimulationReport run() {
+    transactions_.start();
     run_for(kLease * 3);
     const auto stages = std::vector{&TwinRun::drill, &TwinRun::take_over, &TwinRun::clone, &TwinRun::jump_clock};
     (this->*dice_.pick(stages))();
+    if (!is_history_closed_) {
+      transactions_.finish();
+      transactions_.await_end(site_.storage_watch());
+    }
+    transactions_.stop();
     for (const std::size_t place : site_.all())
       site_.crash(place);
     cluster_.run_for(kStep);
     const std::size_t undecided = judge_histories(ledger_, findings_);
+    transactions_.judge();
     SimulationReport report = findings_.report();
     report.virtual_time = cluster_.timeline().now().since_start;
     report.backup_reads = cluster_.backup_reads();
     report.operations = operations_;
     report.undecided = undecided;
     report.fingerprint = ledger_.fingerprint();
+    transactions_.add_counts(report);
     return report;
   }
 
@@ -87,6 +95,7 @@ class TwinRun {
     const Places copies = copy_some();
     checked_.clear();
     is_history_closed_ = true;
+    transactions_.rounds().excuse(cluster_.timeline().now(), Operation::kNever);
     for (const std::size_t copy : copies) {
       if (dice_.percent(60)) site_.set_seeds(copy, dice_.percent(70) ? site_.originals() : site_.all());
     }
@@ -194,6 +203,10 @@ class TwinRun {
     }
   }
 
+  bool is_checked(std::size_t place) {
+    return std::ranges::count(checked_, place) != 0 && !cluster_.node(place).has_left();
+  }
+
   void operate(std::size_t place) {
     if (!site_.is_ready(place) || cluster_.node(place).has_left()) return;
     ++operations_;
@@ -202,8 +215,8 @@ class TwinRun {
                         .invoked = cluster_.timeline().now(),
                         .by = fmt::format("a client on node{}", place)};
     if (operation.kind == Operation::Kind::put) operation.value = std::to_string(operations_);
-    auto record = [this, key, operation, is_checked = std::ranges::count(checked_, place) != 0](
-                      std::error_code error, std::optional<Entry> entry) mutable {
+    auto record = [this, key, operation, is_checked = is_checked(place)](std::error_code error,
+                                                                         std::optional<Entry> entry) mutable {
       if (!is_checked) return;
       operation.outcome = outcome_of(operation.kind, is_history_closed_ ? Errc::outcome_unknown : error);
       if (operation.outcome != Operation::Outcome::unknown) operation.returned = cluster_.timeline().now();
@@ -228,6 +241,11 @@ class TwinRun {
   Cluster& cluster_ = site_.cluster();
   TwinWatch watch_{site_, findings_};
   Places checked_ = site_.originals();  ///< the operations through these places must be linearizable
+  TransactionClient transactions_{cluster_,
+                                  findings_,
+                                  {.is_member = [this](std::size_t place) { return is_checked(place); }},
+                                  {.rest = kLease * 3},
+                                  dice_.roll()};
 };
 
 }  // namespace

@@ -29,9 +29,10 @@ ClusterOptions TwinSite::draw_options(const SimulationOptions& options) {
                               LogLevel, std::string_view line) { trace.line("log of node{}: {}", place, line); };
     const std::shared_ptr<void> backoff =
         backs_off ? use_tcp_backoff(process, MemoryNetworkOptions{}.backoff) : nullptr;
+    const std::shared_ptr<void> kept = of_user ? of_user(process) : nullptr;
+    storage_watch_.watch(process);
     // The last is destroyed first, and may use the other.
-    return std::make_shared<std::array<std::shared_ptr<void>, 2>>(
-        std::array{backoff, of_user ? of_user(process) : nullptr});
+    return std::make_shared<std::array<std::shared_ptr<void>, 2>>(std::array{backoff, kept});
   };
   const std::size_t drawn_nodes = dice_.percent(70) ? 3 : dice_.between(4, 5);
   return {.nodes = options.nodes == 0 ? drawn_nodes : std::max<std::size_t>(options.nodes, 3),

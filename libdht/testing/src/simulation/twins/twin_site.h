@@ -15,6 +15,7 @@
 #include <dht/testing/simulation.h>
 
 #include "../dice.h"
+#include "../storage_watch.h"
 #include "../trace.h"
 
 namespace dht::testing::simulation {
@@ -28,6 +29,7 @@ class TwinSite {
 
   Cluster& cluster() noexcept { return cluster_; }
   const Trace& trace() const noexcept { return trace_; }
+  const StorageWatch& storage_watch() const noexcept { return storage_watch_; }
   const Places& originals() const noexcept { return originals_; }
   Places all() const;
   bool is_original(const Address& address) const;
@@ -66,6 +68,7 @@ class TwinSite {
   std::map<std::size_t, Machine> machines_;
   std::set<std::size_t> failed_;
   std::set<std::size_t> refused_;
+  StorageWatch storage_watch_;
   Cluster cluster_;
   const Trace trace_;
   const Places originals_ = all();
