@@ -61,6 +61,17 @@ void follow_first_protocol(node::ProtocolFloor& floor, const Membership& members
     throw std::system_error(std::make_error_code(std::errc::io_error), failure);
 }
 
+/// The failover of a home normally ends an intent before it is two leases old.
+std::optional<Warning> warn_of_intent(NodeId self, const std::optional<IntentStatus>& intent, const ClusterMap& map) {
+  if (!intent || intent->age < 2 * std::chrono::milliseconds(map.settings.lease_ms)) return std::nullopt;
+  return Warning{.kind = Warning::Kind::blocking_intent,
+                 .node = self,
+                 .count = static_cast<std::uint32_t>(intent->keys),
+                 .duration_ms = static_cast<std::uint64_t>(intent->age / std::chrono::milliseconds(1)),
+                 .partition = intent->partition,
+                 .home = intent->home};
+}
+
 /// False if the system chooses the port, so that no cluster can know it.
 bool has_known_address(const NodeOptions& options) {
   return !options.advertise.empty() || !options.listen.ends_with(":0");
@@ -372,6 +383,7 @@ NodeReport Node::Impl::report() const {
     report.warnings.push_back(*warning);
   if (const std::uint64_t bytes = parts_.storage->disk_usage().value_or(DiskUsage{}).unreserved_bytes)
     report.warnings.push_back({.kind = Warning::Kind::no_disk_reserve, .node = id_, .missing_bytes = bytes});
+  if (const auto warning = warn_of_intent(id_, current()->oldest_intent(), *map())) report.warnings.push_back(*warning);
   report.usage.weight = options_.weight;
   report.usage.release = DHT_RELEASE;
   report.usage.uptime_ms =
