@@ -49,6 +49,7 @@ dht_membership_sources = files(
   'static/static_membership.cc',
   'store/durable_record.cc',
   'store/membership_store.cc',
+  'store/protocol_floor.cc',
   'store/restart_record.cc',
   'store/rollback_detector.cc',
   'store/static_record.cc',

@@ -17,7 +17,6 @@ dht_node_sources = files(
   'parts/discovering_transport.cc',
   'placement/placement_service.cc',
   'runtime/default_parts.cc',
-  'runtime/protocol_floor.cc',
   'runtime/readiness.cc',
   'runtime/side_strand.cc',
   'runtime/static_member.cc',

@@ -51,11 +51,11 @@ void check_minimum(const NodeOptions& options, const ClusterMap& map) {
 }
 
 /// For the first map of an injected membership that is not static.
-void follow_first_protocol(node::ProtocolFloor& floor, const Membership& membership, const LogSink& log) {
+void follow_first_protocol(cluster::ProtocolFloor& floor, const Membership& membership, const LogSink& log) {
   const ClusterMapPtr map = membership.map();
   if (floor.is_above(*map)) {
-    if (!membership.origin().is_restored) throw std::invalid_argument(node::describe_lowered_protocol(*map));
-    if (log) log(LogLevel::warning, node::describe_lowered_protocol(*map));  // the stored map may be an old one
+    if (!membership.origin().is_restored) throw std::invalid_argument(cluster::describe_lowered_protocol(*map));
+    if (log) log(LogLevel::warning, cluster::describe_lowered_protocol(*map));  // the stored map may be an old one
   }
   if (const std::string failure = floor.follow(*map); !failure.empty())
     throw std::system_error(std::make_error_code(std::errc::io_error), failure);
@@ -339,7 +339,7 @@ void Node::Impl::raise_protocol(StatusHandler handler) {
 void Node::Impl::follow_protocol(const ClusterMap& map) {
   if (!protocol_floor_ || standing_.has_failed()) return;
   const bool falls = protocol_floor_->is_above(map) && this->map()->has_cross_partition_transactions();
-  if (falls && options_.log) options_.log(LogLevel::error, node::describe_lowered_protocol(map));
+  if (falls && options_.log) options_.log(LogLevel::error, cluster::describe_lowered_protocol(map));
   const std::string failure = protocol_floor_->follow(map);
   if (failure.empty()) return;
   standing_.on_end(End::failed);

@@ -22,6 +22,7 @@
 #include "base/striped.h"
 #include "membership/data_plane/fenced_transport.h"
 #include "membership/store/membership_store.h"
+#include "membership/store/protocol_floor.h"
 #include "node/join/copy_throttle.h"
 #include "node/join/join_upload.h"
 #include "node/member_queries.h"
@@ -30,7 +31,6 @@
 #include "node/placement/placement_service.h"
 #include "node/runtime/default_parts.h"
 #include "node/runtime/memory_limit.h"
-#include "node/runtime/protocol_floor.h"
 #include "node/runtime/standing.h"
 #include "node/scrub/scrubber.h"
 #include "node/session/founding_copy.h"
@@ -228,8 +228,8 @@ class Node::Impl final : public detail::OutcomeFinder,
   std::atomic<std::size_t> list_calls_ = 0;
   node::OperationTable operations_;
   node::CopyThrottle copies_;
-  std::optional<node::ProtocolFloor> protocol_floor_;  ///< for an injected membership
-  std::unique_ptr<Membership> own_membership_;         ///< the default, or a wrapper around a static one, or null
+  std::optional<cluster::ProtocolFloor> protocol_floor_;  ///< for an injected membership
+  std::unique_ptr<Membership> own_membership_;            ///< the default, or a wrapper around a static one, or null
   Membership* const membership_;
   const node::WatchParts watch_parts_{id_, strand_, operations_, *membership_, [this] { return current(); }};
   node::TransactionGroups groups_{

@@ -45,7 +45,8 @@ std::uint16_t first_protocol(const ClusterMap& given, bool is_new, bool keeps_pr
 
 class StaticMember final : public MembershipDecorator {
  public:
-  StaticMember(const cluster::ListCheck::Parts& parts, Storage& storage, ProtocolFloor& floor, bool keeps_protocol)
+  StaticMember(const cluster::ListCheck::Parts& parts, Storage& storage, cluster::ProtocolFloor& floor,
+               bool keeps_protocol)
       : MembershipDecorator(&parts.membership),
         strand_(parts.strand),
         floor_(floor),
@@ -231,7 +232,7 @@ class StaticMember final : public MembershipDecorator {
   }
 
   Scheduler& strand_;
-  ProtocolFloor& floor_;
+  cluster::ProtocolFloor& floor_;
   cluster::ListCheck lists_;
   ClusterMapPtr map_;
   Milliseconds clock_shift_{0};
@@ -253,7 +254,7 @@ class StaticMember final : public MembershipDecorator {
 }  // namespace
 
 std::unique_ptr<Membership> make_static_member(const cluster::ListCheck::Parts& parts, Storage& storage,
-                                               ProtocolFloor& floor, bool keeps_protocol) {
+                                               cluster::ProtocolFloor& floor, bool keeps_protocol) {
   return std::make_unique<StaticMember>(parts, storage, floor, keeps_protocol);
 }
 

@@ -10,13 +10,13 @@
 #include <dht/membership.h>
 
 #include "membership/static/list_check.h"
-#include "node/runtime/protocol_floor.h"
+#include "membership/store/protocol_floor.h"
 
 namespace dht::node {
 
 /// Writes nothing before `Membership::start`. Throws std::invalid_argument if the stored entries do not fit the map,
 /// or if the map would raise the protocol version although the node `keeps_protocol`.
 std::unique_ptr<Membership> make_static_member(const cluster::ListCheck::Parts& parts, Storage& storage,
-                                               ProtocolFloor& floor, bool keeps_protocol);
+                                               cluster::ProtocolFloor& floor, bool keeps_protocol);
 
 }  // namespace dht::node

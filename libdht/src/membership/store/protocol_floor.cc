@@ -1,4 +1,4 @@
-#include "node/runtime/protocol_floor.h"
+#include "membership/store/protocol_floor.h"
 
 #include <system_error>
 
@@ -8,7 +8,7 @@
 
 #include "codec/fields.h"
 
-namespace dht::node {
+namespace dht::cluster {
 
 struct ProtocolRecord {
   ClusterId raised_table{};
@@ -64,4 +64,4 @@ std::string describe_lowered_protocol(const ClusterMap& map) {
       map.least_protocol, kTransactionsProtocol);
 }
 
-}  // namespace dht::node
+}  // namespace dht::cluster

@@ -12,7 +12,7 @@
 
 #include "membership/store/durable_record.h"
 
-namespace dht::node {
+namespace dht::cluster {
 
 inline constexpr StoredPartitionId kProtocolRecord{.partition = 5};
 
@@ -44,10 +44,10 @@ class ProtocolFloor {
   ClusterId raised_table_{};
   bool has_raised_format_ = false;
   bool refuses_older_peers_ = false;
-  cluster::DurableRecord record_;
+  DurableRecord record_;
 };
 
 /// The error message for a map of which `ProtocolFloor::is_above` is true.
 std::string describe_lowered_protocol(const ClusterMap& map);
 
-}  // namespace dht::node
+}  // namespace dht::cluster
