@@ -12,9 +12,13 @@ std::string value_in(const Entries& entries, const std::string& key) {
 
 std::int64_t number_in(const std::string& text) { return text.empty() ? 0 : std::stoll(text); }
 
-Words Banks::keys_of(std::size_t bank) {
-  const std::string tag = fmt::format("{{bank{}}}", bank);
-  return {tag + "a", tag + "b", tag + "c", tag + "serial"};
+std::string Banks::prefix_of(std::size_t bank) const {
+  return may_spread_ && bank % 2 == 1 ? fmt::format("bank{}-", bank) : fmt::format("{{bank{}}}", bank);
+}
+
+Words Banks::keys_of(std::size_t bank) const {
+  const std::string prefix = prefix_of(bank);
+  return {prefix + "a", prefix + "b", prefix + "c", prefix + "serial"};
 }
 
 /// The receipt grows by the transfer's number, so a reply fits no other request.
@@ -22,7 +26,7 @@ Transfer& Banks::new_plain_write(std::string_view kind, std::size_t bank) {
   const auto number = static_cast<std::int64_t>(transfers_.size()) + 1;
   return transfers_.emplace_back(Transfer{.name = fmt::format("{} {} in bank {}", kind, number, bank),
                                           .bank = bank,
-                                          .additions = {{fmt::format("{{bank{}}}receipt{}", bank, number), number}},
+                                          .additions = {{fmt::format("{}receipt{}", prefix_of(bank), number), number}},
                                           .serial_before = serial_of(bank)});
 }
 

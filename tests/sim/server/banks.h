@@ -1,8 +1,10 @@
 // Banks: what the clients know of their transfers, and the checks of replies and of the final entries.
 //
-// A bank is one hash slot with some accounts, whose sum is zero. A transfer is four additions in one transaction: to
-// two accounts, to the bank's serial number, and to a receipt of its own. So the receipt tells how often the transfer
-// was applied, and the serial number tells when. A plain write has only a receipt.
+// A bank has some accounts, whose sum is zero. Its keys share a hash slot, or are spread over slots.
+//
+// A transfer is four additions in one transaction: to two accounts, to the bank's serial number, and to a receipt of
+// its own. So the receipt tells how often the transfer was applied, and the serial number tells when. A plain write has
+// only a receipt.
 #pragma once
 
 #include <array>
@@ -44,11 +46,13 @@ class Banks {
   static constexpr std::size_t kAccounts = 3;
   static constexpr std::size_t kAdditions = 4;
 
-  Banks(Observations& seen, std::size_t count, std::uint64_t seed) : seen_(seen), dice_(seed), banks_(count) {}
+  /// With `may_spread`, every second bank is spread.
+  Banks(Observations& seen, std::size_t count, bool may_spread, std::uint64_t seed)
+      : seen_(seen), may_spread_(may_spread), dice_(seed), banks_(count) {}
 
   std::size_t size() const noexcept { return banks_.size(); }
   /// The accounts, and then the serial number.
-  static Words keys_of(std::size_t bank);
+  Words keys_of(std::size_t bank) const;
   std::int64_t serial_of(std::size_t bank) const { return banks_[bank].serial; }
   Transfer& new_transfer(std::string_view kind, std::size_t bank);
   Transfer& new_plain_write(std::string_view kind, std::size_t bank);
@@ -69,9 +73,11 @@ class Banks {
     std::map<std::pair<const Client*, unsigned>, std::int64_t> serial_by_connection;
   };
 
+  std::string prefix_of(std::size_t bank) const;
   void note_serial(std::size_t bank, std::int64_t serial, std::int64_t least, const Client& client);
 
   Observations& seen_;
+  const bool may_spread_;
   Dice dice_;
   std::vector<Bank> banks_;
   std::deque<Transfer> transfers_;

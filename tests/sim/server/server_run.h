@@ -3,8 +3,8 @@
 //
 //   constant sum        transfers keep the sum of their accounts, in each atomic read and at the end
 //   applied once        an acknowledged write is applied once, a refused one never, and any other at most once
-//   whole transactions  the commands of an EXEC fail together, except for a script's own error
-//   linearizable        the transfers of a slot have one order, and a request sees all that was answered before it
+//   whole transactions  the commands of an EXEC fail together, except for a script's own error; an MSET is whole
+//   linearizable        the transfers of a bank have one order, and a request sees all that was answered before it
 //   ordered pipelines   the Redis commands of one connection and slot take effect in their order
 //   safe renames        a rename loses no value, write or expiry, and only one rename of a value succeeds
 //   safe renewals       a script over several slots renews the locks that it reports, and none of another owner

@@ -76,6 +76,7 @@ std::span<const Workload::Kind> Workload::kinds() {
       {"multi_script_hidden_keys", Protocol::redis, &Workload::multi, Script::has_hidden_keys},
       {"multi_script_error", Protocol::redis, &Workload::multi, Script::raises_error},
       {"multi_script_stopped", Protocol::redis, &Workload::multi, Script::is_stopped},
+      {"mset_two_slots", Protocol::redis, &Workload::mset_in_two_slots},
       {"rename_in_slot", Protocol::redis, &Workload::rename_in_slot},
       {"rename_across_slots", Protocol::redis, &Workload::rename_across_slots},
       {"renewal", Protocol::redis, &Workload::renewal, Script::goes_on},
@@ -89,8 +90,8 @@ Workload::Workload(Fleet& fleet, Observations& seen, std::uint64_t seed)
     : fleet_(fleet),
       seen_(seen),
       dice_(seed),
-      banks_(seen, 2 + dice_.below(4), ~seed),
-      renames_(seen, dice_.roll()),
+      banks_(seen, 2 + dice_.below(4), is_raised(), ~seed),
+      renames_(seen, is_raised(), dice_.roll()),
       renewals_(seen, dice_.roll()),
       planned_(fleet.cluster().timeline()) {
   const unsigned share = dice_.percent(50) ? 100 : 25;
@@ -224,7 +225,7 @@ void Workload::http_transfer(const Call& call) {
 
 void Workload::http_read(const Call& call) {
   std::string body;
-  for (const std::string& key : Banks::keys_of(call.bank))
+  for (const std::string& key : banks_.keys_of(call.bank))
     body += fmt::format(R"({{"op":"get","key":"{}"}})", key) + '\n';
   send_read(call, request_of(http_request("POST /batch?atomic", call.client.token(), body)));
 }
@@ -276,7 +277,7 @@ void Workload::increments(const Call& call) {
 }
 
 void Workload::redis_read(const Call& call) {
-  const Words keys = Banks::keys_of(call.bank);
+  const Words keys = banks_.keys_of(call.bank);
   if (call.kind.script != Script::none) {
     const Words command{dice_.percent(50) ? "EVAL" : "EVAL_RO", "return redis.call('mget', unpack(KEYS))", "4"};
     return send_read(call, request_of(redis_command(joined(command, keys))));
@@ -310,10 +311,25 @@ void Workload::multi_in_two_slots(const Call& call) {
   send_transfers(call, transaction_of(commands), transfers);
 }
 
+/// Each MSET gives both keys one value, so each MGET must find them equal.
+void Workload::mset_in_two_slots(const Call& call) {
+  Words keys{"pair-1", "pair-2"};
+  if (dice_.percent(50)) std::swap(keys[0], keys[1]);
+  const std::string value = std::to_string(dice_.roll());
+  call.client.send({.name = "MSET of " + value, .bytes = redis_command({"MSET", keys[0], value, keys[1], value})});
+  const auto on_reply = [this, call](const Reply& values) {
+    if (call.client.fate_of(values.front()) != Fate::applied) return;
+    if (is_raised() && values.front().text != values.back().text)
+      seen_.wrong("whole transactions", "an MGET of the pair gets " + describe(values));
+    seen_.reach(call.kind.name);
+  };
+  call.client.send({.name = "MGET of the pair", .bytes = redis_command(joined({"MGET"}, keys)), .on_reply = on_reply});
+}
+
 /// The client computes the debit from what it has read. Like some libraries it ignores the reply to WATCH.
 void Workload::watch(const Call& call) {
   Transfer& transfer = banks_.new_transfer(call.kind.name, call.bank);
-  const Words keys = Banks::keys_of(call.bank);
+  const Words keys = banks_.keys_of(call.bank);
   Request read =
       request_of(redis_command({"WATCH", transfer.additions[0].key}) + redis_command(joined({"MGET"}, keys)));
   read.preamble = {""};
@@ -355,7 +371,7 @@ void Workload::rename(const Call& call, bool is_in_one_slot) {
 void Workload::renewal(const Call& call) {
   // Before the raise, the write alone makes the server refuse the script.
   std::string refused_end = "redis.call('del', KEYS[1]) ";
-  if (!fleet_.setting().node.keep_protocol) refused_end += stopping_call(fleet_);
+  if (is_raised()) refused_end += stopping_call(fleet_);
   renewals_.begin_race(call.kind.name, call.kind.script == Script::is_stopped ? refused_end : "", call.client,
                        *dice_.pick(redis_clients_));
 }

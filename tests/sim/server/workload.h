@@ -38,6 +38,8 @@ class Workload {
   };
 
   static std::span<const Kind> kinds();
+  /// True if commands over several slots are atomic.
+  bool is_raised() const { return !fleet_.setting().node.keep_protocol; }
   void act(Client& client);
   Words eval(Script script, std::span<const Addition> additions);
   void send_transfers(const Call& call, Request request, const std::vector<Transfer*>& transfers);
@@ -53,6 +55,7 @@ class Workload {
   void redis_read(const Call& call);
   void multi(const Call& call);
   void multi_in_two_slots(const Call& call);
+  void mset_in_two_slots(const Call& call);
   void watch(const Call& call);
   void script(const Call& call);
   void rename_in_slot(const Call& call) { rename(call, true); }
