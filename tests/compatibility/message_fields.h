@@ -41,7 +41,10 @@ inline auto fields(const request::DropCopies& m) { return std::tie(m.cluster); }
 inline auto fields(const request::Transact& m) { return std::tie(m.owned); }
 inline auto fields(const request::Poll& m) { return std::tie(m.query); }
 inline auto fields(const request::GroupPoll& m) { return std::tie(m.query); }
-inline auto fields(const request::Hold& m) { return std::tie(m.id, m.releases); }
+inline auto fields(const request::Hold& m) { return std::tie(m.id, m.releases, m.drains); }
+inline auto fields(const request::Prepare& m) { return std::tie(m.owned, m.transaction); }
+inline auto fields(const request::Finish& m) { return std::tie(m.id, m.applies); }
+inline auto fields(const request::Push& m) { return std::tie(m.id, m.wounds, m.waited_ms); }
 inline auto fields(const request::ReadChanges& m) {
   const ChangeQuery& q = m.query;
   return std::tie(q.prefix, q.cursor, q.token, q.with_values, q.catches_up, q.wait);

@@ -288,6 +288,17 @@ void add_messages(WireSamples& all, MessageType type) {
       break;
     case MessageType::hold:
       add_with_body("hold", sample_of(decode_request<Hold>, {kRequest, kHoldRequest}));
+      add("hold.drains", sample_of(decode_request<Hold>, {kRequest, {.id = 61, .drains = true}}));
+      break;
+    case MessageType::prepare:
+      add("prepare", sample_of(decode_request<Prepare>, {kRequest, {{.owned = sample_steps()}, {71, 72, 73}}}));
+      break;
+    case MessageType::finish:
+      add("finish", sample_of(decode_request<Finish>, {kRequest, {71, true}}));
+      break;
+    case MessageType::push:
+      add("push", sample_of(decode_request<Push>, {kRequest, {71, true, 72}}));
+      all["body_reply.push"] = body_of(sample_of(decode_reply<Push>, {kDone, Push::Result::aborted}), encode(kDone));
       break;
     case MessageType::body_reply:
       add("body_reply", sample_of(decode_reply<BrokerCall>, {kDone, "body"}));
