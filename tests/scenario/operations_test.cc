@@ -215,7 +215,7 @@ TEST_CASE("bad transactions are refused as a whole") {
     return error;
   };
   CHECK(fails({}) == Errc::invalid_argument);
-  CHECK(fails({TransactionStep::put("a", "1"), TransactionStep::put("b", "1")}) == Errc::different_slots);
+  CHECK(fails({TransactionStep::put("a", "1"), TransactionStep::put("", "1")}) == Errc::invalid_argument);
   CHECK(fails({TransactionStep::put("a", "1", {}, -1s)}) == Errc::invalid_argument);
   CHECK(fails(std::vector(2000, TransactionStep::read("a"))) == Errc::too_large);
   table.put("text", "x");

@@ -45,9 +45,17 @@ TEST_CASE("a node joins only a cluster whose partitioner has the same name") {
   CHECK(same.get("key")->value.view() == "value");
 }
 
-TEST_CASE("a transaction is refused if the partitioner separates keys of one hash slot") {
+TEST_CASE("a transaction takes keys of one hash slot that the partitioner separates") {
   const ByLength by_length;
   Node node{{.listen = "localhost:0"}, {.partitioner = &by_length}};
+  node.transact({TransactionStep::put("{a}1", "x"), TransactionStep::put("{a}22", "y")});
+  CHECK(node.get("{a}1")->value.view() == "x");
+  CHECK(node.get("{a}22")->value.view() == "y");
+}
+
+TEST_CASE("until the protocol is raised, a transaction is refused if the partitioner separates its keys") {
+  const ByLength by_length;
+  Node node{{.listen = "localhost:0", .keep_protocol = true}, {.partitioner = &by_length}};
   try {
     node.transact({TransactionStep::put("{a}1", "x"), TransactionStep::put("{a}22", "y")});
     FAIL("the transaction was not refused");
