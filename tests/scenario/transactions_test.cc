@@ -87,16 +87,6 @@ struct Accounts {
     return {Step::add(from, -1), Step::add(to, 1)};
   }
 
-  /// Runs until a frame of this type is delivered.
-  void run_until_frame(MessageType type) {
-    bool is_seen = false;
-    cluster.network().set_filter([&](const dht::Address&, const dht::Address&, dht::Lane, dht::Frame frame) {
-      is_seen |= MessageType{frame.type} == type;
-      return true;
-    });
-    REQUIRE(cluster.run_until([&] { return is_seen; }, 5s));
-    cluster.network().set_filter({});
-  }
   /// Lets node 0 answer a transfer from `a` to `b`, but not deliver its apply until `heal`.
   void commit_without_apply() {
     cluster.network().set_filter([](const dht::Address&, const dht::Address&, dht::Lane, dht::Frame frame) {
@@ -314,7 +304,9 @@ TEST_CASE_FIXTURE(ThreeCopies, "transactions with opposite homes do not deadlock
 }
 
 TEST_CASE_FIXTURE(ThreeCopies, "small transactions do not starve one that needs several of their keys") {
-  Steps wide = {Step::add(a, 1)};
+  Steps wide;
+  SUBCASE("it has another home") { wide.push_back(Step::add(a, 1)); }
+  SUBCASE("it has one partition") {}
   std::vector<std::string> keys;
   keys.reserve(16);
   std::vector<std::unique_ptr<Repeater>> small;
@@ -344,6 +336,27 @@ TEST_CASE_FIXTURE(ThreeCopies, "transactions on the same keys go in groups, and 
   CHECK(read(cluster, 1, a) == "80");
   CHECK(read(cluster, 1, b) == "120");
   CHECK(metrics(0).commits == 2);
+}
+
+TEST_CASE_FIXTURE(ThreeCopies, "a short deadline does not leave the outcome of other transactions unknown") {
+  cluster.network().set_latency(20ms, 20ms);
+  begin(2, transfer(a, b));
+  const PendingAnswer hasty = begin(2, transfer(a, b), 200ms);
+  const PendingAnswer patient = begin(2, transfer(a, b));
+  CHECK(wait_for(hasty).error);
+  CHECK_FALSE(wait_for(patient).error);
+}
+
+TEST_CASE_FIXTURE(ThreeCopies, "a group is not sent again for a caller that has cancelled") {
+  const PendingAnswer first = begin(2, transfer(a, b));
+  const auto ignore = [](std::error_code, const dht::TransactionResult&) {};
+  const dht::OperationId cancelled = cluster.node(2).transact(Steps{Step::add(a, -50), Step::add(b, 50)}, {}, ignore);
+  const PendingAnswer other = begin(2, transfer(a, b));
+  wait_for(first);
+  cluster.pause(0);
+  cluster.node(2).cancel(cancelled);
+  CHECK_FALSE(wait_for(other).error);
+  CHECK(read(cluster, 2, b) == "102");
 }
 
 TEST_CASE_FIXTURE(ThreeCopies, "a transaction that is held back can be cancelled") {

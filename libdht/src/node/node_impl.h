@@ -37,7 +37,7 @@
 #include "node/session/operations/operation_table.h"
 #include "node/session/session.h"
 #include "node/session/table/partition_dropper.h"
-#include "node/transactions/transaction_groups.h"
+#include "node/transactions/hot_keys.h"
 #include "node/watch/cut_finder.h"
 #include "node/watch/watch_service.h"
 #include "pubsub/cluster_broker.h"
@@ -232,8 +232,7 @@ class Node::Impl final : public detail::OutcomeFinder,
   std::unique_ptr<Membership> own_membership_;            ///< the default, or a wrapper around a static one, or null
   Membership* const membership_;
   const node::WatchParts watch_parts_{id_, strand_, operations_, *membership_, [this] { return current(); }};
-  node::TransactionGroups groups_{
-      {strand_, operations_, *request_memory_, *this, metrics_, [this] { return current(); }}};
+  node::HotKeys hot_keys_{{strand_, operations_, *request_memory_, *this, metrics_, [this] { return current(); }}};
   node::WatchService watches_{watch_parts_, watch_budgets()};
   const std::shared_ptr<pubsub::ClusterBroker> broker_ =
       std::make_shared<pubsub::ClusterBroker>(pubsub::ClusterBroker::Parts{

@@ -76,14 +76,14 @@ OperationId Node::Impl::transact(std::span<const TransactionStep> steps, const T
   const node::PartitionTable& table = session->table();
   std::error_code error = check_steps(steps);
   const bool is_cross_partition = !error && !table.share_partition(steps);
-  if (!error && steps.size() > 1) error = check_placement(steps, is_cross_partition, table.has_transactions());
+  if (!error && steps.size() > 1) error = check_placement(steps, is_cross_partition, table.allows_cross_partition());
   error = check_node(error, scope);
   if (!error && is_cross_partition) {
     if (base::only_reads(steps))
       return node::read_snapshot({session, operations_, metrics_}, steps, options.deadline, std::move(handler));
     // An attempt needs a write record of its own. A transaction that must wait for a failover would delay its group.
     if (!options.attempt && !table.lacks_primary(steps))
-      return groups_.submit(steps, options.deadline, std::move(handler));
+      return hot_keys_.submit(steps, options.deadline, std::move(handler));
   }
   return session->requests().submit(request::Transact{steps, {}, options.attempt, is_cross_partition}, options.deadline,
                                     handler, error);
@@ -167,7 +167,7 @@ void Node::Impl::cancel(OperationId id) {
 void Node::Impl::run_housekeeping() {
   const Instant now = strand_.now();
   for (const node::OperationPtr& operation : operations_.take_expired(now)) {
-    if (operation->is_forwarded_write() && !operation->is_relayed) ++metrics_.writes_in_doubt.unknown;
+    if (operation->is_forwarded_write() && operation->counts_as_doubt()) ++metrics_.writes_in_doubt.unknown;
     operation->fail(operation->given_up(Errc::not_applied));
   }
   const SessionPtr session = current();
@@ -178,7 +178,7 @@ void Node::Impl::run_housekeeping() {
     const auto is_former = [this](const node::Operation& one) { return one.in_cluster == former_->cluster(); };
     if (!needs_former_ && !operations_.has(is_former)) forget_former();
   }
-  groups_.run(now);
+  hot_keys_.run(now);
   broker_->run();
   scrubber_.run();
   const Instant wake_at = session->tick(now);

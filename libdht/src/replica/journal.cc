@@ -99,6 +99,11 @@ wire::PollAnswer Journal::read(const wire::GroupPoll& request) const {
   return read_group(request);
 }
 
+bool Journal::covers(const wire::GroupPoll& request, std::string_view key) const noexcept {
+  const auto watches_key = [key](const wire::GroupPoll::Member& added) { return key.starts_with(added.prefix); };
+  return feeds_.covers(key, feeds_.group(request.group)) || std::ranges::any_of(request.added, watches_key);
+}
+
 wire::PollAnswer Journal::read_group(const wire::GroupPoll& request) const {
   const FeedTable::Group& group = feeds_.group(request.group);
   if (group.digest != 0 && is_gone(request.after, group.horizon)) return {.status = PollStatus::gone};

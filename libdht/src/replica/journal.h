@@ -76,6 +76,8 @@ class Journal {
   bool has_news(const wire::GroupPoll& request) const noexcept {
     return feeds_.group(request.group).newest > request.after;
   }
+  /// True if a present or added member of the group watches the key.
+  bool covers(const wire::GroupPoll& request, std::string_view key) const noexcept;
   /// Answers a poll that changes the members. New feeds get their ids from `random`.
   wire::PollAnswer change_group(const wire::GroupPoll& request, std::uint64_t random, Instant now);
   /// Returns true if it has closed the last feeds that no group polls.

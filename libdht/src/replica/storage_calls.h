@@ -122,6 +122,8 @@ class StorageCalls {
   ReplicaRunner& runner() const noexcept { return runner_; }
   /// True if a read has met damage.
   bool has_hole() const noexcept { return has_hole_; }
+  /// For damage that the storage has not noticed.
+  void note_hole() noexcept { has_hole_ = true; }
   bool is_idle() const noexcept {
     return std::apply([](const auto&... maps) { return (maps.empty() && ...); }, awaited_);
   }

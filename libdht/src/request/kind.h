@@ -32,7 +32,8 @@ using wire::FixedReader;
 using wire::MessageType;
 
 struct Traits {
-  /// Only requests of clients count for the limit of memory. Those of watches wait most of the time.
+  /// Only requests of clients count for the limit of memory. Those of watches wait most of the time. The requests
+  /// that end a doubt or an intent have the origin `watch`, too, because no limit may refuse them.
   enum class Origin : std::uint8_t { client, join, watch };
   /// A request for a `fixed_partition` names places of one cluster, and cannot go on in another one. A request for a
   /// `node` never goes to another node.

@@ -15,6 +15,9 @@ namespace dht::wire {
 /// Random, and new for each attempt.
 using TransactionId = std::uint64_t;
 
+/// The first priority of a millisecond of cluster time.
+constexpr std::uint64_t priority_at(std::uint64_t cluster_ms) noexcept { return cluster_ms << 16U; }
+
 struct TransactionRef {
   TransactionId id = 0;
   PartitionId home = 0;        ///< the partition that decides

@@ -111,7 +111,8 @@ class SnapshotRead final : public std::enable_shared_from_this<SnapshotRead> {
     if (--unanswered_ > 0) return;
     if (!has_conflict_) return succeed();
     ++parts_.metrics.transactions.snapshot_conflicts;
-    ++conflicts_ < kMostSnapshotConflicts ? read() : read_with_intents();
+    ++conflicts_;
+    conflicts_ < kMostSnapshotConflicts ? read() : read_with_intents();
   }
 
   void succeed() {

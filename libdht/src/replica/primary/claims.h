@@ -1,5 +1,5 @@
-// Claims: the keys for which parked prepares and commits wait. A prepare yields to the claim of an older transaction.
-// Otherwise a transaction that needs two keys could wound their holders in turn for ever, and never get both.
+// Claims: the keys for which parked transactions wait. A prepare yields to the claim of an older transaction. Otherwise
+// younger ones could take two keys in turn for ever, and a transaction that needs both would never run.
 //
 // A parked request may end unseen, so a claim expires unless its request is parked again.
 //
@@ -22,6 +22,14 @@ namespace dht::replica {
 
 class Claims {
  public:
+  /// The id of a request that has none. Requests for the same keys share a claim, because they run together.
+  static wire::TransactionId id_of(std::span<const TransactionStep> steps) noexcept {
+    wire::TransactionId id = 0;
+    for (const TransactionStep& step : steps)
+      id = (id * 31) + hash_of(step);
+    return id;
+  }
+
   bool empty() const noexcept { return claims_.empty(); }
 
   void add(const wire::TransactionRef& transaction, std::span<const TransactionStep> steps, Instant until) {

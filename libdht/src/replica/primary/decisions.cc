@@ -50,7 +50,7 @@ request::Push::Result Decisions::push(const request::Push& request, Duration pat
   if (open == open_.end()) return State::aborted;
   const Duration allowed = patience * (1U << std::min(open->earlier_attempts, kMostDoublings));
   if (!request.wounds && std::chrono::milliseconds(request.waited_ms) < allowed) return State::open;
-  effects.done.push_back({std::move(open->on_abort), kWounded});
+  effects.done.push_back({std::move(open->on_abort), kTryAgain});
   close(request.id, effects);
   return State::aborted;
 }

@@ -20,8 +20,8 @@
 
 namespace dht::replica {
 
-/// Ends an attempt that a push has aborted. The next attempt may begin at once.
-inline constexpr Errc kWounded = Errc::cancelled;
+/// Ends an attempt that a push has aborted, or whose prepare is in doubt. The next attempt may begin at once.
+inline constexpr Errc kTryAgain = Errc::cancelled;
 /// Ends an attempt whose home has stopped serving. Its sender routes it again, like a write of a former term.
 inline constexpr Errc kRouteAgain = wire::kWrongTerm;
 
@@ -29,7 +29,7 @@ struct OpenTransaction {
   wire::TransactionId id = 0;
   std::uint32_t earlier_attempts = 0;
   std::size_t participants = 0;
-  DoneHandler on_abort{};  ///< gets kWounded or kRouteAgain, unless the id is committed or closed
+  DoneHandler on_abort{};  ///< gets kTryAgain or kRouteAgain, unless the id is committed or closed
 };
 
 struct Decision {

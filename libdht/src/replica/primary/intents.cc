@@ -55,11 +55,11 @@ Intent* Intents::blocker_of_prepare(std::span<const TransactionStep> steps) cons
   return std::ranges::max_element(all_, is_older)->get();
 }
 
-Intent* Intents::blocker_of_listing(std::string_view prefix, Instant arrived) const noexcept {
-  const auto is_listed = [&](const std::string& key) { return key.starts_with(prefix) && is_written(key); };
+Intent* Intents::blocker_of_listing(Function<bool(std::string_view)> is_listed, Instant arrived) const {
+  const auto may_be_stale = [&](const std::string& key) { return is_written(key) && is_listed(key); };
   for (const std::unique_ptr<Intent>& intent : all_) {
     const bool was_open = intent->is_inherited || intent->since <= arrived;
-    if (was_open && std::ranges::any_of(intent->keys, is_listed)) return intent.get();
+    if (was_open && std::ranges::any_of(intent->keys, may_be_stale)) return intent.get();
   }
   return nullptr;
 }
@@ -82,14 +82,15 @@ void Intents::add(const wire::TransactionRef& transaction, std::span<const Trans
     lock(intent, step.key, step.may_write());
 }
 
-void Intents::inherit(std::string stored) {
+bool Intents::inherit(std::string stored) {
   const std::optional<StoredIntent> decoded = decode_intent(stored);
-  if (!decoded) return;
+  if (!decoded) return false;
   Intent& intent = add_intent(decoded->transaction, decoded->locks.size());
   intent.is_inherited = true;
   for (const StoredIntent::Lock& one : decoded->locks)
     lock(intent, one.key, one.writes);
   intent.stored = std::move(stored);
+  return true;
 }
 
 Intent& Intents::add_intent(const wire::TransactionRef& transaction, std::size_t most_keys) {

@@ -13,6 +13,7 @@
 #include <unordered_map>
 #include <vector>
 
+#include <dht/function.h>
 #include <dht/scheduler.h>
 #include <dht/transaction.h>
 
@@ -56,7 +57,7 @@ class Intents {
   Intent* blocker_of_prepare(std::span<const TransactionStep> steps) const noexcept;
   /// A transaction that was acknowledged before a listing arrived may not be applied yet. Later intents do not count,
   /// because they could block the listing for ever.
-  Intent* blocker_of_listing(std::string_view prefix, Instant arrived) const noexcept;
+  Intent* blocker_of_listing(Function<bool(std::string_view)> is_listed, Instant arrived) const;
 
   /// True if a vote depends on the key, so that its entry must neither expire nor be evicted.
   bool is_promised(std::string_view key) const noexcept {
@@ -69,8 +70,8 @@ class Intents {
 
   /// Locks the keys of a prepare, which `blocker_of_prepare` must allow.
   void add(const wire::TransactionRef& transaction, std::span<const TransactionStep> steps, Instant now);
-  /// Adds an intent of an earlier term from the value of its entry. Ignores a malformed one.
-  void inherit(std::string stored);
+  /// Adds an intent of an earlier term from the value of its entry. Returns false if that is malformed.
+  bool inherit(std::string stored);
   void erase(const Intent& intent);
   void clear() noexcept;
 

@@ -38,19 +38,14 @@ void Ledger::load(OperationQueue::Task then, ReplicaActions& effects) {
     return;
   }
   loading_ = Loading::running;
-  const auto begin = [this](LoadJob job, ReplicaActions& later) {
+  auto begin = [this, job = LoadJob{copy_.stream.term, std::move(then)}](ReplicaActions& later) mutable {
     intents_.clear();
     decisions_.drop_decided();
     is_outdated_ = true;
     job.unread_keys.emplace_back(kLedgerKey);
     read_next(std::move(job), later);
   };
-  sequencer_.turns().wait(
-      kWholePartition,
-      [begin, job = LoadJob{copy_.stream.term, std::move(then)}](ReplicaActions& later) mutable {
-        begin(std::move(job), later);
-      },
-      effects);
+  sequencer_.turns().wait(kWholePartition, std::move(begin), effects);
 }
 
 void Ledger::read_next(LoadJob job, ReplicaActions& effects) {
@@ -74,15 +69,18 @@ bool Ledger::take(LoadJob& job, StorageReadResult read) {
   if (read.error || copy_.role != Role::primary) return false;
   const bool is_ledger = job.unread_keys.back() == kLedgerKey;
   job.unread_keys.pop_back();
-  if (!read.entry) return true;
-  if (!is_ledger) {
-    intents_.inherit(std::move(read.entry->value).release());
-    return true;
-  }
-  StoredLedger ledger = decode_ledger(read.entry->value.view()).value_or(StoredLedger{});
-  for (const wire::TransactionId id : ledger.intents)
+  const bool is_sound = is_ledger ? !read.entry || take_ledger(job, read.entry->value.view())
+                                  : read.entry && intents_.inherit(std::move(read.entry->value).release());
+  if (!is_sound) copy_.storage.note_hole();
+  return is_sound;
+}
+
+bool Ledger::take_ledger(LoadJob& job, std::string_view value) {
+  std::optional<StoredLedger> ledger = decode_ledger(value);
+  if (!ledger) return false;
+  for (const wire::TransactionId id : ledger->intents)
     job.unread_keys.push_back(intent_key(id));
-  for (StoredDecision& decision : ledger.decisions)
+  for (StoredDecision& decision : ledger->decisions)
     decisions_.add({std::move(decision)});
   return true;
 }
@@ -96,7 +94,7 @@ void Ledger::end_load(LoadJob job, bool is_complete, ReplicaActions& effects) {
 
 // Changes.
 
-StoredLedger Ledger::present() const {
+StoredLedger Ledger::to_stored() const {
   StoredLedger ledger;
   for (const std::unique_ptr<Intent>& intent : intents_.all()) {
     if (is_stored_intent(intent)) ledger.intents.push_back(intent->transaction.id);
@@ -134,7 +132,7 @@ std::optional<StorageWriteResult> Ledger::store_intent(wire::TransactionId id, c
   std::string value = encode(contents);
   if (value.size() > kMaxValueBytes) return StorageWriteResult{.error = Errc::too_large};
 
-  StoredLedger ledger = present();
+  StoredLedger ledger = to_stored();
   ledger.intents.push_back(id);
   const std::string key = intent_key(id);
   const StorageChange put{StorageChange::Kind::put, key, value, copy_.clock.next()};
@@ -146,7 +144,7 @@ std::optional<StorageWriteResult> Ledger::store_intent(wire::TransactionId id, c
 std::optional<StorageWriteResult> Ledger::store_decision(Decision decision, std::span<const StorageChange> changes,
                                                          std::string_view record, ReplicaActions& effects) {
   DHT_ASSERT(decisions_.is_open(decision.stored.id));
-  StoredLedger ledger = present();
+  StoredLedger ledger = to_stored();
   ledger.decisions.push_back(decision.stored);
   // A storage that fails inside `store` aborts all open transactions, but this one is numbered by then.
   decision.seq = copy_.history.seq() + 1;
@@ -169,6 +167,7 @@ void Ledger::unlock_after_failure(wire::TransactionId id, ReplicaActions& effect
 
 void Ledger::finish(const request::Finish& request, const ClusterTime& time, DoneHandler handler,
                     ReplicaActions& effects) {
+  // A task of the queue would cost an allocation.
   if (sequencer_.turns().is_idle()) return finish_in_turn(request, time, std::move(handler), effects);
   sequencer_.turns().wait(
       kWholePartition,
@@ -192,7 +191,7 @@ void Ledger::finish_in_turn(const request::Finish& request, const ClusterTime& t
   std::vector<StorageChange> changes = applied.changes;
   const std::string key = intent_key(request.id);
   changes.push_back({.kind = StorageChange::Kind::erase, .key = key});
-  StoredLedger ledger = present();
+  StoredLedger ledger = to_stored();
   std::erase(ledger.intents, request.id);
   sequencer_.set_time(time);
   const auto cause = applied.changes.empty() ? std::nullopt : std::optional(ChangeCause::client);
@@ -238,7 +237,7 @@ void Ledger::forget_applied(Instant now, ReplicaActions& effects) {
   forget_at_.reset();
   const auto forget = [this](ReplicaActions& later) {
     if (!is_outdated_ || !is_loaded() || !sequencer_.status().is_serving()) return;
-    if (!store(present(), {}, std::nullopt, {}, later)) sequencer_.await_change(kWholePartition);
+    if (!store(to_stored(), {}, std::nullopt, {}, later)) sequencer_.await_change(kWholePartition);
   };
   sequencer_.turns().wait(kWholePartition, forget, effects);
 }

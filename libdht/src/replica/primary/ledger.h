@@ -69,11 +69,12 @@ class Ledger {
 
   void read_next(LoadJob job, ReplicaActions& effects);
   bool take(LoadJob& job, StorageReadResult read);
+  bool take_ledger(LoadJob& job, std::string_view value);
   void end_load(LoadJob job, bool is_complete, ReplicaActions& effects);
   void finish_in_turn(const request::Finish& request, const ClusterTime& time, DoneHandler handler,
                       ReplicaActions& effects);
   void note_written(const StoredIntent& intent, ReplicaActions& effects) const;
-  StoredLedger present() const;
+  StoredLedger to_stored() const;
   /// Makes one change of `changes` and the ledger's entry.
   std::optional<StorageWriteResult> store(const StoredLedger& ledger, std::vector<StorageChange> changes,
                                           std::optional<ChangeCause> cause, std::string_view record,

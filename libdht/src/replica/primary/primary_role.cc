@@ -55,6 +55,7 @@ void PrimaryRole::activate(ReplicaActions& effects) {
 
 void PrimaryRole::load_ledger(ReplicaActions& effects) {
   ledger_.load([this](ReplicaActions& later) { open_when_level(later); }, effects);
+  open_when_level(effects);
 }
 
 void PrimaryRole::open_when_level(ReplicaActions& effects) {

@@ -62,10 +62,17 @@ struct Operation : DeadlineWheel::Link {
     return {.error = Errc::not_applied};
   }
   virtual std::size_t request_bytes() const { return 0; }
+  // These two are called under the lock of the table; see base::Flow.
+  virtual bool has_hung_up() const { return timing.flow && timing.flow->has_hung_up; }
+  virtual bool is_abandoned(Instant now, Duration lease) const {
+    return timing.flow && timing.flow->is_abandoned(now, lease);
+  }
 
   /// True if the operation may be sent again even if it may have been carried out.
   bool is_repeatable() const { return facts.effect != request::Effect::writes; }
   bool is_sent_to(NodeId node) const { return state == State::sent && sent_to == node; }
+  /// False if the outcome is not that of a write of this node's clients.
+  bool counts_as_doubt() const { return !is_relayed && traits.type != wire::MessageType::prepare; }
   bool is_forwarded_write() const { return state == State::sent && !is_repeatable(); }
   bool is_tried_again_after(std::error_code error) const {
     return error && is_repeatable() && traits.target != request::Traits::Target::node && error == Errc::not_applied;

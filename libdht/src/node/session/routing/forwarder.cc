@@ -59,7 +59,7 @@ void OutcomeResolver::resolve(Reply reply, const OperationTable::Filter& is_in_d
     }
     return !write.sent_to && write.inquiry != Inquiry::open;
   });
-  if (ended && !ended->is_relayed) ++parts_.endings.unknown;
+  if (ended && ended->counts_as_doubt()) ++parts_.endings.unknown;
   if (ended) return ended->fail(Errc::outcome_unknown);
   if (!question) return;
   const OperationId asked = question->id;
@@ -88,14 +88,14 @@ void OutcomeResolver::take_answer(const Parts& parts, OperationId id, std::uint6
     if (!outcome.proves_absence(now - write.sent_at)) return is_applied || !write.sent_to;
     write.state = Operation::State::parked;
     absent_in = write.in_cluster;
-    return write.timing.flow && write.timing.flow->has_hung_up;
+    return write.has_hung_up();
   });
   if (absent_in) {
     ++parts.endings.not_applied;
     return ended ? ended->fail(Errc::not_applied) : parts.host.route_in(*absent_in, id);
   }
   if (!ended) return;
-  ++(is_applied ? parts.endings.applied : parts.endings.unknown);
+  if (ended->counts_as_doubt()) ++(is_applied ? parts.endings.applied : parts.endings.unknown);
   if (!is_applied || !ended->complete(outcome.reply())) ended->fail(Errc::outcome_unknown);
 }
 

@@ -124,6 +124,8 @@ std::optional<replica::ReadOutcome> Primary::get(std::string_view key, std::opti
 std::optional<replica::WriteOutcome> Primary::write(const WriteRequest& request, const WriteOptions& options,
                                                     WriteHandler& handler) {
   ++slot_.operations;
+  // A member of release 0.7.0 forwards any key.
+  if (base::is_reserved_key(request.key)) return replica::WriteOutcome{.error = Errc::invalid_argument};
   if (role_.waits_for_storage() &&
       !reserve_for_wait(request.key.size() + request.value.size() + options.precondition.value.size(), handler))
     return replica::WriteOutcome{.error = Errc::overloaded};
@@ -140,6 +142,8 @@ template <typename Run>
 std::optional<replica::TransactionOutcome> Primary::run_steps(std::span<const TransactionStep> steps,
                                                               TransactionHandler& handler, Run run) {
   ++slot_.operations;
+  if (std::ranges::any_of(steps, base::is_reserved_key, &TransactionStep::key))
+    return replica::TransactionOutcome{.error = Errc::invalid_argument};
   if (role_.waits_for_storage() && !reserve_for_wait(bytes_of(steps), handler))
     return replica::TransactionOutcome{.error = Errc::overloaded};
   const std::uint64_t added_bytes = bytes_added_by(steps);
@@ -163,7 +167,7 @@ std::optional<replica::TransactionOutcome> Primary::coordinate(std::span<const T
                                                                const wire::WriteAttempt& attempt, Duration wait,
                                                                TransactionHandler& handler) {
   // The node that began the transaction may have joined another cluster since.
-  if (!table_.has_transactions()) return replica::TransactionOutcome{.error = Errc::different_slots};
+  if (!table_.allows_cross_partition()) return replica::TransactionOutcome{.error = Errc::different_slots};
   if (!reserve_for_wait(bytes_of(steps), handler)) return replica::TransactionOutcome{.error = Errc::overloaded};
   const Instant deadline = now_ + before_refusal(wait + kWaitMargin);
   auto begin = [&host = parts_.transactions, steps = OwnedSteps(steps), attempt, deadline,
@@ -182,7 +186,7 @@ bool Primary::open(replica::OpenTransaction transaction) {
 
 std::optional<replica::TransactionOutcome> Primary::prepare(const request::Prepare& request,
                                                             TransactionHandler& handler) {
-  if (!table_.has_transactions()) return replica::TransactionOutcome{.error = Errc::different_slots};
+  if (!table_.allows_cross_partition()) return replica::TransactionOutcome{.error = Errc::different_slots};
   if (request.transaction.home >= table_.size() || !table_.share_partition(request.steps()))
     return replica::TransactionOutcome{.error = Errc::invalid_argument};
   return run_steps(request.steps(), handler, [&](const replica::OperationTime& time, replica::Shortage shortage) {

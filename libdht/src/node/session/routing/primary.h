@@ -56,10 +56,11 @@ class Primary {
   PartitionSlot& slot() noexcept { return slot_; }
   void set_operation(OperationId id) noexcept { operation_ = id; }
 
-  /// True if a transaction blocks the request, which must then be parked. Ask this before each request runs.
+  /// True if a transaction blocks the request, which must then be parked. Ask this before each request runs. A request
+  /// that is blocked also claims its keys, and may wound that transaction.
   template <typename Kind>
   bool must_wait(const Kind& request, const Arrival& arrival) {
-    const bool may_be_blocked = std::is_base_of_v<request::Transact, Kind> || !ledger().intents().empty();
+    const bool may_be_blocked = std::is_base_of_v<request::Transact, Kind> || has_locks();
     return may_be_blocked && is_blocked(request, arrival);
   }
   /// The same for the commit of the home's own `steps`.
@@ -101,6 +102,7 @@ class Primary {
 
  private:
   replica::Ledger& ledger() noexcept { return role_.ledger(); }
+  bool has_locks() noexcept { return !ledger().intents().empty() || !ledger().claims().empty(); }
   bool may_open() noexcept { return !table_.is_draining() && !ledger().decisions().is_full(); }
   // In primary_waits.cc.
   bool is_blocked(const request::Get& request, const Arrival& arrival);
@@ -112,8 +114,10 @@ class Primary {
   bool is_blocked(const request::GroupPoll& request, const Arrival& arrival);
   bool is_blocked(const request::Merge& request, const Arrival& arrival);
   static bool is_blocked(const auto& /*other*/, const Arrival& /*arrival*/) noexcept { return false; }
-  /// Returns false if `intent` is null. `waiter` is that of `Intent::block`.
-  bool wait_for(replica::Intent* intent, const wire::TransactionRef* waiter = nullptr);
+  bool waits_for_keys(std::span<const TransactionStep> steps, const Arrival& arrival);
+  bool waits_for_prefix(std::string_view prefix, const Arrival& arrival);
+  /// Returns false if `intent` is null. Otherwise calls `Intent::block`, and sends its push.
+  bool meets(replica::Intent* intent, const wire::TransactionRef* waiter = nullptr);
   void claim(const wire::TransactionRef& transaction, std::span<const TransactionStep> steps);
   bool awaits_raise(const Arrival& arrival) const noexcept;
 

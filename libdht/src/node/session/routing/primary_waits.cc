@@ -1,11 +1,12 @@
 // Primary: which requests must wait for a transaction over several partitions.
-#include <algorithm>
+#include <chrono>
+#include <vector>
 
 #include "node/session/routing/primary.h"
 
 namespace dht::node {
 
-bool Primary::wait_for(replica::Intent* intent, const wire::TransactionRef* waiter) {
+bool Primary::meets(replica::Intent* intent, const wire::TransactionRef* waiter) {
   if (intent == nullptr) return false;
   if (const std::optional<request::Push> wound = intent->block(waiter, now_)) {
     const auto send = [&host = parts_.transactions, partition = slot_.replica->partition(),
@@ -23,30 +24,45 @@ void Primary::claim(const wire::TransactionRef& transaction, std::span<const Tra
 
 /// The sender may know of a raised protocol version before this node does.
 bool Primary::awaits_raise(const Arrival& arrival) const noexcept {
-  return !table_.has_transactions() && arrival.revision > slot_.revision;
+  return !table_.allows_cross_partition() && arrival.revision > slot_.revision;
 }
 
 bool Primary::is_blocked(const request::Get& request, const Arrival& /*arrival*/) {
-  return wait_for(ledger().intents().blocker_of(request.key, false));
+  return meets(ledger().intents().blocker_of(request.key, false));
 }
 
 bool Primary::is_blocked(const request::Write& request, const Arrival& /*arrival*/) {
-  return wait_for(ledger().intents().blocker_of(request.request.key, true));
+  return meets(ledger().intents().blocker_of(request.request.key, true));
 }
 
 /// A transaction over several partitions meets intents only with its parts. It does not begin while a participant is
 /// down, because it would lock the other keys in vain.
 bool Primary::is_blocked(const request::Transact& request, const Arrival& arrival) {
   const std::span<const TransactionStep> steps = request.steps();
-  const replica::Intents& intents = ledger().intents();
   const bool may_begin = steps.size() == 1 || (may_open() && !awaits_raise(arrival) && !table_.lacks_primary(steps));
-  if (intents.empty() && may_begin) return false;
-  return table_.share_partition(steps) ? wait_for(intents.blocker_of(steps)) : !may_begin;
+  if (may_begin && !has_locks()) return false;
+  return table_.share_partition(steps) ? waits_for_keys(steps, arrival) : !may_begin;
+}
+
+/// A request for several keys takes part in wound-wait, with the time of its arrival as its priority.
+bool Primary::waits_for_keys(std::span<const TransactionStep> steps, const Arrival& arrival) {
+  replica::Intent* const intent = ledger().intents().blocker_of(steps);
+  if (steps.size() <= 1) return meets(intent);
+  if (intent == nullptr) {
+    if (!ledger().claims().empty()) effects_.unblocks |= ledger().claims().erase(replica::Claims::id_of(steps));
+    return false;
+  }
+  const auto waited_ms = static_cast<std::uint64_t>((now_ - arrival.at) / std::chrono::milliseconds(1));
+  const std::uint64_t arrived_ms = table_.cluster_time(now_).now_ms - waited_ms;
+  const wire::TransactionRef waiter{replica::Claims::id_of(steps), slot_.replica->partition(),
+                                    wire::priority_at(arrived_ms + 1) - 1};
+  claim(waiter, steps);
+  return meets(intent, &waiter);
 }
 
 bool Primary::is_blocked(const request::Prepare& request, const Arrival& arrival) {
   if (awaits_raise(arrival)) return true;
-  const bool waits = wait_for(ledger().intents().blocker_of_prepare(request.steps()), &request.transaction) ||
+  const bool waits = meets(ledger().intents().blocker_of_prepare(request.steps()), &request.transaction) ||
                      ledger().claims().has_older(request.transaction, request.steps());
   if (waits) claim(request.transaction, request.steps());
   return waits;
@@ -55,27 +71,35 @@ bool Primary::is_blocked(const request::Prepare& request, const Arrival& arrival
 bool Primary::must_wait(const wire::TransactionRef& transaction, std::span<const TransactionStep> steps) {
   // The commit of an aborted transaction fails, and must wound nobody.
   if (ledger().intents().empty() || !ledger().decisions().is_open(transaction.id)) return false;
-  const bool waits = wait_for(ledger().intents().blocker_of(steps), &transaction);
+  const bool waits = meets(ledger().intents().blocker_of(steps), &transaction);
   if (waits) claim(transaction, steps);
   return waits;
 }
 
+bool Primary::waits_for_prefix(std::string_view prefix, const Arrival& arrival) {
+  const auto is_listed = [prefix](std::string_view key) { return key.starts_with(prefix); };
+  return meets(ledger().intents().blocker_of_listing(is_listed, arrival.at));
+}
+
 bool Primary::is_blocked(const request::ListPartition& request, const Arrival& arrival) {
-  return wait_for(ledger().intents().blocker_of_listing(request.prefix, arrival.at));
+  return waits_for_prefix(request.prefix, arrival);
 }
 
 bool Primary::is_blocked(const request::Poll& request, const Arrival& arrival) {
-  return wait_for(ledger().intents().blocker_of_listing(request.query.prefix, arrival.at));
+  return waits_for_prefix(request.query.prefix, arrival);
 }
 
-bool Primary::is_blocked(const request::GroupPoll& /*request*/, const Arrival& arrival) {
-  return wait_for(ledger().intents().blocker_of_listing({}, arrival.at));
+bool Primary::is_blocked(const request::GroupPoll& request, const Arrival& arrival) {
+  const auto is_watched = [&](std::string_view key) { return slot_.replica->journal().covers(request.query, key); };
+  return meets(ledger().intents().blocker_of_listing(is_watched, arrival.at));
 }
 
-bool Primary::is_blocked(const request::Merge& request, const Arrival& /*arrival*/) {
-  return std::ranges::any_of(request.batch.changes, [this](const wire::Change& change) {
-    return wait_for(ledger().intents().blocker_of(change.key, true));
-  });
+bool Primary::is_blocked(const request::Merge& request, const Arrival& arrival) {
+  std::vector<TransactionStep> writes;
+  writes.reserve(request.batch.changes.size());
+  for (const wire::Change& change : request.batch.changes)
+    writes.push_back(TransactionStep::put(change.key, {}));
+  return waits_for_keys(writes, arrival);
 }
 
 }  // namespace dht::node

@@ -15,7 +15,7 @@
 namespace dht::node {
 
 template <typename Kind>
-class RequestOperation final : public Operation {
+class RequestOperation : public Operation {
  public:
   /// Without `keeps_request`, the operation can only be answered.
   RequestOperation(Kind request, request::Handler<Kind>&& on_result, bool keeps_request = true)

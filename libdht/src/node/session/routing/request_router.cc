@@ -27,8 +27,7 @@ void RequestRouter::assign(Operation& operation) const {
 bool RequestRouter::is_late(const Operation& operation, Instant now) const {
   constexpr Duration kSlack = std::chrono::milliseconds(20);  // a write with a deadline of zero gets one attempt
   if (operation.is_repeatable()) return false;
-  const base::Flow* const flow = operation.timing.flow.get();
-  return now > operation.deadline + kSlack || (flow != nullptr && flow->is_abandoned(now, table_.lease()));
+  return now > operation.deadline + kSlack || operation.is_abandoned(now, table_.lease());
 }
 
 void RequestRouter::begin(OperationPtr operation, NodeId primary) {

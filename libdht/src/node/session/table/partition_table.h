@@ -158,7 +158,7 @@ class PartitionTable final : public replica::ReplicaRunner {
     return has_down_members_.load(std::memory_order_relaxed) && has_down_primary(steps);
   }
   /// See `ClusterMap::has_cross_partition_transactions`.
-  bool has_transactions() const noexcept { return has_transactions_.load(std::memory_order_relaxed); }
+  bool allows_cross_partition() const noexcept { return allows_cross_partition_.load(std::memory_order_relaxed); }
 
   /// Calls `visit(slot)` under the slot's lock, and returns its result.
   template <typename Visit>
@@ -312,7 +312,7 @@ class PartitionTable final : public replica::ReplicaRunner {
   std::atomic<bool> is_paused_ = false;
   std::atomic<bool> is_held_ = false;
   std::atomic<unsigned> drains_ = 0;
-  std::atomic<bool> has_transactions_ = false;
+  std::atomic<bool> allows_cross_partition_ = false;
   std::atomic<bool> has_down_members_ = false;
   std::atomic<bool> is_detached_ = false;
   std::atomic<bool> is_retired_ = false;

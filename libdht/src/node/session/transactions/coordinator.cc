@@ -53,7 +53,7 @@ class TransactionAttempt final : public std::enable_shared_from_this<Transaction
   void commit();
   void run_commit(Primary& home);
   void on_commit(std::error_code error, TransactionResult result);
-  /// Call it only if the commit has certainly no number. With kWounded, the next attempt follows.
+  /// Call it only if the commit has certainly no number. With kTryAgain, the next attempt follows.
   void abort(std::error_code error, TransactionResult failure = {});
   /// Returns true if the id was still open, and so has no decision.
   bool close();
@@ -141,7 +141,7 @@ void TransactionAttempt::on_vote(const base::TransactionPart& part, std::error_c
   if (!error && vote.steps.size() != part.steps.size()) error = Errc::outcome_unknown;
   const bool may_have_intent = !error || error == Errc::outcome_unknown;
   // A prepare in doubt is never repeated under its id, because it could arrive after the release.
-  if (error == Errc::outcome_unknown) error = replica::kWounded;
+  if (error == Errc::outcome_unknown) error = replica::kTryAgain;
   TransactionResult failure = part.failure(vote);
   bool is_late = false;
   {
@@ -206,7 +206,7 @@ void TransactionAttempt::on_commit(std::error_code error, TransactionResult resu
 }
 
 void TransactionAttempt::abort(std::error_code error, TransactionResult failure) {
-  const bool is_wounded = error == replica::kWounded;
+  const bool is_wounded = error == replica::kTryAgain;
   std::vector<PartitionId> prepared;
   bool has_all_votes = false;
   {
@@ -257,7 +257,7 @@ void Coordinators::coordinate(OwnedSteps steps, const wire::WriteAttempt& attemp
 /// The cluster time, with a counter for the transactions of one millisecond.
 std::uint64_t Coordinators::next_priority() {
   const PartitionTable& table = parts_.primaries.table;
-  const std::uint64_t by_time = table.cluster_time(table.now()).now_ms << 16U;
+  const std::uint64_t by_time = wire::priority_at(table.cluster_time(table.now()).now_ms);
   std::uint64_t last = last_priority_.load();
   while (!last_priority_.compare_exchange_weak(last, std::max(last + 1, by_time))) {
     // Another thread has taken a priority.

@@ -1,8 +1,8 @@
-// TransactionGroups: lets the transactions of this node's clients share a commit if they use the same keys. An intent
+// HotKeys: lets the transactions of this node's clients share a commit if they use the same keys. An intent
 // holds its key for two replicated writes, so a hot key would otherwise take few transactions a second.
 //
 // A transaction over several partitions is held back while one of its keys is in a *flight*, which is another such
-// transaction from this node. When the flight ends, the waiting ones go as one transaction, in their order. The home
+// transaction from this node. When the flight ends, the waiting ones go as a TransactionGroup, in their order. The home
 // cannot form the groups, because a change has only one write record.
 //
 // Thread rule: may be called from any thread, with no lock held.
@@ -22,10 +22,11 @@
 #include "base/id_map.h"
 #include "base/mutex.h"
 #include "node/session/session.h"
+#include "node/transactions/transaction_group.h"
 
 namespace dht::node {
 
-class TransactionGroups {
+class HotKeys {
  public:
   struct Parts {
     Scheduler& strand;
@@ -36,7 +37,7 @@ class TransactionGroups {
     std::function<std::shared_ptr<ClusterSession>()> current_session;
   };
 
-  explicit TransactionGroups(Parts parts) : parts_(std::move(parts)) {}
+  explicit HotKeys(Parts parts) : parts_(std::move(parts)) {}
 
   /// As `Table::transact`, for steps that write and have no attempt.
   OperationId submit(std::span<const TransactionStep> steps, std::chrono::milliseconds deadline,
@@ -45,28 +46,23 @@ class TransactionGroups {
   void run(Instant now);
 
  private:
-  struct Member;
   struct Flight;
-  class Group;
   using FlightPtr = std::shared_ptr<Flight>;
 
   static constexpr std::size_t kMostKeptKeys = 4096;
 
   FlightPtr make_flight(std::span<const TransactionStep> steps) const;
-  Flight* find_conflict(const Flight& flight) const DHT_REQUIRES(mutex_);
-  void take_off(Flight& flight) DHT_REQUIRES(mutex_);
-  void wait_for(Flight& flight, Member member) DHT_REQUIRES(mutex_);
-  /// Frees the keys of the flight, and returns the transactions that have waited for it.
-  std::vector<Member> land(Flight& flight);
+  OperationId hold(Flight& conflict, GroupMember member, TransactionHandler handler);
+  FlightPtr find_conflict(const Flight& flight) const DHT_REQUIRES(mutex_);
+  void mark_keys(Flight& flight) DHT_REQUIRES(mutex_);
+  void hold_back(Flight& flight, GroupMember member) DHT_REQUIRES(mutex_);
+  /// Returns the transactions that have waited for the flight.
+  std::vector<GroupMember> free_keys(Flight& flight);
   /// Sends the first transaction with those that fit to it. The others wait for this flight.
-  void launch(std::vector<Member> waiting);
-  void on_result(Flight& flight, std::vector<Member> members, std::error_code error, TransactionResult result);
-  void split_result(const std::vector<Member>& members, TransactionResult result);
-  /// Answers the members for which the failure is final, and returns the others.
-  std::vector<Member> split_failure(std::vector<Member> members, std::error_code error,
-                                    const TransactionResult& result);
-  bool set_state(const Member& member, Operation::State state);
-  void answer(const Member& member, std::error_code error, TransactionResult result = {});
+  void send_next_group(std::vector<GroupMember> waiting);
+  void on_result(Flight& flight, TransactionGroup& group, std::error_code error, TransactionResult result);
+  bool set_state(const GroupMember& member, Operation::State state);
+  void answer(const GroupMember& member, std::error_code error, TransactionResult result = {});
 
   const Parts parts_;
   /// No result depends on the seed, which is an address so that clients cannot choose keys that collide.

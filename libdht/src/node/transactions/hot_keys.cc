@@ -1,0 +1,232 @@
+#include "node/transactions/hot_keys.h"
+
+#include <algorithm>
+#include <iterator>
+#include <utility>
+
+#include "base/handler_scope.h"
+
+namespace dht::node {
+namespace {
+
+/// The operation of a GroupMember. It is never routed.
+class HeldTransaction final : public Operation {
+ public:
+  HeldTransaction(const GroupMember& member, TransactionHandler on_result)
+      : Operation(request::Transact::kTraits, {request::Effect::writes, request::Label::transact}),
+        handler(std::move(on_result)),
+        is_cancelled_(member.is_cancelled) {
+    id = member.id;
+    deadline = member.deadline;
+  }
+
+  void fail(std::error_code error) override {
+    *is_cancelled_ = true;
+    handler(error, {});
+  }
+
+  TransactionHandler handler;
+
+ private:
+  const std::shared_ptr<std::atomic<bool>> is_cancelled_;
+};
+
+/// It must not become a late write of any member. The members have counted its memory.
+class GroupOperation final : public RequestOperation<request::Transact> {
+ public:
+  GroupOperation(std::shared_ptr<TransactionGroup> group, TransactionHandler on_result)
+      : RequestOperation({group->steps()}, std::move(on_result)), group_(std::move(group)) {
+    deadline = group_->deadline();
+  }
+
+  std::size_t request_bytes() const override { return 0; }
+  bool has_hung_up() const override { return std::ranges::any_of(group_->members(), &GroupMember::has_hung_up); }
+  bool is_abandoned(Instant now, Duration lease) const override {
+    return std::ranges::any_of(group_->members(), [&](const GroupMember& one) { return one.is_abandoned(now, lease); });
+  }
+
+ private:
+  const std::shared_ptr<TransactionGroup> group_;
+};
+
+/// The member of a transaction that this thread's client sends at `now`.
+GroupMember make_member(OperationId id, std::span<const TransactionStep> steps, Instant now,
+                        std::chrono::milliseconds deadline) {
+  GroupMember member{id, OwnedSteps(steps), now + std::min(deadline, kLongestTime)};
+  base::Flow* const flow = base::Flow::current();
+  if (flow == nullptr) return member;
+  member.flow = flow->shared_from_this();
+  member.deadline = member.deadline - flow->stall_at(now);
+  for (const TransactionStep& step : steps)
+    flow->note_key(step.key, step.may_write());
+  return member;
+}
+
+}  // namespace
+
+struct HotKeys::Flight : std::enable_shared_from_this<Flight> {
+  std::vector<std::uint64_t> key_hashes;
+  Instant began{};
+  bool has_keys = false;  ///< between `mark_keys` and `free_keys`
+  std::vector<GroupMember> waiting;
+};
+
+OperationId HotKeys::submit(std::span<const TransactionStep> steps, std::chrono::milliseconds deadline,
+                            TransactionHandler handler) {
+  const FlightPtr flight = make_flight(steps);
+  FlightPtr conflict;
+  {
+    const base::Lock lock(mutex_);
+    conflict = find_conflict(*flight);
+    if (!conflict) mark_keys(*flight);
+  }
+  if (conflict)
+    return hold(*conflict, make_member(parts_.operations.next_id(), steps, flight->began, deadline),
+                std::move(handler));
+  TransactionHandler then = [this, flight, inner = std::move(handler)](std::error_code error,
+                                                                       TransactionResult result) mutable {
+    send_next_group(free_keys(*flight));
+    inner(error, std::move(result));
+  };
+  return parts_.current_session()->requests().submit(request::Transact{.borrowed = steps, .is_cross_partition = true},
+                                                     deadline, then, {});
+}
+
+OperationId HotKeys::hold(Flight& conflict, GroupMember member, TransactionHandler handler) {
+  const OperationId id = member.id;
+  OperationPtr held = std::make_unique<HeldTransaction>(member, std::move(handler));
+  held->memory = parts_.memory.take(member.steps.get().size_bytes() + total_bytes_of(member.steps.get()));
+  if (!held->memory || !parts_.operations.add(held)) {
+    const Errc error = held->memory ? Errc::stopped : Errc::overloaded;
+    base::HandlerScope::give([error, refused = std::move(held)] { refused->fail(error); });
+    return 0;
+  }
+  parts_.host.wake_housekeeping();
+  std::vector<GroupMember> unhindered;
+  {
+    const base::Lock lock(mutex_);
+    conflict.has_keys ? hold_back(conflict, std::move(member)) : unhindered.push_back(std::move(member));
+  }
+  send_next_group(std::move(unhindered));
+  return id;
+}
+
+void HotKeys::run(Instant now) {
+  std::vector<FlightPtr> slow;
+  {
+    const base::Lock lock(mutex_);
+    if (awaited_.empty()) return;
+    const Instant long_ago = now - parts_.current_session()->table().patience();
+    std::ranges::copy_if(awaited_, std::back_inserter(slow),
+                         [&](const FlightPtr& one) { return one->began <= long_ago; });
+  }
+  for (const FlightPtr& flight : slow)
+    send_next_group(free_keys(*flight));
+}
+
+HotKeys::FlightPtr HotKeys::make_flight(std::span<const TransactionStep> steps) const {
+  auto flight = std::make_shared<Flight>();
+  flight->began = parts_.strand.now();
+  flight->key_hashes.reserve(steps.size());
+  for (const TransactionStep& step : steps)
+    flight->key_hashes.push_back(hash_(step.key) | 1U);  // IdMap does not take zero
+  return flight;
+}
+
+HotKeys::FlightPtr HotKeys::find_conflict(const Flight& flight) const {
+  for (const std::uint64_t hash : flight.key_hashes) {
+    if (Flight* const* const other = flights_.find(hash)) return (*other)->shared_from_this();
+  }
+  return nullptr;
+}
+
+void HotKeys::mark_keys(Flight& flight) {
+  flight.has_keys = true;
+  for (const std::uint64_t hash : flight.key_hashes)
+    flights_[hash] = &flight;
+}
+
+void HotKeys::hold_back(Flight& flight, GroupMember member) {
+  if (flight.waiting.empty()) awaited_.push_back(flight.shared_from_this());
+  flight.waiting.push_back(std::move(member));
+}
+
+std::vector<GroupMember> HotKeys::free_keys(Flight& flight) {
+  const base::Lock lock(mutex_);
+  flight.has_keys = false;
+  for (const std::uint64_t hash : flight.key_hashes) {
+    Flight* const* const latest = flights_.find(hash);
+    if (latest != nullptr && *latest == &flight) flights_.erase(hash);
+  }
+  if (!flight.waiting.empty()) awaited_.erase(std::ranges::find(awaited_, &flight, &FlightPtr::get));
+  return std::exchange(flight.waiting, {});
+}
+
+/// It does not look for conflicts again, because a transaction with two hot keys could then wait for ever.
+void HotKeys::send_next_group(std::vector<GroupMember> waiting) {
+  if (waiting.empty()) return;
+  if (base::HandlerScope::must_defer_answer()) {
+    return parts_.operations.post(parts_.strand, [this, waiting = std::move(waiting)](std::error_code error) mutable {
+      if (!error) send_next_group(std::move(waiting));
+    });
+  }
+  const base::HandlerScope scope;
+  const std::shared_ptr<ClusterSession> session = parts_.current_session();
+  const Instant now = parts_.strand.now();
+  const Duration lease = session->table().lease();
+  const auto group = std::make_shared<TransactionGroup>();
+  std::vector<GroupMember> others;
+  for (GroupMember& member : waiting) {
+    if (now > member.deadline || member.is_abandoned(now, lease)) {
+      answer(member, Errc::not_applied);
+    } else if (!group->admits(member, now)) {
+      others.push_back(std::move(member));
+    } else if (set_state(member, Operation::State::grouped)) {
+      // From its first group on, only this class ends the member, because it knows whether that was applied.
+      if (member.company == GroupMember::Company::any) parts_.operations.lift_deadline(member.id);
+      group->add(std::move(member));
+    }
+  }
+  if (group->members().empty()) return;
+
+  const FlightPtr flight = make_flight(group->steps());
+  {
+    const base::Lock lock(mutex_);
+    mark_keys(*flight);
+    for (GroupMember& member : others)
+      hold_back(*flight, std::move(member));
+  }
+  if (group->members().size() > 1) parts_.metrics.transactions.grouped += group->members().size();
+  auto operation =
+      std::make_unique<GroupOperation>(group, [this, flight, group](std::error_code error, TransactionResult result) {
+        on_result(*flight, *group, error, std::move(result));
+      });
+  operation->id = parts_.operations.next_id();
+  session->requests().begin(std::move(operation));
+}
+
+void HotKeys::on_result(Flight& flight, TransactionGroup& group, std::error_code error, TransactionResult result) {
+  std::vector<MemberOutcome> outcomes = group.split(error, std::move(result), parts_.strand.now());
+  const std::span<GroupMember> members = group.members();
+  std::vector<GroupMember> next;
+  for (std::size_t i = 0; i < members.size(); ++i) {
+    if (outcomes[i].goes_again && set_state(members[i], Operation::State::parked)) next.push_back(members[i]);
+  }
+  std::ranges::move(free_keys(flight), std::back_inserter(next));
+  send_next_group(std::move(next));
+  for (std::size_t i = 0; i < members.size(); ++i) {
+    if (!outcomes[i].goes_again) answer(members[i], outcomes[i].error, std::move(outcomes[i].result));
+  }
+}
+
+bool HotKeys::set_state(const GroupMember& member, Operation::State state) {
+  return parts_.operations.visit(member.id, [state](Operation& operation) { operation.state = state; });
+}
+
+void HotKeys::answer(const GroupMember& member, std::error_code error, TransactionResult result) {
+  const base::HandlerScope scope;
+  if (const OperationPtr held = parts_.operations.take(member.id))
+    static_cast<HeldTransaction&>(*held).handler(error, std::move(result));
+}
+
+}  // namespace dht::node

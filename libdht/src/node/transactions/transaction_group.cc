@@ -1,0 +1,106 @@
+#include "node/transactions/transaction_group.h"
+
+#include <algorithm>
+#include <chrono>
+#include <iterator>
+#include <utility>
+
+#include "model/transaction_run.h"
+#include "replica/write_records.h"
+
+namespace dht::node {
+namespace {
+
+using Company = GroupMember::Company;
+
+/// The usual results of so many steps fit into a write record. A larger group could lose its outcome in a failover.
+constexpr std::size_t kMostRecordedSteps = replica::kLargestRecordedResult / 32;
+/// With less time, a transaction may well end with its commit in flight, and so with an unknown outcome.
+constexpr Duration kLeastTimeForCommit = std::chrono::milliseconds(500);
+
+}  // namespace
+
+std::size_t total_bytes_of(std::span<const TransactionStep> steps) noexcept {
+  base::TransactionSize size;
+  for (const TransactionStep& step : steps)
+    size.add(step);
+  return size.bytes();
+}
+
+bool TransactionGroup::admits(const GroupMember& member, Instant now) const {
+  if (members_.empty()) return true;
+  if (member.company == Company::none || member.company != members_.front().company) return false;
+
+  const Duration shortest = std::min(first_deadline_, member.deadline) - now;
+  const Duration longest = std::max(last_deadline_, member.deadline) - now;
+  if (shortest < std::min(longest / 2, kLeastTimeForCommit)) return false;
+
+  const std::span<const TransactionStep> more = member.steps.get();
+  const bool has_no_record_anyway = std::min(more.size(), members_.front().steps.get().size()) > kMostRecordedSteps;
+  if (steps_.size() + more.size() > (has_no_record_anyway ? kMaxTransactionSteps : kMostRecordedSteps)) return false;
+
+  // Such a condition would nearly always fail, and with it the group.
+  const auto is_outdated = [this](const TransactionStep& step) {
+    const Precondition::Kind kind = step.condition.kind;
+    const bool guards = kind != Precondition::Kind::none && kind != Precondition::Kind::present && !step.skips;
+    return guards && written_.contains(step.key);
+  };
+  return bytes_ + total_bytes_of(more) <= kMaxTransactionBytes && std::ranges::none_of(more, is_outdated);
+}
+
+void TransactionGroup::add(GroupMember member) {
+  for (const TransactionStep& step : member.steps.get()) {
+    steps_.push_back(step);
+    if (step.may_write()) written_.insert(step.key);
+  }
+  bytes_ += total_bytes_of(member.steps.get());
+  first_deadline_ = std::min(first_deadline_, member.deadline);
+  last_deadline_ = std::max(last_deadline_, member.deadline);
+  members_.push_back(std::move(member));
+}
+
+std::vector<MemberOutcome> TransactionGroup::split(std::error_code error, TransactionResult result, Instant now) {
+  if (!error && result.steps.size() == steps_.size()) return split_result(std::move(result));
+  if (!error) error = Errc::outcome_unknown;  // the reply is malformed
+  std::vector<MemberOutcome> outcomes;
+  std::size_t first_step = 0;
+  for (GroupMember& member : members_) {
+    outcomes.push_back(outcome_of_failure(member, first_step, error, result, now));
+    first_step += member.steps.get().size();
+  }
+  return outcomes;
+}
+
+std::vector<MemberOutcome> TransactionGroup::split_result(TransactionResult result) const {
+  std::vector<MemberOutcome> outcomes;
+  outcomes.reserve(members_.size());
+  std::span<StepResult> rest = result.steps;
+  for (const GroupMember& member : members_) {
+    const std::span<StepResult> own = rest.first(member.steps.get().size());
+    rest = rest.subspan(own.size());
+    TransactionResult& part = outcomes.emplace_back().result;
+    part.steps.assign(std::make_move_iterator(own.begin()), std::make_move_iterator(own.end()));
+    part.touched_bytes = result.touched_bytes / members_.size();
+  }
+  return outcomes;
+}
+
+MemberOutcome TransactionGroup::outcome_of_failure(GroupMember& member, std::size_t first_step, std::error_code error,
+                                                   const TransactionResult& result, Instant now) const {
+  if (members_.size() == 1) return {.error = error, .result = {.failed_step = result.failed_step}};
+  if (error == Errc::outcome_unknown || error == Errc::stopped) return {.error = error};
+  if (error == Errc::not_applied) {
+    if (member.has_hung_up() || member.deadline - now < kLeastTimeForCommit) return {.error = error};
+    member.company = member.company == Company::any ? Company::former_group : Company::none;
+    return {.goes_again = true};
+  }
+  const std::size_t end = first_step + member.steps.get().size();
+  const bool may_be_cause = !result.failed_step || (*result.failed_step >= first_step && *result.failed_step < end);
+  // A step of a later member may have failed only because of the earlier ones, which have not taken effect.
+  if (may_be_cause && result.failed_step && first_step == 0)
+    return {.error = error, .result = {.failed_step = result.failed_step}};
+  member.company = may_be_cause ? Company::none : Company::former_group;
+  return {.goes_again = true};
+}
+
+}  // namespace dht::node

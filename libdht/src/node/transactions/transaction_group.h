@@ -1,0 +1,76 @@
+// TransactionGroup: transactions that go as one. Pure logic: which of them fit together, and what the result means for
+// each.
+//
+// Thread rule: use an object from one thread at a time.
+#pragma once
+
+#include <atomic>
+#include <cstddef>
+#include <memory>
+#include <span>
+#include <string_view>
+#include <system_error>
+#include <unordered_set>
+#include <vector>
+
+#include <dht/scheduler.h>
+#include <dht/table.h>
+
+#include "base/accounting/flow.h"
+
+namespace dht::node {
+
+/// A transaction that is held back. Its operation has the handler, and may end at any time.
+struct GroupMember {
+  /// Members that go again take no new ones along, so each failure makes their group smaller.
+  enum class Company : std::uint8_t { any, former_group, none };
+
+  bool has_hung_up() const { return *is_cancelled || (flow && flow->has_hung_up); }
+  bool is_abandoned(Instant now, Duration lease) const {
+    return *is_cancelled || (flow && flow->is_abandoned(now, lease));
+  }
+
+  OperationId id = 0;
+  OwnedSteps steps;
+  Instant deadline{};
+  std::shared_ptr<base::Flow> flow{};
+  std::shared_ptr<std::atomic<bool>> is_cancelled = std::make_shared<std::atomic<bool>>(false);
+  Company company = Company::any;
+};
+
+struct MemberOutcome {
+  bool goes_again = false;  ///< otherwise the member is answered
+  std::error_code error{};
+  TransactionResult result{};
+};
+
+std::size_t total_bytes_of(std::span<const TransactionStep> steps) noexcept;
+
+class TransactionGroup {
+ public:
+  bool admits(const GroupMember& member, Instant now) const;
+  void add(GroupMember member);
+
+  /// The views are those of the members.
+  std::span<const TransactionStep> steps() const noexcept { return steps_; }
+  std::span<GroupMember> members() noexcept { return members_; }
+  /// The earliest one.
+  Instant deadline() const noexcept { return first_deadline_; }
+
+  /// Returns one outcome for each member, and sets the company of those that go again.
+  std::vector<MemberOutcome> split(std::error_code error, TransactionResult result, Instant now);
+
+ private:
+  std::vector<MemberOutcome> split_result(TransactionResult result) const;
+  MemberOutcome outcome_of_failure(GroupMember& member, std::size_t first_step, std::error_code error,
+                                   const TransactionResult& result, Instant now) const;
+
+  std::vector<GroupMember> members_;
+  std::vector<TransactionStep> steps_;
+  std::unordered_set<std::string_view> written_;
+  std::size_t bytes_ = 0;
+  Instant first_deadline_{Duration::max()};
+  Instant last_deadline_{Duration::min()};
+};
+
+}  // namespace dht::node
