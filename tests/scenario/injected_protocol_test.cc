@@ -87,6 +87,9 @@ class OwnMembership final : public MembershipDecorator {
   MembershipCallbacks* client_ = nullptr;
 };
 
+/// Short numbers as keys would all belong to one of two nodes.
+std::string key_of(int number) { return "k" + std::string(static_cast<std::size_t>(number), 'k'); }
+
 struct InjectedCluster {
   static constexpr int kKeys = 16;
 
@@ -148,7 +151,7 @@ struct InjectedCluster {
     int written = 0;
     for (int key = 0; key < kKeys; ++key) {
       std::error_code error;
-      cluster.table(i).put(std::to_string(key), value, {.deadline = 2s}, error);
+      cluster.table(i).put(key_of(key), value, {.deadline = 2s}, error);
       written += error ? 0 : 1;
     }
     return written;
@@ -160,7 +163,7 @@ struct InjectedCluster {
     keys.reserve(kKeys);
     steps.reserve(kKeys);
     for (int key = 0; key < kKeys; ++key)
-      steps.push_back(TransactionStep::put(keys.emplace_back(std::to_string(key)), value));
+      steps.push_back(TransactionStep::put(keys.emplace_back(key_of(key)), value));
     std::error_code error;
     cluster.table(i).transact(steps, {.deadline = 5s}, error);
     return error;
@@ -168,7 +171,7 @@ struct InjectedCluster {
   int count(std::size_t i, const std::string& value) {
     int found = 0;
     for (int key = 0; key < kKeys; ++key)
-      found += cluster.table(i).get(std::to_string(key)).value_or(Entry{}).value == value ? 1 : 0;
+      found += cluster.table(i).get(key_of(key)).value_or(Entry{}).value == value ? 1 : 0;
     return found;
   }
   Status raise_protocol(std::size_t i) {
@@ -197,6 +200,8 @@ constexpr InjectedCluster::Arguments kRaisedList{.protocol = kTransactionsProtoc
 TEST_CASE_FIXTURE(InjectedCluster, "a static cluster keeps the way back until all nodes get the option") {
   start_both({});
   REQUIRE(write(0, "old") == kKeys);
+  REQUIRE(cluster.node(0).status().statistics.entries != 0);
+  REQUIRE(cluster.node(1).status().statistics.entries != 0);
   CHECK(transact(0, "refused") == Errc::different_slots);
   const Status refusal = raise_protocol(0);
   CHECK(refusal.code == std::errc::operation_not_supported);
