@@ -398,6 +398,16 @@ TEST_CASE_FIXTURE(OneCopy, "a snapshot finds a value that is renamed back and fo
   CHECK(metrics(2).snapshot_conflicts > 0);
 }
 
+TEST_CASE("the values of snapshots count as request memory") {
+  Accounts lab(ClusterOptions{.node = {.partitions = kPartitions, .replicas = 1, .max_request_bytes = 500'000}});
+  lab.cluster.table(0).put(lab.a, std::string(600'000, 'x'));
+  const Steps reads{Step::read(lab.b), Step::read(lab.a)};
+  const PendingAnswer first = lab.begin(0, reads);
+  CHECK(lab.run(0, reads).error == Errc::overloaded);
+  CHECK_FALSE(lab.wait_for(first).error);
+  CHECK_FALSE(lab.run(0, reads).error);
+}
+
 TEST_CASE_FIXTURE(ThreeCopies, "an absence mark holds only while its key stays absent") {
   const std::string key = key_beside(b, "absent");
   Step marked = Step::read(key);

@@ -80,7 +80,8 @@ OperationId Node::Impl::transact(std::span<const TransactionStep> steps, const T
   error = check_node(error, scope);
   if (!error && is_cross_partition) {
     if (base::only_reads(steps))
-      return node::read_snapshot({session, operations_, metrics_}, steps, options.deadline, std::move(handler));
+      return node::read_snapshot({session, operations_, metrics_, *request_memory_}, steps, options.deadline,
+                                 std::move(handler));
     // An attempt needs a write record of its own. A transaction that must wait for a failover would delay its group.
     if (!options.attempt && !table.lacks_primary(steps))
       return hot_keys_.submit(steps, options.deadline, std::move(handler));

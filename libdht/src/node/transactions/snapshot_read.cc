@@ -60,6 +60,7 @@ class SnapshotRead final : public std::enable_shared_from_this<SnapshotRead> {
       const base::Lock lock(mutex_);
       result_ = {.steps = std::vector<StepResult>(split_.step_count())};
       result_bytes_ = 0;
+      memory_ = {};
     }
     unanswered_ = split_.get().size();
     const std::chrono::milliseconds time = time_left();
@@ -71,15 +72,24 @@ class SnapshotRead final : public std::enable_shared_from_this<SnapshotRead> {
   void on_read(const base::TransactionPart& part, std::error_code error, TransactionResult result) {
     if (!error && result.steps.size() != part.steps.size()) error = Errc::not_applied;
     if (error) return end(error, part.failure(result));
-    bool is_too_large = false;
-    {
-      const base::Lock lock(mutex_);
-      result_bytes_ += base::value_bytes_in(result);
-      is_too_large = result_bytes_ > kMaxTotalTransactionBytes;
-      if (!is_too_large) part.add_result(std::move(result), result_);
-    }
-    if (is_too_large) return end(Errc::too_large, {});
+    error = keep(part, std::move(result));
+    if (error) return end(error, {});
     if (--unanswered_ == 0) validate();
+  }
+
+  /// A few bytes of keys can ask for megabytes, so the values count as request memory.
+  std::error_code keep(const base::TransactionPart& part, TransactionResult result) {
+    const base::Lock lock(mutex_);
+    if (is_over_) return Errc::cancelled;
+    result_bytes_ += base::value_bytes_in(result);
+    if (result_bytes_ > kMaxTotalTransactionBytes) return Errc::too_large;
+    if (result_bytes_ > kSmallRequestBytes) {
+      memory_ = {};  // only a single reservation may exceed the limit
+      memory_ = parts_.memory.take(result_bytes_);
+      if (!memory_) return Errc::overloaded;
+    }
+    part.add_result(std::move(result), result_);
+    return {};
   }
 
   void validate() {
@@ -87,6 +97,7 @@ class SnapshotRead final : public std::enable_shared_from_this<SnapshotRead> {
     checks.reserve(split_.step_count());
     {
       const base::Lock lock(mutex_);
+      if (is_over_) return;
       for (const base::TransactionPart& part : split_.get()) {
         for (const std::uint32_t place : part.places)
           checks.push_back(
@@ -142,6 +153,11 @@ class SnapshotRead final : public std::enable_shared_from_this<SnapshotRead> {
 
   void answer(std::error_code error, TransactionResult result) {
     is_over_ = true;
+    {
+      const base::Lock lock(mutex_);  // other partitions may answer much later
+      result_ = {};
+      memory_ = {};
+    }
     std::exchange(handler_, nullptr)(error, std::move(result));
   }
 
@@ -160,6 +176,7 @@ class SnapshotRead final : public std::enable_shared_from_this<SnapshotRead> {
   base::Mutex mutex_;
   TransactionResult result_ DHT_GUARDED_BY(mutex_);
   std::size_t result_bytes_ DHT_GUARDED_BY(mutex_) = 0;
+  RequestMemory::Reservation memory_ DHT_GUARDED_BY(mutex_);
 };
 
 }  // namespace

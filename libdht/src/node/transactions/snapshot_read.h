@@ -19,6 +19,7 @@ struct SnapshotParts {
   std::shared_ptr<ClusterSession> session;
   OperationTable& operations;
   NodeMetrics& metrics;
+  RequestMemory& memory;  ///< counts the values until they are validated
 };
 
 OperationId read_snapshot(SnapshotParts parts, std::span<const TransactionStep> steps,
