@@ -87,11 +87,17 @@ struct Accounts {
     return {Step::add(from, -1), Step::add(to, 1)};
   }
 
+  /// Until `heal`, these frames break their connection instead of arriving.
+  void break_frames(std::function<bool(const dht::Address& from, MessageType)> is_lost) {
+    cluster.network().set_filter(
+        [is_lost = std::move(is_lost)](const dht::Address& from, const dht::Address&, dht::Lane, dht::Frame frame) {
+          return !is_lost(from, MessageType{frame.type});
+        });
+  }
   /// Lets node 0 answer a transfer from `a` to `b`, but not deliver its apply until `heal`.
   void commit_without_apply() {
-    cluster.network().set_filter([](const dht::Address&, const dht::Address&, dht::Lane, dht::Frame frame) {
-      return MessageType{frame.type} != MessageType::finish && MessageType{frame.type} != MessageType::push;
-    });
+    break_frames(
+        [](const dht::Address&, MessageType type) { return type == MessageType::finish || type == MessageType::push; });
     REQUIRE_FALSE(run(0, transfer(a, b)).error);
   }
   void heal() { cluster.network().set_filter({}); }
@@ -206,6 +212,45 @@ TEST_CASE("a transfer has one outcome, and its caller learns it, whenever its ho
       cluster.network().set_filter({});
     }
   }
+}
+
+TEST_CASE_FIXTURE(ThreeCopies, "a decision that the backups lack is not applied") {
+  break_frames([&](const dht::Address& from, MessageType type) {
+    return from == cluster.address(0) && type == MessageType::stream_piece;
+  });
+  begin(0, transfer(a, b));
+  cluster.run_for(200ms);
+  REQUIRE(reserved_entries(0) > 2);
+  cluster.crash(0);
+  CHECK(read(cluster, 2, b) == "100");
+  CHECK(read(cluster, 2, a) == "100");
+}
+
+TEST_CASE_FIXTURE(ThreeCopies, "a home that loses its backups never releases a commit that they may have") {
+  const PendingAnswer answer = begin(0, transfer(a, b), 20s);
+  const auto has_commit = [&](std::size_t node) {
+    return std::ranges::any_of(cluster.disk(node).entries(), [&](const auto& partition) {
+      return partition.second.contains(a) && partition.second.find(a)->second.value == "99";
+    });
+  };
+  // The home learns of the failover before the next primary can send an apply.
+  break_frames([&](const dht::Address& from, MessageType type) {
+    const bool is_of_home = from == cluster.address(0);
+    return type == MessageType::push || (type == MessageType::finish && !is_of_home) ||
+           (type == MessageType::stream_ack && !is_of_home && has_commit(0));
+  });
+  REQUIRE(cluster.run_until([&] { return has_commit(1) && has_commit(2); }, 1s));
+  cluster.pause(0);
+  REQUIRE(cluster.run_until([&] { return !is_primary(cluster, 2, cluster.node(0).id(), a); }, 10s));
+  break_frames([&](const dht::Address& from, MessageType type) {
+    return type == MessageType::push || (type == MessageType::finish && from != cluster.address(0));
+  });
+  cluster.resume(0);
+  wait_for(answer);
+  cluster.run_for(100ms);
+  heal();
+  CHECK(read(cluster, 2, a) == "99");
+  CHECK(read(cluster, 2, b) == "101");
 }
 
 TEST_CASE_FIXTURE(ThreeCopies, "an acknowledged transaction is completed after all nodes have crashed") {
