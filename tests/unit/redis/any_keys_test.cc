@@ -245,14 +245,16 @@ TEST_CASE_FIXTURE(ServedCluster, "the cluster port refuses several slots") {
     CHECK(ask(routed, lines).starts_with("-CROSSSLOT "));
 }
 
-TEST_CASE("several slots are refused or split until the version is raised, also for an open connection") {
-  ServedCluster lab({}, nullptr, Protocol::kept);
-  check_refusals(lab, lab.plain);
-  CHECK(lab.ask(lab.plain, "MULTI\nSET b 1\nMSET c 1 d 1\nDBSIZE\nEXEC").ends_with("*3\r\n+OK\r\n+OK\r\n:4\r\n"));
-  lab.ask(lab.plain, "WATCH e\nMULTI\nRENAME b f");
-  lab.admin.raise_protocol([](const dht::Status& status) { CHECK(!status.code); });
-  REQUIRE(lab.cluster.run_until([&lab] { return lab.service.has_cross_partition_transactions(); }, 60s));
-  CHECK(lab.ask(lab.plain, "EXEC\nMSETNX g 1 h 1") == "*1\r\n+OK\r\n:1\r\n");
+TEST_CASE_FIXTURE(UnraisedCluster, "several slots are refused or split until the version is raised") {
+  check_refusals(*this, plain);
+  CHECK(ask(plain, "MULTI\nSET b 1\nMSET c 1 d 1\nDBSIZE\nEXEC").ends_with("*3\r\n+OK\r\n+OK\r\n:4\r\n"));
+}
+
+TEST_CASE_FIXTURE(ServiceOver<RecordingTable>, "a raise of the version applies to a transaction that is queued") {
+  CHECK(wire.ask("MSET a 1 b 2\nWATCH e\nMULTI\nRENAME b f") == "+OK\r\n+OK\r\n+OK\r\n+QUEUED\r\n");
+  CHECK(table.transactions == Transactions{"a", "b", "e"});
+  raise_protocol(admin);
+  CHECK(wire.ask("EXEC\nMSETNX g 1 h 1") == "*1\r\n+OK\r\n:1\r\n");
 }
 
 }  // namespace

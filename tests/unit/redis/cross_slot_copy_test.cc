@@ -220,10 +220,6 @@ TEST_CASE("a rename that loses restores the target's value and expiry") {
   CHECK(answer({}, {}) == Outcome::no_source);
 }
 
-struct UnraisedCluster : ServedCluster {
-  UnraisedCluster() : ServedCluster({}, nullptr, Protocol::kept) {}
-};
-
 TEST_CASE_FIXTURE(UnraisedCluster, "renames between nodes keep the expiry, and need the plain port") {
   cluster.network().set_latency(1ms, 1ms);
   const std::string near = key_at(1);

@@ -37,7 +37,7 @@ TEST_CASE("the largest collection is forgotten after two periods") {
   CHECK(values.largest_collection_bytes() == 3000);
 }
 
-TEST_CASE_FIXTURE(ServedCluster, "a rename that starves on a busy key advises a target in its slot") {
+TEST_CASE_FIXTURE(UnraisedCluster, "a rename that starves on a busy key advises a target in its slot") {
   cluster.network().set_latency(20ms, 20ms);
   const std::string source = key_at(2);
   ask(plain, "SET " + source + " 0");

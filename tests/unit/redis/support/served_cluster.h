@@ -63,4 +63,8 @@ struct ServedCluster {
   RedisWire routed{service, redis::View::cluster};
 };
 
+struct UnraisedCluster : ServedCluster {
+  UnraisedCluster() : ServedCluster({}, nullptr, Protocol::kept) {}
+};
+
 }  // namespace dhtd::testing
