@@ -154,7 +154,7 @@ void guarded_write(dht::Table& table) {
 void transact(dht::Table& table) {
   using Step = dht::TransactionStep;
   const std::optional<dht::TransactionResult> result = table.try_transact({
-      Step::put("order:7", "book", dht::Precondition::absent()),
+      Step::put("order:42", "book", dht::Precondition::absent()),
       Step::add("balance:anna", -20),
   });
   if (!result) std::cout << "the order exists, so the balance is unchanged\n";
