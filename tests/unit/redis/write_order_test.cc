@@ -18,7 +18,10 @@ namespace dhtd::testing::write_order {
 namespace {
 
 struct Pipeline : ServiceOver<SteppedTable> {
-  Pipeline() { set_members(admin, {}); }
+  Pipeline() {
+    set_members(admin, {});
+    wire.ask(repeated("PING\n", 64));  // few commands begin together until the session knows that replies are small
+  }
 
   /// Ends an operation, and returns the operations that are in flight afterwards.
   std::string finish(std::error_code error = {}, std::size_t index = 0) {
