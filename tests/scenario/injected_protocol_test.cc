@@ -122,7 +122,7 @@ struct InjectedCluster {
     auto membership =
         make_static_membership_with_protocol(ClusterId{7}, {.partitions = 8}, static_nodes(next.size), next.protocol);
     if (next.is_own) {
-      auto wrapper = std::make_unique<OwnMembership>(std::move(membership), ++term, next.is_restored);
+      auto wrapper = std::make_unique<OwnMembership>(std::move(membership), ++terms[process.node], next.is_restored);
       own[process.node] = wrapper.get();
       membership = std::move(wrapper);
     }
@@ -188,7 +188,7 @@ struct InjectedCluster {
   bool has_logged(const char* text) const { return log.find(text) != std::string::npos; }
 
   Arguments next;
-  Epoch term = 0;
+  std::map<std::size_t, Epoch> terms;
   std::map<std::size_t, Demands> demands;
   std::map<std::size_t, OwnMembership*> own;
   std::string log;
