@@ -8,6 +8,7 @@
 #include "base/accounting/flow.h"
 #include "base/mutex.h"
 #include "model/transaction_parts.h"
+#include "node/session/transactions/collected_result.h"
 
 namespace dht::node {
 namespace {
@@ -58,9 +59,7 @@ class SnapshotRead final : public std::enable_shared_from_this<SnapshotRead> {
   void read() {
     {
       const base::Lock lock(mutex_);
-      result_ = {.steps = std::vector<StepResult>(split_.step_count())};
-      result_bytes_ = 0;
-      memory_ = {};
+      result_ = CollectedResult(split_.step_count());
     }
     unanswered_ = split_.get().size();
     const std::chrono::milliseconds time = time_left();
@@ -77,19 +76,9 @@ class SnapshotRead final : public std::enable_shared_from_this<SnapshotRead> {
     if (--unanswered_ == 0) validate();
   }
 
-  /// A few bytes of keys can ask for megabytes, so the values count as request memory.
   std::error_code keep(const base::TransactionPart& part, TransactionResult result) {
     const base::Lock lock(mutex_);
-    if (is_over_) return Errc::cancelled;
-    result_bytes_ += base::value_bytes_in(result);
-    if (result_bytes_ > kMaxTotalTransactionBytes) return Errc::too_large;
-    if (result_bytes_ > kSmallRequestBytes) {
-      memory_ = {};  // only a single reservation may exceed the limit
-      memory_ = parts_.memory.take(result_bytes_);
-      if (!memory_) return Errc::overloaded;
-    }
-    part.add_result(std::move(result), result_);
-    return {};
+    return is_over_ ? Errc::cancelled : result_.add(part, std::move(result), parts_.memory);
   }
 
   void validate() {
@@ -101,7 +90,7 @@ class SnapshotRead final : public std::enable_shared_from_this<SnapshotRead> {
       for (const base::TransactionPart& part : split_.get()) {
         for (const std::uint32_t place : part.places)
           checks.push_back(
-              {.key = steps_.get()[place].key, .condition = base::has_version(result_.steps[place].version)});
+              {.key = steps_.get()[place].key, .condition = base::has_version(result_.get().steps[place].version)});
       }
     }
     has_conflict_ = false;
@@ -130,7 +119,7 @@ class SnapshotRead final : public std::enable_shared_from_this<SnapshotRead> {
     TransactionResult result;
     {
       const base::Lock lock(mutex_);
-      result = std::move(result_);
+      result = std::move(result_.get());
     }
     for (std::size_t i = 0; i < result.steps.size(); ++i) {
       if (!result.steps[i].existed && !base::has_flag(steps_.get()[i], base::kMarksAbsence))
@@ -156,7 +145,6 @@ class SnapshotRead final : public std::enable_shared_from_this<SnapshotRead> {
     {
       const base::Lock lock(mutex_);  // other partitions may answer much later
       result_ = {};
-      memory_ = {};
     }
     std::exchange(handler_, nullptr)(error, std::move(result));
   }
@@ -174,9 +162,7 @@ class SnapshotRead final : public std::enable_shared_from_this<SnapshotRead> {
   std::atomic<bool> has_conflict_ = false;
   int conflicts_ = 0;
   base::Mutex mutex_;
-  TransactionResult result_ DHT_GUARDED_BY(mutex_);
-  std::size_t result_bytes_ DHT_GUARDED_BY(mutex_) = 0;
-  RequestMemory::Reservation memory_ DHT_GUARDED_BY(mutex_);
+  CollectedResult result_ DHT_GUARDED_BY(mutex_);
 };
 
 }  // namespace

@@ -8,6 +8,7 @@
 #include "base/handler_scope.h"
 #include "base/mutex.h"
 #include "model/transaction_parts.h"
+#include "node/session/transactions/collected_result.h"
 
 namespace dht::node {
 namespace {
@@ -71,8 +72,7 @@ class TransactionAttempt final : public std::enable_shared_from_this<Transaction
   base::Mutex mutex_;
   std::size_t missing_votes_ DHT_GUARDED_BY(mutex_) = transaction_->participants().size();
   std::vector<PartitionId> prepared_ DHT_GUARDED_BY(mutex_);  ///< these may have an intent
-  TransactionResult result_ DHT_GUARDED_BY(mutex_){.steps = std::vector<StepResult>(transaction_->parts.step_count())};
-  std::size_t result_bytes_ DHT_GUARDED_BY(mutex_) = 0;
+  CollectedResult result_ DHT_GUARDED_BY(mutex_){transaction_->parts.step_count()};
   bool is_aborted_ DHT_GUARDED_BY(mutex_) = false;
   bool retries_ DHT_GUARDED_BY(mutex_) = false;  ///< after the last vote, so that prepares do not pile up
 };
@@ -148,11 +148,7 @@ void TransactionAttempt::on_vote(const base::TransactionPart& part, std::error_c
     const base::Lock lock(mutex_);
     is_late = is_aborted_;
     if (!is_late && may_have_intent) prepared_.push_back(part.partition);
-    if (!is_late && !error) {
-      result_bytes_ += base::value_bytes_in(vote);
-      part.add_result(std::move(vote), result_);
-      if (result_bytes_ > kMaxTotalTransactionBytes) error = Errc::too_large;
-    }
+    if (!is_late && !error) error = result_.add(part, std::move(vote), session_.primaries.waiting_memory);
   }
   if (is_late && may_have_intent) session_.resolver.release(part.partition, ref_.id);
   if (!is_late && error) abort(error, std::move(failure));
@@ -185,7 +181,7 @@ void TransactionAttempt::run_commit(Primary& home) {
                          .part = transaction_->home()};
   {
     const base::Lock lock(mutex_);
-    commit.whole = std::move(result_);
+    commit.whole = std::move(result_.get());
   }
   auto on_answer = [self = shared_from_this()](std::error_code error, TransactionResult result) {
     self->on_commit(error, std::move(result));
