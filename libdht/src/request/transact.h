@@ -57,7 +57,8 @@ struct Transact {
     }
   }
   static Transact read(FixedReader& in) {
-    Transact request{.owned = std::vector<TransactionStep>(wire::get_count(in, kLeastStepBytes))};
+    const std::size_t count = wire::get_count(in, kLeastStepBytes);
+    Transact request{.owned = std::vector<TransactionStep>(count <= kMaxTotalTransactionSteps ? count : 0)};
     if (request.owned.empty()) in.fail();
     for (TransactionStep& step : request.owned) {
       step.action = in.get_enum(TransactionStep::Action::edit);
