@@ -84,6 +84,7 @@ TEST_CASE_FIXTURE(ServedCluster, "a node that has no cluster yet answers every c
   }
   RedisWire wire(its_service);
   CHECK(wire.ask("SET a 1").starts_with("-TRYAGAIN "));
+  CHECK(wire.ask("MSETNX a 1 b 2").starts_with("-TRYAGAIN "));
   CHECK(wire.ask("INFO").find("loading:1") != std::string::npos);
 }
 

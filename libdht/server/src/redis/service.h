@@ -76,7 +76,10 @@ struct RedisService : RedisParts {
 
   std::int64_t wall_ms() const { return wall_us() / 1000; }
   /// False until the cluster's protocol version is raised. Takes a lock, so do not ask for a command on one key.
-  bool has_cross_partition_transactions() const { return admin.map()->has_cross_partition_transactions(); }
+  /// True for a node without a cluster, so that its clients get TRYAGAIN from the table, and no final CROSSSLOT.
+  bool has_cross_partition_transactions() const {
+    return !admin.has_cluster() || admin.map()->has_cross_partition_transactions();
+  }
 
   ScriptRouter* lua = nullptr;                ///< null without --lua; set before clients are served
   access::AccessControl* accounts = nullptr;  ///< if null, the scripts of other members have one share together
