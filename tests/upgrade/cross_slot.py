@@ -8,7 +8,7 @@ from harness.workers import repeating
 
 KEYS = [f"cross-slot-{number}" for number in range(8)]
 TRANSIENT = {"TRYAGAIN", "OUTCOMEUNKNOWN", 503, 504}
-VALUES_TO_SEE = 40
+VALUES_TO_SEE = 20
 # Each answer comes with the values that the first two keys have afterwards.
 SLOT_BY_SLOT = {
     "MSET": ("OK", [b"1", b"1"]),

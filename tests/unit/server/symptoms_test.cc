@@ -275,7 +275,8 @@ TEST_CASE_FIXTURE(ThreeMembers, "the warning about a last copy offers no removal
 
 TEST_CASE_FIXTURE(ThreeMembers, "the status names a blocking intent and its home, but no key") {
   map.partitions.edit(9).primary = kMemberC;
-  status.oldest_intent = {.partition = 7, .home = 9, .age = std::chrono::seconds(5), .keys = 2, .first_key = "secret"};
+  status.oldest_intent = {
+      .partition = 7, .home = 9, .age = std::chrono::seconds(5), .keys = 2, .first_key = "private-key"};
   status.warnings = {{.kind = dht::Warning::Kind::blocking_intent,
                       .node = kMemberA,
                       .count = 2,
@@ -292,7 +293,7 @@ TEST_CASE_FIXTURE(ThreeMembers, "the status names a blocking intent and its home
   CHECK(fetch_status().at("health").at("level") == "bad");
   CHECK(contains(metrics_text(), "\ndhtd_warnings{kind=\"blocking_intent\"} 1\n"));
   CHECK(contains(metrics_text(), "\ndhtd_oldest_intent_age_seconds 5\n"));
-  CHECK_FALSE(contains(fetch("/dht/status") + metrics_text(), "secret"));
+  CHECK_FALSE(contains(fetch("/dht/status") + metrics_text(), "private-key"));
 }
 
 TEST_CASE_FIXTURE(ThreeMembers, "the metrics count transactions") {
