@@ -151,15 +151,16 @@ TEST_CASE_FIXTURE(Pipeline, "no write waits for one that the node reports as ord
 TEST_CASE_FIXTURE(Pipeline, "the only member tries a single write after each group, and forms none in memory") {
   SUBCASE("durable") {
     set_members(admin, {.count = 1, .is_durable = true});
-    send("SET a 1\nSET b 1\nSET c 1");
-    CHECK(finish() == "b c");
-    send("SET d 1\nSET e 1\nSET f 1");
-    CHECK(finish() == "d");
-    CHECK(finish() == "e f");
+    send("SET a 1\nSET b 1\nSET c 1\nSET d 1");
+    CHECK(finish() == "b");  // one wait among many commands is no reason for a group
+    CHECK(finish() == "c d");
+    send("SET e 1\nSET f 1\nSET g 1");
+    CHECK(finish() == "e");
+    CHECK(finish() == "f g");
   }
   SUBCASE("in memory") {
     set_members(admin, {.count = 1});
-    send("SET a 1\nSET b 1\nSET c 1");
+    send("SET a 1\nSET b 1\nSET c 1\nSET d 1");
     CHECK(finish() == "b");
     CHECK(finish() == "c");
   }
