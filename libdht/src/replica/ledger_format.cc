@@ -2,8 +2,6 @@
 
 #include <utility>
 
-#include <fmt/format.h>
-
 #include "codec/fixed.h"
 #include "wire/changes.h"
 #include "wire/data_codec.h"
@@ -11,7 +9,7 @@
 namespace dht::replica {
 namespace {
 
-wire::TransactionId get_intent_id(wire::FixedReader& in) { return in.get<wire::TransactionId>(); }
+IntentNumber get_intent_number(wire::FixedReader& in) { return in.get<IntentNumber>(); }
 PartitionId get_participant(wire::FixedReader& in) { return in.get<PartitionId>(); }
 
 StoredDecision get_decision(wire::FixedReader& in) {
@@ -24,13 +22,13 @@ StoredIntent::Lock get_lock(wire::FixedReader& in) {
 
 }  // namespace
 
-std::string intent_key(wire::TransactionId id) { return fmt::format("{}{:016x}", base::kReservedKeyPrefix, id); }
+std::string intent_key(IntentNumber number) { return std::string(base::kReservedKeyPrefix) + std::to_string(number); }
 
 std::string encode(const StoredLedger& ledger) {
   return wire::encode_fixed([&](auto& out) {
     out.put(static_cast<std::uint32_t>(ledger.intents.size()));
-    for (const wire::TransactionId id : ledger.intents)
-      out.put(id);
+    for (const IntentNumber number : ledger.intents)
+      out.put(number);
     out.put(static_cast<std::uint32_t>(ledger.decisions.size()));
     for (const StoredDecision& decision : ledger.decisions) {
       out.put(decision.id);
@@ -58,7 +56,7 @@ std::string encode(const StoredIntent& intent) {
 
 std::optional<StoredLedger> decode_ledger(std::string_view bytes) {
   wire::FixedReader in(bytes);
-  StoredLedger ledger{wire::read_list(in, get_intent_id), wire::read_list(in, get_decision)};
+  StoredLedger ledger{wire::read_list(in, get_intent_number), wire::read_list(in, get_decision)};
   return wire::checked(std::move(ledger), in);
 }
 

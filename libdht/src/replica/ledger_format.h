@@ -24,7 +24,10 @@ inline constexpr std::string_view kLedgerKey =
     "dht-transaction-ledger";
 static_assert(base::is_reserved_key(kLedgerKey));
 
-std::string intent_key(wire::TransactionId id);
+/// Names the entry of an intent. Numbers are used again, so that a log-structured storage gets few tombstones.
+using IntentNumber = std::uint8_t;
+
+std::string intent_key(IntentNumber number);
 
 /// The home has committed this transaction, and these participants may not have applied it yet.
 struct StoredDecision {
@@ -35,7 +38,7 @@ struct StoredDecision {
 };
 
 struct StoredLedger {
-  std::vector<wire::TransactionId> intents{};
+  std::vector<IntentNumber> intents{};
   std::vector<StoredDecision> decisions{};
 
   bool empty() const noexcept { return intents.empty() && decisions.empty(); }

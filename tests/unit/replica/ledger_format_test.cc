@@ -21,8 +21,8 @@ const StoredIntent kSampleIntent{
     .changes = {{.kind = StorageChange::Kind::put, .key = "k", .value = "v", .version = 5}}};
 
 TEST_CASE("the entries of transactions have the bytes of disk format 7") {
-  CHECK(intent_key(0xAB) == std::string(base::kReservedKeyPrefix) + "00000000000000ab");
-  CHECK(encode(kSampleLedger) == "\1\0\0\0\1\0\0\0\0\0\0\0\1\0\0\0\2\0\0\0\0\0\0\0\2\0\0\0\3\0\0\0\4\0\0\0"sv);
+  CHECK(intent_key(17) == std::string(base::kReservedKeyPrefix) + "17");
+  CHECK(encode(kSampleLedger) == "\1\0\0\0\1\1\0\0\0\2\0\0\0\0\0\0\0\2\0\0\0\3\0\0\0\4\0\0\0"sv);
   CHECK(encode(kSampleIntent) ==
         "\1\0\0\0\0\0\0\0\2\0\0\0\3\0\0\0\0\0\0\0"
         "\1\0\0\0\1\0\0\0k\1\4\0\0\0\0\0\0\0"

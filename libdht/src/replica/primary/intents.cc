@@ -1,6 +1,7 @@
 #include "replica/primary/intents.h"
 
 #include <algorithm>
+#include <bitset>
 #include <chrono>
 #include <cstdint>
 #include <utility>
@@ -76,16 +77,16 @@ std::optional<Version> Intents::lowest_version() const {
 }
 
 void Intents::add(const wire::TransactionRef& transaction, std::span<const TransactionStep> steps, Instant now) {
-  Intent& intent = add_intent(transaction, steps.size());
+  Intent& intent = add_intent(transaction, lowest_free_number(), steps.size());
   intent.since = now;
   for (const TransactionStep& step : steps)
     lock(intent, step.key, step.may_write());
 }
 
-bool Intents::inherit(std::string stored) {
+bool Intents::inherit(IntentNumber number, std::string stored) {
   const std::optional<StoredIntent> decoded = decode_intent(stored);
   if (!decoded) return false;
-  Intent& intent = add_intent(decoded->transaction, decoded->locks.size());
+  Intent& intent = add_intent(decoded->transaction, number, decoded->locks.size());
   intent.is_inherited = true;
   for (const StoredIntent::Lock& one : decoded->locks)
     lock(intent, one.key, one.writes);
@@ -93,9 +94,21 @@ bool Intents::inherit(std::string stored) {
   return true;
 }
 
-Intent& Intents::add_intent(const wire::TransactionRef& transaction, std::size_t most_keys) {
+IntentNumber Intents::lowest_free_number() const noexcept {
+  DHT_ASSERT(all_.size() < kMostIntents);
+  std::bitset<kMostIntents> used;
+  for (const std::unique_ptr<Intent>& intent : all_)
+    used[intent->number] = true;
+  IntentNumber number = 0;
+  while (used[number])
+    ++number;
+  return number;
+}
+
+Intent& Intents::add_intent(const wire::TransactionRef& transaction, IntentNumber number, std::size_t most_keys) {
   Intent& intent = *all_.emplace_back(std::make_unique<Intent>());
   intent.transaction = transaction;
+  intent.number = number;
   intent.keys.reserve(most_keys);  // the keys must not move
   return intent;
 }

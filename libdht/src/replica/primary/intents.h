@@ -5,6 +5,7 @@
 #pragma once
 
 #include <cstddef>
+#include <limits>
 #include <memory>
 #include <optional>
 #include <span>
@@ -30,6 +31,7 @@ struct Intent {
   std::optional<request::Push> take_due_push(Instant now, Duration interval);
 
   wire::TransactionRef transaction{};
+  IntentNumber number = 0;
   std::vector<std::string> keys{};
   std::string stored{};                   ///< the value of its entry; empty while the prepare waits for its turn
   bool is_inherited = false;              ///< an earlier term has prepared it
@@ -42,7 +44,7 @@ struct Intent {
 class Intents {
  public:
   /// Further prepares wait, so that the ledger stays small.
-  static constexpr std::size_t kMostIntents = 256;
+  static constexpr std::size_t kMostIntents = std::numeric_limits<IntentNumber>::max() + 1;
 
   bool empty() const noexcept { return all_.empty(); }
   /// In the order of their arrival.
@@ -71,7 +73,7 @@ class Intents {
   /// Locks the keys of a prepare, which `blocker_of_prepare` must allow.
   void add(const wire::TransactionRef& transaction, std::span<const TransactionStep> steps, Instant now);
   /// Adds an intent of an earlier term from the value of its entry. Returns false if that is malformed.
-  bool inherit(std::string stored);
+  bool inherit(IntentNumber number, std::string stored);
   void erase(const Intent& intent);
   void clear() noexcept;
 
@@ -81,7 +83,8 @@ class Intents {
     bool writes = false;
   };
 
-  Intent& add_intent(const wire::TransactionRef& transaction, std::size_t most_keys);
+  Intent& add_intent(const wire::TransactionRef& transaction, IntentNumber number, std::size_t most_keys);
+  IntentNumber lowest_free_number() const noexcept;
   void lock(Intent& intent, std::string_view key, bool writes);
 
   std::vector<std::unique_ptr<Intent>> all_;

@@ -28,7 +28,8 @@ std::uint64_t Ledger::stored_entries() const noexcept {
 struct Ledger::LoadJob {
   Epoch term = 0;
   OperationQueue::Task then;
-  std::vector<std::string> unread_keys{};  ///< the last one is next
+  bool has_ledger = false;
+  std::vector<IntentNumber> unread{};  ///< the last one is next
 };
 
 void Ledger::load(OperationQueue::Task then, ReplicaActions& effects) {
@@ -42,17 +43,16 @@ void Ledger::load(OperationQueue::Task then, ReplicaActions& effects) {
     intents_.clear();
     decisions_.drop_decided();
     is_outdated_ = true;
-    job.unread_keys.emplace_back(kLedgerKey);
     read_next(std::move(job), later);
   };
   sequencer_.turns().wait(kWholePartition, std::move(begin), effects);
 }
 
 void Ledger::read_next(LoadJob job, ReplicaActions& effects) {
-  while (!job.unread_keys.empty()) {
+  while (!job.has_ledger || !job.unread.empty()) {
     // A follower changes the entries, so they would not fit together.
     if (copy_.role != Role::primary) return end_load(std::move(job), false, effects);
-    auto read = copy_.storage.get(job.unread_keys.back());
+    auto read = copy_.storage.get(job.has_ledger ? intent_key(job.unread.back()) : std::string(kLedgerKey));
     if (!read) {
       auto go_on = [this, job = std::move(job)](StorageReadResult late, ReplicaActions& later) mutable {
         if (!take(job, std::move(late))) return end_load(std::move(job), false, later);
@@ -67,19 +67,22 @@ void Ledger::read_next(LoadJob job, ReplicaActions& effects) {
 
 bool Ledger::take(LoadJob& job, StorageReadResult read) {
   if (read.error || copy_.role != Role::primary) return false;
-  const bool is_ledger = job.unread_keys.back() == kLedgerKey;
-  job.unread_keys.pop_back();
-  const bool is_sound = is_ledger ? !read.entry || take_ledger(job, read.entry->value.view())
-                                  : read.entry && intents_.inherit(std::move(read.entry->value).release());
+  const bool is_sound = job.has_ledger ? take_intent(job, std::move(read.entry)) : take_ledger(job, read.entry);
   if (!is_sound) copy_.storage.note_hole();
   return is_sound;
 }
 
-bool Ledger::take_ledger(LoadJob& job, std::string_view value) {
-  std::optional<StoredLedger> ledger = decode_ledger(value);
+bool Ledger::take_intent(LoadJob& job, std::optional<StoredEntry> entry) {
+  const IntentNumber number = job.unread.back();
+  job.unread.pop_back();
+  return entry && intents_.inherit(number, std::move(entry->value).release());
+}
+
+bool Ledger::take_ledger(LoadJob& job, const std::optional<StoredEntry>& entry) {
+  std::optional<StoredLedger> ledger = entry ? decode_ledger(entry->value.view()) : StoredLedger{};
   if (!ledger) return false;
-  for (const wire::TransactionId id : ledger->intents)
-    job.unread_keys.push_back(intent_key(id));
+  job.has_ledger = true;
+  job.unread = std::move(ledger->intents);
   for (StoredDecision& decision : ledger->decisions)
     decisions_.add({std::move(decision)});
   return true;
@@ -97,7 +100,7 @@ void Ledger::end_load(LoadJob job, bool is_complete, ReplicaActions& effects) {
 StoredLedger Ledger::to_stored() const {
   StoredLedger ledger;
   for (const std::unique_ptr<Intent>& intent : intents_.all()) {
-    if (is_stored_intent(intent)) ledger.intents.push_back(intent->transaction.id);
+    if (is_stored_intent(intent)) ledger.intents.push_back(intent->number);
   }
   for (const Decision& decision : decisions_.decided())
     ledger.decisions.push_back(decision.stored);
@@ -133,8 +136,8 @@ std::optional<StorageWriteResult> Ledger::store_intent(wire::TransactionId id, c
   if (value.size() > kMaxValueBytes) return StorageWriteResult{.error = Errc::too_large};
 
   StoredLedger ledger = to_stored();
-  ledger.intents.push_back(id);
-  const std::string key = intent_key(id);
+  ledger.intents.push_back(intent->number);
+  const std::string key = intent_key(intent->number);
   const StorageChange put{StorageChange::Kind::put, key, value, copy_.clock.next()};
   const auto written = store(ledger, {put}, std::nullopt, record, effects);
   if (!has_failed(written)) intent->stored = std::move(value);
@@ -189,10 +192,10 @@ void Ledger::finish_in_turn(const request::Finish& request, const ClusterTime& t
   const StoredIntent applied =
       request.applies ? decode_intent(intent->stored).value_or(StoredIntent{}) : StoredIntent{};
   std::vector<StorageChange> changes = applied.changes;
-  const std::string key = intent_key(request.id);
+  const std::string key = intent_key(intent->number);
   changes.push_back({.kind = StorageChange::Kind::erase, .key = key});
   StoredLedger ledger = to_stored();
-  std::erase(ledger.intents, request.id);
+  std::erase(ledger.intents, intent->number);
   sequencer_.set_time(time);
   const auto cause = applied.changes.empty() ? std::nullopt : std::optional(ChangeCause::client);
   const auto written = store(ledger, std::move(changes), cause, {}, effects);

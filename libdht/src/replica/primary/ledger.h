@@ -69,7 +69,8 @@ class Ledger {
 
   void read_next(LoadJob job, ReplicaActions& effects);
   bool take(LoadJob& job, StorageReadResult read);
-  bool take_ledger(LoadJob& job, std::string_view value);
+  bool take_intent(LoadJob& job, std::optional<StoredEntry> entry);
+  bool take_ledger(LoadJob& job, const std::optional<StoredEntry>& entry);
   void end_load(LoadJob job, bool is_complete, ReplicaActions& effects);
   void finish_in_turn(const request::Finish& request, const ClusterTime& time, DoneHandler handler,
                       ReplicaActions& effects);
