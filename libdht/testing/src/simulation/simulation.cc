@@ -126,6 +126,7 @@ class Run {
     judge_answers(recorder_);
     if (setting_.group_commit) judge_syncs(world_, findings_);
     const std::size_t undecided = judge_histories(recorder_.ledger(), findings_);
+    workload_.trace_transactions(trace_);
     workload_.judge();  // last: a history explains more
     SimulationReport report = report_of(recorder_, undecided, faults_.counts());
     workload_.add_counts(report);

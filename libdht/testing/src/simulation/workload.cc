@@ -117,6 +117,11 @@ void Workload::excuse(const Losses::Loss& loss) {
   }
 }
 
+void Workload::trace_transactions(const Trace& trace) {
+  for (TransactionClient* const client : transaction_clients())
+    client->rounds().write_to(trace);
+}
+
 void Workload::add_counts(SimulationReport& report) {
   for (const TransactionClient* const client : transaction_clients())
     client->add_counts(report);

@@ -52,6 +52,7 @@ class Workload {
   void excuse(const Losses::Loss& loss);
   /// Adds the findings of each MemberClient and TransactionClient.
   void judge();
+  void trace_transactions(const Trace& trace);
   void add_counts(SimulationReport& report);
 
   /// Whether this is a private key, whose entry goes with a joining node into the cluster.

@@ -6,6 +6,8 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include <dht/partitioner.h>
+
 #include "strict_serializability.h"
 
 namespace dht::testing::simulation {
@@ -21,6 +23,11 @@ constexpr std::size_t kMostTags = 64;
 bool Round::spans_partitions(const SerialSteps& steps) const {
   return std::ranges::any_of(
       steps, [&](const SerialStep& step) { return partitions.at(step.key) != partitions.at(steps.front().key); });
+}
+
+bool Round::spans_slots(const SerialSteps& steps) const {
+  const auto slot_of = [this](const SerialStep& step) { return hash_slot(keys.at(step.key)); };
+  return std::ranges::any_of(steps, [&](const SerialStep& step) { return slot_of(step) != slot_of(steps.front()); });
 }
 
 Round& Rounds::current(const Placement& placement, Instant now) {
@@ -65,6 +72,17 @@ std::size_t Rounds::judge(Findings& findings) const {
                      judgement.explanation)});
   }
   return undecided;
+}
+
+void Rounds::write_to(const Trace& trace) const {
+  if (!trace.is_on()) return;
+  for (const Round& round : rounds_) {
+    const bool is_excused = round.checked_until != Operation::kNever;
+    trace.line("a round of {} in the partitions {}, checked until {}:", name_, fmt::join(round.partitions, ", "),
+               is_excused ? in_seconds(round.checked_until) : "its end");
+    for (const SerialOperation& operation : round.history)
+      trace.line("  {}", describe(operation));
+  }
 }
 
 std::size_t Rounds::operations() const {

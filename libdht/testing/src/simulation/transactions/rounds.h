@@ -18,6 +18,7 @@
 
 #include "../dice.h"
 #include "../findings.h"
+#include "../trace.h"
 #include "serial_history.h"
 
 namespace dht::testing::simulation {
@@ -43,6 +44,7 @@ struct Round {
   std::array<std::optional<Hint>, kSerialKeys> hints{};
 
   bool spans_partitions(const SerialSteps& steps) const;
+  bool spans_slots(const SerialSteps& steps) const;
 };
 
 class Rounds {
@@ -60,6 +62,7 @@ class Rounds {
 
   /// Adds a finding for the first history that is not strictly serializable. Returns the number of undecided ones.
   std::size_t judge(Findings& findings) const;
+  void write_to(const Trace& trace) const;
   std::size_t operations() const;
   /// Equal for equal histories.
   std::uint64_t fingerprint() const;

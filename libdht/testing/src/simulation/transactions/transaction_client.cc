@@ -150,7 +150,8 @@ bool TransactionClient::is_lawful(const Sent& sent, const StepAnswer& answer) {
   const bool is_below_gate = senders_.is_below_gate(sent.sender);
   if (!error)
     return answer.sights.size() == steps.size() && (!spans || is_remote || !is_below_gate || !sent.was_below_gate);
-  if (error == Errc::different_slots) return spans && (sent.was_below_gate || is_below_gate);
+  if (error == Errc::different_slots)
+    return (spans || sent.round->spans_slots(steps)) && (sent.was_below_gate || is_below_gate);
   if (error == Errc::precondition_failed) return answer.failed_step.value_or(steps.size()) < steps.size();
   if (error == Errc::outcome_unknown) return has_write(steps);
   if (error == Errc::out_of_memory) return habits_.may_lack_room && has_write(steps);

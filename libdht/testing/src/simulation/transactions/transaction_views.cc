@@ -38,7 +38,10 @@ void TransactionViews::stop() {
 void TransactionViews::look(Round& round) {
   const auto view = std::make_shared<View>(View{.round = &round, .invoked = senders_.now()});
   if (watches_ && dice_.percent(70)) return mirror_ && dice_.percent(50) ? sync_mirror(view) : begin_export(view);
-  dice_.percent(40) ? list(view, 0) : count(view, dice_.below(kExpiringKey), 0, 0);
+  const std::size_t drawn = dice_.below(100);
+  if (drawn < 10) return count_reserved_keys(0);
+  if (drawn < 50) return list(view, 0);
+  count(view, dice_.below(kExpiringKey), 0, 0);
 }
 
 void TransactionViews::list(const ViewPtr& view, TableCursor from) {
@@ -56,6 +59,14 @@ void TransactionViews::count(const ViewPtr& view, std::size_t key, TableCursor f
   send_page(from, options, [this, view, key, counted](const TablePage& page) {
     if (page.next != 0) return count(view, key, page.next, counted + page.count);
     record(*view, {{.key = key, .sight = {.existed = counted + page.count != 0}}}, "a count");
+  });
+}
+
+void TransactionViews::count_reserved_keys(TableCursor from) {
+  const std::string_view prefix = base::kReservedKeyPrefix.substr(0, kRoundPrefix.size() + 1);
+  send_page(from, {.prefix = prefix, .only_counts = true, .deadline = deadline_}, [this](const TablePage& page) {
+    if (page.count != 0) findings_.add("hidden intents", "a count includes a reserved key");
+    if (page.next != 0) count_reserved_keys(page.next);
   });
 }
 

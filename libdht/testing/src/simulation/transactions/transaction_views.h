@@ -41,6 +41,7 @@ class TransactionViews {
   void look(Round& round);
   void list(const ViewPtr& view, TableCursor from);
   void count(const ViewPtr& view, std::size_t key, TableCursor from, std::uint64_t counted);
+  void count_reserved_keys(TableCursor from);
   void send_page(TableCursor from, const ListOptions& options, Function<void(const TablePage&)> then);
   void sync_mirror(const ViewPtr& view);
   void begin_export(const ViewPtr& view);
