@@ -66,7 +66,7 @@ TEST_CASE("scripts of several threads and nodes count exactly, and a node stops 
   CHECK((nodes[0].get("hot") == "240" && nodes[1].get("key-7") == "12" && nodes[0].get("own-3") == "1"));
 
   Socket endless = connect_redis(nodes[1]);
-  std::string transaction = "MULTI\nSET begun 1\n";
+  std::string transaction = "SET begun 1\nMULTI\n";  // EXEC begins when the write before it has ended
   for (int i = 0; i < 50; ++i)
     transaction += "EVAL \"while true do end\" 0\n";
   endless.send(transaction + "EXEC\n");
