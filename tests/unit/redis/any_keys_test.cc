@@ -111,15 +111,19 @@ TEST_CASE_FIXTURE(Recorded, "an EXEC with a command on the whole table and a wri
   CHECK(wire.ask("MULTI\nGET a\nFLUSHDB\nDBSIZE\nEXEC").ends_with("*3\r\n$1\r\n1\r\n+OK\r\n:0\r\n"));
 }
 
-TEST_CASE_FIXTURE(ServedCluster, "a bulk load above the limits of a transaction runs slot by slot") {
+TEST_CASE_FIXTURE(ServedCluster, "above the limits of a transaction, only reads and deletions run slot by slot") {
   constexpr std::size_t kKeys = 18'000;  // more than 1024 in each of the 16 partitions
   CHECK(ask(plain, command_on_many("MSETNX", kKeys, "v"))
             .starts_with("-ERR the command was not carried out: it is over"));
   CHECK(ask(plain, "WATCH a\nMULTI\n" + command_on_many("MSET", kKeys, "v") + "EXEC\nDBSIZE")
-            .ends_with("64 MiB.\r\n:0\r\n"));
-  CHECK(ask(plain, "MULTI\n" + command_on_many("MSET", kKeys, "v") + "EXEC").ends_with("*1\r\n+OK\r\n"));
-  CHECK(ask(plain, command_on_many("MGET", kKeys)) == "*18000\r\n" + repeated("$1\r\nv\r\n", kKeys));
-  CHECK(ask(plain, command_on_many("DEL", kKeys)) == ":18000\r\n");
+            .ends_with("without MULTI.\r\n:0\r\n"));
+  CHECK(ask(plain, "MULTI\n" + command_on_many("MSET", kKeys, "v") + "EXEC\nDBSIZE")
+            .ends_with("without MULTI.\r\n:0\r\n"));
+  CHECK(ask(plain, command_on_many("MSET", kKeys, "v") + "DBSIZE").ends_with("without MULTI.\r\n:0\r\n"));
+  CHECK(ask(plain, command_on_many("MSET", kKeys / 2, "v")) == "+OK\r\n");
+  CHECK(ask(plain, command_on_many("MGET", kKeys)) ==
+        "*18000\r\n" + repeated("$1\r\nv\r\n", kKeys / 2) + repeated("$-1\r\n", kKeys / 2));
+  CHECK(ask(plain, command_on_many("DEL", kKeys)) == ":9000\r\n");
 }
 
 TEST_CASE_FIXTURE(ServedCluster, "reads of more bytes than a transaction returns run slot by slot") {

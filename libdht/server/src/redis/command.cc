@@ -22,7 +22,9 @@ void explain_addition(dht::Table& table, std::string key, Replier replier) {
   });
 }
 
-Grouping grouping_of_scattered(const KeyCall& call, const Translation& translation) {
+Grouping grouping_of(const KeyCall& call, const Translation& translation, bool is_scattered) {
+  if (must_not_be_split(call)) return Grouping::whole;
+  if (!is_scattered) return Grouping::by_slot;
   if (translation.decide || call.command.script != nullptr) return Grouping::whole;
   return prefers_one_transaction(call) ? Grouping::whole_if_it_fits : Grouping::by_slot;
 }
@@ -51,7 +53,7 @@ void run_on_keys(const CommandCall& call, SlotUse slots, Replier& replier) {
   // A job needs the arguments after this call has returned.
   OwnedArguments arguments(call.arguments);
   Translation translation = checked_translation(call.with(call.command, arguments.get()));
-  const Grouping grouping = is_scattered ? grouping_of_scattered(call, translation) : Grouping::by_slot;
+  const Grouping grouping = grouping_of(call, translation, is_scattered);
   auto reply = [arguments = std::move(arguments), replier = std::move(replier)](JobResult result) mutable {
     replier.send_owned(std::move(result).to_reply(replier.admin()));
   };
@@ -101,6 +103,8 @@ bool may_span_slots(const KeyCall& call) {
 bool prefers_one_transaction(const KeyCall& call) {
   return !call.needs_one_slot && !call.service.exec_by_slot && call.service.has_cross_partition_transactions();
 }
+
+bool must_not_be_split(const KeyCall& call) { return call.command.name == "mset" && prefers_one_transaction(call); }
 
 void require_one_transaction(const KeyCall& call) {
   if (has_scattered_keys(call) && !may_span_slots(call)) throw CommandError(cross_slot_text(call.service.admin));

@@ -184,6 +184,8 @@ inline bool has_scattered_keys(const KeyCall& call) {
 bool may_span_slots(const KeyCall& call);
 /// False if MSET, DEL, MGET and similar commands run slot by slot.
 bool prefers_one_transaction(const KeyCall& call);
+/// True for an MSET that is refused above the limits of a transaction. Reads and deletions run in parts instead.
+bool must_not_be_split(const KeyCall& call);
 /// Throws CommandError unless the keys can share a transaction.
 void require_one_transaction(const KeyCall& call);
 /// Throws CommandError if the argument is not the number of a database.

@@ -118,7 +118,7 @@ void UnsupportedLog::note_error(std::string_view reply, const activity::Client& 
 }
 
 void UnsupportedLog::note_split_write() {
-  log_once(logged_commands_, "a command or MULTI that is too large for one transaction",
+  log_once(logged_commands_, "a deletion that is too large for one transaction",
            fmt::format("it runs slot by slot, so it is not atomic. The limits: {}.", kPartitionLimits));
 }
 

@@ -38,7 +38,7 @@ class UnsupportedLog {
   void note_subscription(std::string_view topic);
   /// Logs advice if the reply is CROSSSLOT, once for each client name. Call this on the client's thread.
   void note_error(std::string_view reply, const activity::Client& client);
-  /// Logs that a write runs slot by slot, because it is too large for one transaction.
+  /// Logs that a deletion runs slot by slot, because it is too large for one transaction.
   void note_split_write();
   std::uint64_t commands() const noexcept { return commands_; }
   std::uint64_t scripts() const noexcept { return scripts_; }

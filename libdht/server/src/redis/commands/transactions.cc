@@ -93,6 +93,7 @@ class ExecRun : public std::enable_shared_from_this<ExecRun> {
     Translation translation = checked_translation(call);
     const bool needs_one_transaction = translation.decide || call.command.script != nullptr;
     if (needs_one_transaction && has_scattered_keys(call)) group_at_least(Grouping::whole);
+    if (call.command.access == Access::writes && !call.service.exec_by_slot) group_at_least(Grouping::whole);
     add(std::move(translation));
   }
 
@@ -101,7 +102,8 @@ class ExecRun : public std::enable_shared_from_this<ExecRun> {
     if (!has_key && !may_span_slots_) return add_script_without_keys(std::move(request));
     // It may find keys in the slots of other commands, also of those after EXEC.
     if (may_span_slots_) replier_.hold_later_commands();
-    group_at_least(has_key && !has_scattered_keys(call) ? Grouping::whole_if_it_fits : Grouping::whole);
+    const bool may_run_by_slot = call.service.exec_by_slot && has_key && !has_scattered_keys(call);
+    group_at_least(may_run_by_slot ? Grouping::whole_if_it_fits : Grouping::whole);
     request.may_span_slots = may_span_slots_;
     const auto script = std::make_shared<ScriptRun>(std::move(request));
     Translation reads;

@@ -31,7 +31,7 @@ struct JobContext {
 /// Which steps share a transaction. Only `by_slot` works without `RedisService::has_cross_partition_transactions`.
 enum class Grouping : std::uint8_t {
   by_slot,
-  whole_if_it_fits,  ///< by slot if the job exceeds the limits of one transaction, so that bulk loads work
+  whole_if_it_fits,  ///< by slot if the job exceeds the limits of one transaction; never for a write that stores values
   whole,
 };
 

@@ -115,6 +115,7 @@ bool run_in_slices(const CommandCall& call, Replier& replier) {
   if (call.size() <= 2 * kSliceKeys || (call.size() - 1) % stride != 0) return false;
   const bool prefers_whole = prefers_one_transaction(call);
   if (prefers_whole && (call.size() - 1) / stride <= dht::kMaxTotalTransactionSteps) return false;
+  if (must_not_be_split(call)) throw CommandError(limit_text(kPartitionLimits));
   // A command is refused as a whole, or not at all.
   for (std::size_t word = 1; word < call.size(); word += stride)
     check_entry(call.service.limits, call[word], stride == 1 ? "" : call[word + 1]);
