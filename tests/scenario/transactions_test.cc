@@ -541,6 +541,25 @@ TEST_CASE("a joining node brings whole transactions, and loses none") {
   }
 }
 
+TEST_CASE_FIXTURE(ThreeCopies, "the transactions that a leaving node holds back take effect in its former cluster") {
+  cluster.network().set_latency(5ms, 5ms);
+  std::int64_t acknowledged = 0;
+  bool goes_on = true;
+  std::function<void()> send = [&] {
+    cluster.node(2).transact(transfer(a, b), {}, [&](std::error_code error, const dht::TransactionResult&) {
+      CHECK(error != Errc::outcome_unknown);
+      acknowledged += error ? 0 : 1;
+      if (!error && goes_on) send();
+    });
+  };
+  for (int client = 0; client < 100; ++client)
+    send();
+  REQUIRE_FALSE(cluster.leave_and_wait(2));
+  goes_on = false;
+  cluster.run_for(6s);
+  CHECK(read(cluster, 0, b) == std::to_string(100 + acknowledged));
+}
+
 TEST_CASE("a full node refuses a transaction that adds an entry, and completes one that erases") {
   Accounts accounts(ClusterOptions{.node = {.partitions = kPartitions, .replicas = 1, .max_memory_bytes = 1U << 20U}});
   const std::string value(1000, 'v');

@@ -84,7 +84,7 @@ OperationId Node::Impl::transact(std::span<const TransactionStep> steps, const T
                                  std::move(handler));
     // An attempt needs a write record of its own. A transaction that must wait for a failover would delay its group.
     if (!options.attempt && !table.lacks_primary(steps))
-      return hot_keys_.submit(steps, options.deadline, std::move(handler));
+      return hot_keys_.submit(session, steps, options.deadline, std::move(handler));
   }
   return session->requests().submit(request::Transact{steps, {}, options.attempt, is_cross_partition}, options.deadline,
                                     handler, error);

@@ -18,6 +18,7 @@ class HeldTransaction final : public Operation {
         is_cancelled_(member.is_cancelled) {
     id = member.id;
     deadline = member.deadline;
+    in_cluster = member.session->cluster();  // a node that has left keeps that session for it
   }
 
   void fail(std::error_code error) override {
@@ -50,9 +51,9 @@ class GroupOperation final : public RequestOperation<request::Transact> {
 };
 
 /// The member of a transaction that this thread's client sends at `now`.
-GroupMember make_member(OperationId id, std::span<const TransactionStep> steps, Instant now,
-                        std::chrono::milliseconds deadline) {
-  GroupMember member{id, OwnedSteps(steps), now + std::min(deadline, kLongestTime)};
+GroupMember make_member(OperationId id, std::shared_ptr<ClusterSession> session, std::span<const TransactionStep> steps,
+                        Instant now, std::chrono::milliseconds deadline) {
+  GroupMember member{id, std::move(session), OwnedSteps(steps), now + std::min(deadline, kLongestTime)};
   base::Flow* const flow = base::Flow::current();
   if (flow == nullptr) return member;
   member.flow = flow->shared_from_this();
@@ -71,8 +72,8 @@ struct HotKeys::Flight : std::enable_shared_from_this<Flight> {
   std::vector<GroupMember> waiting;
 };
 
-OperationId HotKeys::submit(std::span<const TransactionStep> steps, std::chrono::milliseconds deadline,
-                            TransactionHandler handler) {
+OperationId HotKeys::submit(const std::shared_ptr<ClusterSession>& session, std::span<const TransactionStep> steps,
+                            std::chrono::milliseconds deadline, TransactionHandler handler) {
   const FlightPtr flight = make_flight(steps);
   FlightPtr conflict;
   {
@@ -81,15 +82,15 @@ OperationId HotKeys::submit(std::span<const TransactionStep> steps, std::chrono:
     if (!conflict) mark_keys(*flight);
   }
   if (conflict)
-    return hold(*conflict, make_member(parts_.operations.next_id(), steps, flight->began, deadline),
+    return hold(*conflict, make_member(parts_.operations.next_id(), session, steps, flight->began, deadline),
                 std::move(handler));
   TransactionHandler then = [this, flight, inner = std::move(handler)](std::error_code error,
                                                                        TransactionResult result) mutable {
     send_next_group(free_keys(*flight));
     inner(error, std::move(result));
   };
-  return parts_.current_session()->requests().submit(request::Transact{.borrowed = steps, .is_cross_partition = true},
-                                                     deadline, then, {});
+  return session->requests().submit(request::Transact{.borrowed = steps, .is_cross_partition = true}, deadline, then,
+                                    {});
 }
 
 OperationId HotKeys::hold(Flight& conflict, GroupMember member, TransactionHandler handler) {
@@ -115,10 +116,10 @@ void HotKeys::run(Instant now) {
   std::vector<FlightPtr> slow;
   {
     const base::Lock lock(mutex_);
-    if (awaited_.empty()) return;
-    const Instant long_ago = now - parts_.current_session()->table().patience();
-    std::ranges::copy_if(awaited_, std::back_inserter(slow),
-                         [&](const FlightPtr& one) { return one->began <= long_ago; });
+    const auto is_slow = [now](const FlightPtr& one) {
+      return now - one->began >= one->waiting.front().session->table().patience();
+    };
+    std::ranges::copy_if(awaited_, std::back_inserter(slow), is_slow);
   }
   for (const FlightPtr& flight : slow)
     send_next_group(free_keys(*flight));
@@ -171,9 +172,8 @@ void HotKeys::send_next_group(std::vector<GroupMember> waiting) {
     });
   }
   const base::HandlerScope scope;
-  const std::shared_ptr<ClusterSession> session = parts_.current_session();
   const Instant now = parts_.strand.now();
-  const Duration lease = session->table().lease();
+  const Duration lease = waiting.front().session->table().lease();
   const auto group = std::make_shared<TransactionGroup>();
   std::vector<GroupMember> others;
   for (GroupMember& member : waiting) {
@@ -202,7 +202,7 @@ void HotKeys::send_next_group(std::vector<GroupMember> waiting) {
         on_result(*flight, *group, error, std::move(result));
       });
   operation->id = parts_.operations.next_id();
-  session->requests().begin(std::move(operation));
+  group->members().front().session->requests().begin(std::move(operation));
 }
 
 void HotKeys::on_result(Flight& flight, TransactionGroup& group, std::error_code error, TransactionResult result) {

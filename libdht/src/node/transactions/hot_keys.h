@@ -10,7 +10,6 @@
 
 #include <chrono>
 #include <cstdint>
-#include <functional>
 #include <memory>
 #include <span>
 #include <vector>
@@ -34,14 +33,13 @@ class HotKeys {
     RequestMemory& memory;
     SessionHost& host;
     NodeMetrics& metrics;
-    std::function<std::shared_ptr<ClusterSession>()> current_session;
   };
 
-  explicit HotKeys(Parts parts) : parts_(std::move(parts)) {}
+  explicit HotKeys(const Parts& parts) : parts_(parts) {}
 
   /// As `Table::transact`, for steps that write and have no attempt.
-  OperationId submit(std::span<const TransactionStep> steps, std::chrono::milliseconds deadline,
-                     TransactionHandler handler);
+  OperationId submit(const std::shared_ptr<ClusterSession>& session, std::span<const TransactionStep> steps,
+                     std::chrono::milliseconds deadline, TransactionHandler handler);
   /// Sends the transactions that wait for a slow flight, which they may then wound. Called regularly.
   void run(Instant now);
 

@@ -29,6 +29,7 @@ std::size_t total_bytes_of(std::span<const TransactionStep> steps) noexcept {
 
 bool TransactionGroup::admits(const GroupMember& member, Instant now) const {
   if (members_.empty()) return true;
+  if (member.session != members_.front().session) return false;
   if (member.company == Company::none || member.company != members_.front().company) return false;
 
   const Duration shortest = std::min(first_deadline_, member.deadline) - now;

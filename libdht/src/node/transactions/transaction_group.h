@@ -20,6 +20,8 @@
 
 namespace dht::node {
 
+class ClusterSession;
+
 /// A transaction that is held back. Its operation has the handler, and may end at any time.
 struct GroupMember {
   /// Members that go again take no new ones along, so each failure makes their group smaller.
@@ -31,6 +33,8 @@ struct GroupMember {
   }
 
   OperationId id = 0;
+  /// Where it has begun. After a leave, the node's current session has only a private copy.
+  std::shared_ptr<ClusterSession> session;
   OwnedSteps steps;
   Instant deadline{};
   std::shared_ptr<base::Flow> flow{};
