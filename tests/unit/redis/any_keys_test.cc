@@ -126,6 +126,19 @@ TEST_CASE_FIXTURE(ServedCluster, "above the limits of a transaction, only reads 
   CHECK(ask(plain, command_on_many("DEL", kKeys)) == ":9000\r\n");
 }
 
+TEST_CASE_FIXTURE(Recorded, "a deletion that is split within one slot is logged") {
+  std::string log;
+  TestService logged(table, admin, limits, options, 0, [&log](dht::LogLevel, std::string_view line) { log += line; });
+  RedisWire client(logged);
+  std::string command = "DEL";
+  for (std::size_t key = 0; key < dht::kMaxTransactionSteps; ++key)
+    command += fmt::format(" {{t}}{}", key);
+  CHECK(client.ask(command) == ":0\r\n");
+  CHECK(log.empty());
+  CHECK(client.ask("SET {t}last 1\n" + command + " {t}last") == "+OK\r\n:1\r\n");
+  CHECK(log.find("a deletion that is too large for one transaction") != std::string::npos);
+}
+
 TEST_CASE_FIXTURE(ServedCluster, "reads of more bytes than a transaction returns run slot by slot") {
   std::string keys;
   const dht::HashSlotPartitioner slots;

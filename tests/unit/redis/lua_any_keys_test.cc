@@ -1,11 +1,17 @@
 // Scripts over keys of several hash slots, in the shapes that libraries send without a {tag}.
+#include <algorithm>
 #include <chrono>
+#include <span>
 #include <string>
+#include <utility>
 
 #include <doctest/doctest.h>
 #include <fmt/format.h>
 
+#include <dht/table_decorator.h>
+
 #include "../../tenant_partitioner.h"
+#include "model/reserved_keys.h"
 #include "support/lua_service.h"
 #include "support/served_cluster.h"
 
@@ -126,6 +132,69 @@ TEST_CASE_FIXTURE(ScriptCluster, "a script that finds keys of other slots keeps 
   const std::string finding = eval(kAddToNamed, fmt::format("1 {} {{{}}}", near, far));
   CHECK(run(slow + finding) == ":1\r\n:2\r\n");
   CHECK(run(finding + "GET {" + far + '}') == ":3\r\n$1\r\n3\r\n");
+}
+
+constexpr std::string_view kGetNamed = "return redis.call('get', ARGV[1])";
+
+TEST_CASE_FIXTURE(ScriptCluster, "an EXEC whose script finds a key keeps its place in a pipeline") {
+  cluster.network().set_latency(5ms, 5ms);
+  const std::string far = key_at(2);
+  const std::string exec = fmt::format("MULTI\nEVAL_RO \"{}\" 1 {} {}\nEXEC\n", kGetNamed, key_at(1), far);
+  // SETBIT reads first, so it writes a round trip after its start.
+  CHECK(run("SETBIT " + far + " 1 1\n" + exec + "DEL " + far).ends_with("*1\r\n$1\r\n@\r\n:1\r\n"));
+}
+
+TEST_CASE_FIXTURE(ScriptCluster, "with by-slot, an EXEC with a script is refused rather than split") {
+  service.exec_by_slot = true;
+  const std::string begin = "MULTI\nSET b 1\n" + eval(kAddToNamed, "1 a a");
+  CHECK(run(begin + "DBSIZE\nEXEC").find("-EXECABORT ") != std::string::npos);
+  std::string writes;
+  for (int key = 0; key < 18'000; ++key)  // more than 1024 in each of the 16 partitions
+    writes += fmt::format("{} {} v{}", key % 1000 == 0 ? "MSET" : "", key, key % 1000 == 999 ? "\n" : "");
+  CHECK(run(begin + writes + "EXEC").find("it is over a limit") != std::string::npos);
+  CHECK(run("DBSIZE") == ":0\r\n");
+}
+
+TEST_CASE_FIXTURE(ScriptCluster, "a reserved key fails only the script that uses it") {
+  const std::string reserved = std::string(dht::base::kReservedKeyPrefix) + "{a}";
+  std::string script = eval("return 1", "2 a " + reserved);
+  SUBCASE("in KEYS") {}
+  SUBCASE("found") { script = eval(kGetNamed, "1 a " + reserved); }
+  RedisWire rival(service);
+  rival.send(script);
+  CHECK(run(eval(kAddToNamed, "1 a a")) == ":1\r\n");
+  CHECK(ask(rival, "").find("'dht-transaction-' are reserved") != std::string::npos);
+}
+
+/// Fails each transaction that has the key "down".
+struct PartlyDownTable final : dht::TableDecorator {
+  using TableDecorator::TableDecorator;
+
+  dht::OperationId do_transact(std::span<const dht::TransactionStep> steps, const dht::TransactionOptions& options,
+                               dht::TransactionHandler handler) override {
+    if (std::ranges::count(steps, "down", &dht::TransactionStep::key) == 0)
+      return TableDecorator::do_transact(steps, options, std::move(handler));
+    handler(dht::Errc::not_applied, {});
+    return {};
+  }
+};
+
+TEST_CASE_FIXTURE(ServedCluster, "a script with an unavailable key does not fail the scripts of its first slot") {
+  PartlyDownTable table(cluster.node(1));
+  TestService partly_down{table, admin, limits, {}, 7001};
+  partly_down.now = [this] { return cluster.timeline().now(); };
+  NoMembers members;
+  const LuaService lua(partly_down, cluster.scheduler(1), members);
+  const std::string near = key_at(1);
+  std::string script = eval("return 1", "2 " + near + " down");
+  SUBCASE("in KEYS") {}
+  SUBCASE("found") { script = eval(kGetNamed, "1 " + near + " down"); }
+  RedisWire rival(partly_down);
+  RedisWire healthy(partly_down);
+  rival.send(script);
+  // This script also finds a key, so it needs as many rounds as the other.
+  CHECK(ask(healthy, eval(kAddToNamed, fmt::format("1 {0} {{{0}}}n", near))) == ":1\r\n");
+  CHECK(ask(rival, "").starts_with("-TRYAGAIN "));
 }
 
 TEST_CASE("a script finds keys in any partition of a custom partitioner") {

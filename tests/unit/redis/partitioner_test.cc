@@ -78,6 +78,14 @@ TEST_CASE_FIXTURE(UnraisedTenantCluster,
   CHECK(run("MULTI\nMSETNX b/{x}1 1 b/{x}2 1\nINCR b/{x}1\nINCR c/{y}\nEXEC").ends_with("*3\r\n:1\r\n:2\r\n:1\r\n"));
 }
 
+TEST_CASE_FIXTURE(TenantCluster, "one-slot refuses a rename or copy across the partitions of a slot") {
+  service.exec_needs_one_slot = true;
+  run("SET a/{x} 1");
+  for (const char* const command : {"RENAME a/{x} b/{x}", "RENAMENX a/{x} b/{x}", "COPY a/{x} b/{x}"})
+    CHECK(run(command).starts_with("-CROSSSLOT "));
+  CHECK(run("KEYS *") == resp_command({"a/{x}"}));
+}
+
 TEST_CASE_FIXTURE(UnraisedTenantCluster, "keys that share a slot by chance can be renamed across partitions") {
   std::string twin;
   for (int number = 0; dht::hash_slot(twin) != dht::hash_slot("a/cart"); ++number)

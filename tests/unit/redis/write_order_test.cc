@@ -1,8 +1,10 @@
 // The writes of a pipeline on the plain port take effect in their order.
 #include <algorithm>
 #include <chrono>
+#include <memory>
 #include <random>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include <doctest/doctest.h>
@@ -111,6 +113,26 @@ TEST_CASE_FIXTURE(Pipeline, "writes to unserved partitions fail alone, and wait 
   CHECK(finish() == "e f");
   finish();
   CHECK(reply_words() == "+OK +OK +OK -TRYAGAIN +OK -TRYAGAIN +OK +OK");
+}
+
+TEST_CASE_FIXTURE(Pipeline, "later groups do not wait for an unserved partition again until the map changes") {
+  set_members(admin, {.unserved_keys = {"x", "y"}});
+  send("SET a 1\nSET x 1\nSET b 1");
+  CHECK(finish() == "x");
+  CHECK(finish(dht::Errc::not_applied) == "b");
+  send("SET x 2\nSET y 2");
+  CHECK(finish().empty());
+  CHECK(send("SET c 1\nSET y 3\nSET d 1") == "c");
+  CHECK(finish() == "d");
+  CHECK(reply_words() == "+OK -TRYAGAIN +OK -TRYAGAIN -TRYAGAIN +OK -TRYAGAIN");
+  dht::ClusterMap next = *admin.map();
+  ++next.revision;
+  admin.node_status.map = std::make_shared<const dht::ClusterMap>(std::move(next));
+  send("SET x 4\nSET e 1");
+  CHECK(finish() == "x");
+  CHECK(finish() == "e");
+  finish();
+  CHECK(replies.ends_with(repeated("+OK\r\n", 3)));
 }
 
 TEST_CASE_FIXTURE(Pipeline, "a bulk load goes in groups as large as the limits allow, and its input stays bounded") {

@@ -16,9 +16,9 @@ bool is_put_or_erase(const dht::TransactionStep& step) noexcept {
 
 class SentWrites final : public pipeline::GroupSender {
  public:
-  SentWrites(std::span<const dht::TransactionStep> steps, std::vector<Member> members,
+  SentWrites(pipeline::GroupPolicy& policy, std::span<const dht::TransactionStep> steps, std::vector<Member> members,
              std::vector<WriteQueue::Write> writes)
-      : GroupSender(writes.front().table, writes.front().admin, writes.front().admin.deadline(), steps,
+      : GroupSender(writes.front().table, writes.front().admin, policy, writes.front().admin.deadline(), steps,
                     std::move(members)),
         sink_(writes.front().responder.sink()),
         writes_(std::move(writes)) {}
@@ -56,9 +56,9 @@ void WriteQueue::end_wait() {
 void WriteQueue::send_waiting() {
   if (!waiting_.empty()) {
     const Write& first = waiting_.front();
-    const pipeline::Grouping grouping = policy_.after_wait(*first.admin.map(), first.responder.number());
+    const pipeline::GroupMode grouping = policy_.after_wait(*first.admin.map(), first.responder.number());
     while (awaited_ == kNone && !waiting_.empty()) {
-      const std::size_t size = grouping == pipeline::Grouping::none ? 1 : group_size();
+      const std::size_t size = grouping == pipeline::GroupMode::none ? 1 : group_size();
       if (size == 1) {
         send_first();
       } else {
@@ -110,7 +110,7 @@ void WriteQueue::send_group(std::size_t size) {
     members.push_back({.steps = 1, .keys = write.keys});
   }
   awaited_ = writes.back().responder.number();
-  std::make_shared<SentWrites>(steps, std::move(members), std::move(writes))->start();
+  std::make_shared<SentWrites>(policy_, steps, std::move(members), std::move(writes))->start();
 }
 
 }  // namespace dhtd::http

@@ -4,22 +4,13 @@
 #include <utility>
 
 namespace dhtd::pipeline {
-namespace {
 
-bool has_serving_primary(KeyGroup keys, const ClusterAdmin& admin, const dht::ClusterMap& map) noexcept {
-  const dht::PartitionId number = partition_of(keys, admin, map);
-  if (number >= map.partitions.size()) return true;  // the table refuses the key at once
-  const dht::PartitionRecord& partition = map.partitions[number];
-  const dht::NodeRecord* const primary = map.find(partition.primary);
-  return primary != nullptr && primary->state != dht::NodeState::down && !map.is_short(partition);
-}
-
-}  // namespace
-
-GroupSender::GroupSender(dht::Table& table, const ClusterAdmin& admin, std::chrono::milliseconds deadline,
-                         std::span<const dht::TransactionStep> steps, std::vector<Member> members)
+GroupSender::GroupSender(dht::Table& table, const ClusterAdmin& admin, GroupPolicy& policy,
+                         std::chrono::milliseconds deadline, std::span<const dht::TransactionStep> steps,
+                         std::vector<Member> members)
     : table_(table),
       admin_(admin),
+      policy_(policy),
       deadline_(deadline),
       steps_(steps),
       members_(std::move(members)),
@@ -39,27 +30,30 @@ GroupSender::Run GroupSender::next_run() const {
 void GroupSender::send_next() {
   while (next_ < members_.size()) {
     const Run run = next_run();
-    if (run.is_served || !has_timed_out_) return send(run.count);
+    const bool fails_at_once = !run.is_served && (has_timed_out_ || policy_.has_timed_out(*admin_.map()));
+    if (!fails_at_once) return send(run);
     answer_next(run.count, dht::Errc::not_applied, {});
   }
 }
 
-void GroupSender::send(std::size_t count) {
+void GroupSender::send(Run run) {
   std::size_t steps = 0;
-  for (const Member& member : std::span(members_).subspan(next_, count))
+  for (const Member& member : std::span(members_).subspan(next_, run.count))
     steps += member.steps;
   table_.transact(steps_.get().subspan(next_step_, steps), {deadline_},
-                  [self = shared_from_this(), count](std::error_code error, dht::TransactionResult result) {
-                    self->post([self, count, error, results = std::move(result.steps)]() mutable {
-                      self->take(count, error, results);
+                  [self = shared_from_this(), run](std::error_code error, dht::TransactionResult result) {
+                    self->post([self, run, error, results = std::move(result.steps)]() mutable {
+                      self->take(run, error, results);
                     });
                   });
 }
 
-void GroupSender::take(std::size_t count, std::error_code error, std::span<dht::StepResult> results) {
+void GroupSender::take(Run run, std::error_code error, std::span<dht::StepResult> results) {
+  const std::size_t count = run.count;
   // These errors come at the deadline, and each request would wait for them again.
   const bool has_waited = error == dht::Errc::outcome_unknown || error == dht::Errc::not_applied;
   if (has_waited) has_timed_out_ = true;
+  if (has_waited && !run.is_served) policy_.note_timeout(*admin_.map());
   if (error && !has_waited && count > 1) {
     singly_until_ = next_ + count;
     return send_next();

@@ -5,7 +5,8 @@
 // at the deadline is the result of all requests in the transaction, and nothing is repeated.
 //
 // Requests for partitions that the map shows as unserved go in transactions of their own, so that the others do not
-// fail with them. Only the first such transaction waits until its deadline.
+// fail with them. Only the first such transaction waits until its deadline. After that, the connection's later groups
+// do not wait either, until the map changes.
 //
 // Thread rule: used from the connection's thread.
 #pragma once
@@ -23,6 +24,7 @@
 
 #include "admin/cluster_admin.h"
 #include "admin/key_locator.h"
+#include "pipeline/group_policy.h"
 
 namespace dhtd::pipeline {
 
@@ -47,8 +49,8 @@ class GroupSender : public std::enable_shared_from_this<GroupSender> {
     KeyGroup keys{};
   };
 
-  /// `steps` are those of all members, of which there must be at least one. `table` and `admin` must outlive the work.
-  GroupSender(dht::Table& table, const ClusterAdmin& admin, std::chrono::milliseconds deadline,
+  /// `steps` are those of all members, of which there must be at least one. The references must outlive the work.
+  GroupSender(dht::Table& table, const ClusterAdmin& admin, GroupPolicy& policy, std::chrono::milliseconds deadline,
               std::span<const dht::TransactionStep> steps, std::vector<Member> members);
   virtual ~GroupSender() = default;
 
@@ -78,12 +80,13 @@ class GroupSender : public std::enable_shared_from_this<GroupSender> {
 
   Run next_run() const;
   void send_next();
-  void send(std::size_t count);
-  void take(std::size_t count, std::error_code error, std::span<dht::StepResult> results);
+  void send(Run run);
+  void take(Run run, std::error_code error, std::span<dht::StepResult> results);
   void answer_next(std::size_t count, std::error_code error, std::span<dht::StepResult> results);
 
   dht::Table& table_;
   const ClusterAdmin& admin_;
+  GroupPolicy& policy_;
   const std::chrono::milliseconds deadline_;
   const dht::OwnedSteps steps_;
   const std::vector<Member> members_;

@@ -4,6 +4,7 @@
 
 #include "admin/key_locator.h"
 #include "base/integer_text.h"
+#include "model/reserved_keys.h"
 #include "model/transaction_run.h"
 #include "redis/commands/support/table_walk.h"
 #include "redis/protocol/error_texts.h"
@@ -24,8 +25,8 @@ void explain_addition(dht::Table& table, std::string key, Replier replier) {
 
 Grouping grouping_of(const KeyCall& call, const Translation& translation, bool is_scattered) {
   if (must_not_be_split(call)) return Grouping::whole;
-  if (!is_scattered) return Grouping::by_slot;
-  if (translation.decide || call.command.script != nullptr) return Grouping::whole;
+  if (translation.decide || call.command.script != nullptr) return is_scattered ? Grouping::whole : Grouping::by_slot;
+  if (!is_scattered && translation.steps.size() <= dht::kMaxTransactionSteps) return Grouping::by_slot;
   return prefers_one_transaction(call) ? Grouping::whole_if_it_fits : Grouping::by_slot;
 }
 
@@ -168,6 +169,10 @@ void check_key(const listener::ConnectionLimits& limits, access::Database databa
     throw CommandError(
         limit_text(size_limit("key", limits.max_key_bytes) + ", and 16 bytes less outside of database 0"));
   check_entry(limits, key);
+  if (!database.has_prefix() && dht::base::is_reserved_key(key)) {
+    throw CommandError(
+        "ERR the command was not carried out: keys that begin with the byte 0xFF and 'dht-transaction-' are reserved.");
+  }
 }
 
 Translation checked_translation(const KeyCall& call) {

@@ -98,7 +98,8 @@ struct QueuedCommands {
   std::size_t without_keys = 0;  ///< the number of commands that have no keys, plus their size in KiB
   bool writes = false;
   bool calls_broker = false;  ///< see `Command::call_broker`
-  bool has_error = false;     ///< a command was refused, so EXEC must fail
+  bool has_lua_script = false;
+  bool has_error = false;  ///< a command was refused, so EXEC must fail
 };
 
 /// What a connection remembers between its commands.
@@ -200,7 +201,7 @@ void enter_database(const CommandCall& call);
 /// Throws CommandError, with the limit that was hit, if the table would refuse this key or string, or if the
 /// string would be read as a hash or set.
 void check_entry(const listener::ConnectionLimits& limits, std::string_view key, std::string_view value = {});
-/// The same for a key of a database.
+/// The same for a key of a database. It also refuses a reserved key.
 void check_key(const listener::ConnectionLimits& limits, access::Database database, std::string_view key);
 /// Calls the command's `translate`. Throws CommandError if the table would refuse a step, so that a command on several
 /// slots is refused as a whole.

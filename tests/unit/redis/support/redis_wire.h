@@ -27,7 +27,7 @@ struct RedisSharedParts : SharedParts {
 /// A RedisService whose clocks stand still, with the parts that its connections need.
 struct TestService : RedisSharedParts, redis::RedisService {
   TestService(dht::Table& table, const ClusterAdmin& its_admin, const listener::ConnectionLimits& its_limits,
-              const SharedOptions& options = {}, std::uint16_t its_cluster_port = 0)
+              const SharedOptions& options = {}, std::uint16_t its_cluster_port = 0, dht::LogSink its_log = {})
       : RedisSharedParts(table, options),
         RedisService({.unchecked_table = table,
                       .admin = its_admin,
@@ -36,7 +36,8 @@ struct TestService : RedisSharedParts, redis::RedisService {
                       .now = [] { return dht::Instant{}; },
                       .wall_us = [] { return std::int64_t{1'800'000'000'000'000}; },
                       .process_facts = [] { return redis::ProcessFacts{}; },
-                      .requests = counted}) {}
+                      .requests = counted,
+                      .log_sink = std::move(its_log)}) {}
 };
 
 class RedisWire {

@@ -28,6 +28,7 @@ Translation read_both(const KeyCall& call, std::function<Translation(StepResults
                        "plain port of a node without --redis-exec=one-slot. " +
                        std::string(kHashTagAdvice));
   }
+  require_one_transaction(call);  // a custom partitioner may spread one slot
   return {
       .steps = {Step::read(call[1]), read_without_value(call[2])}, .decide = std::move(decide), .copies_expiry = true};
 }

@@ -38,7 +38,7 @@ class ExecRun : public std::enable_shared_from_this<ExecRun> {
         may_span_slots_(may_span_slots),
         replier_(std::move(replier)) {
     if (!call.service.exec_by_slot) group_at_least(Grouping::whole_if_it_fits);
-    if (!call.client.watched.empty()) group_at_least(Grouping::whole);
+    if (!call.client.watched.empty() || queued_.has_lua_script) group_at_least(Grouping::whole);
     add_stage().job.watched = std::move(call.client.watched);
     call.client.end_transaction();
     ReplyWriter(result_.replies, replier_.version()).array(queued_.items.size());
@@ -97,13 +97,9 @@ class ExecRun : public std::enable_shared_from_this<ExecRun> {
     add(std::move(translation));
   }
 
-  void add_script(const CommandCall& call, ScriptRequest request) {
+  void add_script(ScriptRequest request) {
     const bool has_key = request.key_count > 0 && !request.words.get().front().empty();
     if (!has_key && !may_span_slots_) return add_script_without_keys(std::move(request));
-    // It may find keys in the slots of other commands, also of those after EXEC.
-    if (may_span_slots_) replier_.hold_later_commands();
-    const bool may_run_by_slot = call.service.exec_by_slot && has_key && !has_scattered_keys(call);
-    group_at_least(may_run_by_slot ? Grouping::whole_if_it_fits : Grouping::whole);
     request.may_span_slots = may_span_slots_;
     const auto script = std::make_shared<ScriptRun>(std::move(request));
     Translation reads;
@@ -141,7 +137,7 @@ class ExecRun : public std::enable_shared_from_this<ExecRun> {
     }
     enter_database(call);
     if (auto request = call.command.script != nullptr ? call.command.script(call) : std::nullopt)
-      return add_script(call, *std::move(request));
+      return add_script(*std::move(request));
     if (call.command.translate != nullptr) return add_command(call);
     if (call.command.walk != nullptr) {
       return stages_.push_back(
@@ -308,9 +304,11 @@ SlotUse slots_of_keys(const CommandCall& call) {
 }
 
 /// A transaction that publishes runs alone, so that the messages of the connection keep their order. So does a long
-/// one, because later commands must not change the connection's state while it is translated.
+/// one, because later commands must not change the connection's state while it is translated, and one with a
+/// script that may find keys in any slot.
 SlotUse slots_of_exec(const CommandCall& call) {
   const std::optional<QueuedCommands>& queued = call.client.queued;
+  if (queued && queued->has_lua_script && may_span_slots(call)) return SlotUse::several();
   const bool runs_alone = queued && (queued->calls_broker || queued->items.size() > kMostPreparedAtOnce);
   return runs_alone ? SlotUse::several() : slots_of_keys(call);
 }
@@ -353,7 +351,8 @@ bool exec(const CommandCall& call, Replier& replier) {
   const bool may_span = may_span_slots(call);
   const bool needs_one_slot = !may_span && (call.service.exec_needs_one_slot || !client.watched.empty());
   if (needs_one_slot && slots_of_keys(call).is_several()) throw CommandError(error_text(dht::Errc::different_slots));
-  if (may_span && (!call.service.exec_by_slot || !client.watched.empty())) refuse_walk_with_writes(client);
+  const bool must_be_atomic = !call.service.exec_by_slot || !client.watched.empty() || client.queued->has_lua_script;
+  if (may_span && must_be_atomic) refuse_walk_with_writes(client);
   std::make_shared<ExecRun>(call, std::move(replier), may_span)->start();
   return true;
 }

@@ -26,7 +26,8 @@ std::string cause_of(std::error_code error) {
   if (error == Errc::conflict) return "other clients changed its keys again and again.";
   if (error == Errc::out_of_memory)
     return "a member has a full disk, or is at its limit of memory (option --max-memory).";
-  if (error == Errc::invalid_argument) return "a key must not be empty.";
+  if (error == Errc::invalid_argument)
+    return "a key must not be empty, nor begin with the byte 0xFF and 'dht-transaction-'.";
   if (error == Errc::too_large) return over(fmt::format("{}; {}", kTransactionBytesLimit, kStepsLimit));
   return error.message() + ".";
 }

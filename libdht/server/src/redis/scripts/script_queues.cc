@@ -172,6 +172,11 @@ class ScriptQueues::Round : public std::enable_shared_from_this<Round> {
       answer(std::move(job));
     if (!had_slot_ && !jobs_.empty() && jobs_.front()->run.slot())
       queues_.reroute_(std::move(std::exchange(jobs_, {}).front()));
+    for (ScriptJobPtr& job : jobs_) {
+      // The job may have found a key of another slot.
+      if (had_slot_ && queues_.queue_of(job->run) != id_) queues_.add(std::move(job));
+    }
+    std::erase(jobs_, nullptr);
     queues_.end_round(id_, std::move(jobs_));
   }
 
@@ -201,15 +206,25 @@ ScriptQueues::ScriptQueues(RedisService& service, ScriptExecutor& executor, std:
     databases_.emplace_back(service.unchecked_table, access::Database(number).prefix());
 }
 
+ScriptQueues::QueueId ScriptQueues::queue_of(const ScriptRun& run) const {
+  const ScriptRequest& request = run.request();
+  const KeyLocator locator(service_.admin, request.database);
+  const std::optional<std::string_view> first = request.first_key();
+  // A round is one transaction, so each partition of a slot has its own queue.
+  const QueueId partition = first ? locator.custom_partition_of(*first) : 0;
+  const QueueId id = (partition << 50U) + QueueId{request.database.number()} * dht::kHashSlots + run.slot().value_or(0);
+  if (!first || request.key_count + request.found_keys.size() == 1) return id;
+  const KeyGroup home = locator.group_of(*first);
+  bool spans_slots = false;
+  request.for_each_key([&](std::string_view key) { spans_slots = spans_slots || locator.group_of(key) != home; });
+  return spans_slots ? id + (QueueId{1} << 49U) : id;
+}
+
 void ScriptQueues::add(ScriptJobPtr job) {
   const ScriptRun& run = job->run;
-  const access::Database database = run.request().database;
-  // A round is one transaction, so each partition of a slot has its own queue.
-  const std::optional<std::string_view> key = run.request().first_key();
-  const QueueId partition = key ? KeyLocator(service_.admin, database).custom_partition_of(*key) : 0;
+  const QueueId shared_id = run.slot() ? queue_of(run) : 0;
   std::unique_lock lock(mutex_);
-  const QueueId id =
-      run.slot() ? (partition << 50U) + QueueId{database.number()} * dht::kHashSlots + *run.slot() : ++last_single_id_;
+  const QueueId id = run.slot() ? shared_id : ++last_single_id_;
   const auto [queue, is_new] = queues_.try_emplace(id);
   queue->second.push_back(std::move(job));
   lock.unlock();

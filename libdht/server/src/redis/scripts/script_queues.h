@@ -2,6 +2,8 @@
 // round, which is one OptimisticTransaction. So they never conflict with each other, and a hot key costs one write to
 // the backups for many scripts. A round counts for the token of its first script.
 //
+// A round fails if one of its keys is unavailable. So the scripts that also use other slots have a second queue.
+//
 // Thread rule: `add` may be called from any thread. The handlers are called on any thread.
 #pragma once
 
@@ -45,9 +47,11 @@ class ScriptQueues {
  private:
   class Round;
   using Jobs = std::vector<ScriptJobPtr>;
-  /// A database and a slot, or a single job without keys.
+  /// A database, a slot and whether the jobs use other slots, too; or a single job without keys.
   using QueueId = std::uint64_t;
 
+  /// `run` must have a slot.
+  QueueId queue_of(const ScriptRun& run) const;
   void begin_round(QueueId id, const ScriptRun& first);
   Jobs take_jobs(QueueId id);
   /// Puts `unfinished` before the jobs that have come meanwhile, or after them: see `Participant::runs_last`.

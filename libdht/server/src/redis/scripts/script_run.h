@@ -86,7 +86,6 @@ class ScriptRun {
 
   const ScriptRequest& request() const noexcept { return request_; }
   std::optional<std::uint32_t> slot() const noexcept { return slot_; }
-  void keep_in_one_slot() noexcept { request_.may_span_slots = false; }
   ScriptPace pace() const noexcept { return pace_; }
   /// True while other members count subscribers. Meanwhile `attempt` returns nullopt, and `post` holds its task back.
   bool is_waiting() const;

@@ -136,7 +136,7 @@ bool RedisSession::wants_input() const noexcept {
   if (!reader_.has_command()) return true;
   // The writes that arrive during a wait join the next group.
   const bool fills_group =
-      waits_for_write_ && grouping_ != pipeline::Grouping::none && reader_.waiting_bytes() < pipeline::kMostGroupBytes;
+      waits_for_write_ && grouping_ != pipeline::GroupMode::none && reader_.waiting_bytes() < pipeline::kMostGroupBytes;
   return !refusal_ && (fills_group || replies_.is_output_full()) &&
          reader_.waiting_bytes() < service_.limits.max_batch_bytes && memory_.is_fair(held_bytes());
 }
@@ -227,17 +227,17 @@ void RedisSession::on_closed() {
 
 /// The next parse invalidates the arguments of the batch. A group stays open if more input has arrived.
 void RedisSession::release_arguments() {
-  if (grouping_ == pipeline::Grouping::none || reader_.waiting_bytes() == 0) return send_slot_batch();
+  if (grouping_ == pipeline::GroupMode::none || reader_.waiting_bytes() == 0) return send_slot_batch();
   slot_batch_.copy_arguments();
 }
 
 void RedisSession::send_slot_batch() {
   if (slot_batch_.empty()) return;
   uses_slot_batches_ = slot_batch_.size() > 1;
-  if (!uses_slot_batches_ || grouping_ == pipeline::Grouping::once) grouping_ = pipeline::Grouping::none;
+  if (!uses_slot_batches_ || grouping_ == pipeline::GroupMode::once) grouping_ = pipeline::GroupMode::none;
   const bool is_in_one_slot = slot_batch_.is_in_one_slot();
   observed_.is_write_ordered = false;
-  slot_batch_.send();
+  slot_batch_.send(group_policy_);
   if (!is_in_one_slot || !observed_.is_write_ordered) end_of_writes_ = end_of_batch_;
 }
 
@@ -354,9 +354,9 @@ bool RedisSession::take_turn(const CommandCall& call, SlotUse slots, bool writes
     // No command outside of the batch is in flight in a slot of the batch.
     const bool shares_slot = slot_batch_.has_slot(slots);
     const bool is_independent =
-        !shares_slot && grouping_ != pipeline::Grouping::none && slots.only_slot() && !replies_.has_conflict(slots);
+        !shares_slot && grouping_ != pipeline::GroupMode::none && slots.only_slot() && !replies_.has_conflict(slots);
     if (is_independent && call.command.access == Access::reads) return true;
-    const bool is_full = grouping_ != pipeline::Grouping::none && slot_batch_.has_full_result();
+    const bool is_full = grouping_ != pipeline::GroupMode::none && slot_batch_.has_full_result();
     if ((shares_slot || is_independent) && !is_full) batched = slot_batch_.translate(call, slots);
     if (batched) return true;
     send_slot_batch();
@@ -364,7 +364,7 @@ bool RedisSession::take_turn(const CommandCall& call, SlotUse slots, bool writes
   if (writes && must_follow_write(call.command)) {
     if (!waits_for_write_) grouping_ = group_policy_.after_wait(*service_.admin.map(), replies_.next_number());
     waits_for_write_ = true;
-    if (grouping_ != pipeline::Grouping::none || replies_.has_conflict(slots)) uses_slot_batches_ = true;
+    if (grouping_ != pipeline::GroupMode::none || replies_.has_conflict(slots)) uses_slot_batches_ = true;
     return false;
   }
   waits_for_write_ = false;
@@ -438,6 +438,7 @@ void RedisSession::queue(const Command& command, Arguments arguments, SlotUse sl
     if (command.translate == nullptr) queued.without_keys += 1 + bytes / 1024;
     if (command.access == Access::writes) queued.writes = true;
     if (command.call_broker != nullptr) queued.writes = queued.calls_broker = true;
+    if (is_lua_script(command, service_)) queued.has_lua_script = true;
     if (queued.bytes > service_.limits.max_batch_bytes) {
       return refuse_command(arguments,
                             "ERR the transaction is too large (option --max-batch-bytes), so EXEC will change nothing. "

@@ -138,7 +138,7 @@ class RedisSession final : public listener::ProtocolSession {
   SlotBatch slot_batch_;         ///< empty outside of `resume`
   std::string transaction_key_;  ///< the first key after MULTI, for a slow EXEC
   pipeline::GroupPolicy group_policy_;
-  pipeline::Grouping grouping_ = pipeline::Grouping::none;  ///< whether `slot_batch_` takes writes of several slots
+  pipeline::GroupMode grouping_ = pipeline::GroupMode::none;  ///< whether `slot_batch_` takes writes of several slots
   // The next write waits for the commands before these numbers. A script ignores the second one.
   ReplyQueue::CommandNumber end_of_writes_ = 0;
   ReplyQueue::CommandNumber end_of_scripts_ = 0;

@@ -21,9 +21,9 @@ bool may_be_batched(const CommandCall& call) {
 
 class SentBatch final : public pipeline::GroupSender {
  public:
-  SentBatch(dht::Table& its_table, const RedisService& service, std::span<const Step> steps, std::vector<Member> shapes,
-            std::vector<SlotBatch::Member> commands)
-      : GroupSender(its_table, service.admin, service.deadline(), steps, std::move(shapes)),
+  SentBatch(dht::Table& its_table, const RedisService& service, pipeline::GroupPolicy& policy,
+            std::span<const Step> steps, std::vector<Member> shapes, std::vector<SlotBatch::Member> commands)
+      : GroupSender(its_table, service.admin, policy, service.deadline(), steps, std::move(shapes)),
         host_(commands.front().replier.host().shared_from_this()),
         commands_(std::move(commands)) {}
 
@@ -94,8 +94,9 @@ void SlotBatch::copy_arguments() {
   std::ranges::copy(copies_->get(), steps_.begin());
 }
 
-void SlotBatch::send() {
-  const auto sent = std::make_shared<SentBatch>(*table_, *service_, steps_, std::move(shapes_), std::move(members_));
+void SlotBatch::send(pipeline::GroupPolicy& policy) {
+  const auto sent =
+      std::make_shared<SentBatch>(*table_, *service_, policy, steps_, std::move(shapes_), std::move(members_));
   *this = {};
   sent->start();
 }

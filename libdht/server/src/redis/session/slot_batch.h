@@ -37,8 +37,9 @@ class SlotBatch {
   std::optional<Translation> translate(const CommandCall& call, SlotUse slots) const;
   void add(const CommandCall& call, SlotUse slots, Translation translation, Replier replier);
   void copy_arguments();
-  /// Sends the commands, of which there must be at least one. The batch is empty afterwards.
-  void send();
+  /// Sends the commands, of which there must be at least one. The batch is empty afterwards. `policy` is the
+  /// connection's.
+  void send(pipeline::GroupPolicy& policy);
 
  private:
   dht::Table* table_ = nullptr;

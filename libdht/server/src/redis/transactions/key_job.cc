@@ -76,10 +76,6 @@ std::string_view group_steps(KeyJob& job, const JobContext& context, std::deque<
     if (fits) return {};
     if (job.grouping == Grouping::whole) return kPartitionLimits;
     job.grouping = Grouping::by_slot;
-    // The parts run side by side, so a script must stay away from the keys of other parts.
-    for (const TranslatedCommand& command : job.commands) {
-      if (command.script) command.script->keep_in_one_slot();
-    }
   }
   transactions = group_by_slot(job, context);
   for (const SlotTransaction& transaction : transactions) {

@@ -106,10 +106,7 @@ KeyGroup group_to_blame(const ClusterAdmin& admin, access::Database database, st
   const KeyLocator locator(admin, database);
   const dht::ClusterMapPtr map = admin.map();
   const auto is_unserved = [&](const BatchLine& line) {
-    const dht::PartitionId number = partition_of(locator.group_of(line.key), admin, *map);
-    if (number >= map->partitions.size()) return false;
-    const dht::PartitionRecord& partition = map->partitions.at(number);
-    return map->find(partition.primary)->state == dht::NodeState::down || map->is_short(partition);
+    return !has_serving_primary(locator.group_of(line.key), admin, *map);
   };
   const auto unserved = std::ranges::find_if(lines, is_unserved);
   return locator.group_of(unserved != lines.end() ? unserved->key : lines.front().key);
