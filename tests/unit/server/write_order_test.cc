@@ -23,8 +23,8 @@ std::string put(const std::string& key, std::string_view more = {}) {
   return http_request("PUT /kv/" + key, "1", more);
 }
 
-struct Pipeline : ServerOver<SteppedTable> {
-  Pipeline() {
+struct HttpPipeline : ServerOver<SteppedTable> {
+  HttpPipeline() {
     set_members(admin, {});
     send(put("first"));  // the session takes one request at a time until it knows the size of an answer
     finish();
@@ -50,7 +50,8 @@ struct Pipeline : ServerOver<SteppedTable> {
   std::string answers;
 };
 
-TEST_CASE_FIXTURE(Pipeline, "the requests that write behind a write in flight go as one group, and reads pass them") {
+TEST_CASE_FIXTURE(HttpPipeline,
+                  "the requests that write behind a write in flight go as one group, and reads pass them") {
   CHECK(send(put("data") + http_request("DELETE /kv/lock") + http_request("GET /kv/other") + put("first") +
              http_request("POST /kv/n?add=5") + http_request("PUT /kv/h?field=f", "v") +
              http_request("PATCH /kv/absent?ttl=5") + http_request("GET /kv/n")) == "data | other");
@@ -63,14 +64,14 @@ TEST_CASE_FIXTURE(Pipeline, "the requests that write behind a write in flight go
   CHECK(contains(answers, "ETag: \"" + std::to_string(table.stored.get("first").value_or(dht::Entry()).version)));
 }
 
-TEST_CASE_FIXTURE(Pipeline, "a condition that does not hold fails only its own request of a group") {
+TEST_CASE_FIXTURE(HttpPipeline, "a condition that does not hold fails only its own request of a group") {
   send(put("a") + put("first", "If-None-Match: *\r\n") + put("b", "If-None-Match: *\r\n"));
   CHECK(finish() == "first b");
   CHECK(finish().empty());
   CHECK(statuses() == "201 412 201");
 }
 
-TEST_CASE_FIXTURE(Pipeline, "after a definite failure the requests of a group go singly") {
+TEST_CASE_FIXTURE(HttpPipeline, "after a definite failure the requests of a group go singly") {
   send(put("a") + put("b") + put("c"));
   finish();
   send(put("d"));
@@ -81,7 +82,7 @@ TEST_CASE_FIXTURE(Pipeline, "after a definite failure the requests of a group go
   CHECK(statuses() == "201 507 201 201");
 }
 
-TEST_CASE_FIXTURE(Pipeline, "a write that must read its entry first keeps its place") {
+TEST_CASE_FIXTURE(HttpPipeline, "a write that must read its entry first keeps its place") {
   CHECK(send(put("a") + put("b", "If-None-Match: \"1\", \"2\"\r\n") + put("c")) == "a");
   CHECK(finish() == "b");
   CHECK(finish() == "b");
@@ -90,7 +91,7 @@ TEST_CASE_FIXTURE(Pipeline, "a write that must read its entry first keeps its pl
   CHECK(statuses() == "201 201 201");
 }
 
-TEST_CASE_FIXTURE(Pipeline, "a group has one database, and a limited size") {
+TEST_CASE_FIXTURE(HttpPipeline, "a group has one database, and a limited size") {
   const std::string large(200 * 1024, 'v');
   send(put("a") + http_request("PUT /kv/b", large) + http_request("PUT /kv/c", large) + put("d") + put("e?db=1"));
   CHECK(finish() == "b");
@@ -98,7 +99,7 @@ TEST_CASE_FIXTURE(Pipeline, "a group has one database, and a limited size") {
   CHECK(finish() == std::string(access::Database(1).prefix()) + "e");
 }
 
-TEST_CASE_FIXTURE(Pipeline, "the writes that have not begun are refused when the connection must end") {
+TEST_CASE_FIXTURE(HttpPipeline, "the writes that have not begun are refused when the connection must end") {
   send(put("a") + put("b"));
   SUBCASE("stop") { wire.session().stop_taking_requests(); }
   SUBCASE("stall") { wire.session().end_after_stall(); }
@@ -107,7 +108,8 @@ TEST_CASE_FIXTURE(Pipeline, "the writes that have not begun are refused when the
   CHECK(statuses() == "201 503");
 }
 
-TEST_CASE_FIXTURE(Pipeline, "no request waits before the protocol is raised, or for a write that is already ordered") {
+TEST_CASE_FIXTURE(HttpPipeline,
+                  "no request waits before the protocol is raised, or for a write that is already ordered") {
   SUBCASE("not raised") { set_members(admin, {.least_protocol = dht::kCopiesProtocol}); }
   SUBCASE("ordered") {
     table.on_write = [this] { wire.flow().is_write_ordered = true; };
@@ -115,7 +117,7 @@ TEST_CASE_FIXTURE(Pipeline, "no request waits before the protocol is raised, or 
   CHECK(send(put("a") + put("b") + put("c")) == "a | b | c");
 }
 
-TEST_CASE_FIXTURE(Pipeline, "the only member returns to single writes as soon as they are ordered again") {
+TEST_CASE_FIXTURE(HttpPipeline, "the only member returns to single writes as soon as they are ordered again") {
   set_members(admin, {.count = 1});
   CHECK(send(put("a") + put("b") + put("c")) == "a");
   table.on_write = [this] { wire.flow().is_write_ordered = true; };

@@ -149,8 +149,9 @@ void serve_elements(std::string_view key, const ClusterAdmin& admin, std::size_t
   }
   table.transact(
       {&step, 1}, {admin.deadline()},
-      [answer, responder = std::move(responder)](std::error_code error, dht::TransactionResult result) mutable {
-        answer(responder, error, error ? dht::StepResult() : std::move(result.steps.front()));
+      [answer, responder = std::move(responder)](std::error_code error, const dht::TransactionResult& result) mutable {
+        if (error) return answer(responder, error, {});
+        answer(responder, error, result.steps.front());
       });
 }
 
