@@ -17,6 +17,7 @@
 
 #include "coordination/snapshot_reader.h"
 #include "support/cluster_checks.h"
+#include "wire/message_type.h"
 
 namespace scenario::snapshots {
 namespace {
@@ -113,8 +114,15 @@ TEST_CASE("clients wait at most 100 ms for a cut whose release never comes") {
   std::string key = "key";
   while (!is_primary(cluster, 1, key))
     key += "x";
+  int rounds = 0;
+  cluster.network().set_filter([&](const dht::Address&, const dht::Address& to, dht::Lane, dht::Frame frame) {
+    const bool is_round = dht::wire::MessageType{frame.type} == dht::wire::MessageType::hold;
+    if (is_round && to == cluster.address(1)) ++rounds;
+    return true;
+  });
   dht::detail::NodeHooks::find_cut(cluster.node(0), [](std::error_code, const std::vector<dht::ChangeStamp>&) {});
-  cluster.run_for(50us);
+  REQUIRE(cluster.run_until([&] { return rounds == 2; }, 1s));  // the drain, and the hold
+  cluster.network().set_filter({});
   cluster.pause(0);
   cluster.run_for(2ms);
   const dht::Instant before = cluster.scheduler(1).now();
