@@ -113,7 +113,8 @@ std::vector<TransactionClient*> Workload::transaction_clients() {
 
 void Workload::excuse(const Losses::Loss& loss) {
   for (TransactionClient* const client : transaction_clients()) {
-    if (client->rounds().uses(loss.partition)) client->rounds().excuse(loss.since, recorder_.world().timeline().now());
+    if (client->rounds().uses(loss.partition, recorder_.world().partitions()))
+      client->rounds().excuse(loss.since, recorder_.world().timeline().now());
   }
 }
 

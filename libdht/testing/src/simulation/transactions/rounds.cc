@@ -50,7 +50,12 @@ void Rounds::begin_round(const Placement& placement, Instant now) {
     name_key(key, key == 2 ? first_tag_ : first_tag_ + key);
   for (std::size_t tag = 0; tag < kMostTags && round.partitions[1] == round.partitions[0]; ++tag)
     name_key(1, tag);
-  partitions_.insert(round.partitions.begin(), round.partitions.end());
+}
+
+bool Rounds::uses(PartitionId partition, const KeyPartitions& partitions) const {
+  const auto is_in_partition = [&](const std::string& key) { return partitions.of(key) == partition; };
+  return std::ranges::any_of(rounds_,
+                             [&](const Round& round) { return std::ranges::any_of(round.keys, is_in_partition); });
 }
 
 void Rounds::excuse(Instant since, Instant until) {

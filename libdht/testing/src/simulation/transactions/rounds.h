@@ -9,7 +9,6 @@
 #include <cstdint>
 #include <deque>
 #include <optional>
-#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -19,6 +18,7 @@
 #include "../dice.h"
 #include "../findings.h"
 #include "../trace.h"
+#include "key_partitions.h"
 #include "serial_history.h"
 
 namespace dht::testing::simulation {
@@ -58,7 +58,8 @@ class Rounds {
 
   /// The answers from `since` on are not checked in the rounds that have begun by `until`.
   void excuse(Instant since, Instant until);
-  bool uses(PartitionId partition) const { return partitions_.contains(partition); }
+  /// `Round::partitions` cannot tell, because the placement of a node that has left knows no partitions.
+  bool uses(PartitionId partition, const KeyPartitions& partitions) const;
 
   /// Adds a finding for the first history that is not strictly serializable. Returns the number of undecided ones.
   std::size_t judge(Findings& findings) const;
@@ -73,7 +74,6 @@ class Rounds {
   const std::string name_;
   const std::size_t first_tag_;
   std::deque<Round> rounds_;
-  std::set<PartitionId> partitions_;
 };
 
 }  // namespace dht::testing::simulation
