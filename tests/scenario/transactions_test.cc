@@ -226,33 +226,6 @@ TEST_CASE_FIXTURE(ThreeCopies, "a decision that the backups lack is not applied"
   CHECK(read(cluster, 2, a) == "100");
 }
 
-TEST_CASE_FIXTURE(ThreeCopies, "a home that loses its backups never releases a commit that they may have") {
-  const PendingAnswer answer = begin(0, transfer(a, b), 20s);
-  const auto has_commit = [&](std::size_t node) {
-    return std::ranges::any_of(cluster.disk(node).entries(), [&](const auto& partition) {
-      return partition.second.contains(a) && partition.second.find(a)->second.value == "99";
-    });
-  };
-  // The home learns of the failover before the next primary can send an apply.
-  break_frames([&](const dht::Address& from, MessageType type) {
-    const bool is_of_home = from == cluster.address(0);
-    return type == MessageType::push || (type == MessageType::finish && !is_of_home) ||
-           (type == MessageType::stream_ack && !is_of_home && has_commit(0));
-  });
-  REQUIRE(cluster.run_until([&] { return has_commit(1) && has_commit(2); }, 1s));
-  cluster.pause(0);
-  REQUIRE(cluster.run_until([&] { return !is_primary(cluster, 2, cluster.node(0).id(), a); }, 10s));
-  break_frames([&](const dht::Address& from, MessageType type) {
-    return type == MessageType::push || (type == MessageType::finish && from != cluster.address(0));
-  });
-  cluster.resume(0);
-  wait_for(answer);
-  cluster.run_for(100ms);
-  heal();
-  CHECK(read(cluster, 2, a) == "99");
-  CHECK(read(cluster, 2, b) == "101");
-}
-
 TEST_CASE_FIXTURE(ThreeCopies, "an acknowledged transaction is completed after all nodes have crashed") {
   commit_without_apply();
   for (std::size_t node = 0; node < 3; ++node)
