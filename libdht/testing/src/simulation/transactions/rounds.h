@@ -17,8 +17,8 @@
 
 #include "../dice.h"
 #include "../findings.h"
+#include "../key_partitions.h"
 #include "../trace.h"
-#include "key_partitions.h"
 #include "serial_history.h"
 
 namespace dht::testing::simulation {
