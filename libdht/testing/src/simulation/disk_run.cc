@@ -69,7 +69,7 @@ class DiskRun {
     };
     Rounds& rounds = clients_.transactions().rounds();
     for (PartitionId partition = 0; may_lose && last_map && partition < last_map->partitions.size(); ++partition) {
-      if (last_map->partitions[partition].floor != 0 && rounds.uses(partition))
+      if (last_map->partitions[partition].floor != 0 && rounds.uses(partition, world_.partitions()))
         rounds.excuse(forgotten_at_, Operation::kNever);
     }
     return report_of(recorder_, judge_histories(recorder_.ledger(), findings_, is_declared_lost),
