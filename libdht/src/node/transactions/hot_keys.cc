@@ -106,7 +106,11 @@ OperationId HotKeys::hold(Flight& conflict, GroupMember member, TransactionHandl
   std::vector<GroupMember> unhindered;
   {
     const base::Lock lock(mutex_);
-    conflict.has_keys ? hold_back(conflict, std::move(member)) : unhindered.push_back(std::move(member));
+    if (conflict.has_keys) {
+      hold_back(conflict, std::move(member));
+    } else {
+      unhindered.push_back(std::move(member));
+    }
   }
   send_next_group(std::move(unhindered));
   return id;

@@ -56,7 +56,7 @@ class HotKeys {
   void hold_back(Flight& flight, GroupMember member) DHT_REQUIRES(mutex_);
   /// Returns the transactions that have waited for the flight.
   std::vector<GroupMember> free_keys(Flight& flight);
-  /// Sends the first transaction with those that fit to it. The others wait for this flight.
+  /// Sends the first transaction and all compatible ones as a group. The others wait for that group.
   void send_next_group(std::vector<GroupMember> waiting);
   void on_result(Flight& flight, TransactionGroup& group, std::error_code error, TransactionResult result);
   bool set_state(const GroupMember& member, Operation::State state);

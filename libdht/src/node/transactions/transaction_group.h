@@ -61,7 +61,7 @@ class TransactionGroup {
   /// The earliest one.
   Instant deadline() const noexcept { return first_deadline_; }
 
-  /// Returns one outcome for each member, and sets the company of those that go again.
+  /// Returns one outcome for each member, and sets `company` of the members that are retried.
   std::vector<MemberOutcome> split(std::error_code error, TransactionResult result, Instant now);
 
  private:

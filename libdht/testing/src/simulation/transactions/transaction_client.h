@@ -102,7 +102,7 @@ class TransactionClient {
   bool is_running_ = false;
   TransactionCounts counts_;
   std::size_t undecided_ = 0;
-  std::shared_ptr<void> lifetime_ = std::make_shared<bool>();  ///< handlers do nothing after its end
+  std::shared_ptr<void> lifetime_ = std::make_shared<bool>();  ///< handlers do nothing once it is destroyed
 };
 
 }  // namespace dht::testing::simulation

@@ -61,8 +61,8 @@ class TransactionViews {
   PlannedTasks planned_;
   bool is_exporting_ = false;
   std::optional<Mirror> mirror_;
-  std::shared_ptr<void> looking_ = std::make_shared<bool>();   ///< handlers record nothing after its end
-  std::shared_ptr<void> lifetime_ = std::make_shared<bool>();  ///< handlers do nothing after its end
+  std::shared_ptr<void> looking_ = std::make_shared<bool>();   ///< handlers record nothing once it is reset
+  std::shared_ptr<void> lifetime_ = std::make_shared<bool>();  ///< handlers do nothing once it is destroyed
 };
 
 }  // namespace dht::testing::simulation
