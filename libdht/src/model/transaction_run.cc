@@ -84,17 +84,11 @@ OperationId write_as_transaction(dht::Table& table, const WriteRequest& request,
 }
 
 bool fits_one_partition(std::span<const TransactionStep> steps) noexcept {
-  TransactionSize size;
-  for (const TransactionStep& step : steps)
-    size.add(step);
-  return steps.size() <= kMaxTransactionSteps && !size.is_too_large();
+  return steps.size() <= kMaxTransactionSteps && !size_of_steps(steps).is_too_large();
 }
 
 bool fits_several_partitions(std::span<const TransactionStep> steps) noexcept {
-  TransactionSize size;
-  for (const TransactionStep& step : steps)
-    size.add(step);
-  return steps.size() <= kMaxTotalTransactionSteps && size.bytes() <= kMaxTotalTransactionBytes;
+  return steps.size() <= kMaxTotalTransactionSteps && size_of_steps(steps).bytes() <= kMaxTotalTransactionBytes;
 }
 
 std::error_code check_steps(std::span<const TransactionStep> steps, std::size_t max_key_bytes,

@@ -96,6 +96,13 @@ class TransactionSize {
   std::size_t others_ = 0;
 };
 
+inline TransactionSize size_of_steps(std::span<const TransactionStep> steps) noexcept {
+  TransactionSize size;
+  for (const TransactionStep& step : steps)
+    size.add(step);
+  return size;
+}
+
 /// What a partition knows about the past of its absent keys; see kAbsenceMarkBit.
 class AbsenceMarks {
  public:

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/handler_scope.h"
+#include "model/transaction_run.h"
 
 namespace dht::node {
 namespace {
@@ -96,7 +97,8 @@ OperationId HotKeys::submit(const std::shared_ptr<ClusterSession>& session, std:
 OperationId HotKeys::hold(Flight& conflict, GroupMember member, TransactionHandler handler) {
   const OperationId id = member.id;
   OperationPtr held = std::make_unique<HeldTransaction>(member, std::move(handler));
-  held->memory = parts_.memory.take(member.steps.get().size_bytes() + total_bytes_of(member.steps.get()));
+  const std::span<const TransactionStep> steps = member.steps.get();
+  held->memory = parts_.memory.take(steps.size_bytes() + base::size_of_steps(steps).bytes());
   if (!held->memory || !parts_.operations.add(held)) {
     const Errc error = held->memory ? Errc::stopped : Errc::overloaded;
     base::HandlerScope::give([error, refused = std::move(held)] { refused->fail(error); });

@@ -20,13 +20,6 @@ constexpr Duration kLeastTimeForCommit = std::chrono::milliseconds(500);
 
 }  // namespace
 
-std::size_t total_bytes_of(std::span<const TransactionStep> steps) noexcept {
-  base::TransactionSize size;
-  for (const TransactionStep& step : steps)
-    size.add(step);
-  return size.bytes();
-}
-
 bool TransactionGroup::admits(const GroupMember& member, Instant now) const {
   if (members_.empty()) return true;
   if (member.session != members_.front().session) return false;
@@ -46,7 +39,7 @@ bool TransactionGroup::admits(const GroupMember& member, Instant now) const {
     const bool guards = kind != Precondition::Kind::none && kind != Precondition::Kind::present && !step.skips;
     return guards && written_.contains(step.key);
   };
-  return bytes_ + total_bytes_of(more) <= kMaxTransactionBytes && std::ranges::none_of(more, is_outdated);
+  return bytes_ + base::size_of_steps(more).bytes() <= kMaxTransactionBytes && std::ranges::none_of(more, is_outdated);
 }
 
 void TransactionGroup::add(GroupMember member) {
@@ -54,7 +47,7 @@ void TransactionGroup::add(GroupMember member) {
     steps_.push_back(step);
     if (step.may_write()) written_.insert(step.key);
   }
-  bytes_ += total_bytes_of(member.steps.get());
+  bytes_ += base::size_of_steps(member.steps.get()).bytes();
   first_deadline_ = std::min(first_deadline_, member.deadline);
   last_deadline_ = std::max(last_deadline_, member.deadline);
   members_.push_back(std::move(member));

@@ -48,8 +48,6 @@ struct MemberOutcome {
   TransactionResult result{};
 };
 
-std::size_t total_bytes_of(std::span<const TransactionStep> steps) noexcept;
-
 class TransactionGroup {
  public:
   bool admits(const GroupMember& member, Instant now) const;

@@ -75,10 +75,7 @@ std::uint64_t bytes_added_by(std::span<const TransactionStep> steps) noexcept {
 }
 
 std::size_t bytes_of(std::span<const TransactionStep> steps) noexcept {
-  base::TransactionSize size;
-  for (const TransactionStep& step : steps)
-    size.add(step);
-  return steps.size_bytes() + size.bytes();
+  return steps.size_bytes() + base::size_of_steps(steps).bytes();
 }
 
 template <typename Handler>
