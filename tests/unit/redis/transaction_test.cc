@@ -2,12 +2,14 @@
 #include <algorithm>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include <doctest/doctest.h>
 
 #include <dht/subscription.h>
 #include <dht/testing/fake_table.h>
 
+#include "model/reserved_keys.h"
 #include "support/held_table.h"
 #include "support/served_cluster.h"
 
@@ -79,6 +81,23 @@ TEST_CASE_FIXTURE(ServiceOver<FakeTable>, "EXEC changes nothing") {
   }
   CHECK(table.size() == 0);
   CHECK(wire.ask("MULTI\nINCR a\nEXEC") == "+OK\r\n+QUEUED\r\n*1\r\n:1\r\n");
+}
+
+TEST_CASE_FIXTURE(ServedCluster, "a write with a key or value that only this server refuses stops its whole EXEC") {
+  const std::string too_large(limits.max_value_bytes + 1, 'x');
+  const std::string reserved = std::string(dht::base::kReservedKeyPrefix) + "ledger";
+  const std::vector<std::string> refused{resp_command({"INCR", ""}), resp_command({"INCR", reserved}),
+                                         resp_command({"SET", "b", too_large}), resp_command({"HSET", "", "f", "v"})};
+  for (const std::string& command : refused) {
+    wire.ask("MULTI\nDECR a\n" + command);
+    CHECK(wire.ask("EXEC").starts_with("*2\r\n-"));
+    CHECK(wire.ask("EXISTS a") == ":0\r\n");
+  }
+  wire.ask("MULTI\nDECR a\n" + resp_command({"GET", ""}));
+  CHECK(wire.ask("EXEC").starts_with("*2\r\n:-1\r\n-ERR "));
+  service.exec_by_slot = true;
+  wire.ask("MULTI\nDECR a\n" + refused.front());
+  CHECK(wire.ask("EXEC").starts_with("*2\r\n:-2\r\n-ERR "));
 }
 
 /// Each value, and the reply to each single command of the tests, is far below the limit.

@@ -157,20 +157,20 @@ void enter_database(const CommandCall& call) {
 }
 
 void check_entry(const listener::ConnectionLimits& limits, std::string_view key, std::string_view value) {
-  if (key.empty()) throw CommandError(error_text(dht::Errc::invalid_argument));
-  if (key.size() > limits.max_key_bytes) throw CommandError(limit_text(size_limit("key", limits.max_key_bytes)));
+  if (key.empty()) throw RefusedEntry(error_text(dht::Errc::invalid_argument));
+  if (key.size() > limits.max_key_bytes) throw RefusedEntry(limit_text(size_limit("key", limits.max_key_bytes)));
   if (value.size() > limits.max_value_bytes)
-    throw CommandError(limit_text(size_limit("value", limits.max_value_bytes)));
+    throw RefusedEntry(limit_text(size_limit("value", limits.max_value_bytes)));
   refuse_forgery(value);
 }
 
 void check_key(const listener::ConnectionLimits& limits, access::Database database, std::string_view key) {
   if (database.has_prefix() && key.size() + database.prefix_bytes() > limits.max_key_bytes)
-    throw CommandError(
+    throw RefusedEntry(
         limit_text(size_limit("key", limits.max_key_bytes) + ", and 16 bytes less outside of database 0"));
   check_entry(limits, key);
   if (!database.has_prefix() && dht::base::is_reserved_key(key)) {
-    throw CommandError(
+    throw RefusedEntry(
         "ERR the command was not carried out: keys that begin with the byte 0xFF and 'dht-transaction-' are reserved.");
   }
 }
@@ -183,7 +183,7 @@ Translation checked_translation(const KeyCall& call) {
     const bool is_edit = step.action == Step::Action::edit;
     check_entry(limits, step.key, is_edit ? "" : step.value);
     const std::error_code error = dht::base::check_steps({&step, 1}, limits.max_key_bytes, limits.max_value_bytes);
-    if (error) throw CommandError(is_edit ? full_collection_text(is_oom) : error_text(error));
+    if (error) throw RefusedEntry(is_edit ? full_collection_text(is_oom) : error_text(error));
   }
   if (is_oom) report_full_collection_as_oom(translation);
   return translation;

@@ -150,7 +150,7 @@ Translation msetnx(const KeyCall& call) {
   const std::size_t keys = call.size() / 2;
   if (keys > 1) require_one_transaction(call);
   if (keys > dht::kMaxTransactionSteps && !may_span_slots(call)) throw CommandError(limit_text(kStepsLimit));
-  if (keys > dht::kMaxTotalTransactionSteps) throw CommandError(limit_text(kPartitionLimits));
+  if (keys > dht::kMaxTotalTransactionSteps) throw RefusedEntry(limit_text(kPartitionLimits));
   return all_or_none(Precondition::absent(), mset(call).steps, 1);
 }
 

@@ -151,7 +151,15 @@ class ExecRun : public std::enable_shared_from_this<ExecRun> {
     add(fixed_reply(std::move(reply)));
   } catch (const RefusedScript& error) {
     refusal_ = error_reply(error.what());
+  } catch (const RefusedEntry& error) {
+    const bool is_atomic = grouping_ == Grouping::whole || prefers_one_transaction(call_);
+    if (!is_atomic || call.command.access != Access::writes) return add_error(error);
+    refusal_ = error_reply(error.what());
   } catch (const CommandError& error) {
+    add_error(error);
+  }
+
+  void add_error(const CommandError& error) {
     std::string reply = error_reply(error.what());
     context_.service.unsupported.note_error(reply, context_.host.client());
     add(fixed_reply(std::move(reply)));
@@ -324,7 +332,7 @@ void check_one_database(const CommandCall& call, const QueuedCommands::Item& ite
   }
 }
 
-/// A command on the whole table cannot be part of a transaction, so the EXEC would not be atomic.
+/// Refuses an EXEC that writes and has a command on the whole table, because that command cannot be atomic.
 void refuse_walk_with_writes(const ClientState& client) {
   const Command* walk = nullptr;
   bool has_write = false;

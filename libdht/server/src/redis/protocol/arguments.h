@@ -54,6 +54,11 @@ struct RefusedScript : CommandError {
   using CommandError::CommandError;
 };
 
+/// A key or value that Redis would store, but this server does not. An atomic EXEC must not run without its write.
+struct RefusedEntry : CommandError {
+  using CommandError::CommandError;
+};
+
 // Clients compare these texts, so they are the same as in Redis.
 inline constexpr const char* kSyntaxError = "ERR syntax error";
 inline constexpr const char* kNotAnInteger = "ERR value is not an integer or out of range";

@@ -43,7 +43,7 @@ Translation edit_value(std::string_view key, dht::Edit::Kind kind, Arguments wor
 }
 
 void refuse_forgery(std::string_view value) {
-  if (dht::base::Collection::in(value)) throw CommandError(kForgedValue);
+  if (dht::base::Collection::in(value)) throw RefusedEntry(kForgedValue);
 }
 
 std::string_view string_in(const dht::StepResult& result) {

@@ -52,7 +52,7 @@ Translation replace_value(std::string_view key, std::string value, ReplyFunction
 
 /// One edit, which the primary applies. If it fails, `reply` finds the cause in `StepResult::error`.
 Translation edit_value(std::string_view key, dht::Edit::Kind kind, Arguments words, ReplyFunction reply);
-/// Throws CommandError if a string with these bytes would be read as a hash or set.
+/// Throws RefusedEntry if a string with these bytes would be read as a hash or set.
 void refuse_forgery(std::string_view value);
 
 /// Returns an empty text for an absent key.
