@@ -148,6 +148,7 @@ server_redis_sources = files(
   'src/redis/scripts/script_text.cc',
   'src/redis/scripts/spanning_script.cc',
   'src/redis/session/redirector.cc',
+  'src/redis/session/command_order.cc',
   'src/redis/session/redis_session.cc',
   'src/redis/session/slot_batch.cc',
   'src/redis/subscriber.cc',

@@ -31,11 +31,6 @@ std::size_t memory_of_command(Arguments arguments) noexcept {
   return bytes_of(arguments) + arguments.size() * kWordOverhead;
 }
 
-/// Without Lua, the known scripts are translated like other commands.
-bool is_lua_script(const Command& command, const RedisService& service) noexcept {
-  return command.script != nullptr && service.lua != nullptr;
-}
-
 /// In RESP2 a client cannot tell the reply to another command from a message.
 void check_use_by_subscriber(const Command& command, RespVersion version) {
   if (command.is_for_subscribers || version == RespVersion::three) return;
@@ -225,22 +220,6 @@ void RedisSession::on_closed() {
   subscriber_.clear();
 }
 
-/// The next parse invalidates the arguments of the batch. A group stays open if more input has arrived.
-void RedisSession::release_arguments() {
-  if (grouping_ == pipeline::GroupMode::none || reader_.waiting_bytes() == 0) return send_slot_batch();
-  slot_batch_.copy_arguments();
-}
-
-void RedisSession::send_slot_batch() {
-  if (slot_batch_.empty()) return;
-  uses_slot_batches_ = slot_batch_.size() > 1;
-  if (!uses_slot_batches_ || grouping_ == pipeline::GroupMode::once) grouping_ = pipeline::GroupMode::none;
-  const bool is_in_one_slot = slot_batch_.is_in_one_slot();
-  observed_.is_write_ordered = false;
-  slot_batch_.send(group_policy_);
-  if (!is_in_one_slot || !observed_.is_write_ordered) end_of_writes_ = end_of_batch_;
-}
-
 /// Returns true if it has found a complete command.
 bool RedisSession::read_commands() {
   parse();
@@ -348,53 +327,6 @@ bool RedisSession::begin(Arguments arguments) {
   return true;
 }
 
-/// Returns false if the command must wait for an earlier one. Sets `batched` if the command joins the batch.
-bool RedisSession::take_turn(const CommandCall& call, SlotUse slots, bool writes, std::optional<Translation>& batched) {
-  if (!slot_batch_.empty()) {
-    // No command outside of the batch is in flight in a slot of the batch.
-    const bool shares_slot = slot_batch_.has_slot(slots);
-    const bool is_independent =
-        !shares_slot && grouping_ != pipeline::GroupMode::none && slots.only_slot() && !replies_.has_conflict(slots);
-    if (is_independent && call.command.access == Access::reads) return true;
-    const bool is_full = grouping_ != pipeline::GroupMode::none && slot_batch_.has_full_result();
-    if ((shares_slot || is_independent) && !is_full) batched = slot_batch_.translate(call, slots);
-    if (batched) return true;
-    send_slot_batch();
-  }
-  if (writes && must_follow_write(call.command)) {
-    if (!waits_for_write_) grouping_ = group_policy_.after_wait(*service_.admin.map(), replies_.next_number());
-    waits_for_write_ = true;
-    if (grouping_ != pipeline::GroupMode::none || replies_.has_conflict(slots)) uses_slot_batches_ = true;
-    return false;
-  }
-  waits_for_write_ = false;
-  if (replies_.has_conflict(slots)) {
-    uses_slot_batches_ = true;
-    return false;
-  }
-  if (uses_slot_batches_) batched = slot_batch_.translate(call, slots);
-  return true;
-}
-
-bool RedisSession::must_follow_write(const Command& command) const {
-  const auto end = is_lua_script(command, service_) ? end_of_writes_ : std::max(end_of_writes_, end_of_scripts_);
-  if (replies_.is_complete_before(end)) return false;
-  return client_.view == View::one_redis && !service_.exec_by_slot && service_.has_cross_partition_transactions();
-}
-
-/// Call this after a write has begun outside of a batch, unless all commands are complete.
-void RedisSession::note_write_in_flight(const Command& command, const BegunCommand& begun, SlotUse slots) {
-  if (replies_.is_last_complete()) return;
-  if (is_lua_script(command, service_)) {
-    end_of_scripts_ = replies_.next_number();
-    return;
-  }
-  // Any other command may be several writes, of which only one is ordered.
-  const bool is_one_write = slots.only_slot() && begun.keys <= dht::kMaxTransactionSteps &&
-                            (begun.keys == 1 || service_.admin.custom_partitioner() == nullptr);
-  if (!is_one_write || !observed_.is_write_ordered) end_of_writes_ = replies_.next_number();
-}
-
 void RedisSession::watch_time(const Command& command, Arguments arguments) {
   using dht::base::DelayCause;
   const Arguments keys = key_arguments(command, arguments);
@@ -438,7 +370,7 @@ void RedisSession::queue(const Command& command, Arguments arguments, SlotUse sl
     if (command.translate == nullptr) queued.without_keys += 1 + bytes / 1024;
     if (command.access == Access::writes) queued.writes = true;
     if (command.call_broker != nullptr) queued.writes = queued.calls_broker = true;
-    if (is_lua_script(command, service_)) queued.has_lua_script = true;
+    if (is_lua_script(command)) queued.has_lua_script = true;
     if (queued.bytes > service_.limits.max_batch_bytes) {
       return refuse_command(arguments,
                             "ERR the transaction is too large (option --max-batch-bytes), so EXEC will change nothing. "
