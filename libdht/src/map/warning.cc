@@ -85,8 +85,8 @@ std::string describe_intent(const Warning& warning, const ClusterMap& map) {
   const NodeId primary = warning.home < map.partitions.size() ? map.partitions[warning.home].primary : NodeId{};
   return fmt::format(
       "A transaction has blocked {0} {1} of partition {2} on \"{3}\" for {4} s. Its intent waits for its home, "
-      "partition {5}, whose primary is \"{6}\". Start \"{6}\" if it is down, or else check its disk and its link to "
-      "\"{3}\".",
+      "partition {5}, whose primary is \"{6}\". If any member is down, start it, because the home may be "
+      "waiting for it. Otherwise check the disk of \"{6}\", and its link to \"{3}\".",
       warning.count, warning.count == 1 ? "key" : "keys", warning.partition, cluster::name_in(map, warning.node),
       warning.duration_ms / 1000, warning.home, cluster::name_in(map, primary));
 }

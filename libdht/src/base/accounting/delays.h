@@ -18,7 +18,7 @@
 namespace dht::base {
 
 enum class DelayCause : std::uint8_t {
-  queue,       ///< waiting for its turn on the client's node
+  queue,       ///< waiting for its turn on the client's node, or for a key that a transaction has locked
   forwarding,  ///< the way to the primary and back
   backup,
   disk,      ///< the primary's own

@@ -141,7 +141,7 @@ void ClusterSession::rerun(Parked parked) {
   };
   for (Parked::Request& request : parked.requests) {
     route_up_to(request.earlier_operations);
-    peers_.on_request(request.from, {request.type, request.payload}, std::move(request.memory), request.parked_at);
+    peers_.on_request(request.from, {request.type, request.payload}, std::move(request.memory), request.wait);
   }
   route_up_to(parked.operations.size());
 }

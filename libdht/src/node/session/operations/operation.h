@@ -94,7 +94,7 @@ struct Operation : DeadlineWheel::Link {
     const Instant attempted = state == State::in_replica ? timing.run_at : reply ? sent_at : now;
     base::Delays delays;
     delays[queue] = admitted - timing.began;
-    delays[failover] = attempted - admitted;
+    delays[has_waited ? queue : failover] += attempted - admitted;
     delays[reply ? forwarding : base::StorageScope::cause_of_wait()] = now - attempted;
     if (reply) {
       const Duration wait = std::min(reply->wait, delays[forwarding]);

@@ -59,10 +59,10 @@ void send_reply(Transport& transport, LinkId link, const ReplyHeader& header, ty
 }  // namespace
 
 bool PeerServer::on_request(const LinkInfo& from, Frame frame, RequestMemory::Reservation memory,
-                            std::optional<Instant> parked_at) {
+                            std::optional<Parked::Wait> parked) {
   bool is_sound = false;
   request::PeerKinds::find(MessageType{frame.type}, [&]<typename Kind>(std::type_identity<Kind>) {
-    is_sound = serve<Kind>(from, frame, memory, parked_at);
+    is_sound = serve<Kind>(from, frame, memory, parked);
   });
   return is_sound;
 }
@@ -79,7 +79,7 @@ void PeerServer::send_refusal(LinkId link, std::uint16_t type, const ReplyHeader
 
 template <typename Kind>
 bool PeerServer::serve(const LinkInfo& from, Frame frame, RequestMemory::Reservation& memory,
-                       std::optional<Instant> parked_at) {
+                       std::optional<Parked::Wait> parked) {
   auto message = request::decode_request<Kind>(frame.payload);
   if (!message || message->header.partition >= table_.size()) return false;
   const wire::RequestHeader& header = message->header;
@@ -90,7 +90,8 @@ bool PeerServer::serve(const LinkInfo& from, Frame frame, RequestMemory::Reserva
     return [&transport = transport_, &table = table_, link = from.link, id = header.request, arrived,
             deadline_ms = header.deadline_ms, partition = static_cast<std::uint16_t>(header.partition),
             is_refusable = facts.effect != request::Effect::writes,
-            was_parked = parked_at.has_value()](std::error_code error, typename Kind::Result result) {
+            parked_for = parked ? std::optional(parked->cause) : std::nullopt](std::error_code error,
+                                                                               typename Kind::Result result) {
       wire::ReplyCost cost;
       // The handler of a request to the node may outlive the table.
       if (Kind::kTraits.origin == request::Traits::Origin::client &&
@@ -102,7 +103,7 @@ bool PeerServer::serve(const LinkInfo& from, Frame frame, RequestMemory::Reserva
         if (error && !is_refusable &&
             table.awaits_hand_over(partition, error, std::chrono::milliseconds(deadline_ms) - cost.wait))
           return send_reply<Kind>(transport, link, wrong_node(id, 0));
-        cost.cause = was_parked ? base::DelayCause::failover : base::StorageScope::cause_of_wait();
+        cost.cause = parked_for.value_or(base::StorageScope::cause_of_wait());
       }
       if constexpr (std::is_base_of_v<request::Transact, Kind>) cost.touched_bytes = error ? 0 : result.touched_bytes;
       send_reply<Kind>(transport, link, reply_header(id, error, cost), std::move(result), is_refusable);
@@ -114,12 +115,13 @@ bool PeerServer::serve(const LinkInfo& from, Frame frame, RequestMemory::Reserva
     enum class Fate { taken, wrong_node, sender_down, overloaded } fate = Fate::wrong_node;
     Revision revision = 0;
     const auto is_late = [&] { return std::is_same_v<Kind, request::Merge> && has_join_ended(from, header.revision); };
-    const auto park_in = [&](PartitionSlot& slot) {
+    const auto park_in = [&](PartitionSlot& slot, base::DelayCause cause) {
       // A joining node sends few batches, and a refused batch would end the join. Polls are limited by their sender.
       const bool is_limited = Kind::kTraits.origin == request::Traits::Origin::client;
       if (is_limited && !memory) memory = request_memory_.take(frame.payload.size());
       fate = is_limited && !memory ? Fate::overloaded : Fate::taken;
-      if (fate == Fate::taken) park(slot, from, frame, header.deadline_ms, std::move(memory), parked_at);
+      if (fate != Fate::taken) return;
+      park(slot, from, frame, header.deadline_ms, std::move(memory), {parked ? parked->since : table_.now(), cause});
     };
     const auto take = [&](Primary& primary) {
       revision = primary.revision();
@@ -129,10 +131,10 @@ bool PeerServer::serve(const LinkInfo& from, Frame frame, RequestMemory::Reserva
           header.attempt && header.revision < revision && !cluster::is_member(table_.map()->find(from.node));
       fate = may_be_late ? Fate::sender_down : Fate::taken;
       if (may_be_late) return;
-      const Instant arrived = parked_at.value_or(primary.now());
+      const Instant arrived = parked ? parked->since : primary.now();
       if (primary.must_wait(message->body, {arrived, header.revision})) {
-        if (!parked_at) primary.count_wait();
-        return park_in(primary.slot());
+        if (!parked) primary.count_wait();
+        return park_in(primary.slot(), base::DelayCause::queue);
       }
       const Instant deadline = arrived + std::chrono::milliseconds(header.deadline_ms);
       primary.run(message->body, deadline - primary.now() - kWaitMargin, reply_to(arrived));
@@ -141,7 +143,7 @@ bool PeerServer::serve(const LinkInfo& from, Frame frame, RequestMemory::Reserva
       revision = slot.revision;
       if (table_.is_retired() || table_.is_detached() || is_late()) return;
       if (slot.primary != table_.self() && header.revision <= revision) return;
-      park_in(slot);
+      park_in(slot, base::DelayCause::failover);
     };
     with_primary(parts_, header.partition, take, wait, Kind::kTraits.origin == request::Traits::Origin::join);
     if (fate == Fate::wrong_node) {
@@ -157,12 +159,11 @@ bool PeerServer::serve(const LinkInfo& from, Frame frame, RequestMemory::Reserva
 }
 
 void PeerServer::park(PartitionSlot& slot, const LinkInfo& from, Frame frame, std::uint32_t deadline_ms,
-                      RequestMemory::Reservation memory, std::optional<Instant> parked_at) {
-  const Instant since = parked_at ? *parked_at : table_.now();
+                      RequestMemory::Reservation memory, Parked::Wait wait) {
   const Instant expires =
-      since + std::min<Duration>(before_refusal(std::chrono::milliseconds(deadline_ms)), kLongestParked);
+      wait.since + std::min<Duration>(before_refusal(std::chrono::milliseconds(deadline_ms)), kLongestParked);
   slot.parked.requests.push_back(
-      {from, frame.type, std::string(frame.payload), expires, std::move(memory), since, slot.parked.operations.size()});
+      {from, frame.type, std::string(frame.payload), expires, std::move(memory), wait, slot.parked.operations.size()});
   if (!has_parked_requests_.exchange(true)) parts_.host.wake_housekeeping();
 }
 
@@ -187,7 +188,7 @@ void PeerServer::expire_parked_requests(Instant now) {
   });
   for (const Parked::Request& request : expired) {
     const auto header = wire::decode_request_header(request.payload);
-    const wire::ReplyCost cost{.wait = now - request.parked_at, .cause = base::DelayCause::failover};
+    const wire::ReplyCost cost{.wait = now - request.wait.since, .cause = request.wait.cause};
     send_refusal(request.from.link, request.type, reply_header(header->request, Errc::not_applied, cost));
   }
 }

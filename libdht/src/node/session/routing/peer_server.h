@@ -19,7 +19,7 @@ class PeerServer {
 
   /// Returns false, and does nothing, if the request is malformed. The last two are set if it was parked before.
   bool on_request(const LinkInfo& from, Frame frame, RequestMemory::Reservation memory = {},
-                  std::optional<Instant> parked_at = {});
+                  std::optional<Parked::Wait> parked = {});
   /// Refuses a request of a member of a cluster that this node has left.
   void refuse(const LinkInfo& from, Frame frame);
   /// Refuses the parked requests whose deadline is near. Called regularly.
@@ -28,9 +28,9 @@ class PeerServer {
 
  private:
   template <typename Kind>
-  bool serve(const LinkInfo& from, Frame frame, RequestMemory::Reservation& memory, std::optional<Instant> parked_at);
+  bool serve(const LinkInfo& from, Frame frame, RequestMemory::Reservation& memory, std::optional<Parked::Wait> parked);
   void park(PartitionSlot& slot, const LinkInfo& from, Frame frame, std::uint32_t deadline_ms,
-            RequestMemory::Reservation memory, std::optional<Instant> parked_at);
+            RequestMemory::Reservation memory, Parked::Wait wait);
   void send_refusal(LinkId link, std::uint16_t type, const wire::ReplyHeader& header);
   /// True if the join of the sender has ended: the map does not list it as joining.
   bool has_join_ended(const LinkInfo& from, Revision asker) const;

@@ -21,6 +21,7 @@
 #include <dht/transport.h>
 #include <dht/types.h>
 
+#include "base/accounting/delays.h"
 #include "base/accounting/memory_budgets.h"
 #include "base/accounting/request_memory.h"
 #include "base/mutex.h"
@@ -43,13 +44,17 @@ using replica::ReplicaActions;
 /// because the table is paused, or because a transaction blocks them. They run again in their order when a newer map
 /// comes, when this node serves again, or when a transaction ends.
 struct Parked {
+  struct Wait {
+    Instant since{};
+    base::DelayCause cause = base::DelayCause::failover;  ///< `queue` while a transaction has locked a key
+  };
   struct Request {
     LinkInfo from;
     std::uint16_t type = 0;
     std::string payload;
     Instant expires{};
     RequestMemory::Reservation memory;  ///< counts the bytes of `payload`
-    Instant parked_at{};
+    Wait wait{};
     std::size_t earlier_operations = 0;  ///< its place among `operations`
   };
 
@@ -269,7 +274,7 @@ class PartitionTable final : public replica::ReplicaRunner {
   bool is_paused() const noexcept { return is_paused_; }
   /// While the table is held, it parks the requests for this node's own partitions, and forwards the others.
   void set_held(bool is_held) noexcept { is_held_ = is_held; }
-  /// While a drain is under way, this node's primaries open no transaction over several partitions.
+  /// Between these two calls, this node's primaries begin no transaction over several partitions.
   void begin_drain() noexcept { ++drains_; }
   void end_drain() noexcept { --drains_; }
   bool is_draining() const noexcept { return drains_ != 0; }
