@@ -103,6 +103,11 @@ inline TransactionSize size_of_steps(std::span<const TransactionStep> steps) noe
   return size;
 }
 
+/// The request memory of a transaction that waits.
+inline std::size_t memory_of_steps(std::span<const TransactionStep> steps) noexcept {
+  return steps.size_bytes() + size_of_steps(steps).bytes();
+}
+
 /// What a partition knows about the past of its absent keys; see kAbsenceMarkBit.
 class AbsenceMarks {
  public:

@@ -56,7 +56,8 @@ struct Finish {
   void run(auto& primary, Duration /*wait*/, auto& handler) { primary.finish(*this, std::move(handler)); }
 };
 
-/// Asks the home what has become of a transaction. The home aborts one that is open and blocks others unduly.
+/// Asks the home for the state of a transaction. The home aborts an open one if an older transaction waits for it, or
+/// if it has blocked a request for too long.
 struct Push {
   static constexpr Traits kTraits{MessageType::push, MessageType::body_reply, Traits::Origin::watch,
                                   Traits::Target::fixed_partition};

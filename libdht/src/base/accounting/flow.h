@@ -11,8 +11,11 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <span>
 #include <string>
 #include <string_view>
+
+#include <dht/transaction.h>
 
 #include "base/accounting/delays.h"
 #include "base/fair_queue.h"
@@ -69,6 +72,10 @@ struct Flow : std::enable_shared_from_this<Flow> {
   void add_job_time(Duration time) noexcept { job_ticks.fetch_add(time.count(), std::memory_order_relaxed); }
   void note_key(std::string_view key, bool writes) {
     if (sampler != nullptr && --sampler->keys_until_sample < 0) sampler->sample(*this, key, writes);
+  }
+  void note_keys(std::span<const TransactionStep> steps) {
+    for (const TransactionStep& step : steps)
+      note_key(step.key, step.may_write());
   }
 
   /// For how long the client's present requests may have waited unseen, because the process or its loop stood still.

@@ -59,8 +59,7 @@ GroupMember make_member(OperationId id, std::shared_ptr<ClusterSession> session,
   if (flow == nullptr) return member;
   member.flow = flow->shared_from_this();
   member.deadline = member.deadline - flow->stall_at(now);
-  for (const TransactionStep& step : steps)
-    flow->note_key(step.key, step.may_write());
+  flow->note_keys(steps);
   return member;
 }
 
@@ -97,8 +96,7 @@ OperationId HotKeys::submit(const std::shared_ptr<ClusterSession>& session, std:
 OperationId HotKeys::hold(Flight& conflict, GroupMember member, TransactionHandler handler) {
   const OperationId id = member.id;
   OperationPtr held = std::make_unique<HeldTransaction>(member, std::move(handler));
-  const std::span<const TransactionStep> steps = member.steps.get();
-  held->memory = parts_.memory.take(steps.size_bytes() + base::size_of_steps(steps).bytes());
+  held->memory = parts_.memory.take(base::memory_of_steps(member.steps.get()));
   if (!held->memory || !parts_.operations.add(held)) {
     const Errc error = held->memory ? Errc::stopped : Errc::overloaded;
     base::HandlerScope::give([error, refused = std::move(held)] { refused->fail(error); });

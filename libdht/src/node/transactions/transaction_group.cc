@@ -5,7 +5,6 @@
 #include <iterator>
 #include <utility>
 
-#include "model/transaction_run.h"
 #include "replica/write_records.h"
 
 namespace dht::node {
@@ -39,7 +38,7 @@ bool TransactionGroup::admits(const GroupMember& member, Instant now) const {
     const bool guards = kind != Precondition::Kind::none && kind != Precondition::Kind::present && !step.skips;
     return guards && written_.contains(step.key);
   };
-  return bytes_ + base::size_of_steps(more).bytes() <= kMaxTransactionBytes && std::ranges::none_of(more, is_outdated);
+  return bytes_ + member.bytes <= kMaxTransactionBytes && std::ranges::none_of(more, is_outdated);
 }
 
 void TransactionGroup::add(GroupMember member) {
@@ -47,7 +46,7 @@ void TransactionGroup::add(GroupMember member) {
     steps_.push_back(step);
     if (step.may_write()) written_.insert(step.key);
   }
-  bytes_ += base::size_of_steps(member.steps.get()).bytes();
+  bytes_ += member.bytes;
   first_deadline_ = std::min(first_deadline_, member.deadline);
   last_deadline_ = std::max(last_deadline_, member.deadline);
   members_.push_back(std::move(member));

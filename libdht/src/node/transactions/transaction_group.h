@@ -17,6 +17,7 @@
 #include <dht/table.h>
 
 #include "base/accounting/flow.h"
+#include "model/transaction_run.h"
 
 namespace dht::node {
 
@@ -37,6 +38,7 @@ struct GroupMember {
   std::shared_ptr<ClusterSession> session;
   OwnedSteps steps;
   Instant deadline{};
+  std::size_t bytes = base::size_of_steps(steps.get()).bytes();
   std::shared_ptr<base::Flow> flow{};
   std::shared_ptr<std::atomic<bool>> is_cancelled = std::make_shared<std::atomic<bool>>(false);
   Company company = Company::any;

@@ -74,10 +74,6 @@ std::uint64_t bytes_added_by(std::span<const TransactionStep> steps) noexcept {
   return bytes;
 }
 
-std::size_t bytes_of(std::span<const TransactionStep> steps) noexcept {
-  return steps.size_bytes() + base::size_of_steps(steps).bytes();
-}
-
 template <typename Handler>
 replica::DoneHandler without_result(Handler handler) {
   return [handler = std::move(handler)](std::error_code error) mutable { handler(error, {}); };
@@ -141,7 +137,7 @@ std::optional<replica::TransactionOutcome> Primary::run_steps(std::span<const Tr
   ++slot_.operations;
   if (std::ranges::any_of(steps, base::is_reserved_key, &TransactionStep::key))
     return replica::TransactionOutcome{.error = Errc::invalid_argument};
-  if (role_.waits_for_storage() && !reserve_for_wait(bytes_of(steps), handler))
+  if (role_.waits_for_storage() && !reserve_for_wait(base::memory_of_steps(steps), handler))
     return replica::TransactionOutcome{.error = Errc::overloaded};
   const std::uint64_t added_bytes = bytes_added_by(steps);
   const auto sets_expiry = [](const TransactionStep& step) { return step.action == TransactionStep::Action::expire; };
@@ -165,7 +161,8 @@ std::optional<replica::TransactionOutcome> Primary::coordinate(std::span<const T
                                                                TransactionHandler& handler) {
   // The node that began the transaction may have joined another cluster since.
   if (!table_.allows_cross_partition()) return replica::TransactionOutcome{.error = Errc::different_slots};
-  if (!reserve_for_wait(bytes_of(steps), handler)) return replica::TransactionOutcome{.error = Errc::overloaded};
+  if (!reserve_for_wait(base::memory_of_steps(steps), handler))
+    return replica::TransactionOutcome{.error = Errc::overloaded};
   const Instant deadline = now_ + before_refusal(wait + kWaitMargin);
   auto begin = [&host = parts_.transactions, steps = OwnedSteps(steps), attempt, deadline,
                 handler = std::move(handler)](std::error_code) mutable {

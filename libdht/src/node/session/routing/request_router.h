@@ -66,8 +66,7 @@ class RequestRouter {
   template <typename Kind>
   static void note_keys(const Call<Kind>& call) {
     if constexpr (std::is_same_v<Kind, request::Transact>) {
-      for (const TransactionStep& step : call.request.steps())
-        call.flow->note_key(step.key, step.may_write());
+      call.flow->note_keys(call.request.steps());
     } else {
       call.flow->note_key(call.request.facts().key, call.writes);
     }

@@ -237,11 +237,11 @@ enum class Ending {
   stall,         ///< something that must happen did not
 };
 
-/// Of the transactions over several partitions.
+/// Counts the transactions over several partitions in a run.
 struct TransactionCounts {
   std::uint64_t commits = 0;  ///< those that wrote, and were acknowledged
   std::uint64_t wounds = 0;   ///< as in `NodeMetrics`, of the processes that run in the end
-  std::uint64_t grouped = 0;  ///< likewise
+  std::uint64_t grouped = 0;  ///< as in `NodeMetrics`, of the same processes
 };
 
 struct SimulationReport {
