@@ -1,13 +1,9 @@
 // Transactions over several partitions, with a fault at a chosen step. The simulator has the random cases.
-#include <algorithm>
-#include <chrono>
 #include <cstddef>
 #include <cstdint>
-#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
-#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -15,151 +11,12 @@
 #include <doctest/doctest.h>
 
 #include <dht/detail/node_hooks.h>
-#include <dht/testing/cluster.h>
 
 #include "coordination/snapshot_reader.h"
-#include "model/transaction_run.h"
-#include "support/cluster_checks.h"
-#include "wire/message_type.h"
+#include "support/accounts.h"
 
 namespace scenario::transactions {
 namespace {
-
-using namespace std::chrono_literals;
-using dht::Errc;
-using dht::Precondition;
-using dht::testing::Cluster;
-using dht::testing::ClusterOptions;
-using dht::wire::MessageType;
-using Step = dht::TransactionStep;
-using Steps = std::vector<Step>;
-
-constexpr std::uint32_t kPartitions = 16;
-
-dht::PartitionId partition_of(std::string_view key) {
-  return dht::HashSlotPartitioner().partition_of(key, kPartitions);
-}
-
-struct Answer {
-  std::error_code error;
-  dht::TransactionResult result;
-};
-using PendingAnswer = std::shared_ptr<std::optional<Answer>>;
-
-/// `a` is a key of node 0, `b` one of node 1, and `c` one of node 2. Each begins with 100.
-struct Accounts {
-  explicit Accounts(std::uint32_t copies, dht::Duration disk_time = {})
-      : Accounts(ClusterOptions{
-            .node = {.partitions = kPartitions, .replicas = copies}, .storage_delay = disk_time, .durable = true}) {}
-  explicit Accounts(ClusterOptions options) : cluster(std::move(options)) {
-    cluster.run_for(25s);
-    for (auto [key, node] : {std::pair(&a, 0U), {&b, 1U}, {&c, 2U}}) {
-      *key = key_of(node, "account");
-      cluster.table(0).put(*key, "100");
-    }
-  }
-
-  std::string key_where(const std::string& prefix, const std::function<bool(const std::string&)>& fits) const {
-    for (int i = 0;; ++i) {
-      if (std::string key = prefix + std::to_string(i); fits(key)) return key;
-    }
-  }
-  std::string key_of(std::size_t node, const std::string& prefix) {
-    return key_where(prefix, [&](const std::string& key) { return is_primary(cluster, node, key); });
-  }
-  std::string key_beside(const std::string& other, const std::string& prefix) const {
-    return key_where(prefix, [&](const std::string& key) { return partition_of(key) == partition_of(other); });
-  }
-
-  PendingAnswer begin(std::size_t node, const Steps& steps, std::chrono::milliseconds deadline = 5s) {
-    auto answer = std::make_shared<std::optional<Answer>>();
-    cluster.table(node).transact(steps, {deadline}, [answer](std::error_code error, dht::TransactionResult result) {
-      *answer = Answer{error, std::move(result)};
-    });
-    return answer;
-  }
-  Answer wait_for(const PendingAnswer& answer) {
-    REQUIRE(cluster.run_until([&] { return answer->has_value(); }, 30s));
-    return answer->value_or(Answer{});
-  }
-  Answer run(std::size_t node, const Steps& steps) { return wait_for(begin(node, steps)); }
-  static Steps transfer(const std::string& from, const std::string& to) {
-    return {Step::add(from, -1), Step::add(to, 1)};
-  }
-
-  /// Until `heal`, these frames break their connection instead of arriving.
-  void break_frames(std::function<bool(const dht::Address& from, MessageType)> is_lost) {
-    cluster.network().set_filter(
-        [is_lost = std::move(is_lost)](const dht::Address& from, const dht::Address&, dht::Lane, dht::Frame frame) {
-          return !is_lost(from, MessageType{frame.type});
-        });
-  }
-  /// Lets node 0 answer a transfer from `a` to `b`, but not deliver its apply until `heal`.
-  void commit_without_apply() {
-    break_frames(
-        [](const dht::Address&, MessageType type) { return type == MessageType::finish || type == MessageType::push; });
-    REQUIRE_FALSE(run(0, transfer(a, b)).error);
-  }
-  void heal() { cluster.network().set_filter({}); }
-
-  std::size_t reserved_entries(std::size_t node) {
-    std::size_t count = 0;
-    for (const auto& [partition, entries] : cluster.disk(node).entries()) {
-      for (const auto& [key, entry] : entries)
-        count += dht::base::is_reserved_key(key) ? 1U : 0U;
-    }
-    return count;
-  }
-  void check_nothing_is_left() {
-    cluster.run_for(15s);
-    for (std::size_t node = 0; node < cluster.size(); ++node) {
-      if (!cluster.is_running(node)) continue;
-      CHECK(reserved_entries(node) == 0);
-      CHECK_FALSE(cluster.node(node).status().oldest_intent);
-    }
-  }
-  const dht::NodeMetrics::Transactions& metrics(std::size_t node) { return cluster.node(node).metrics().transactions; }
-
-  Cluster cluster;
-  std::string a;
-  std::string b;
-  std::string c;
-};
-
-struct OneCopy : Accounts {
-  OneCopy() : Accounts(1) {}
-};
-struct ThreeCopies : Accounts {
-  ThreeCopies() : Accounts(3) {}
-};
-
-/// Repeats a transaction until it is destroyed or stopped.
-class Repeater {
- public:
-  Repeater(dht::Table& table, std::vector<Steps> rounds) : table_(table), rounds_(std::move(rounds)) { send(); }
-  ~Repeater() { stop(); }
-  Repeater(const Repeater&) = delete;
-  Repeater& operator=(const Repeater&) = delete;
-
-  void stop() { *is_running_ = false; }
-  std::size_t commits() const noexcept { return commits_; }
-
- private:
-  void send() {
-    table_.transact(rounds_[commits_ % rounds_.size()], {},
-                    [this, is_running = is_running_](std::error_code error, const dht::TransactionResult&) {
-                      if (!*is_running) return;
-                      REQUIRE_MESSAGE(!error, error.message());
-                      ++commits_;
-                      send();
-                    });
-  }
-
-  dht::Table& table_;
-  const std::vector<Steps> rounds_;
-  std::size_t commits_ = 0;
-  const std::shared_ptr<bool> is_running_ = std::make_shared<bool>(true);
-};
 
 TEST_CASE_FIXTURE(ThreeCopies, "a transaction over three partitions gives its results in the order of its steps") {
   const Answer answer = run(2, {Step::add(b, 5), Step::put(a, "new", {}, 60s), Step::read(c), Step::add(b, 1)});
@@ -338,117 +195,6 @@ TEST_CASE_FIXTURE(ThreeCopies, "small transactions do not starve one that needs 
   CHECK_FALSE(wait_for(begin(0, wide, 100ms)).error);
 }
 
-TEST_CASE_FIXTURE(ThreeCopies, "transactions on the same keys go in groups, and fail singly") {
-  cluster.table(0).put(c, "text");
-  std::vector<PendingAnswer> answers;
-  for (std::size_t i = 0; i < 21; ++i)
-    answers.push_back(begin(2, i == 7 ? Steps{Step::add(a, -1), Step::add(c, 1)} : transfer(a, b)));
-  std::set<std::string> sums;
-  for (std::size_t i = 0; i < answers.size(); ++i) {
-    const Answer answer = wait_for(answers[i]);
-    CHECK(answer.error == (i == 7 ? Errc::not_an_integer : std::error_code()));
-    if (i == 7) CHECK(answer.result.failed_step == 1);
-    if (i != 7) sums.emplace(answer.result.steps.at(1).value.value().view());
-  }
-  CHECK(sums.size() == 20);
-  CHECK(read(cluster, 1, a) == "80");
-  CHECK(read(cluster, 1, b) == "120");
-  CHECK(metrics(0).commits == 2);
-}
-
-TEST_CASE_FIXTURE(ThreeCopies, "a short deadline does not leave the outcome of other transactions unknown") {
-  cluster.network().set_latency(20ms, 20ms);
-  begin(2, transfer(a, b));
-  const PendingAnswer hasty = begin(2, transfer(a, b), 200ms);
-  const PendingAnswer patient = begin(2, transfer(a, b));
-  CHECK(wait_for(hasty).error);
-  CHECK_FALSE(wait_for(patient).error);
-}
-
-TEST_CASE_FIXTURE(ThreeCopies, "a group is not sent again for a caller that has cancelled") {
-  const PendingAnswer first = begin(2, transfer(a, b));
-  const auto ignore = [](std::error_code, const dht::TransactionResult&) {};
-  const dht::OperationId cancelled = cluster.node(2).transact(Steps{Step::add(a, -50), Step::add(b, 50)}, {}, ignore);
-  const PendingAnswer other = begin(2, transfer(a, b));
-  wait_for(first);
-  cluster.pause(0);
-  cluster.node(2).cancel(cancelled);
-  CHECK_FALSE(wait_for(other).error);
-  CHECK(read(cluster, 2, b) == "102");
-}
-
-TEST_CASE_FIXTURE(ThreeCopies, "a transaction that is held back can be cancelled") {
-  const PendingAnswer first = begin(2, transfer(a, b));
-  std::optional<std::error_code> second;
-  const auto note = [&](std::error_code error, const dht::TransactionResult&) { second = error; };
-  cluster.node(2).cancel(cluster.node(2).transact(transfer(a, b), {}, note));
-  CHECK(second == Errc::cancelled);
-  CHECK_FALSE(wait_for(first).error);
-  cluster.run_for(1s);
-  CHECK(read(cluster, 1, b) == "101");
-}
-
-TEST_CASE_FIXTURE(ThreeCopies, "a read of several partitions writes nothing, and backups answer it") {
-  const Steps reads = {Step::read(a), Step::read(b), Step::read("absent")};
-  run(2, reads);
-  cluster.run_for(20ms);
-  const std::uint64_t forwarded = cluster.node(2).metrics().forwarded;
-  const Answer answer = run(2, reads);
-  REQUIRE(answer.result.steps.size() == 3);
-  CHECK(answer.result.steps[1].value == "100");
-  CHECK(answer.result.steps[2] == dht::StepResult{.is_done = true});
-  CHECK(cluster.node(2).metrics().forwarded == forwarded);
-  CHECK(metrics(2).snapshots == 2);
-  CHECK(metrics(0).commits == 0);
-  CHECK(run(2, {Step::read(a), Step::read(b, Precondition::absent())}).result.failed_step == 1);
-}
-
-TEST_CASE_FIXTURE(OneCopy, "a snapshot finds a value that is renamed back and forth exactly once") {
-  cluster.network().set_latency(10us, 3ms);
-  cluster.network().slow_one_way(cluster.address(2), cluster.address(1), 8ms);
-  cluster.table(0).erase(b);
-  const Repeater renames(cluster.table(0), {{Step::erase(a), Step::put(b, "x")}, {Step::put(a, "x"), Step::erase(b)}});
-  for (int i = 0; i < 200; ++i) {
-    const Answer answer = run(2, {Step::read(a), Step::read(b)});
-    REQUIRE_FALSE(answer.error);
-    REQUIRE(answer.result.steps[0].existed != answer.result.steps[1].existed);
-  }
-  CHECK(metrics(2).snapshot_conflicts > 0);
-}
-
-TEST_CASE("the values of snapshots count as request memory") {
-  Accounts lab(ClusterOptions{.node = {.partitions = kPartitions, .replicas = 1, .max_request_bytes = 500'000}});
-  lab.cluster.table(0).put(lab.a, std::string(600'000, 'x'));
-  const Steps reads{Step::read(lab.b), Step::read(lab.a)};
-  const PendingAnswer first = lab.begin(0, reads);
-  CHECK(lab.run(0, reads).error == Errc::overloaded);
-  CHECK_FALSE(lab.wait_for(first).error);
-  CHECK_FALSE(lab.run(0, reads).error);
-}
-
-TEST_CASE_FIXTURE(ThreeCopies, "an absence mark holds only while its key stays absent") {
-  const std::string key = key_beside(b, "absent");
-  Step marked = Step::read(key);
-  dht::base::add_flag(marked, dht::base::kMarksAbsence);
-  const dht::Version mark = run(2, {marked}).result.steps.at(0).version;
-  REQUIRE(dht::base::is_absence_mark(mark));
-  std::error_code expected = Errc::precondition_failed;
-  SUBCASE("another key is written") {
-    cluster.table(0).put(b, "x");
-    expected = {};
-  }
-  SUBCASE("it is put and erased") {
-    cluster.table(0).put(key, "x");
-    cluster.table(0).erase(key);
-  }
-  SUBCASE("transactions put and erase it") {
-    run(0, {Step::add(a, 1), Step::put(key, "x")});
-    run(0, {Step::add(a, 1), Step::erase(key)});
-  }
-  SUBCASE("its primary fails") { cluster.crash(1); }
-  CHECK(run(2, {Step::add(c, 1), Step::read(key, dht::base::has_version(mark))}).error == expected);
-}
-
 TEST_CASE_FIXTURE(OneCopy, "an entry that a vote has read does not expire before the decision") {
   cluster.table(0).put(b, "lock", {.ttl = 50ms});
   cluster.network().slow_one_way(cluster.address(1), cluster.address(0), 200ms);
@@ -512,25 +258,6 @@ TEST_CASE("a joining node brings whole transactions, and loses none") {
     CHECK(read(cluster, 0, "c") == sum);
     CHECK(cluster.table(0).list(0, {.only_counts = true}).count == 3);
   }
-}
-
-TEST_CASE_FIXTURE(ThreeCopies, "the transactions that a leaving node holds back take effect in its former cluster") {
-  cluster.network().set_latency(5ms, 5ms);
-  std::int64_t acknowledged = 0;
-  bool goes_on = true;
-  std::function<void()> send = [&] {
-    cluster.node(2).transact(transfer(a, b), {}, [&](std::error_code error, const dht::TransactionResult&) {
-      CHECK(error != Errc::outcome_unknown);
-      acknowledged += error ? 0 : 1;
-      if (!error && goes_on) send();
-    });
-  };
-  for (int client = 0; client < 100; ++client)
-    send();
-  REQUIRE_FALSE(cluster.leave_and_wait(2));
-  goes_on = false;
-  cluster.run_for(6s);
-  CHECK(read(cluster, 0, b) == std::to_string(100 + acknowledged));
 }
 
 TEST_CASE("a full node refuses a transaction that adds an entry, and completes one that erases") {
