@@ -87,6 +87,10 @@ class LeaverRun : StagedRun {
       heal();
       run_for(kLongestPause / 6);
     }
+    if (dice_.percent(50)) {
+      busy_leaver_ = place;
+      transactions_.crowd(*place);
+    }
     if (is_at_home(*place)) repeat("a leave", [&] { return cluster_.leave(*place); });
     end_move(*place, Role::leaver);
   }

@@ -19,7 +19,9 @@ StagedRun::StagedRun(const SimulationOptions& options, std::size_t least_nodes)
       has_transactions_(!values_.empty() && dice_.percent(50)) {}
 
 SenderRules StagedRun::sender_rules() {
-  return {.is_member = [this](std::size_t place) { return roles_[place] == Role::member && is_at_home(place); }};
+  return {.is_member = [this](std::size_t place) {
+    return (roles_[place] == Role::member || place == busy_leaver_) && is_at_home(place);
+  }};
 }
 
 void StagedRun::finish_transactions() {
@@ -99,6 +101,7 @@ void StagedRun::end_move(std::size_t place, Role role) {
   await(fmt::format("node{} is not {} the cluster", place, belongs_home ? "in" : "out of"),
         [&] { return is_at_home(place) == belongs_home; });
   roles_[place] = role;
+  busy_leaver_.reset();
   await_rest();
 }
 

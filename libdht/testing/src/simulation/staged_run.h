@@ -74,7 +74,8 @@ class StagedRun {
   const Trace trace_;
   Findings findings_;
   Owners owners_;
-  ClusterId home_{};  ///< the table of the members
+  ClusterId home_{};                        ///< the table of the members
+  std::optional<std::size_t> busy_leaver_;  ///< a moving node that gets transactions until it has left
   /// It runs only in half of the runs with keys, so that the table is often empty.
   TransactionClient transactions_;
 

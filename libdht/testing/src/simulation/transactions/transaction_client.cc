@@ -11,6 +11,8 @@ namespace {
 
 /// More concurrent operations would make the check of a history slow.
 constexpr std::size_t kMostInFlight = 8;
+/// The operations of each worker in a crowd.
+constexpr std::size_t kLongestCrowd = 200;
 constexpr unsigned kGiveUpPercent = 4;
 /// The first attempts may meet a connection that has been half-open since a machine rebooted.
 constexpr int kAttemptsAtRest = 5;
@@ -74,6 +76,12 @@ void TransactionClient::burst() {
   if (on_burst_) on_burst_(round_at(*node));
 }
 
+void TransactionClient::crowd(std::size_t place) {
+  const Theme theme = static_cast<Theme>(dice_.below(kThemes));
+  for (std::size_t workers = dice_.between(3, 6); workers > 0; --workers)
+    work_soon({.theme = theme, .place = place, .left = kLongestCrowd, .ends_with_place = true});
+}
+
 void TransactionClient::work_soon(const Worker& worker) {
   if (!is_running_ || worker.left == 0) return;
   planned_.after(dice_.any_scale(std::chrono::microseconds(1), std::chrono::milliseconds(10)),
@@ -88,8 +96,11 @@ void TransactionClient::work(Worker worker) {
   const std::optional<Sender> node = senders_.draw_node(dice_);
   if (!node || senders_.in_flight() >= kMostInFlight) return;
   Sender sender = senders_.draw(dice_).value_or(*node);
-  if (worker.place && senders_.is_usable(*worker.place))
+  if (worker.place && senders_.is_usable(*worker.place)) {
     sender = {*worker.place, &senders_.cluster().table(*worker.place)};
+  } else if (worker.ends_with_place) {
+    return;
+  }
   Round& round = round_at(*node);
   --worker.left;
   send(sender, round, draws_.draw(worker.theme, round), habits_.gives_up,

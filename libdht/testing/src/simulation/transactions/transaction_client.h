@@ -49,6 +49,8 @@ class TransactionClient {
   void set_rest(Duration rest) noexcept { habits_.rest = rest; }
   /// Begins a burst now, unless the client is stopped or has many operations in flight.
   void burst();
+  /// Keeps several transactions in flight at one node while it is usable, so that the node holds some of them back.
+  void crowd(std::size_t place);
   /// `listener` is called at the start of each burst.
   void on_burst(Function<void(Round&)> listener) { on_burst_ = std::move(listener); }
   Senders& senders() noexcept { return senders_; }
@@ -71,6 +73,7 @@ class TransactionClient {
     Theme theme = Theme::mix;
     std::optional<std::size_t> place{};  ///< the node of all workers, which then forms groups
     std::size_t left = 0;
+    bool ends_with_place = false;
   };
   /// An operation in flight.
   struct Sent {
