@@ -10,6 +10,7 @@ dht_model_sources = files(
   'indexed_collection.cc',
   'indexed_edit.cc',
   'indexed_query.cc',
+  'patch.cc',
   'scan_order.cc',
   'sorted_set.cc',
   'transaction_parts.cc',

@@ -14,6 +14,7 @@
 #include "model/entry_index.h"
 #include "model/indexed_edit.h"
 #include "model/indexed_query.h"
+#include "model/patch.h"
 
 bool dht::TransactionStep::may_write() const noexcept {
   return action != Action::read && (action != Action::edit || !base::is_search(value));
@@ -30,6 +31,13 @@ bool needs_value(const TransactionStep& step) noexcept {
   // `expire` stores the entry again, with its value.
   return step.returns != Returns::nothing || step.condition.kind == Precondition::Kind::value ||
          step.action == Action::add || step.action == Action::expire || step.action == Action::edit;
+}
+
+void note_step(const TransactionStep& step, TransactionRun::KeyState& state) noexcept {
+  state.needs_value |= needs_value(step);
+  state.may_store |= step.action != Action::erase && step.may_write();
+  state.has_large_put |= step.action == Action::put && step.value.size() >= kLeastPatchedBytes;
+  state.has_version_condition |= step.condition.kind == Precondition::Kind::version;
 }
 
 /// True if an entry that ends at `now_at_ms` may get the new end `next_ms`. Zero means that the entry does not end.
@@ -134,14 +142,15 @@ std::optional<StoredEntry> copy_of_entry(StepResult read) {
 TransactionRun::TransactionRun(std::span<const TransactionStep> steps) : steps_(steps) {
   DHT_ASSERT(!steps.empty());
   if (steps.size() == 1) {
-    only_key_ = {.key = steps.front().key, .needs_value = needs_value(steps.front())};
+    only_key_.key = steps.front().key;
+    note_step(steps.front(), only_key_);
     return;
   }
   std::unordered_map<std::string_view, std::uint32_t> numbers;
   for (const TransactionStep& step : steps) {
     const auto [at, is_new] = numbers.try_emplace(step.key, static_cast<std::uint32_t>(keys_.size()));
     if (is_new) keys_.push_back({.key = step.key});
-    keys_[at->second].needs_value |= needs_value(step);
+    note_step(step, keys_[at->second]);
     key_of_step_.push_back(at->second);
   }
 }
@@ -184,7 +193,8 @@ std::error_code TransactionRun::run(std::uint64_t now_ms, std::size_t max_value_
   }
   TransactionSize changed;
   for (KeyState& state : keys()) {
-    if (state.index && state.entry && steps_.size() > 1) state.index->close(state.entry->value);
+    if (is_indexed(state) && state.entry && state.is_changed && steps_.size() > 1)
+      state.entry->value = Value(state.index->collection().encode());
     changed.add(size_of_change(state));
   }
   if (!changed.is_too_large()) return {};

@@ -135,13 +135,18 @@ class TransactionRun {
     std::optional<StoredEntry> entry{};  ///< see `set_entry`; `run` changes it
     Version version_before = 0;          ///< the version of the entry that the caller has read
     bool needs_value = false;            ///< false: `entry` may lack its value
+    // What the steps on the key are like.
+    bool may_store = false;      ///< a step may give the entry a new value or expiry
+    bool has_large_put = false;  ///< of kLeastPatchedBytes or more
+    bool has_version_condition = false;
+
     bool is_changed = false;
     bool has_new_ttl = false;  ///< a put or an expire step has set it
     /// While this is set, it has the entry's value. It covers the edits of this key up to step `last_edit`.
     std::unique_ptr<CollectionEditor> editor{};
     std::size_t last_edit = 0;
-    /// While this is open, it has the entry's value. A run of several steps makes and closes its own. For a single
-    /// step, the caller may pass an index that it has prepared for the step.
+    /// While this is open, it has the entry's value. A run of several steps makes its own, and in the end also gives a
+    /// changed entry its value. For a single key, the caller may pass an index that it has prepared for the steps.
     std::shared_ptr<EntryIndex> index{};
   };
 

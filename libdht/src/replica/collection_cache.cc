@@ -1,5 +1,6 @@
 #include "replica/collection_cache.h"
 
+#include <algorithm>
 #include <iterator>
 #include <utility>
 
@@ -23,6 +24,13 @@ bool is_partial_read(std::span<const TransactionStep> steps) {
                                                       : base::has_indexed_query(step);
 }
 
+bool is_edit_of_one_key(const base::TransactionRun& run) {
+  const auto is_indexed_edit = [](const TransactionStep& step) {
+    return step.action == TransactionStep::Action::edit && base::indexed_type_for(step.value);
+  };
+  return run.keys().size() == 1 && std::ranges::any_of(run.steps(), is_indexed_edit);
+}
+
 }  // namespace
 
 bool CollectionCache::fill(base::TransactionRun& run) {
@@ -35,28 +43,65 @@ bool CollectionCache::fill(base::TransactionRun& run) {
   return true;
 }
 
-void CollectionCache::note_read(base::TransactionRun& run) {
+CollectionCache::Loan CollectionCache::note_read(base::TransactionRun& run) {
   base::TransactionRun::KeyState& state = run.keys().front();
-  if (budget_ == nullptr || !state.entry || state.entry->value.size() < kLeastCachedBytes ||
-      !is_partial_read(run.steps()))
-    return;
-  StoredEntry& entry = *state.entry;
+  if (budget_ == nullptr || !state.entry || state.entry->value.size() < kLeastCachedBytes) return nullptr;
+  if (!is_partial_read(run.steps())) return is_edit_of_one_key(run) ? lend(run) : nullptr;
   auto found = items_.find(state.key);
   if (found == items_.end() || !found->second.index->is_open()) {
-    const std::size_t own_bytes = kCachedItemBytes + state.key.size();
-    // A read of another type closes the index.
-    if (found != items_.end()) budget_->used_bytes -= std::exchange(found->second.counted_bytes, own_bytes) - own_bytes;
-    if (budget_->used_bytes + own_bytes + entry.value.size() > budget_->limit_bytes) return;
-    if (found == items_.end()) {
-      const StoredEntry head{.version = entry.version, .copy_of = entry.copy_of, .expires_at_ms = entry.expires_at_ms};
-      found = items_.emplace(state.key, Item{std::make_shared<base::EntryIndex>(), head}).first;
-    }
-    Item& item = found->second;
-    item.index->prepare(run.steps().front(), entry.value);
-    const std::uint64_t bytes = own_bytes + item.index->value_bytes() + item.index->overhead_bytes();
-    budget_->used_bytes += bytes - std::exchange(item.counted_bytes, bytes);
+    if (found != items_.end()) count_memory(found);  // a read of another type closes the index
+    if (!has_room(state.key, state.entry->value.size())) return nullptr;
+    if (found == items_.end()) found = add(state.key, *state.entry, std::make_shared<base::EntryIndex>());
+    found->second.index->prepare(run.steps().front(), state.entry->value);
+    count_memory(found);
   }
   state.index = found->second.index;
+  return nullptr;
+}
+
+CollectionCache::Loan CollectionCache::lend(base::TransactionRun& run) {
+  base::TransactionRun::KeyState& state = run.keys().front();
+  Loan loan;
+  if (const auto found = items_.find(state.key); found != items_.end()) {
+    loan = found->second.index;
+    erase(found);
+  }
+  if (!state.entry || !has_room(state.key, state.entry->value.size())) return nullptr;
+  if (!loan) loan = std::make_shared<base::EntryIndex>();
+  if (loan->is_open()) state.entry->value = {};
+  if (run.steps().size() == 1) loan->prepare(run.steps().front(), state.entry->value);
+  state.index = loan;
+  return loan;
+}
+
+void CollectionCache::store_value(base::TransactionRun& run) {
+  base::TransactionRun::KeyState& state = run.keys().front();
+  if (run.steps().size() == 1 && state.is_changed && state.entry && state.index->is_open())
+    state.entry->value = Value(state.index->collection().encode());
+}
+
+void CollectionCache::take_back(Loan loan, const base::TransactionRun& run) {
+  const base::TransactionRun::KeyState& state = run.keys().front();
+  if (!state.entry) return;
+  const auto item = add(state.key, *state.entry, std::move(loan));
+  item->second.reads = 1;
+  count_memory(item);
+}
+
+CollectionCache::Items::iterator CollectionCache::add(std::string_view key, const StoredEntry& entry,
+                                                      std::shared_ptr<base::EntryIndex> index) {
+  const StoredEntry head{.version = entry.version, .copy_of = entry.copy_of, .expires_at_ms = entry.expires_at_ms};
+  return items_.emplace(key, Item{std::move(index), head}).first;
+}
+
+void CollectionCache::count_memory(Items::iterator item) noexcept {
+  const base::EntryIndex& index = *item->second.index;
+  const std::uint64_t bytes = kCachedItemBytes + item->first.size() + index.value_bytes() + index.overhead_bytes();
+  budget_->used_bytes += bytes - std::exchange(item->second.counted_bytes, bytes);
+}
+
+bool CollectionCache::has_room(std::string_view key, std::size_t value_bytes) const noexcept {
+  return budget_->used_bytes + kCachedItemBytes + key.size() + value_bytes <= budget_->limit_bytes;
 }
 
 void CollectionCache::forget_keys(std::span<const StorageChange> changes) {

@@ -1,5 +1,6 @@
-// CollectionCache: keeps the large hashes, sets and sorted sets of one primary decoded, while clients read parts of
-// them again and again. Each change of a key must pass `forget`.
+// CollectionCache: keeps the large hashes, sets and sorted sets of one primary decoded, while clients read or edit
+// parts of them again and again. Each change of a key must pass `forget`. A transaction that edits borrows the decoded
+// collection, so after a failure the cache does not have it.
 //
 // A full budget evicts nothing, because decoding costs several searches. `sweep` frees what is no longer read.
 //
@@ -13,6 +14,7 @@
 #include <memory>
 #include <span>
 #include <string>
+#include <string_view>
 
 #include <dht/storage.h>
 
@@ -28,6 +30,9 @@ struct CollectionBudget {
 
 class CollectionCache {
  public:
+  /// Null unless a run has borrowed the index of its only key.
+  using Loan = std::shared_ptr<base::EntryIndex>;
+
   /// Without a budget nothing is kept.
   explicit CollectionCache(CollectionBudget* budget) noexcept : budget_(budget) {}
   ~CollectionCache() { clear(); }
@@ -37,7 +42,11 @@ class CollectionCache {
   /// Gives `run` its entry, if it has one step that a decoded collection can answer. Otherwise returns false.
   bool fill(base::TransactionRun& run);
   /// Call this before a run whose entries come from the storage.
-  void note_read(base::TransactionRun& run);
+  Loan note_read(base::TransactionRun& run);
+  /// Call this after a run with a loan. It gives a changed entry its value.
+  static void store_value(base::TransactionRun& run);
+  /// Call this if the run has changed nothing, or after its change has passed `forget`.
+  void take_back(Loan loan, const base::TransactionRun& run);
 
   void forget(std::span<const StorageChange> changes) {
     if (!items_.empty()) forget_keys(changes);
@@ -55,6 +64,10 @@ class CollectionCache {
   };
   using Items = std::map<std::string, Item, std::less<>>;
 
+  Items::iterator add(std::string_view key, const StoredEntry& entry, std::shared_ptr<base::EntryIndex> index);
+  void count_memory(Items::iterator item) noexcept;
+  bool has_room(std::string_view key, std::size_t value_bytes) const noexcept;
+  Loan lend(base::TransactionRun& run);
   void forget_keys(std::span<const StorageChange> changes);
   Items::iterator erase(Items::iterator item);
 

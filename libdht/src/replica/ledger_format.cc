@@ -51,6 +51,7 @@ std::string encode(const StoredIntent& intent) {
     out.put(static_cast<std::uint32_t>(intent.changes.size()));
     for (const StorageChange& change : intent.changes)
       wire::put(out, change);
+    if (intent.is_patched) out.put(std::uint8_t{1});
   });
 }
 
@@ -63,7 +64,8 @@ std::optional<StoredLedger> decode_ledger(std::string_view bytes) {
 std::optional<StoredIntent> decode_intent(std::string_view bytes) {
   wire::FixedReader in(bytes);
   StoredIntent intent{wire::get_transaction(in), wire::read_list(in, get_lock), wire::read_list(in, wire::get_change)};
-  if (intent.locks.empty()) in.fail();
+  intent.is_patched = in.ok() && in.left() > 0;
+  if (intent.locks.empty() || (intent.is_patched && in.get<std::uint8_t>() != 1)) in.fail();
   return wire::checked(std::move(intent), in);
 }
 

@@ -56,6 +56,7 @@ struct StoredIntent {
   wire::TransactionRef transaction{};
   std::vector<Lock> locks{};
   std::vector<StorageChange> changes{};  ///< in the order of their keys in `locks`
+  bool is_patched = false;               ///< see replica/patched_changes.h
 };
 
 std::string encode(const StoredLedger& ledger);

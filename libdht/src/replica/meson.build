@@ -10,6 +10,7 @@ dht_replica_sources = files(
   'ledger_format.cc',
   'merge.cc',
   'partition_copy.cc',
+  'patched_changes.cc',
   'prefix_index.cc',
   'primary/chunk_reader.cc',
   'primary/comparison.cc',

@@ -38,6 +38,10 @@
 
 namespace dht::replica {
 
+/// The history keeps whole values, so a patch does not save memory, and a stalled backup's queue does not fill. Beyond
+/// so many uncommitted bytes of a node, whole values are sent, which makes `StorageCalls::must_refuse` limit them.
+inline constexpr std::uint64_t kMostPatchedBytesInFlight = std::uint64_t{32} << 20U;
+
 struct ReplicaOptions {
   std::size_t chunk_bytes = 16 * 1024;  ///< size of the keys and values in one chunk of a scan
   /// The limit of unacknowledged chunks to one learner. Live writes do not count, because they could otherwise stop
@@ -59,6 +63,7 @@ struct ReplicaOptions {
   base::LargeValues* large_values = nullptr;
   RecordBudget* record_budget = nullptr;
   CollectionBudget* collection_budget = nullptr;
+  RequestMemory* patched_memory = nullptr;  ///< see kMostPatchedBytesInFlight; null means that no patch is sent
 
   /// Call this for each value that a client reads or writes.
   void note_value(std::string_view key, std::string_view value) const {

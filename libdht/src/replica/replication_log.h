@@ -18,6 +18,7 @@
 
 #include <dht/membership.h>
 
+#include "base/accounting/request_memory.h"
 #include "base/assert.h"
 #include "base/ring_queue.h"
 #include "replica/change_index.h"
@@ -34,6 +35,7 @@ class ReplicationLog {
     std::vector<wire::LastMergedBatch> merges{};
     wire::Changes changes{};
     wire::JournalMark mark{};
+    RequestMemory::Reservation patched{};  ///< set at the primary if the change was sent as patches
   };
 
   explicit ReplicationLog(ChangeIndex index = ChangeIndex()) noexcept : index_(std::move(index)) {}

@@ -57,6 +57,7 @@ enum class PieceKind : std::uint8_t {
   compare,  ///< like `copy`, but keeps its old entries, to compare them with the digests that follow
   digests,  ///< compares its entries with the digests of some ranges
   replace,  ///< replaces its entries in a range by the puts of this piece
+  patches,  ///< like `none`, with patched changes (replica/patched_changes.h). Only for a backup, in protocol 6
 };
 
 /// The entries whose place in the scan order is at least `from` and less than `to`.
@@ -108,6 +109,7 @@ struct StreamAck {
   std::optional<ReplicaPosition> position{};  ///< the replica's position, in the answer to `PieceKind::resume`
   bool has_copy = false;  ///< with a position: the replica has an old copy, which can be brought up to date
   std::vector<ScanRange> differing{};  ///< ranges in which the replica's entries do not match the digest
+  bool lacks_base = false;             ///< with `refused`: a patch did not fit, so the stream should begin again
 
   bool operator==(const StreamAck&) const = default;
 };

@@ -14,6 +14,9 @@ namespace {
 constexpr std::uint8_t kHasPosition = 1;
 constexpr std::uint8_t kHasCopy = 2;
 
+/// A StreamAck has this in place of the 1 of another refusal.
+constexpr std::uint8_t kLacksBase = 2;
+
 /// In the byte of a piece's kind: the journal's part comes before the changes.
 constexpr std::uint8_t kHasJournalPart = 0x80;
 /// In the same byte: the changes never had a write record, or it comes before them. With neither bit it is lost.
@@ -134,7 +137,7 @@ template <typename Out>
 void put(Out& out, const StreamAck& message) {
   put(out, message.stream);
   out.put(message.index);
-  out.put(static_cast<std::uint8_t>(message.refused));
+  out.put(message.lacks_base ? kLacksBase : static_cast<std::uint8_t>(message.refused));
   out.put(static_cast<std::uint8_t>(!message.position ? 0 : message.has_copy ? kHasCopy : kHasPosition));
   out.put(message.position ? message.position->term : Epoch{0});
   out.put(message.position ? message.position->seq : std::uint64_t{0});
@@ -190,7 +193,7 @@ std::optional<StreamPiece> decode_stream_piece(std::string_view bytes) {
   message.index = in.get<std::uint64_t>();
   const auto kind = in.get<std::uint8_t>();
   message.start = static_cast<PieceKind>(kind & ~(kHasJournalPart | kHasNoRecord | kHasRecord));
-  if (message.start > PieceKind::replace) in.fail();
+  if (message.start > PieceKind::patches) in.fail();
   message.seq = in.get<std::uint64_t>();
   message.committed = in.get<std::uint64_t>();
   message.last_version = in.get<std::uint64_t>();
@@ -201,7 +204,8 @@ std::optional<StreamPiece> decode_stream_piece(std::string_view bytes) {
   if ((kind & kHasNoRecord) != 0) record.emplace();
   if ((kind & kHasRecord) != 0) {
     record = in.get_bytes();
-    if (message.start != PieceKind::none) message.past_records = std::make_shared<const std::string>(*record);
+    if (message.start != PieceKind::none && message.start != PieceKind::patches)
+      message.past_records = std::make_shared<const std::string>(*record);
   }
   message.changes = Changes::read(in, record);
   if (has_ranges(message.start)) message.ranges = read_list(in, get_digest);
@@ -215,7 +219,9 @@ std::optional<StreamAck> decode_stream_ack(std::string_view bytes) {
   StreamAck& message = *decoded;
   message.stream = get_stream(in);
   message.index = in.get<std::uint64_t>();
-  message.refused = in.get<std::uint8_t>() != 0;
+  const auto refusal = in.get<std::uint8_t>();
+  message.refused = refusal != 0;
+  message.lacks_base = refusal == kLacksBase;
   const auto kind = in.get<std::uint8_t>();
   ReplicaPosition position;
   position.term = in.get<std::uint64_t>();

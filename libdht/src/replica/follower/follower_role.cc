@@ -43,7 +43,7 @@ void FollowerRole::on_piece(wire::StreamPiece&& piece, ReplicaActions& effects) 
       effects.ack = followed_.acknowledgement();
       break;
     case StreamReceiver::Verdict::refused:
-      effects.ack = wire::StreamAck{.stream = stream, .index = 0, .refused = true};
+      effects.ack = followed_.refusal(stream);
       break;
   }
 }
@@ -134,14 +134,49 @@ void FollowerRole::seal(Epoch primary_term, ReplicaActions& effects) {
 
 void FollowerRole::apply_pieces(ReplicaActions& effects) {
   while (const wire::StreamPiece* piece = followed_.begin_piece()) {
-    const bool has_ranges = piece->start == wire::PieceKind::digests || piece->start == wire::PieceKind::replace;
-    const auto written = piece->start == wire::PieceKind::copy ? forget_then_apply(*piece)
-                         : has_ranges                          ? begin_ranges(*piece)
-                                                               : apply_piece(*piece);
+    const auto written = begin_piece(*piece);
     if (!written) return;
     end_piece(*written, effects);
   }
   on_followed_idle(effects);
+}
+
+inline std::optional<StorageWriteResult> FollowerRole::begin_piece(const wire::StreamPiece& piece) {
+  switch (piece.start) {
+    case wire::PieceKind::copy:
+      return forget_then_apply(piece);
+    case wire::PieceKind::digests:
+    case wire::PieceKind::replace:
+      return begin_ranges(piece);
+    case wire::PieceKind::patches:
+      return expand_then_apply(Expansion(piece.changes));
+    default:
+      return apply_piece(piece);
+  }
+}
+
+std::optional<StorageWriteResult> FollowerRole::expand_then_apply(Expansion expansion) {
+  while (const std::optional<std::string_view> key = expansion.next_key()) {
+    const std::optional<StorageReadResult> base = copy_.storage.get(*key);
+    if (!base) {
+      copy_.storage.await<StorageReadResult>([this, expansion = std::move(expansion)](const StorageReadResult& late,
+                                                                                      ReplicaActions& effects) mutable {
+        const bool goes_on = followed_.current() != nullptr && take_base(expansion, late);
+        go_on_after(goes_on ? expand_then_apply(std::move(expansion)) : StorageWriteResult{Errc::not_applied}, effects);
+      });
+      return std::nullopt;
+    }
+    if (!take_base(expansion, *base)) return StorageWriteResult{Errc::not_applied};
+  }
+  const wire::StreamPiece& piece = *followed_.current();
+  followed_.expand_current(wire::Changes(expansion.changes(), piece.changes.record().value_or("")));
+  return apply_piece(piece);
+}
+
+bool FollowerRole::take_base(Expansion& expansion, const StorageReadResult& base) {
+  const bool fits = !base.error && expansion.take(base.entry) == Expansion::Base::fits;
+  if (!fits) followed_.note_missing_base();
+  return fits;
 }
 
 std::optional<StorageWriteResult> FollowerRole::forget_then_apply(const wire::StreamPiece& piece) {

@@ -14,6 +14,7 @@
 #include "replica/follower/backup_reader.h"
 #include "replica/follower/stream_receiver.h"
 #include "replica/partition_copy.h"
+#include "replica/patched_changes.h"
 
 namespace dht::replica {
 
@@ -54,8 +55,12 @@ class FollowerRole {
   bool fits(const wire::StreamPiece& piece) const noexcept;
   void on_followed_idle(ReplicaActions& effects);
   void apply_pieces(ReplicaActions& effects);
+  std::optional<StorageWriteResult> begin_piece(const wire::StreamPiece& piece);
   std::optional<StorageWriteResult> forget_then_apply(const wire::StreamPiece& piece);
   std::optional<StorageWriteResult> apply_piece(const wire::StreamPiece& piece);
+  std::optional<StorageWriteResult> expand_then_apply(Expansion expansion);
+  /// Returns false, and notes that, if the patch cannot be applied to what was read.
+  bool take_base(Expansion& expansion, const StorageReadResult& base);
   std::optional<StorageWriteResult> apply_to_full_copy(const wire::StreamPiece& piece);
   std::optional<StorageWriteResult> await_piece(std::optional<StorageWriteResult> written);
   void go_on_after(std::optional<StorageWriteResult> written, ReplicaActions& effects);

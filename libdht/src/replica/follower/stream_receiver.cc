@@ -11,6 +11,7 @@ void StreamReceiver::begin(const wire::StreamId& stream) {
   id_ = stream;
   received_ = durable_ = 0;
   failed_ = false;
+  lacks_base_ = false;
   abandoned_ = applying_;
   waiting_.clear();
 }

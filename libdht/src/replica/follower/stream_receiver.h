@@ -8,6 +8,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <utility>
 
 #include "base/ring_queue.h"
 #include "wire/replication.h"
@@ -35,6 +36,13 @@ class StreamReceiver {
   const wire::StreamPiece* begin_piece();
   /// The piece that is being applied. Null if there is none or if its result will be ignored.
   const wire::StreamPiece* current() const { return applying_ && !abandoned_ ? &waiting_.front() : nullptr; }
+  /// Gives the current piece its whole changes in place of the patched ones.
+  void expand_current(wire::Changes changes) noexcept {
+    waiting_.front().start = wire::PieceKind::none;
+    waiting_.front().changes = std::move(changes);
+  }
+  /// Call it before the `end_piece` of a piece whose patches do not fit.
+  void note_missing_base() noexcept { lacks_base_ = true; }
   /// Ends the piece that `begin_piece` returned. Returns the piece, or nullopt if it failed or belongs to a former
   /// stream.
   std::optional<wire::StreamPiece> end_piece(bool applied);
@@ -47,13 +55,19 @@ class StreamReceiver {
   /// followed.
   bool note_durable(const wire::StreamId& stream, std::uint64_t index) noexcept;
   /// The answer to the primary: the last durable piece, and whether the stream has failed.
-  wire::StreamAck acknowledgement() const { return {id_.value(), durable_, failed_}; }
+  wire::StreamAck acknowledgement() const {
+    return {.stream = id_.value(), .index = durable_, .refused = failed_, .lacks_base = lacks_base_};
+  }
+  wire::StreamAck refusal(const wire::StreamId& stream) const {
+    return {.stream = stream, .refused = true, .lacks_base = lacks_base_ && id_ == stream};
+  }
 
  private:
   std::optional<wire::StreamId> id_;
   std::uint64_t received_ = 0;
   std::uint64_t durable_ = 0;  ///< <= received_
   bool failed_ = false;
+  bool lacks_base_ = false;
   bool applying_ = false;   ///< a piece is being applied: waiting_.front(), unless abandoned_
   bool abandoned_ = false;  ///< the piece that is being applied belongs to a former stream
   base::RingQueue<wire::StreamPiece> waiting_;

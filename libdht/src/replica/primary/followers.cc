@@ -92,13 +92,31 @@ bool Followers::are_counted_level() const noexcept {
                              [this](const StreamSender& stream) { return !stream.is_counted() || is_level(stream); });
 }
 
-void Followers::send_change(const ReplicationLog::LoggedChange& change, const std::optional<wire::JournalState>& feeds,
-                            ReplicaActions& effects) {
+/// A learner may lack the base, or may have it from a later chunk.
+bool Followers::takes_patches(const StreamSender& stream) const {
+  return stream.is_backup() && stream.is_flowing() && copy_.options.patched_memory != nullptr &&
+         copy_.storage.runner().takes_patches(stream.follower());
+}
+
+bool Followers::takes_patches() const {
+  return std::ranges::any_of(streams_, [this](const StreamSender& stream) { return takes_patches(stream); });
+}
+
+void Followers::send_change(ReplicationLog::LoggedChange& change, const wire::Changes* patched,
+                            const std::optional<wire::JournalState>& feeds, ReplicaActions& effects) {
+  if (patched != nullptr && takes_patches())
+    change.patched = copy_.options.patched_memory->take(change.changes.encoded().size());
   for (StreamSender& stream : streams_) {
     if (stream.is_absent()) lose(stream, effects);
     if (!stream.is_flowing()) continue;  // the follower gets the change when its stream begins again
+    const bool sends_patches = patched != nullptr && change.patched && takes_patches(stream);
     send(stream,
-         {.seq = change.seq, .merges = change.merges, .changes = change.changes, .mark = change.mark, .journal = feeds},
+         {.start = sends_patches ? wire::PieceKind::patches : wire::PieceKind::none,
+          .seq = change.seq,
+          .merges = change.merges,
+          .changes = sends_patches ? *patched : change.changes,
+          .mark = change.mark,
+          .journal = feeds},
          effects);
   }
 }
@@ -116,6 +134,12 @@ StreamSender* Followers::on_ack(NodeId follower, const wire::StreamAck& ack, Rep
   if (stream == nullptr || stream->is_lost() || stream->is_broken() || stream->is_absent()) return nullptr;
   // A piece may have taken a new connection before the break was known. The learner then refuses it for the gap.
   if (stream->is_interrupted() && ack.refused && ack.index == 0 && !stream->is_counted()) return nullptr;
+  if (ack.lacks_base && stream->is_backup()) {
+    // The backup keeps its role, because this primary's entry may be the damaged one. `send_missing` has whole values.
+    stream->break_off();
+    take_up(*stream, effects);
+    return nullptr;
+  }
   const bool was_level = stream->is_level() && !stream->is_interrupted();
   if (ack.refused || stream->awaits_position() != ack.position.has_value()) {
     lose(*stream, effects);

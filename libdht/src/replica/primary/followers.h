@@ -40,9 +40,11 @@ class Followers {
   /// True if a backup has later changes than this primary, which then never opens with that backup.
   bool has_backup_ahead() const noexcept { return static_cast<bool>(ahead_.backup); }
   bool are_counted_level() const noexcept;
-  /// Sends the last change of the history.
-  void send_change(const ReplicationLog::LoggedChange& change, const std::optional<wire::JournalState>& feeds,
-                   ReplicaActions& effects);
+  /// True if a backup would get the next change as patches.
+  bool takes_patches() const;
+  /// Sends the last change of the history. `patched` is the same change, or null.
+  void send_change(ReplicationLog::LoggedChange& change, const wire::Changes* patched,
+                   const std::optional<wire::JournalState>& feeds, ReplicaActions& effects);
   /// Returns the stream if the acknowledgement has advanced it. Call `feed` then.
   StreamSender* on_ack(NodeId follower, const wire::StreamAck& ack, ReplicaActions& effects);
 
@@ -86,6 +88,7 @@ class Followers {
 
  private:
   bool is_level(const StreamSender& stream) const noexcept;
+  bool takes_patches(const StreamSender& stream) const;
   static bool send_again(StreamSender& stream, ReplicaActions& effects);
   void take_up(StreamSender& stream, ReplicaActions& effects);
   void bring_level(StreamSender& stream, const ReplicaPosition& position, ReplicaActions& effects);

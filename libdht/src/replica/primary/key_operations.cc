@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "base/assert.h"
+#include "model/patch.h"
 #include "request/write.h"
 
 namespace dht::replica {
@@ -148,7 +149,9 @@ std::optional<WriteOutcome> KeyOperations::write(const WriteRequest& request, co
 
 std::optional<WriteOutcome> KeyOperations::start_write(WriteJob& job, WriteHandler& handler, ReplicaActions& effects) {
   // A transaction reads the value, too.
-  if (job.precondition.kind == Precondition::Kind::value || job.shortage.exists) {
+  const bool may_be_patch = job.request.value.size() >= base::kLeastPatchedBytes &&
+                            job.precondition.kind == Precondition::Kind::version && sequencer_.sends_patches();
+  if (job.precondition.kind == Precondition::Kind::value || job.shortage.exists || may_be_patch) {
     write_as_transaction(job, std::move(handler), effects);
     return std::nullopt;
   }

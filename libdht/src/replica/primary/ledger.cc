@@ -16,6 +16,13 @@ constexpr Duration kForgetAfter = std::chrono::seconds(1);
 bool is_stored_intent(const std::unique_ptr<Intent>& intent) noexcept { return !intent->stored.empty(); }
 bool has_failed(const std::optional<StorageWriteResult>& written) noexcept { return written && written->error; }
 
+std::size_t bytes_of_changes(std::span<const StorageChange> changes) noexcept {
+  std::size_t bytes = 0;
+  for (const StorageChange& change : changes)
+    bytes += change.key.size() + change.value.size();
+  return bytes;
+}
+
 }  // namespace
 
 std::uint64_t Ledger::stored_entries() const noexcept {
@@ -108,15 +115,18 @@ StoredLedger Ledger::to_stored() const {
 }
 
 std::optional<StorageWriteResult> Ledger::store(const StoredLedger& ledger, std::vector<StorageChange> changes,
-                                                std::optional<ChangeCause> cause, std::string_view record,
-                                                ReplicaActions& effects) {
+                                                const wire::Changes& patches, std::optional<ChangeCause> cause,
+                                                std::string_view record, ReplicaActions& effects) {
   const std::string value = ledger.empty() ? std::string() : encode(ledger);
   if (ledger.empty()) {
     changes.push_back({.kind = StorageChange::Kind::erase, .key = kLedgerKey});
   } else {
     changes.push_back({StorageChange::Kind::put, kLedgerKey, value, copy_.clock.next()});
   }
-  const auto written = sequencer_.make_change(changes, cause, effects, {}, record);
+  const wire::Changes all_patched =
+      patches.empty() ? patches : with_whole_changes(patches, std::span(changes).subspan(patches.size()), record);
+  const auto written =
+      sequencer_.make_change(changes, cause, effects, {}, record, patches.empty() ? nullptr : &all_patched);
   if (has_failed(written)) return written;
   is_outdated_ = false;
   forget_at_.reset();
@@ -125,11 +135,17 @@ std::optional<StorageWriteResult> Ledger::store(const StoredLedger& ledger, std:
 }
 
 std::optional<StorageWriteResult> Ledger::store_intent(wire::TransactionId id, const base::TransactionRun& run,
-                                                       std::span<const StorageChange> changes, std::string_view record,
+                                                       std::span<const StorageChange> changes,
+                                                       const wire::Changes& patches, std::string_view record,
                                                        ReplicaActions& effects) {
   Intent* const intent = intents_.find(id);
   DHT_ASSERT(intent != nullptr);
-  StoredIntent contents{.transaction = intent->transaction, .changes = {changes.begin(), changes.end()}};
+  StoredIntent contents{.transaction = intent->transaction, .is_patched = !patches.empty()};
+  if (contents.is_patched) {
+    contents.changes.assign(patches.begin(), patches.end());
+  } else {
+    contents.changes.assign(changes.begin(), changes.end());
+  }
   for (const base::TransactionRun::KeyState& state : run.keys())
     contents.locks.push_back({state.key, intents_.is_written(state.key), state.version_before});
   std::string value = encode(contents);
@@ -139,13 +155,14 @@ std::optional<StorageWriteResult> Ledger::store_intent(wire::TransactionId id, c
   ledger.intents.push_back(intent->number);
   const std::string key = intent_key(intent->number);
   const StorageChange put{StorageChange::Kind::put, key, value, copy_.clock.next()};
-  const auto written = store(ledger, {put}, std::nullopt, record, effects);
+  const auto written = store(ledger, {put}, {}, std::nullopt, record, effects);
   if (!has_failed(written)) intent->stored = std::move(value);
   return written;
 }
 
 std::optional<StorageWriteResult> Ledger::store_decision(Decision decision, std::span<const StorageChange> changes,
-                                                         std::string_view record, ReplicaActions& effects) {
+                                                         const wire::Changes& patches, std::string_view record,
+                                                         ReplicaActions& effects) {
   DHT_ASSERT(decisions_.is_open(decision.stored.id));
   StoredLedger ledger = to_stored();
   ledger.decisions.push_back(decision.stored);
@@ -153,7 +170,7 @@ std::optional<StorageWriteResult> Ledger::store_decision(Decision decision, std:
   decision.seq = copy_.history.seq() + 1;
   const wire::TransactionId id = decision.stored.id;
   decisions_.add(std::move(decision));
-  const auto written = store(ledger, {changes.begin(), changes.end()}, ChangeCause::client, record, effects);
+  const auto written = store(ledger, {changes.begin(), changes.end()}, patches, ChangeCause::client, record, effects);
   if (has_failed(written)) note_applied(id, ledger.decisions.back().participants, {}, effects);
   return written;
 }
@@ -168,43 +185,82 @@ void Ledger::unlock_after_failure(wire::TransactionId id, ReplicaActions& effect
   sequencer_.turns().wait(kWholePartition, unlock, effects);
 }
 
+struct Ledger::FinishJob {
+  request::Finish request;
+  ClusterTime time;
+  DoneHandler handler;
+  wire::Changes patches{};  ///< those of the intent, if they all fit their bases
+  std::optional<Expansion> expansion{};
+
+  void refuse(ReplicaActions& effects) { effects.done.push_back({std::move(handler), Errc::not_applied}); }
+};
+
 void Ledger::finish(const request::Finish& request, const ClusterTime& time, DoneHandler handler,
                     ReplicaActions& effects) {
+  FinishJob job{request, time, std::move(handler)};
   // A task of the queue would cost an allocation.
-  if (sequencer_.turns().is_idle()) return finish_in_turn(request, time, std::move(handler), effects);
+  if (sequencer_.turns().is_idle()) return end_intent(std::move(job), effects);
   sequencer_.turns().wait(
       kWholePartition,
-      [this, request, time, handler = std::move(handler)](ReplicaActions& later) mutable {
-        finish_in_turn(request, time, std::move(handler), later);
-      },
-      effects);
+      [this, job = std::move(job)](ReplicaActions& later) mutable { end_intent(std::move(job), later); }, effects);
 }
 
-void Ledger::finish_in_turn(const request::Finish& request, const ClusterTime& time, DoneHandler handler,
-                            ReplicaActions& effects) {
-  const auto refuse = [&] { effects.done.push_back({std::move(handler), Errc::not_applied}); };
-  if (!sequencer_.may_answer()) return refuse();
+void Ledger::expand_then_end(FinishJob job, ReplicaActions& effects) {
+  while (const std::optional<std::string_view> key = job.expansion.value().next_key()) {
+    const std::optional<StorageReadResult> base = copy_.storage.get(*key);
+    if (!base) {
+      auto go_on = [this, job = std::move(job)](const StorageReadResult& late, ReplicaActions& later) mutable {
+        if (!take_base(job, late)) return job.refuse(later);
+        expand_then_end(std::move(job), later);
+      };
+      return sequencer_.await<StorageReadResult>({}, std::move(go_on));
+    }
+    if (!take_base(job, *base)) return job.refuse(effects);
+  }
+  end_intent(std::move(job), effects);
+}
+
+/// Returns false if another copy must apply the intent. The key is locked, so its entry has another version only after
+/// an accepted loss. The change is then lost with its base, because no later attempt could do better.
+bool Ledger::take_base(FinishJob& job, const StorageReadResult& base) {
+  if (base.error || !sequencer_.may_answer()) return false;
+  const Expansion::Base verdict = job.expansion.value().take(base.entry);
+  if (verdict != Expansion::Base::fits) job.patches = {};
+  if (verdict == Expansion::Base::damaged) copy_.storage.note_hole();
+  return verdict != Expansion::Base::damaged;
+}
+
+void Ledger::end_intent(FinishJob job, ReplicaActions& effects) {
+  const request::Finish& request = job.request;
+  if (!sequencer_.may_answer()) return job.refuse(effects);
   const Intent* const intent = intents_.find(request.id);
   // A release may overtake its prepare. The intent is then pushed later.
-  if (intent == nullptr || intent->stored.empty()) return sequencer_.answer_when_committed(std::move(handler), effects);
-  if (request.applies && copy_.storage.must_refuse(intent->stored.size())) return refuse();
+  if (intent == nullptr || intent->stored.empty())
+    return sequencer_.answer_when_committed(std::move(job.handler), effects);
 
   const StoredIntent applied =
       request.applies ? decode_intent(intent->stored).value_or(StoredIntent{}) : StoredIntent{};
-  std::vector<StorageChange> changes = applied.changes;
+  if (applied.is_patched && !job.expansion) {
+    job.patches = wire::Changes(applied.changes);
+    job.expansion.emplace(job.patches);
+    return expand_then_end(std::move(job), effects);
+  }
+  const std::span<const StorageChange> whole = job.expansion ? job.expansion->changes() : applied.changes;
+  if (copy_.storage.must_refuse(bytes_of_changes(whole))) return job.refuse(effects);
+  std::vector<StorageChange> changes(whole.begin(), whole.end());
   const std::string key = intent_key(intent->number);
   changes.push_back({.kind = StorageChange::Kind::erase, .key = key});
   StoredLedger ledger = to_stored();
   std::erase(ledger.intents, intent->number);
-  sequencer_.set_time(time);
-  const auto cause = applied.changes.empty() ? std::nullopt : std::optional(ChangeCause::client);
-  const auto written = store(ledger, std::move(changes), cause, {}, effects);
-  if (has_failed(written)) return refuse();
+  sequencer_.set_time(job.time);
+  const auto cause = whole.empty() ? std::nullopt : std::optional(ChangeCause::client);
+  const auto written = store(ledger, std::move(changes), job.patches, cause, {}, effects);
+  if (has_failed(written)) return job.refuse(effects);
 
   if (copy_.notes_written_keys) note_written(applied, effects);
   intents_.erase(*intent);
   effects.unblocks = true;
-  sequencer_.answer_when_committed(std::move(handler), effects);
+  sequencer_.answer_when_committed(std::move(job.handler), effects);
   if (!written) sequencer_.await_change(kWholePartition);
 }
 
@@ -240,7 +296,7 @@ void Ledger::forget_applied(Instant now, ReplicaActions& effects) {
   forget_at_.reset();
   const auto forget = [this](ReplicaActions& later) {
     if (!is_outdated_ || !is_loaded() || !sequencer_.status().is_serving()) return;
-    if (!store(to_stored(), {}, std::nullopt, {}, later)) sequencer_.await_change(kWholePartition);
+    if (!store(to_stored(), {}, {}, std::nullopt, {}, later)) sequencer_.await_change(kWholePartition);
   };
   sequencer_.turns().wait(kWholePartition, forget, effects);
 }

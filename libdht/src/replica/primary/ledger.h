@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "model/transaction_run.h"
+#include "replica/patched_changes.h"
 #include "replica/primary/claims.h"
 #include "replica/primary/decisions.h"
 #include "replica/primary/intents.h"
@@ -36,15 +37,17 @@ class Ledger {
   bool is_loaded() const noexcept { return loading_ == Loading::done; }
   bool has_failed_to_load() const noexcept { return loading_ == Loading::failed; }
 
-  // Call these two in the turn of the whole partition. They return what `Sequencer::make_change` does.
+  // Call these two in the turn of the whole partition. They return what `Sequencer::make_change` does. `patches` is
+  // empty, or has the same changes.
 
   /// Stores the changes of `run` in the intent that has locked its keys. Fails with Errc::too_large, too.
   std::optional<StorageWriteResult> store_intent(wire::TransactionId id, const base::TransactionRun& run,
-                                                 std::span<const StorageChange> changes, std::string_view record,
-                                                 ReplicaActions& effects);
+                                                 std::span<const StorageChange> changes, const wire::Changes& patches,
+                                                 std::string_view record, ReplicaActions& effects);
   /// Commits an open transaction, together with the home's own changes.
   std::optional<StorageWriteResult> store_decision(Decision decision, std::span<const StorageChange> changes,
-                                                   std::string_view record, ReplicaActions& effects);
+                                                   const wire::Changes& patches, std::string_view record,
+                                                   ReplicaActions& effects);
   /// Call it after a prepare has entered the queue. Frees its keys if it ends without an intent.
   void unlock_after_failure(wire::TransactionId id, ReplicaActions& effects);
 
@@ -66,20 +69,22 @@ class Ledger {
  private:
   enum class Loading : std::uint8_t { running, failed, done };
   struct LoadJob;
+  struct FinishJob;
 
   void read_next(LoadJob job, ReplicaActions& effects);
   bool take(LoadJob& job, StorageReadResult read);
   bool take_intent(LoadJob& job, std::optional<StoredEntry> entry);
   bool take_ledger(LoadJob& job, const std::optional<StoredEntry>& entry);
   void end_load(LoadJob job, bool is_complete, ReplicaActions& effects);
-  void finish_in_turn(const request::Finish& request, const ClusterTime& time, DoneHandler handler,
-                      ReplicaActions& effects);
+  void expand_then_end(FinishJob job, ReplicaActions& effects);
+  bool take_base(FinishJob& job, const StorageReadResult& base);
+  void end_intent(FinishJob job, ReplicaActions& effects);
   void note_written(const StoredIntent& intent, ReplicaActions& effects) const;
   StoredLedger to_stored() const;
-  /// Makes one change of `changes` and the ledger's entry.
+  /// Makes one change of `changes` and the ledger's entry. `patches` is empty, or stands for the first of `changes`.
   std::optional<StorageWriteResult> store(const StoredLedger& ledger, std::vector<StorageChange> changes,
-                                          std::optional<ChangeCause> cause, std::string_view record,
-                                          ReplicaActions& effects);
+                                          const wire::Changes& patches, std::optional<ChangeCause> cause,
+                                          std::string_view record, ReplicaActions& effects);
 
   PartitionCopy& copy_;
   Sequencer& sequencer_;

@@ -9,7 +9,7 @@ namespace dht::replica {
 std::optional<StorageWriteResult> Sequencer::make_change(std::span<const StorageChange> changes,
                                                          std::optional<ChangeCause> cause, ReplicaActions& effects,
                                                          std::vector<wire::LastMergedBatch> merges,
-                                                         std::string_view record) {
+                                                         std::string_view record, const wire::Changes* patched) {
   if (status_.is_deposed) return StorageWriteResult{.error = Errc::not_applied};
   const bool is_nothing = changes.empty() && !copy_.is_durable;
   const auto written = is_nothing ? StorageWriteResult{} : copy_.apply(changes, merges);
@@ -17,12 +17,13 @@ std::optional<StorageWriteResult> Sequencer::make_change(std::span<const Storage
   for (const StorageChange& change : changes)
     effects.is_due_earlier |= change.expires_at_ms != 0;
   if (!written || !copy_.is_durable) {
-    number_and_send(changes, cause, std::move(merges), record, written.has_value(), effects);
+    number_and_send(changes, cause, std::move(merges), record, patched, written.has_value(), effects);
     return written;
   }
   if (cause == ChangeCause::client) effects.has_logged_write = true;
   const auto synced = copy_.storage.sync(SyncPurpose::answer);
-  const auto ticket = number_and_send(changes, cause, std::move(merges), record, synced && !synced->error, effects);
+  const auto ticket =
+      number_and_send(changes, cause, std::move(merges), record, patched, synced && !synced->error, effects);
   if (!synced) {
     await_stored(ticket);
   } else if (synced->error) {
@@ -56,7 +57,8 @@ void Sequencer::on_stored(const UnsyncedChanges::Ticket& ticket, const StorageWr
 UnsyncedChanges::Ticket Sequencer::number_and_send(std::span<const StorageChange> changes,
                                                    std::optional<ChangeCause> cause,
                                                    std::vector<wire::LastMergedBatch> merges, std::string_view record,
-                                                   bool is_stored, ReplicaActions& effects) {
+                                                   const wire::Changes* patched, bool is_stored,
+                                                   ReplicaActions& effects) {
   copy_.history.extend(copy_.history.seq() + 1, changes);
   copy_.records.add(record);
   copy_.collections.forget(changes);
@@ -74,7 +76,7 @@ UnsyncedChanges::Ticket Sequencer::number_and_send(std::span<const StorageChange
     logged.mark = copy_.journal.record(logged.changes, *cause);
     on_record_(logged.changes, effects);
   }
-  followers_.send_change(logged, feeds, effects);
+  followers_.send_change(logged, patched, feeds, effects);
   if (followers_.is_counting()) copy_.history.keep(std::move(logged));
   return ticket;
 }

@@ -80,11 +80,12 @@ class Sequencer {
 
   /// Stores `changes`, gives them the next number of the history, and sends them to the followers. After an error
   /// nothing was done. Nullopt means that the storage completes later: call `await_change`. Watchers do not see a
-  /// change without a `cause`.
+  /// change without a `cause`. `patched` is null, or has the same changes and record as patches.
   std::optional<StorageWriteResult> make_change(std::span<const StorageChange> changes,
                                                 std::optional<ChangeCause> cause, ReplicaActions& effects,
                                                 std::vector<wire::LastMergedBatch> merges = {},
-                                                std::string_view record = {});
+                                                std::string_view record = {}, const wire::Changes* patched = nullptr);
+  bool sends_patches() const { return followers_.takes_patches(); }
   void await_change(std::string_view scope, OperationQueue::Task then = nullptr);
   /// Call it before a change with puts. Waiting reads count the remaining times of these entries from `time`.
   void set_time(const ClusterTime& time) noexcept { now_ms_ = upper_bound_ms(time); }
@@ -123,7 +124,7 @@ class Sequencer {
   /// their ticket in `stored_`.
   UnsyncedChanges::Ticket number_and_send(std::span<const StorageChange> changes, std::optional<ChangeCause> cause,
                                           std::vector<wire::LastMergedBatch> merges, std::string_view record,
-                                          bool is_stored, ReplicaActions& effects);
+                                          const wire::Changes* patched, bool is_stored, ReplicaActions& effects);
   /// Returns false if there is no room for the id.
   bool fence(std::uint64_t id);
   void await_stored(const UnsyncedChanges::Ticket& ticket);

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "base/assert.h"
+#include "model/patch.h"
 #include "replica/primary/waiting_reads.h"
 #include "request/transact.h"
 #include "request/write.h"
@@ -72,12 +73,32 @@ void Transactions::run_in_turn(std::span<const TransactionStep> steps, const Ope
   effects.answer(handler, read_entries(job, handler, effects));
 }
 
+/// The value that a large put replaces is read for a patch if the sender has read it, too, as a script has.
+inline bool Transactions::needs_value(TransactionJob& job) const {
+  const base::TransactionRun::KeyState& state = job.run.keys()[job.next];
+  if (state.needs_value) return true;
+  return state.has_large_put && state.has_version_condition && job.base_bytes < kMaxTransactionBytes &&
+         makes_patches(job);
+}
+
+/// Call this before the run.
+std::vector<PatchBase> Transactions::take_bases(TransactionJob& job) const {
+  std::vector<PatchBase> bases;
+  if (!makes_patches(job)) return bases;
+  for (base::TransactionRun::KeyState& state : job.run.keys()) {
+    if (!state.may_store || !state.entry || state.entry->value.size() < base::kLeastPatchedBytes) continue;
+    Value& value = state.entry->value;
+    bases.push_back({state.key, state.version_before, state.needs_value ? value : std::exchange(value, {})});
+  }
+  return bases;
+}
+
 std::optional<TransactionOutcome> Transactions::read_entries(TransactionJob& job, TransactionHandler& handler,
                                                              ReplicaActions& effects) {
   if (job.next == 0 && copy_.collections.fill(job.run)) job.next = 1;
   while (!job.is_read()) {
     const base::TransactionRun::KeyState& state = job.run.keys()[job.next];
-    auto read = state.needs_value ? copy_.storage.get(state.key) : copy_.storage.get_version(state.key);
+    auto read = needs_value(job) ? copy_.storage.get(state.key) : copy_.storage.get_version(state.key);
     if (!read) {
       std::string scope(job.scope());
       job.run.own_bytes();
@@ -132,12 +153,17 @@ std::optional<TransactionOutcome> Transactions::run_steps(TransactionJob& job, T
       copy_.options.note_value(state.key, state.entry ? state.entry->value.view() : "");
   }
   if (job.shortage.exists && job.run.has_read_too_much()) return TransactionOutcome{.error = Errc::out_of_memory};
-  copy_.collections.note_read(job.run);
   std::optional<ShortageCheck> check;
   if (job.shortage.exists) check.emplace(job.shortage, job.run);
+  const bool has_large_value = job.run.read_bytes() + job.base_bytes >= base::kLeastPatchedBytes;
+  const std::vector<PatchBase> bases = has_large_value ? take_bases(job) : std::vector<PatchBase>();
+  CollectionCache::Loan loan = has_large_value ? copy_.collections.note_read(job.run) : CollectionCache::Loan();
   const std::error_code error = job.run.run(
       upper_bound_ms(job.time.cluster), copy_.options.max_value_bytes,
       [&] { return copy_.clock.next(job.time.wall_ms); }, &copy_.erases);
+  if (loan) CollectionCache::store_value(job.run);
+  // The index is as good as before if nothing has changed.
+  if (loan && !job.run.keys().front().is_changed) copy_.collections.take_back(std::exchange(loan, nullptr), job.run);
   TransactionOutcome outcome{error, std::move(job.run.result())};
   const std::span<const StorageChange> changes = error ? std::span<const StorageChange>() : job.run.changes();
   std::size_t changed_bytes = 0;
@@ -165,11 +191,12 @@ std::optional<TransactionOutcome> Transactions::run_steps(TransactionJob& job, T
     job.is_write ? put_record<request::Write>(out, job.attempt.id, as_write_result(outcome.result))
                  : put_record<request::Transact>(out, job.attempt.id, outcome.result);
   });
-  const auto written = store(job, changes, record.bytes(), effects);
+  const auto written = store(job, changes, bases, record.bytes(), effects);
   if (written && written->error) {
     const bool is_intent_too_large = job.prepares && written->error == Errc::too_large;
     return TransactionOutcome{.error = is_intent_too_large ? Errc::too_large : Errc::not_applied};
   }
+  if (loan && !job.prepares) copy_.collections.take_back(std::exchange(loan, nullptr), job.run);
   for (const base::TransactionRun::KeyState& state : job.run.keys()) {
     if (state.is_changed && !job.prepares) sequencer_.note_written(state.key, state.version_before, effects);
   }
@@ -183,10 +210,13 @@ std::optional<TransactionOutcome> Transactions::run_steps(TransactionJob& job, T
 
 inline std::optional<StorageWriteResult> Transactions::store(TransactionJob& job,
                                                              std::span<const StorageChange> changes,
-                                                             std::string_view record, ReplicaActions& effects) {
-  if (job.prepares) return ledger_.store_intent(*job.prepares, job.run, changes, record, effects);
-  if (job.commit) return ledger_.store_decision(std::move(job.commit->decision), changes, record, effects);
-  return sequencer_.make_change(changes, ChangeCause::client, effects, {}, record);
+                                                             std::span<const PatchBase> bases, std::string_view record,
+                                                             ReplicaActions& effects) {
+  const wire::Changes patches = bases.empty() ? wire::Changes() : patch_changes(changes, bases, record);
+  if (job.prepares) return ledger_.store_intent(*job.prepares, job.run, changes, patches, record, effects);
+  if (job.commit) return ledger_.store_decision(std::move(job.commit->decision), changes, patches, record, effects);
+  return sequencer_.make_change(changes, ChangeCause::client, effects, {}, record,
+                                patches.empty() ? nullptr : &patches);
 }
 
 /// Answers a transaction that changed nothing. The answer depends on the present entries, so it waits for the pending

@@ -15,9 +15,11 @@
 #include <optional>
 #include <span>
 #include <string_view>
+#include <vector>
 
 #include "model/transaction_parts.h"
 #include "model/transaction_run.h"
+#include "replica/patched_changes.h"
 #include "replica/primary/expiry.h"
 #include "replica/primary/ledger.h"
 #include "replica/primary/shortage.h"
@@ -51,7 +53,8 @@ struct TransactionJob {
   bool is_write = false;  ///< the sender of the attempt expects a WriteResult
   std::optional<wire::TransactionId> prepares{};
   std::unique_ptr<Commit> commit{};
-  std::size_t next = 0;  ///< index of the key whose entry is read next
+  std::size_t next = 0;        ///< index of the key whose entry is read next
+  std::size_t base_bytes = 0;  ///< of the values that were read only to be the base of a patch
 
   bool uses_ledger() const noexcept { return prepares || commit; }
   /// What the transaction occupies in the queue. A transaction on several keys needs the whole partition: otherwise two
@@ -60,7 +63,10 @@ struct TransactionJob {
     return run.keys().size() == 1 && !uses_ledger() ? run.keys().front().key : kWholePartition;
   }
   bool is_read() const noexcept { return next == run.keys().size() || run.has_read_too_much(); }
-  void take(StorageReadResult read) noexcept { run.set_entry(next++, std::move(read.entry)); }
+  void take(StorageReadResult read) noexcept {
+    if (read.entry && !run.keys()[next].needs_value) base_bytes += read.entry->value.size();
+    run.set_entry(next++, std::move(read.entry));
+  }
 };
 
 class Transactions {
@@ -95,8 +101,12 @@ class Transactions {
                                                 ReplicaActions& effects);
   std::optional<TransactionOutcome> run_steps(TransactionJob& job, TransactionHandler& handler,
                                               ReplicaActions& effects);
+  bool makes_patches(const TransactionJob& job) const { return job.prepares || sequencer_.sends_patches(); }
+  bool needs_value(TransactionJob& job) const;
+  std::vector<PatchBase> take_bases(TransactionJob& job) const;
   std::optional<StorageWriteResult> store(TransactionJob& job, std::span<const StorageChange> changes,
-                                          std::string_view record, ReplicaActions& effects);
+                                          std::span<const PatchBase> bases, std::string_view record,
+                                          ReplicaActions& effects);
   std::optional<TransactionOutcome> answer_unchanged(const TransactionJob& job, TransactionOutcome outcome,
                                                      TransactionHandler& handler);
   void end_keys(const std::vector<std::string>& keys, const OperationTime& time, ReplicaActions& effects);

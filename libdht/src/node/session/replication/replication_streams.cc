@@ -55,6 +55,15 @@ bool ReplicationStreams::has_congested_backup(PartitionId partition) const {
   });
 }
 
+/// If an older process has replaced the follower since, it closes the connection, and the stream begins again.
+bool ReplicationStreams::takes_patches(NodeId follower) const {
+  const ClusterMapPtr map = table_.map();
+  if (map->least_protocol >= kNewestProtocol) return true;
+  const NodeRecord* const record = map->find(follower);
+  return record != nullptr &&
+         transport_.protocol_of({record->address, map->cluster, follower}, Lane::replication) >= kNewestProtocol;
+}
+
 void ReplicationStreams::watch_followers(PartitionId partition) {
   awaiting_.add(partition);
   if (!awaits_followers_ && !awaits_followers_.exchange(true)) host_.wake_housekeeping();

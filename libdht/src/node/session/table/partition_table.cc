@@ -173,6 +173,7 @@ std::unique_ptr<Replica> PartitionTable::make_replica(PartitionId partition,
   options.journal_budget = &journal_budget_;
   options.record_budget = &record_budget_;
   options.collection_budget = &collection_budget_;
+  options.patched_memory = &patched_memory_;
   options.indexes = indexes_.prefixes.empty() ? nullptr : &indexes_;
   options.scan_meter = &scan_meter_;
   options.large_values = parts_.large_values;

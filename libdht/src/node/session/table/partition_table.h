@@ -90,6 +90,7 @@ class EffectRunner {
   virtual void after_unlock(ReplicaActions& effects) = 0;
   virtual void rerun(Parked parked) = 0;
   virtual bool has_congested_backup(PartitionId partition) = 0;
+  virtual bool takes_patches(NodeId follower) = 0;
   virtual bool admits_to_copy(const replica::PartitionCopy& copy, const wire::Changes& changes) = 0;
 
  protected:
@@ -199,6 +200,7 @@ class PartitionTable final : public replica::ReplicaRunner {
   }
   void reenter(PartitionId partition, replica::Step run) override;
   bool has_congested_backup(PartitionId partition) override { return runner_.has_congested_backup(partition); }
+  bool takes_patches(NodeId follower) override { return runner_.takes_patches(follower); }
   bool admits_to_copy(const replica::PartitionCopy& copy, const wire::Changes& changes) override {
     return runner_.admits_to_copy(copy, changes);
   }
@@ -309,6 +311,7 @@ class PartitionTable final : public replica::ReplicaRunner {
                                          .feed_share_bytes = parts_.watch_budgets.feed_bytes / size_};
   replica::RecordBudget record_budget_{parts_.scheduler, parts_.max_record_bytes, size_, parts_.searched_records};
   replica::CollectionBudget collection_budget_{parts_.max_collection_bytes};
+  RequestMemory patched_memory_{replica::kMostPatchedBytesInFlight};
   replica::IndexContext indexes_{parts_.index_prefixes, parts_.index_bytes};
   replica::ScanMeter scan_meter_;
   MemberBits member_bits_;
