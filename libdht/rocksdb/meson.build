@@ -56,6 +56,9 @@ if rocksdb_dep.found()
     'src/partition/staged_copy.cc',
     'src/upkeep/count_check.cc',
     'src/upkeep/orphans.cc',
+    'src/patches.cc',
+    'src/partition/patched_entries.cc',
+    'src/partition/partition_patches.cc',
   )
   dht_rocksdb_lib = library('dht-rocksdb', dht_rocksdb_sources,
     include_directories: [dht_include, dht_rocksdb_include, dht_rocksdb_src, dht_src], link_with: dht_lib,

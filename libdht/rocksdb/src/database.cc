@@ -201,6 +201,17 @@ void Database::malformed_entry() {
   failure_.fail(rocksdb::Status::Corruption("the entry is malformed"), "cannot read an entry");
 }
 
+std::optional<EntryValueView> Database::parse_entry(std::string_view bytes) {
+  std::optional<EntryValueView> entry = parse_entry_value(bytes);
+  if (entry) return entry;
+  if (bytes == kBrokenEntry) {
+    damage_.note("the patches of an entry do not fit its stored value");
+  } else {
+    malformed_entry();
+  }
+  return std::nullopt;
+}
+
 std::uint64_t Database::write_rate() const noexcept {
   constexpr std::uint64_t kSecondsOfReserve = 16;
   if (!limits_writes_) return 0;

@@ -87,6 +87,12 @@ class Database {
                        std::uint64_t* tombstones = nullptr, DroppedKeys dropped = DroppedKeys::hide);
   /// Reports to `failure()` that an entry on disk is malformed.
   void malformed_entry();
+  /// Like `parse_entry_value`, but reports a failure: kBrokenEntry to `damage()`, any other to `failure()`.
+  std::optional<EntryValueView> parse_entry(std::string_view bytes);
+  /// Call this when the directory has kNewestFormat.
+  void allow_patches() noexcept { allows_patches_ = true; }
+  /// False after damage, because the base of a patch could be unreadable.
+  bool takes_patches() const noexcept { return allows_patches_ && !damage_.is_found(); }
   /// Writes without waiting. Returns Incomplete if nothing was written, because writes must wait for a flush or a
   /// compaction. Other errors go to `failure()`. Only OpenBatch calls this, so a write has the number of its batch.
   rocksdb::Status write(rocksdb::WriteBatch& batch, SyncNumber number);
@@ -144,6 +150,7 @@ class Database {
   storage::LogProgress progress_;
   std::atomic<std::uint64_t> write_rate_ = 0;
   std::atomic<bool> limits_writes_ = true;
+  std::atomic<bool> allows_patches_ = false;
   /// The debt is short, because votes share the log, and a long delay would look like a hanging disk.
   base::Pacer<std::chrono::steady_clock::time_point> throttle_{.credit = std::chrono::milliseconds(50),
                                                                .longest_debt = std::chrono::milliseconds(250)};

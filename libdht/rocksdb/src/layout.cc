@@ -8,6 +8,7 @@ namespace {
 /// The form of an entry says which optional fields it has.
 constexpr unsigned kHasCopyOf = 1;
 constexpr unsigned kExpires = 2;
+constexpr unsigned kHasPatches = 4;
 constexpr char kPartitionForm = 0;
 
 /// The fixed fields with which a key or a value begins.
@@ -83,12 +84,14 @@ std::optional<StoredPartitionId> parse_partition_key(std::string_view bytes) {
   return StoredPartitionId{ClusterId{number_at(bytes, 1)}, static_cast<PartitionId>(number_at(bytes, 9, 4))};
 }
 
-std::string entry_value(const StorageChange& put) {
+std::string entry_value(const StorageChange& put, std::uint8_t patches) {
   const bool expires = put.expires_at_ms != 0;
-  FixedFields fields(static_cast<char>((put.copy_of ? kHasCopyOf : 0) | (expires ? kExpires : 0)));
+  FixedFields fields(
+      static_cast<char>((put.copy_of ? kHasCopyOf : 0) | (expires ? kExpires : 0) | (patches != 0 ? kHasPatches : 0)));
   fields.add(put.version);
   if (put.copy_of) fields.add(put.copy_of.value);
   if (expires) fields.add(put.expires_at_ms);
+  if (patches != 0) fields.add(patches, 1);
   return fields.followed_by(put.value);
 }
 
@@ -97,12 +100,28 @@ std::optional<EntryValueView> parse_entry_value(std::string_view bytes) noexcept
   const auto form = static_cast<unsigned char>(bytes[0]);
   const bool is_copy = (form & kHasCopyOf) != 0;
   const bool expires = (form & kExpires) != 0;
-  const std::size_t header = 1 + 8 + (is_copy ? 8U : 0U) + (expires ? 8U : 0U);
-  if (form > (kHasCopyOf | kExpires) || bytes.size() < header) return std::nullopt;
+  const bool has_patches = (form & kHasPatches) != 0;
+  const std::size_t numbers = 1 + 8 + (is_copy ? 8U : 0U) + (expires ? 8U : 0U);
+  const std::size_t header = numbers + (has_patches ? 1U : 0U);
+  if (form > (kHasCopyOf | kExpires | kHasPatches) || bytes.size() < header) return std::nullopt;
   EntryValueView view{.value = bytes.substr(header), .version = number_at(bytes, 1)};
   if (is_copy) view.copy_of = ClusterId{number_at(bytes, 9)};
-  if (expires) view.expires_at_ms = number_at(bytes, header - 8);
+  if (expires) view.expires_at_ms = number_at(bytes, numbers - 8);
+  if (has_patches) view.patches = static_cast<std::uint8_t>(bytes[numbers]);
   return view;
+}
+
+std::string patch_operand(const EntryValueView& base, StorageChange put, std::string_view patch) {
+  put.value = patch;
+  return FixedFields().add(base.version).followed_by(entry_value(put, static_cast<std::uint8_t>(base.patches + 1)));
+}
+
+std::optional<PatchOperandView> parse_patch_operand(std::string_view bytes) noexcept {
+  if (bytes.size() < 8) return std::nullopt;
+  const std::string_view rest = bytes.substr(8);
+  const std::optional<EntryValueView> entry = parse_entry_value(rest);
+  if (!entry) return std::nullopt;
+  return PatchOperandView{number_at(bytes, 0), rest.substr(0, rest.size() - entry->value.size()), *entry};
 }
 
 std::string partition_value(const StorageStatistics& statistics, std::string_view state) {

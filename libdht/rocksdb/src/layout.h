@@ -1,7 +1,8 @@
 // The layout on disk: which keys and values RocksDB holds. Numbers are big-endian, so that RocksDB sorts keys by these
 // numbers.
 //
-//   'e' cluster(8) partition(4) position(8) key  an entry: form(1) version(8) [copy_of(8)] [expires_at_ms(8)] value
+//   'e' cluster(8) partition(4) position(8) key  an entry: form(1) version(8) [copy_of(8)] [expires_at_ms(8)]
+//                                               [patches(1)] value; or a merge operand, see `patch_operand`
 //   'e' cluster(8) partition(4)                 a boundary key, which no read meets (see partition_compaction.h)
 //   'x' cluster(8) partition(4) expires_at_ms(8) position(8) key   for each entry that expires: nothing
 //   'p' cluster(8) partition(4)                 a partition: form(1) entries(8) bytes(8) state
@@ -23,7 +24,8 @@
 
 namespace dht::rocks {
 
-/// Formats 4 to 7 have one layout. Every later release must open each of them, unchanged or by a tested migration.
+/// Formats 4 to 7 have one layout, but only 7 has patches. Every later release must open each of them, unchanged or by
+/// a tested migration.
 inline constexpr std::uint32_t kOldestFormat = 4;
 /// The newest format that release 0.7.0 opens. A storage writes at least this one.
 inline constexpr std::uint32_t kFormat = 6;
@@ -72,10 +74,23 @@ struct EntryValueView {
   Version version = 0;
   ClusterId copy_of{};
   std::uint64_t expires_at_ms = 0;
+  std::uint8_t patches = 0;  ///< how many have been logged since the last whole value
 };
 /// Returns the value on disk of the entry that `put`, a put, stores.
-std::string entry_value(const StorageChange& put);
+std::string entry_value(const StorageChange& put, std::uint8_t patches = 0);
 std::optional<EntryValueView> parse_entry_value(std::string_view bytes) noexcept;
+
+/// Returns the merge operand that turns `base` into the entry of `put`: the version of the base (8), and that entry
+/// with `patch` in place of its value.
+std::string patch_operand(const EntryValueView& base, StorageChange put, std::string_view patch);
+struct PatchOperandView {
+  Version base_version = 0;
+  std::string_view header{};  ///< the bytes of the new entry before its value
+  EntryValueView entry{};     ///< its value is the patch
+};
+std::optional<PatchOperandView> parse_patch_operand(std::string_view bytes) noexcept;
+/// The value on disk of an entry whose patches do not fit its base. It counts as damage, and a put replaces it.
+inline constexpr std::string_view kBrokenEntry = "\x80";
 
 /// The record of a partition. It is written with every change of the partition's entries.
 struct StoredPartitionState {

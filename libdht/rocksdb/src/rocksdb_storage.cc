@@ -88,8 +88,8 @@ RocksdbStorage::RocksdbStorage(const RocksdbOptions& options, const Tuning& tuni
       counter_("dht-count", 1),
       watcher_("dht-meter", 1),
       finders_("dht-find", 2 * std::max(1U, options.read_threads)),
-      engine_{database_, batches_,  entry_caches_, meter_,   reclaimer_, syncer_,  writer_,
-              readers_,  scanners_, counter_,      watcher_, finders_,   ingester_} {
+      engine_{database_, batches_, entry_caches_, patched_, meter_,   reclaimer_, syncer_,
+              writer_,   readers_, scanners_,     counter_, watcher_, finders_,   ingester_} {
   detail::BuiltInStorage::mark(*this);
   for (const auto& [name, record] : closed_)
     stored_.push_back(name);
@@ -135,7 +135,7 @@ void RocksdbStorage::watch_disk_and_memory(std::chrono::milliseconds each) {
     std::uint64_t buffered = 0;
     database_.rocks().GetIntProperty(rocksdb::DB::Properties::kBlockCacheUsage, &cached);
     database_.rocks().GetIntProperty(rocksdb::DB::Properties::kSizeAllMemTables, &buffered);
-    cache_bytes_ = cached + buffered + entry_caches_.used.bytes();
+    cache_bytes_ = cached + buffered + entry_caches_.used.bytes() + patched_.used_bytes();
     measure_write_pressure();
     divide_cache();
     database_.reserve().check();
@@ -181,12 +181,13 @@ void RocksdbStorage::divide_cache() {
   const std::uint64_t for_entries = entry_cache_bytes(cache_limit_bytes_, reclaimer_.live_bytes());
   entry_caches_.limit_bytes = for_entries;
   const std::uint64_t taken = std::clamp(entry_caches_.used.bytes(), for_entries, cache_limit_bytes_ / 2);
-  database_.resize_block_cache(cache_limit_bytes_ - taken);
+  database_.resize_block_cache(cache_limit_bytes_ - taken - patched_.used_bytes());
 }
 
 std::error_code RocksdbStorage::raise_format_for(std::uint16_t protocol) {
   try {
-    raise_format_of(directory_, protocol >= kNewestProtocol ? kNewestFormat : kFormat);
+    const std::uint32_t format = raise_format_of(directory_, protocol >= kNewestProtocol ? kNewestFormat : kFormat);
+    if (format >= kNewestFormat) database_.allow_patches();
   } catch (const OpenError& error) {
     return error.code();
   }

@@ -85,6 +85,7 @@ class RocksdbStorage final : public Storage, public base::KeptAfterFork<RocksdbS
   const std::string directory_;
   EntryCacheBudget entry_caches_;
   const std::uint64_t cache_limit_bytes_;
+  PatchedEntries patched_{cache_limit_bytes_ / 8};
   std::atomic<std::uint64_t> cache_bytes_ = 0;     ///< set by `watcher_`, because asking RocksDB takes a lock
   std::atomic<std::uint32_t> write_pressure_ = 0;  ///< likewise
   Database database_;

@@ -16,6 +16,7 @@
 
 #include "files/start_files.h"
 #include "layout.h"
+#include "patches.h"
 #include "rocksdb_version.h"
 
 namespace dht::rocks {
@@ -204,6 +205,7 @@ rocksdb::Options looking_options(const Tuning& tuning) {
   made.max_open_files = 16;
   made.max_file_opening_threads = kFileOpeningThreads;
   made.skip_stats_update_on_db_open = true;
+  made.merge_operator = make_patch_operator();
   return made;
 }
 

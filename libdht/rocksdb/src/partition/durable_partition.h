@@ -37,6 +37,7 @@
 #include "partition/entry_cache.h"
 #include "partition/expiry_bound.h"
 #include "partition/ingester.h"
+#include "partition/patched_entries.h"
 #include "partition/staged_copy.h"
 #include "partition/syncer.h"
 #include "partition/write_batch_builder.h"
@@ -97,6 +98,7 @@ struct SharedStorageParts {
   Database& database;
   OpenBatch& batches;
   EntryCacheBudget& entry_caches;
+  PatchedEntries& patched;
   DiskMeter& meter;
   DiskSpaceReclaimer& reclaimer;
   Syncer& syncer;
@@ -171,7 +173,9 @@ class DurablePartition : public std::enable_shared_from_this<DurablePartition> {
                                              ReadScope reach);
   rocksdb::Status read_entry(ScanCursor position, std::string_view key, ReadScope reach, rocksdb::PinnableSlice& bytes,
                              std::optional<EntryValueView>& entry);
-  bool find_replaced(ScanCursor position, std::string_view key, ReadScope reach, std::optional<ReplacedEntry>& found);
+  /// With `put`, also makes the operand for that change.
+  bool find_replaced(ScanCursor position, std::string_view key, ReadScope reach, Replacement& found,
+                     const StorageChange* put = nullptr);
   void submit_after_writes(ThreadPool& threads, std::optional<ScanCursor> position, Function<void()> task);
   bool await_written(OpenBatch::Number batch, ThreadPool& threads);
   bool is_empty() const;
@@ -219,6 +223,16 @@ class DurablePartition : public std::enable_shared_from_this<DurablePartition> {
   /// Removes the first call from the queue, and completes it. Returns the following call, if there is one.
   Queued* complete_first(Outcome outcome);
 
+  // See partition_patches.cc.
+  bool may_patch(const StorageChange& change) const noexcept;
+  Replacement replacement_of(const EntryValueView& entry, const StorageChange* put) const;
+  // Only for the owner.
+  /// False if PatchedEntries has no entry of this partition at `position`.
+  bool may_be_patched(ScanCursor position) const noexcept { return (patched_ & bit_of(position)) != 0; }
+  PatchedEntries::Bytes take_patched(ScanCursor position, std::string_view key);
+  void keep_patched(ScanCursor position, const StorageChange& put, std::string_view operand) noexcept;
+  void forget_patched();
+
   // See partition_staging.cc. While a copy is staged, the ingester's threads take the place of the writer's.
   Chunk classify(std::span<const StorageChange> chunk) const;
   void work_on_copy(Queued& first);
@@ -236,6 +250,7 @@ class DurablePartition : public std::enable_shared_from_this<DurablePartition> {
   const StoredPartitionId name_;
   const base::ScanOrder order_;
   EntryCache cache_;
+  std::uint64_t patched_ = 0;  ///< has the `bit_of` each key that was put into PatchedEntries
   /// Some bits of the positions that `peek` has missed. A key that is read only once is not worth a second disk read.
   std::array<std::uint16_t, 64> missed_{};
   std::minstd_rand chance_;

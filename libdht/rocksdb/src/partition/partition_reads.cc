@@ -26,6 +26,10 @@ std::optional<StorageReadResult> DurablePartition::read_in_memory(ScanCursor pos
     return StorageReadResult{
         {}, stored_entry({cached->value(), cached->version(), cached->copy_of(), cached->expires_at_ms()}, with_value)};
   }
+  if (may_be_patched(position)) {
+    if (const PatchedEntries::Bytes bytes = engine_.patched.find(entry_key(name_, position, key)))
+      return StorageReadResult{{}, stored_entry(parse_entry_value(*bytes).value(), with_value)};
+  }
   return read_from(position, key, with_value, ReadScope::memory);
 }
 
@@ -116,20 +120,18 @@ rocksdb::Status DurablePartition::read_entry(ScanCursor position, std::string_vi
                                              rocksdb::PinnableSlice& bytes, std::optional<EntryValueView>& entry) {
   rocksdb::Status status = engine_.database.read(entry_key(name_, position, key), reach, bytes);
   if (!status.ok()) return status;
-  entry = parse_entry_value({bytes.data(), bytes.size()});
-  if (entry) return status;
-  engine_.database.malformed_entry();
-  return rocksdb::Status::Corruption();
+  entry = engine_.database.parse_entry({bytes.data(), bytes.size()});
+  return entry ? status : rocksdb::Status::Corruption();
 }
 
-bool DurablePartition::find_replaced(ScanCursor position, std::string_view key, ReadScope reach,
-                                     std::optional<ReplacedEntry>& found) {
+bool DurablePartition::find_replaced(ScanCursor position, std::string_view key, ReadScope reach, Replacement& found,
+                                     const StorageChange* put) {
   rocksdb::PinnableSlice bytes;
   std::optional<EntryValueView> entry;
   const rocksdb::Status status = read_entry(position, key, reach, bytes, entry);
-  if (entry) found = {entry->value.size(), entry->expires_at_ms};
-  if (status.IsCorruption() && !failed()) found = {.is_unreadable = true};
-  return found || status.IsNotFound();
+  if (entry) found = replacement_of(*entry, put);
+  if (status.IsCorruption() && !failed()) found.before = {.is_unreadable = true};
+  return found.before || status.IsNotFound();
 }
 
 /// Runs `task` on one of `threads`, when RocksDB has the changes at `position`, or else all changes. While RocksDB
@@ -207,9 +209,9 @@ StorageScanResult DurablePartition::scan_now(ScanCursor from, std::size_t max_by
   if (!await_written(batch, engine_.scanners) || failed()) return {read_failure(), {}};
   ScanChunk chunk;
   std::size_t bytes = 0;
+  bool has_broken_entry = false;
   const auto take = [&](std::string_view key, std::string_view value) {
-    const std::optional<EntryValueView> entry = parse_entry_value(value);
-    if (key.size() < kEntryPrefixBytes || !entry) {
+    if (key.size() < kEntryPrefixBytes) {
       engine_.database.malformed_entry();
       return false;
     }
@@ -218,6 +220,11 @@ StorageScanResult DurablePartition::scan_now(ScanCursor from, std::size_t max_by
     if (!chunk.entries.empty() && bytes >= max_bytes && position != chunk.entries.back().at) {
       chunk.next = position;
       return false;
+    }
+    const std::optional<EntryValueView> entry = engine_.database.parse_entry(value);
+    if (!entry) {
+      has_broken_entry = true;
+      return !failed();
     }
     const std::string_view short_key = key.substr(kEntryPrefixBytes);
     bytes += short_key.size() + entry->value.size();
@@ -236,7 +243,7 @@ StorageScanResult DurablePartition::scan_now(ScanCursor from, std::size_t max_by
     scan_beside_file(engine_.database.rocks(), damaged, gap, entries_from(name_, chunk.next), take);
   }
   if (failed()) return {failure(), {}};
-  return {error, std::move(chunk)};
+  return {has_broken_entry ? Errc::corrupt : error, std::move(chunk)};
 }
 
 /// Returns the first place behind `damaged` at which a scan can begin, after fewer than 100 probes. The steps first
@@ -292,9 +299,9 @@ void DurablePartition::count_expiring() try {
 /// A write that replaces an unreadable entry cannot delete the key of its expiry. Neither such a key nor an unreadable
 /// entry may hold up the expiry of other entries.
 bool DurablePartition::has_readable_entry(const ExpiryKeyView& expiry) {
-  std::optional<ReplacedEntry> found;
+  Replacement found;
   find_replaced(expiry.position, expiry.key, ReadScope::disk, found);
-  return found && found->expires_at_ms == expiry.expires_at_ms;
+  return found.before && found.before->expires_at_ms == expiry.expires_at_ms;
 }
 
 StorageScanResult DurablePartition::scan_expired_now(std::uint64_t up_to_ms, std::size_t most) {

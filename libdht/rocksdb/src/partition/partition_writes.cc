@@ -43,8 +43,11 @@ std::optional<StorageWriteResult> DurablePartition::apply(std::span<const Storag
     if (chunk == Chunk::of_small_copy && staged_->is_unused()) staged_.reset();
   }
   if (writes_inline() && bytes < kLongWriteBytes && apply_inline(changes, state)) return complete_write(later);
-  for (const StorageChange& change : changes)
-    cache_.erase(order_(change.key), change.key);
+  for (const StorageChange& change : changes) {
+    const ScanCursor position = order_(change.key);
+    cache_.erase(position, change.key);
+    take_patched(position, change.key);
+  }
   // Queue the write even if it has just failed, so that the caller gets the error later. An inline error would mean
   // that nothing was changed.
   Queued queued{.kind = Queued::Kind::apply, .state = std::string(state), .chunk = chunk};
@@ -62,6 +65,7 @@ std::optional<StorageWriteResult> DurablePartition::drop(StorageWriteHandler lat
   if (failed()) return StorageWriteResult{failure()};
   const std::lock_guard lock(mutex_);
   cache_.clear();
+  forget_patched();
   if (writes_inline() && !engine_.ingester.is_ingesting(name_) && engine_.batches.make_room() == Outcome::done) {
     write_drop();
     return complete_write(later);
@@ -99,18 +103,22 @@ void DurablePartition::submit_sync(PendingHandlers::Number call, OpenBatch::Numb
 
 /// Returns false, and changes nothing, if the write would have to wait.
 bool DurablePartition::apply_inline(std::span<const StorageChange> changes, std::string_view state) {
-  const auto find = [this](ScanCursor position, std::string_view key, std::optional<ReplacedEntry>& found) {
-    if (const storage::Record* cached = cache_.find(position, key)) {
-      found = {cached->value().size(), cached->expires_at_ms()};
+  const auto find = [this](ScanCursor position, const StorageChange& change, Replacement& found) {
+    if (const storage::Record* cached = cache_.find(position, change.key)) {
+      found.before = {cached->value().size(), cached->expires_at_ms()};
       return true;
     }
     if (is_all_cached()) return true;
-    if (known_ && known_->key == key) {
-      found = known_->entry;
+    if (const PatchedEntries::Bytes bytes = take_patched(position, change.key)) {
+      found = replacement_of(parse_entry_value(*bytes).value(), &change);
+      return true;
+    }
+    if (known_ && known_->key == change.key && (!known_->entry || !may_patch(change))) {
+      found.before = known_->entry;
       return true;
     }
     return engine_.batches.write_if_quick(batch_for(position)) == Outcome::done &&
-           find_replaced(position, key, ReadScope::memory, found);
+           find_replaced(position, change.key, ReadScope::memory, found, &change);
   };
   WriteBatchBuilder maker(name_, record_.statistics, changes);
   if (engine_.batches.make_room() != Outcome::done || !maker.look_up(order_, find)) return false;
@@ -123,6 +131,10 @@ bool DurablePartition::apply_inline(std::span<const StorageChange> changes, std:
       cache_.put(maker.position_of(i),
                  {change.key, change.value, change.version, change.copy_of, change.expires_at_ms});
     }
+    // A later change of this call may replace the entry again.
+    const auto is_same_key = [&change](const StorageChange& later) { return later.key == change.key; };
+    if (!maker.operand_of(i).empty() && std::ranges::none_of(changes.subspan(i + 1), is_same_key))
+      keep_patched(maker.position_of(i), change, maker.operand_of(i));
   }
   return true;
 }
@@ -215,8 +227,10 @@ void DurablePartition::find_all_replaced(std::span<OwnedChange> changes) {
   const OpenBatch::Number batch = last_write_.batch;
   lock.unlock();
   if (await_written(batch, engine_.finders)) {
-    for (OwnedChange& change : changes)
-      find_replaced(order_(change.key), change.key, ReadScope::disk, change.replaced);
+    for (OwnedChange& change : changes) {
+      const StorageChange view = change.view();
+      find_replaced(order_(change.key), change.key, ReadScope::disk, change.replaced, &view);
+    }
   }
   if (--finding_ == 0) engine_.writer.submit([core = shared_from_this()] { core->work(); });
 }
@@ -283,8 +297,8 @@ DurablePartition::Outcome DurablePartition::run_apply(const Queued& queued) {
   WriteBatchBuilder maker(name_, record_.statistics, changes);
   if (queued.kind == Queued::Kind::count_staged) maker.omit_entries();
   auto next = queued.changes.begin();  // the builder asks in this order, and skips repeated keys
-  const auto find = [&](ScanCursor /*position*/, std::string_view key, std::optional<ReplacedEntry>& found) {
-    next = std::ranges::find(next, queued.changes.end(), key, &OwnedChange::key);
+  const auto find = [&](ScanCursor /*position*/, const StorageChange& change, Replacement& found) {
+    next = std::ranges::find(next, queued.changes.end(), change.key, &OwnedChange::key);
     found = next->replaced;
     return true;
   };
@@ -316,6 +330,7 @@ DurablePartition::Closed DurablePartition::close() {
   }
   calls_.close();
   cache_.clear();
+  forget_patched();
   const std::lock_guard writing(writing_mutex_);
   const std::lock_guard lock(mutex_);
   return {record_, last_write_.batch};

@@ -17,18 +17,19 @@ bool WriteBatchBuilder::look_up(const base::ScanOrder& order, Find find) {
   targets_.reserve(changes_.size());
   for (const StorageChange& change : changes_) {
     Target& target = targets_.emplace_back(Target{order(change.key)});
+    std::optional<ReplacedEntry>& before = target.found.before;
     if (const auto earlier = changed.find(change.key); earlier != changed.end()) {
-      target.before = earlier->second;
-    } else if (!find(target.position, change.key, target.before)) {
+      before = earlier->second;
+    } else if (!find(target.position, change, target.found)) {
       return false;
     }
-    if (target.before && !target.before->is_unreadable) {
+    if (before && !before->is_unreadable) {
       --statistics_.entries;
-      if (target.before->expires_at_ms != 0) --added_expiring_;
-      statistics_.bytes -= change.key.size() + target.before->value_bytes;
+      if (before->expires_at_ms != 0) --added_expiring_;
+      statistics_.bytes -= change.key.size() + before->value_bytes;
     }
     const std::optional<ReplacedEntry> after = entry_after(change);
-    if (after && target.before) overwritten_ += {1, change.key.size() + target.before->value_bytes};
+    if (after && before && target.found.operand.empty()) overwritten_ += {1, change.key.size() + before->value_bytes};
     if (after) statistics_ += {1, change.key.size() + after->value_bytes};
     if (after && after->expires_at_ms != 0) ++added_expiring_;
     if (&change != &changes_.back() && !omits_entries_) changed[change.key] = after;
@@ -39,12 +40,17 @@ bool WriteBatchBuilder::look_up(const base::ScanOrder& order, Find find) {
 void WriteBatchBuilder::add_to(rocksdb::WriteBatch& batch) const {
   for (std::size_t i = 0; i < changes_.size(); ++i) {
     const StorageChange& change = changes_[i];
-    const auto& [position, before] = targets_[i];
+    const ScanCursor position = targets_[i].position;
+    const auto& [before, operand] = targets_[i].found;
     const std::string key = entry_key(partition_, position, change.key);
     if (before && before->expires_at_ms != 0)
       batch.Delete(expiry_key(partition_, before->expires_at_ms, position, change.key));
     if (change.kind == StorageChange::Kind::put) {
-      if (!omits_entries_) batch.Put(key, entry_value(change));
+      if (!operand.empty()) {
+        batch.Merge(key, operand);
+      } else if (!omits_entries_) {
+        batch.Put(key, entry_value(change));
+      }
       if (change.expires_at_ms != 0) batch.Put(expiry_key(partition_, change.expires_at_ms, position, change.key), {});
     } else if (before) {
       batch.Delete(key);

@@ -29,6 +29,12 @@ struct ReplacedEntry {
   bool is_unreadable = false;
 };
 
+/// What a change finds on disk.
+struct Replacement {
+  std::optional<ReplacedEntry> before{};
+  std::string operand{};  ///< if it is not empty, it is logged in place of the put
+};
+
 /// A key that was looked up or changed, and its entry, if there is one.
 struct KnownEntry {
   std::string key{};
@@ -48,13 +54,13 @@ struct OwnedChange {
   StorageChange change;  ///< its views are not valid any more: see `view`
   std::string key;
   std::string value;
-  std::optional<ReplacedEntry> replaced{};  ///< looked up before the write
+  Replacement replaced{};  ///< looked up before the write
 };
 
 class WriteBatchBuilder {
  public:
-  /// Sets `found` to the present entry of the key. Returns false if this entry cannot be read now.
-  using Find = Function<bool(ScanCursor position, std::string_view key, std::optional<ReplacedEntry>& found)>;
+  /// Sets `found` by the present entry of the key. Returns false if this entry cannot be read now.
+  using Find = Function<bool(ScanCursor position, const StorageChange& change, Replacement& found)>;
 
   /// `changes` must outlive the builder.
   WriteBatchBuilder(StoredPartitionId partition, const StorageStatistics& statistics,
@@ -70,6 +76,8 @@ class WriteBatchBuilder {
 
   /// The place of a change's key in the scan order.
   ScanCursor position_of(std::size_t change) const noexcept { return targets_[change].position; }
+  /// Empty if the change is no patch.
+  std::string_view operand_of(std::size_t change) const noexcept { return targets_[change].found.operand; }
   /// The statistics that the partition has after the changes.
   const StorageStatistics& statistics() const noexcept { return statistics_; }
   /// The last key that is changed, with its new entry.
@@ -77,13 +85,13 @@ class WriteBatchBuilder {
   std::span<const StorageChange> changes() const noexcept { return changes_; }
   /// By how much the changes raise the number of entries with an expiry.
   std::int64_t added_expiring() const noexcept { return added_expiring_; }
-  /// The entries that puts replace.
+  /// The entries that whole values replace.
   const StorageStatistics& overwritten() const noexcept { return overwritten_; }
 
  private:
   struct Target {
     ScanCursor position = 0;
-    std::optional<ReplacedEntry> before{};
+    Replacement found{};
   };
 
   const StoredPartitionId partition_;

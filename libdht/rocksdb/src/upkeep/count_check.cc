@@ -21,17 +21,20 @@ struct Recount {
 };
 
 bool count_entries(Database& database, StoredPartitionId name, Recount& recount) {
+  bool is_readable = true;
   const auto take = [&](std::string_view key, std::string_view value) {
-    const std::optional<EntryValueView> entry = parse_entry_value(value);
-    if (key.size() < kEntryPrefixBytes || !entry) {
+    if (key.size() < kEntryPrefixBytes) {
       database.malformed_entry();
       return false;
     }
+    const std::optional<EntryValueView> entry = database.parse_entry(value);
+    is_readable = entry.has_value();
+    if (!entry) return false;
     recount.statistics += {1, key.size() - kEntryPrefixBytes + entry->value.size()};
     if (entry->expires_at_ms != 0) ++recount.expiring;
     return true;
   };
-  return !database.scan(entries_from(name, 0), entries_end(name), take);
+  return !database.scan(entries_from(name, 0), entries_end(name), take) && is_readable;
 }
 
 // False if the entry cannot be read, because it must still expire.
