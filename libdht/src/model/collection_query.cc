@@ -100,8 +100,20 @@ std::size_t queried_rank(const Collection& set, const CollectionQuery& query) no
   return rank;
 }
 
+/// A negative index counts from the end.
+std::string_view bytes_between(std::string_view value, std::int64_t first, std::int64_t last) noexcept {
+  if (first < 0 && last < first) return {};
+  const auto offset_of = [value](std::int64_t index) {
+    return static_cast<std::size_t>(index >= 0 ? index : std::max<std::int64_t>(index + std::ssize(value), 0));
+  };
+  const std::string_view front = value.substr(0, offset_of(last) + 1);
+  return front.substr(std::min(offset_of(first), front.size()));
+}
+
 Excerpt run_query(const CollectionQuery& query, std::string_view value) {
   const std::optional<Collection> all = Collection::in(value);
+  if (!all && query.kind == QueryKind::bytes)
+    return {.number = value.size(), .elements = std::string(bytes_between(value, query.first, query.last))};
   if (!all) return {};
   Excerpt excerpt{all->type(), all->size()};
   if (query.kind >= QueryKind::rank && all->type() != ValueType::sorted_set) return excerpt;
@@ -130,6 +142,8 @@ Excerpt run_query(const CollectionQuery& query, std::string_view value) {
       break;
     case QueryKind::by_score:
       excerpt.elements = select_ranks(*all, queried_range(query, all->size(), ranks_within(*all, query.scores)));
+      break;
+    case QueryKind::bytes:
       break;
   }
   return excerpt;
@@ -160,7 +174,7 @@ std::optional<CollectionQuery> decode_query(std::string_view bytes) {
   const auto numbers = take_numbers<7>(bytes);
   if (!numbers) return std::nullopt;
   const auto [kind, direction, first, last, limit, lowest, highest] = *numbers;
-  if (kind > static_cast<std::uint64_t>(QueryKind::by_score) || direction > 1) return std::nullopt;
+  if (kind > static_cast<std::uint64_t>(QueryKind::bytes) || direction > 1) return std::nullopt;
   return CollectionQuery{.kind = static_cast<QueryKind>(kind),
                          .is_reversed = direction == 1,
                          .first = static_cast<std::int64_t>(first),
@@ -174,18 +188,17 @@ std::string encode_excerpt(const Excerpt& excerpt) {
   return numbers_and_text({static_cast<std::uint64_t>(excerpt.type), excerpt.size, excerpt.number}, excerpt.elements);
 }
 
-std::size_t answer_query(std::string_view encoded_query, StepResult& read) {
+std::size_t answer_query(std::string_view encoded_query, std::string_view value, StepResult& read) {
   const std::optional<CollectionQuery> query = decode_query(encoded_query);
-  if (!query || !read.is_done || !read.value) return 0;
-  const std::size_t value_bytes = read.value->size();
-  if (const Excerpt excerpt = run_query(*query, read.value->view()); excerpt.type != ValueType::string) {
-    // A larger answer could exceed a limit that the value itself keeps.
-    if (std::string answer = encode_excerpt(excerpt); answer.size() <= value_bytes) {
-      read.value = Value(std::move(answer));
-      read.is_done = false;
-    }
-  }
-  return value_bytes * (query->kind == QueryKind::matching ? kPatternCostFactor : 1);
+  const Excerpt excerpt = query ? run_query(*query, value) : Excerpt();
+  const bool has_answer = query && (excerpt.type != ValueType::string || query->kind == QueryKind::bytes);
+  std::string answer = has_answer ? encode_excerpt(excerpt) : std::string();
+  // A larger answer could exceed a limit that the value itself keeps.
+  read.is_done = !has_answer || answer.size() > value.size();
+  read.value = read.is_done ? Value(value) : Value(std::move(answer));
+  if (!query) return 0;
+  if (query->kind == QueryKind::bytes && excerpt.type == ValueType::string) return excerpt.elements.size();
+  return value.size() * (query->kind == QueryKind::matching ? kPatternCostFactor : 1);
 }
 
 Excerpt excerpt_in(const StepResult& read, const CollectionQuery& query) {

@@ -1,5 +1,5 @@
-// CollectionQuery: asks for a number or for some elements of a hash, set or sorted set, so that the primary need not
-// send the whole value.
+// CollectionQuery: asks for a number or for some elements of a hash, set or sorted set, or for some bytes of a string,
+// so that the primary need not send the whole value.
 //
 // A query is a hint on a read step. A table that answers the query skips the read (`is_done` is false), and returns the
 // encoded Excerpt as the step's value. Any table may ignore the hint and return the whole value, as the tables of
@@ -34,6 +34,8 @@ struct CollectionQuery {
     count_scores,  ///< the number of members within `scores`
     by_rank,       ///< the members from rank `first` to rank `last`, as for `ranks_between`
     by_score,      ///< up to `limit` members within `scores`, after skipping `first`. A negative `first` skips all
+    // This kind finds only the type in a collection.
+    bytes,  ///< the bytes of a string from `first` to `last`, as for GETRANGE. `number` is the size of the string
   };
 
   Kind kind = Kind::summary;
@@ -45,12 +47,13 @@ struct CollectionQuery {
   std::string text{};
 };
 
-/// The result of a query. For a string or an absent key, all members have their defaults.
+/// The result of a query. For an absent key all members have their defaults, and so for a string, except with
+/// `Kind::bytes`.
 struct Excerpt {
   ValueType type = ValueType::string;
   std::uint64_t size = 0;  ///< the number of elements in the whole collection
   std::uint64_t number = 0;
-  std::string elements{};  ///< in the stored form of a collection, or empty
+  std::string elements{};  ///< in the stored form of a collection, or empty; or the bytes of a string
 
   /// Borrows `elements`.
   Collection collection() const noexcept { return Collection::in(elements).value_or(Collection(type)); }
@@ -73,9 +76,9 @@ inline bool has_query(const TransactionStep& step) noexcept {
 
 /// The ranks that a query by rank or by score selects in a set of this size. Only the latter needs `within_scores`.
 RankRange queried_range(const CollectionQuery& query, std::size_t members, RankRange within_scores) noexcept;
-/// Replaces the value in `read` by the answer to the query, unless the value is a string or the query is malformed.
+/// Gives `read` the answer to the query, or else all of `value`: if the query is malformed or not meant for a string.
 /// Returns the cost, as the bytes of values that an edit could walk in the same time.
-std::size_t answer_query(std::string_view encoded_query, StepResult& read);
+std::size_t answer_query(std::string_view encoded_query, std::string_view value, StepResult& read);
 /// `read` is the result of a `query_step` with this query, or of a plain read.
 Excerpt excerpt_in(const StepResult& read, const CollectionQuery& query);
 

@@ -64,6 +64,24 @@ EditResult edit_string(EditKind kind, std::string_view words, std::string_view b
   return {{}, true, std::move(after), std::move(size)};
 }
 
+EditResult set_bit(std::string_view words, std::string_view before, std::size_t max_value_bytes) {
+  if (Collection::in(before)) return {Errc::wrong_type};
+  const std::int64_t offset = take_offset(words);
+  const std::optional<std::string_view> bit = take_item(words);
+  if (offset < 0 || (bit != "0" && bit != "1") || !words.empty()) return {Errc::invalid_argument};
+  const auto at = static_cast<std::uint64_t>(offset / 8);
+  if (at >= max_value_bytes) return {Errc::too_large};
+  std::string after;
+  after.reserve(std::max<std::size_t>(before.size(), at + 1));
+  after.append(before);
+  after.resize(std::max<std::size_t>(before.size(), at + 1));
+  const unsigned mask = 0x80U >> static_cast<unsigned>(offset % 8);
+  const unsigned byte = static_cast<unsigned char>(after[at]);
+  after[at] = static_cast<char>(bit == "1" ? byte | mask : byte & ~mask);
+  if (Collection::in(after)) return {Errc::invalid_argument};
+  return {{}, true, std::move(after), (byte & mask) != 0 ? "1" : "0"};
+}
+
 }  // namespace
 
 std::string encode_edit(Edit::Kind kind, std::span<const std::string_view> words) {
@@ -88,9 +106,9 @@ std::uint64_t most_growth(std::string_view edit) noexcept {
   if (kind == EditKind::erase_fields || kind == EditKind::erase_members || kind == EditKind::pop_members ||
       is_search(edit) || sorted_set_kind_of(edit) > SortedSetEdit::put)
     return 0;
-  if (kind != EditKind::overwrite) return edit.size();
+  if (kind != EditKind::overwrite && kind != kSetBit) return edit.size();
   std::string_view words = edit.substr(1);
-  const auto offset = static_cast<std::uint64_t>(take_offset(words));
+  const auto offset = static_cast<std::uint64_t>(take_offset(words)) / (kind == kSetBit ? 8 : 1);
   return edit.size() + (offset <= kMaxValueBytes ? offset : 0);
 }
 
@@ -98,6 +116,7 @@ EditResult apply_edit(std::string_view edit, std::optional<std::string_view> val
   const EditKind kind = kind_of_edit(edit);
   if (const auto sorted = sorted_set_kind_of(edit))
     return edit_sorted_set(*sorted, edit.substr(1), value, max_value_bytes);
+  if (kind == kSetBit) return set_bit(edit.substr(1), value.value_or(""), max_value_bytes);
   if (kind > EditKind::find_members) return {Errc::invalid_argument};
   const std::string_view words = edit.substr(1);
   if (kind == EditKind::append || kind == EditKind::overwrite)

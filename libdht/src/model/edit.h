@@ -18,6 +18,10 @@ namespace dht::base {
 /// An edit may be this much larger than a value, so that it can write a string of the largest size.
 inline constexpr std::size_t kEditOverheadBytes = 64;
 
+/// An edit that only the server makes, and only protocol 6 has. Its words are the offset of a bit, from the highest bit
+/// of the first byte on, and "0" or "1". It answers the former bit.
+inline constexpr auto kSetBit = static_cast<Edit::Kind>(32);
+
 struct EditResult {
   std::error_code error{};
   bool is_change = false;

@@ -179,12 +179,9 @@ std::error_code TransactionRun::run(std::uint64_t now_ms, std::size_t max_value_
   result_.steps.resize(steps_.size());
   // The result travels in one message, and so do the changes.
   TransactionSize returned;
-  std::size_t queried_bytes = 0;
   for (std::size_t i = 0; i < steps_.size(); ++i) {
     std::error_code error = run_step(steps_[i], state_of_step(i), result_.steps[i], now_ms, next_version);
     if (KeyState& state = state_of_step(i); state.editor && state.last_edit == i) close_editor(state);
-    if (has_query(steps_[i]) && queried_bytes <= kMaxEditedBytes)
-      queried_bytes += answer_query(steps_[i].value, result_.steps[i]);
     if (result_.steps[i].value) returned.add(result_.steps[i].value->size());
     if (returned.is_too_large()) error = Errc::too_large;
     if (!error) continue;
@@ -270,6 +267,8 @@ std::error_code TransactionRun::run_step(const TransactionStep& step, KeyState& 
   if (returns != Returns::value_after) return {};
   if (is_indexed(state)) {
     answer_indexed_query(step, state.index->collection(), result);  // any other read has closed the index
+  } else if (has_query(step) && result.is_done && queried_bytes_ <= kMaxEditedBytes) {
+    queried_bytes_ += answer_query(step.value, entry->value.view(), result);
   } else {
     result.value = entry->value;
   }

@@ -205,6 +205,7 @@ class TransactionRun {
   std::size_t max_value_bytes_ = 0;
   const AbsenceMarks* marks_ = nullptr;
   std::size_t edited_bytes_ = 0;
+  std::size_t queried_bytes_ = 0;
   TransactionResult result_;
 };
 

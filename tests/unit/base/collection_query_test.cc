@@ -26,7 +26,7 @@ TEST_CASE("any query, even a damaged one, gives the same excerpt at the primary 
   for (int round = 0; round < 3000; ++round) {
     const auto type = static_cast<ValueType>(1 + round % 3);
     const StepResult whole = read_of_collection(type, 1 + random() % 10);
-    std::string bytes = encode_query({static_cast<CollectionQuery::Kind>(random() % 9),
+    std::string bytes = encode_query({static_cast<CollectionQuery::Kind>(random() % 10),
                                       random() % 2 == 0,
                                       number(),
                                       number(),
@@ -37,7 +37,7 @@ TEST_CASE("any query, even a damaged one, gives the same excerpt at the primary 
     if (random() % 4 == 0) bytes[random() % bytes.size()] = static_cast<char>(random());
     if (random() % 8 == 0) bytes.resize(random() % bytes.size());
     StepResult read = whole;
-    answer_query(bytes, read);
+    answer_query(bytes, whole.value->view(), read);
     const auto query = decode_query(bytes);
     REQUIRE((query ? excerpt_in(read, *query) == excerpt_in(whole, *query) : read == whole));
     REQUIRE(read.value->size() <= whole.value->size());
@@ -48,7 +48,7 @@ TEST_CASE("any query, even a damaged one, gives the same excerpt at the primary 
 
 TEST_CASE("a string that has the bytes of an excerpt stays a string") {
   StepResult read{.is_done = true, .existed = true, .value = Value(encode_excerpt({ValueType::set, 5}))};
-  answer_query(encode_query({}), read);
+  answer_query(encode_query({}), encode_excerpt({ValueType::set, 5}), read);
   CHECK(excerpt_in(read, {}).type == ValueType::string);
 }
 

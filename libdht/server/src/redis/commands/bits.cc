@@ -9,7 +9,9 @@
 #include <utility>
 
 #include "codec/little_endian.h"
+#include "model/edit.h"
 #include "redis/command_table.h"
+#include "redis/commands/support/collections.h"
 
 namespace dhtd::redis {
 namespace {
@@ -33,8 +35,9 @@ std::int64_t to_bit_offset(std::string_view argument) {
 }
 
 Translation getbit(const KeyCall& call) {
-  return read_string(call.key(), [bit = to_bit_offset(call[2])](ReplyWriter& out, const dht::StepResult& read) {
-    out.integer(is_bit_set(value_of(read), bit) ? 1 : 0);
+  const std::int64_t bit = to_bit_offset(call[2]);
+  return read_bytes(call, bit / kBitsOfByte, bit / kBitsOfByte, [bit](ReplyWriter& out, const Excerpt& byte) {
+    out.integer(is_bit_set(byte.elements, bit % kBitsOfByte) ? 1 : 0);
   });
 }
 
@@ -42,6 +45,9 @@ Translation setbit(const KeyCall& call) {
   const std::int64_t bit = to_bit_offset(call[2]);
   if (call[3] != "0" && call[3] != "1") throw CommandError("ERR bit is not an integer or out of range");
   if (byte_of(bit) >= call.service.limits.max_value_bytes) throw CommandError(kStringTooLong);
+  // A primary of release 0.7.0 lacks the edit.
+  if (call.service.has_cross_partition_transactions())
+    return edit_value(call.key(), dht::base::kSetBit, call.arguments.subspan(2), reply_string_edit);
   return {.steps = {Step::read(call.key())},
           .decide = [key = call.key(), bit, sets = call[3] == "1"](StepResults read) {
             std::string value(string_in(read[0]));

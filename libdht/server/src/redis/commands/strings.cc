@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "redis/command_table.h"
+#include "redis/commands/support/collections.h"
 #include "redis/commands/support/sliced_command.h"
 #include "redis/commands/support/time_to_live.h"
 #include "redis/protocol/error_texts.h"
@@ -84,26 +85,14 @@ Translation getex(const KeyCall& call) {
   }
 }
 
-/// A negative index counts from the end.
-std::string_view range_of(std::string_view value, std::int64_t first, std::int64_t last) noexcept {
-  if (first < 0 && last < first) return {};
-  const auto offset_of = [value](std::int64_t index) {
-    return static_cast<std::size_t>(index >= 0 ? index : std::max<std::int64_t>(index + std::ssize(value), 0));
-  };
-  const std::string_view front = value.substr(0, offset_of(last) + 1);
-  return front.substr(std::min(offset_of(first), front.size()));
-}
-
 Translation getrange(const KeyCall& call) {
-  return read_string(call.key(), [first = to_integer(call[2]), last = to_integer(call[3])](
-                                     ReplyWriter& out, const dht::StepResult& read) {
-    out.bulk(range_of(value_of(read), first, last));
-  });
+  const std::int64_t first = to_integer(call[2]);
+  return read_bytes(call, first, to_integer(call[3]),
+                    [](ReplyWriter& out, const Excerpt& range) { out.bulk(range.elements); });
 }
 
 Translation string_length(const KeyCall& call) {
-  return read_string(call.key(),
-                     [](ReplyWriter& out, const dht::StepResult& read) { out.integer(value_of(read).size()); });
+  return read_bytes(call, 1, 0, [](ReplyWriter& out, const Excerpt& range) { out.integer(range.number); });
 }
 
 // Writing whole values.
@@ -156,18 +145,9 @@ Translation msetnx(const KeyCall& call) {
 
 // Writing parts of values.
 
-void reply_new_size(ReplyWriter& out, StepResults results) {
-  const std::error_code error = results[0].error;
-  if (error == dht::Errc::too_large || error == dht::Errc::invalid_argument) {
-    out.error(error == dht::Errc::too_large ? kStringTooLong : kForgedValue);
-  } else {
-    reply_sum(out, results);
-  }
-}
-
 Translation edit_string(const KeyCall& call, dht::Edit::Kind kind) {
   if (call.arguments.back().size() > call.service.limits.max_value_bytes) throw CommandError(kStringTooLong);
-  return edit_value(call.key(), kind, call.arguments.subspan(2), reply_new_size);
+  return edit_value(call.key(), kind, call.arguments.subspan(2), reply_string_edit);
 }
 
 Translation append(const KeyCall& call) { return edit_string(call, dht::Edit::Kind::append); }

@@ -71,6 +71,15 @@ void reply_sum(ReplyWriter& out, StepResults results) {
   result.is_done ? out.decimal(value_of(result)) : result.error ? out.error(kWrongType) : out.null();
 }
 
+void reply_string_edit(ReplyWriter& out, StepResults results) {
+  const std::error_code error = results[0].error;
+  if (error == dht::Errc::too_large || error == dht::Errc::invalid_argument) {
+    out.error(error == dht::Errc::too_large ? kStringTooLong : kForgedValue);
+  } else {
+    reply_sum(out, results);
+  }
+}
+
 void reply_done_count(ReplyWriter& out, StepResults results) {
   out.integer(std::ranges::count(results, true, &dht::StepResult::is_done));
 }

@@ -91,6 +91,8 @@ void reply_ok(ReplyWriter& out, StepResults results);
 void reply_value(ReplyWriter& out, StepResults results);
 /// The sum that the first step, an `add`, has computed. Null if its condition did not hold.
 void reply_sum(ReplyWriter& out, StepResults results);
+/// The number that an edit of a string has answered.
+void reply_string_edit(ReplyWriter& out, StepResults results);
 /// The number of steps that were not skipped.
 void reply_done_count(ReplyWriter& out, StepResults results);
 /// The number of steps whose key existed.

@@ -4,6 +4,7 @@
 // Thread rule: the functions keep no state.
 #pragma once
 
+#include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -73,6 +74,13 @@ Translation read_excerpt(const KeyCall& call, ValueType type, const CollectionQu
                              reply(out, excerpt);
                            }
                          });
+}
+
+/// Like `read_excerpt`, for the bytes of a string from `first` to `last`.
+template <typename Reply>
+Translation read_bytes(const KeyCall& call, std::int64_t first, std::int64_t last, Reply reply) {
+  return read_excerpt(call, ValueType::string, {.kind = CollectionQuery::Kind::bytes, .first = first, .last = last},
+                      std::move(reply));
 }
 
 /// Like `read_collection`, but the Collection may have only the elements that the words after the key name.
