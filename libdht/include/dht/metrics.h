@@ -42,12 +42,12 @@ class DurationHistogram {
   std::atomic<std::uint64_t> sum_us_ = 0;
 };
 
-/// Why a node has sent a plain `get` to the primary, and has not answered it from a backup copy.
+/// Why a node has sent a read to the primary, and has not answered it from a backup copy.
 enum class ForwardCause : std::uint8_t {
   no_copy,          ///< the node is no backup of the partition
   no_grant,         ///< the primary has not allowed such reads, or they are turned off
   write_in_flight,  ///< a change of the key may be uncommitted, or this node awaits a write to the partition
-  not_in_memory,    ///< see `PartitionStorage::get_from_memory`
+  not_in_memory,    ///< see `PartitionStorage::get_from_memory`; or the read needs only a part of a large value
   expired,          ///< only the primary ends an entry
 };
 inline constexpr std::array<const char*, 5> kForwardCauseNames{"no_copy", "no_grant", "write_in_flight",

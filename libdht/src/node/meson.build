@@ -1,4 +1,5 @@
 dht_node_sources = files(
+  'count_call.cc',
   'join/copy_throttle.cc',
   'join/join_upload.cc',
   'list_call.cc',
@@ -35,6 +36,7 @@ dht_node_sources = files(
   'session/replication/copy_gate.cc',
   'session/replication/copy_queue.cc',
   'session/replication/copy_sender.cc',
+  'session/reads/local_backup.cc',
   'session/reads/read_grants.cc',
   'session/replication/replication_streams.cc',
   'session/replication/retained_copies.cc',

@@ -23,9 +23,8 @@ struct Transact {
   std::span<const TransactionStep> borrowed{};  ///< unused if `owned` has the steps
   std::vector<TransactionStep> owned{};
   wire::WriteAttempt attempt{};
-  // These two are not sent to another node.
-  bool is_cross_partition = false;  ///< it may be routed again after it has begun, so it must keep its steps
-  bool may_run_at_backup = false;
+  /// It may be routed again after it has begun, so it must keep its steps. This is not sent to another node.
+  bool is_cross_partition = false;
 
   std::span<const TransactionStep> steps() const noexcept { return owned.empty() ? borrowed : owned; }
   Facts facts() const {
@@ -122,30 +121,8 @@ struct Transact {
   auto run(auto& primary, Duration wait, TransactionHandler& handler) {
     return primary.transact(steps(), attempt, wait, handler);
   }
-  /// A backup answers only plain reads whose conditions hold.
   bool run_at_backup(const auto& backup, Result& all) const {
-    if (!may_run_at_backup || !std::ranges::all_of(steps(), is_plain_read)) return false;
-    all.steps.reserve(steps().size());
-    for (const TransactionStep& step : steps()) {
-      std::optional<Entry> entry;
-      if (!backup.read(step.key, entry)) return false;
-      const bool holds = entry ? step.condition.holds(entry->version, entry->value.view())
-                               : base::holds_if_absent(step.condition, step.key, &backup.marks());
-      if (!holds) return false;
-      StepResult& result = all.steps.emplace_back(StepResult{.is_done = true, .existed = entry.has_value()});
-      if (!entry && base::has_flag(step, base::kMarksAbsence)) result.version = backup.marks().present_mark();
-      if (!entry) continue;
-      result.version = entry->version;
-      result.ttl = entry->ttl;
-      all.touched_bytes += entry->value.size();
-      if (all.touched_bytes > kMaxTransactionBytes) return false;
-      if (step.returns != TransactionStep::Returns::nothing) result.value = std::move(entry->value);
-    }
-    return true;
-  }
-  static bool is_plain_read(const TransactionStep& step) noexcept {
-    return step.action == TransactionStep::Action::read && step.returns != TransactionStep::Returns::string_before &&
-           (step.amount == 0 || step.amount == base::kMarksAbsence);
+    return !is_cross_partition && base::only_reads(steps()) && backup.run(steps(), all);
   }
   OperationId start(Table& table, std::chrono::milliseconds deadline, TransactionHandler handler) const {
     return table.transact(steps(), {deadline, attempt}, std::move(handler));

@@ -52,8 +52,7 @@ class SnapshotRead final : public std::enable_shared_from_this<SnapshotRead> {
       (self.get()->*kOnAnswer)(part, error, std::move(result));
     };
     if (is_over_) return;
-    parts_.session->requests().submit(request::Transact{.borrowed = steps, .may_run_at_backup = true}, time, handler,
-                                      {});
+    parts_.session->requests().submit(request::Transact{.borrowed = steps}, time, handler, {});
   }
 
   void read() {

@@ -5,6 +5,12 @@
 #include <utility>
 
 namespace dht::replica {
+namespace {
+
+/// Copying and decoding so many bytes costs about as much as a message to the primary and its reply.
+constexpr std::size_t kLargestPartlyReadBytes = std::size_t{64} << 10U;
+
+}  // namespace
 
 bool BackupReader::is_sound() const noexcept {
   return copy_.role == Role::backup && copy_.is_complete && !copy_.is_suspect &&
@@ -43,7 +49,19 @@ bool BackupReader::may_be_uncommitted(std::string_view key) const noexcept {
   return false;
 }
 
-std::optional<ForwardCause> BackupReader::read(std::string_view key, Instant now, std::optional<StoredEntry>& entry) {
+std::uint64_t BackupReader::bit_of(std::string_view key) const noexcept {
+  return std::uint64_t{1} << (scan_position(copy_.options.scan_seed, key) >> 58U);
+}
+
+/// Forgets all keys from time to time, because an entry may shrink, and a small one may share its bit.
+bool BackupReader::is_known_as_large(std::string_view key) noexcept {
+  if (large_keys_ == 0 || (large_keys_ & bit_of(key)) == 0) return false;
+  if (++skipped_large_reads_ == 0) large_keys_ = 0;
+  return true;
+}
+
+std::optional<ForwardCause> BackupReader::read(std::string_view key, Instant now, std::optional<StoredEntry>& entry,
+                                               bool is_partial) {
   if (now >= grant_.time || !receiver_.follows(grant_.stream) || !is_sound()) return ForwardCause::no_grant;
   // The storage may show a piece before the history keeps it.
   if (!receiver_.is_idle()) return ForwardCause::write_in_flight;
@@ -53,10 +71,16 @@ std::optional<ForwardCause> BackupReader::read(std::string_view key, Instant now
     ++dirty_reads_;
     return ForwardCause::write_in_flight;
   }
+  if (is_partial && is_known_as_large(key)) return ForwardCause::not_in_memory;
   std::optional<StorageReadResult> found = copy_.storage.get_from_memory(key);
   if (!found) return ForwardCause::not_in_memory;
   entry = std::move(found->entry);
-  if (entry) copy_.options.note_value(key, entry->value.view());
+  if (!entry) return std::nullopt;
+  copy_.options.note_value(key, entry->value.view());
+  if (is_partial && entry->value.size() > kLargestPartlyReadBytes) {
+    large_keys_ |= bit_of(key);
+    return ForwardCause::not_in_memory;
+  }
   return std::nullopt;
 }
 

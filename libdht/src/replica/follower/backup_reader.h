@@ -34,8 +34,10 @@ class BackupReader {
   /// Empty before the first result.
   std::optional<bool> differs() const noexcept { return differs_; }
 
-  /// Sets `entry`, or returns why the primary must answer. The entry may have expired.
-  std::optional<ForwardCause> read(std::string_view key, Instant now, std::optional<StoredEntry>& entry);
+  /// Sets `entry`, or returns why the primary must answer. The entry may have expired. A read `is_partial` if it does
+  /// not return the value. For a large entry it is left to the primary, which need not copy or decode the value.
+  std::optional<ForwardCause> read(std::string_view key, Instant now, std::optional<StoredEntry>& entry,
+                                   bool is_partial = false);
   /// True once for each grant, if reads have repeatedly met changes that a newer grant may show as committed.
   bool take_wish_for_ask() noexcept { return dirty_reads_ == kDirtyReadsForAsk && ++dirty_reads_ != 0; }
 
@@ -48,11 +50,15 @@ class BackupReader {
 
   bool is_sound() const noexcept;
   bool may_be_uncommitted(std::string_view key) const noexcept;
+  bool is_known_as_large(std::string_view key) noexcept;
+  std::uint64_t bit_of(std::string_view key) const noexcept;
 
   PartitionCopy& copy_;
   const StreamReceiver& receiver_;
   Timed grant_;  ///< with its end
   std::uint32_t dirty_reads_ = 0;
+  std::uint64_t large_keys_ = 0;  ///< has the `bit_of` each key at which a partial read has found a large entry
+  std::uint8_t skipped_large_reads_ = 0;
   std::optional<bool> differs_;
   Seq committed_ = 0;
   std::uint64_t ask_number_ = 0;

@@ -4,19 +4,29 @@
 #pragma once
 
 #include <optional>
+#include <span>
 #include <string_view>
+#include <utility>
 
+#include "model/transaction_run.h"
 #include "node/session/reads/read_grants.h"
 
 namespace dht::node {
 
 struct LocalBackup {
-  /// See `ReadGrants::read`.
+  // These return false if the primary must answer.
+
   bool read(std::string_view key, std::optional<Entry>& entry) const {
-    return grants.read(partition, slot, key, awaits_write, entry);
+    BackupRead read{.key = key, .awaits_write = awaits_write};
+    if (!grants.read(partition, slot, read)) return false;
+    if (read.entry) {
+      entry = Entry{std::move(read.entry->value), read.entry->version};
+      if (read.entry->expires_at_ms != 0) entry->ttl = base::ttl_at(read.now_ms, read.entry->expires_at_ms);
+    }
+    return true;
   }
-  /// Only after a successful `read`.
-  const base::AbsenceMarks& marks() const noexcept { return slot.replica->absence_marks(); }
+  /// The steps must only read. A transaction that fails goes to the primary, too.
+  bool run(std::span<const TransactionStep> steps, TransactionResult& result) const;
 
   ReadGrants& grants;
   PartitionId partition;

@@ -8,7 +8,6 @@
 #include <vector>
 
 #include "lease/rules.h"
-#include "model/transaction_run.h"
 #include "replica/given_grants.h"
 #include "wire/message_type.h"
 
@@ -29,19 +28,17 @@ replica::BackupReader* reader_of(const PartitionSlot& slot) { return slot.replic
 
 // At the backup.
 
-bool ReadGrants::read(PartitionId partition, PartitionSlot& slot, std::string_view key, bool awaits_write,
-                      std::optional<Entry>& entry) {
+bool ReadGrants::read(PartitionId partition, PartitionSlot& slot, BackupRead& read) {
   std::optional<ForwardCause> cause = ForwardCause::no_copy;
   if (slot.has_role(replica::Role::backup))
-    cause = awaits_write ? ForwardCause::write_in_flight : try_read(partition, slot, key, entry);
+    cause = read.awaits_write ? ForwardCause::write_in_flight : try_read(partition, slot, read);
   NodeMetrics& metrics = parts_.metrics;
   (cause ? metrics.forwarded_reads[static_cast<std::size_t>(*cause)] : metrics.backup_reads)
       .fetch_add(1, std::memory_order_relaxed);
   return !cause;
 }
 
-std::optional<ForwardCause> ReadGrants::try_read(PartitionId partition, PartitionSlot& slot, std::string_view key,
-                                                 std::optional<Entry>& entry) {
+std::optional<ForwardCause> ReadGrants::try_read(PartitionId partition, PartitionSlot& slot, BackupRead& read) {
   if (!reads_here_.load(std::memory_order_relaxed)) return ForwardCause::no_grant;
   if (std::exchange(slot.rounds_to_ask, kRoundsAfterRead) == 0) {
     wanted_.add(partition);
@@ -50,17 +47,13 @@ std::optional<ForwardCause> ReadGrants::try_read(PartitionId partition, Partitio
   const Instant now = table_.now();
   if (!table_.holds_lease(now) || table_.is_detached()) return ForwardCause::no_grant;
   replica::BackupReader& reader = *slot.replica->reader();
-  std::optional<StoredEntry> stored;
-  if (const auto cause = reader.read(key, now, stored)) {
+  if (const auto cause = reader.read(read.key, now, read.entry, read.is_partial)) {
     if (reader.take_wish_for_ask()) ask_soon(partition);
     return cause;
   }
-  if (stored && stored->expires_at_ms != 0) {
-    const std::uint64_t now_ms = replica::upper_bound_ms(table_.cluster_time(now));
-    if (stored->expires_at_ms <= now_ms) return ForwardCause::expired;
-    entry = Entry{std::move(stored->value), stored->version, base::ttl_at(now_ms, stored->expires_at_ms)};
-  } else if (stored) {
-    entry = Entry{std::move(stored->value), stored->version};
+  if (read.entry && read.entry->expires_at_ms != 0) {
+    read.now_ms = replica::upper_bound_ms(table_.cluster_time(now));
+    if (read.entry->expires_at_ms <= read.now_ms) return ForwardCause::expired;
   }
   ++slot.operations;
   return std::nullopt;

@@ -19,6 +19,16 @@
 
 namespace dht::node {
 
+/// The read of one entry at a backup.
+struct BackupRead {
+  std::string_view key{};
+  bool awaits_write = false;  ///< the read could overtake a write that this node has sent
+  bool is_partial = false;    ///< see `BackupReader::read`
+  // The result.
+  std::optional<StoredEntry> entry{};
+  std::uint64_t now_ms = 0;  ///< the cluster time, if the entry has an expiry
+};
+
 class ReadGrants {
  public:
   struct Parts {
@@ -31,10 +41,9 @@ class ReadGrants {
 
   ReadGrants(PartitionTable& table, const Parts& parts) : table_(table), parts_(parts) {}
 
-  /// Returns true, and sets `entry`, if this node's backup can answer. Call it under the lock of a slot whose primary
-  /// is another node. `awaits_write`: the read could overtake a write that this node has sent.
-  bool read(PartitionId partition, PartitionSlot& slot, std::string_view key, bool awaits_write,
-            std::optional<Entry>& entry);
+  /// Returns true, and sets the result, if this node's backup can answer. Call it under the lock of a slot whose
+  /// primary is another node.
+  bool read(PartitionId partition, PartitionSlot& slot, BackupRead& read);
 
   /// Sends the recalls of the slot's replica, and goes on if they have expired. Call it under the slot's lock.
   void recall(PartitionSlot& slot, ReplicaActions& effects);
@@ -51,8 +60,7 @@ class ReadGrants {
   std::optional<Instant> run(Instant now);
 
  private:
-  std::optional<ForwardCause> try_read(PartitionId partition, PartitionSlot& slot, std::string_view key,
-                                       std::optional<Entry>& entry);
+  std::optional<ForwardCause> try_read(PartitionId partition, PartitionSlot& slot, BackupRead& read);
   void ask_soon(PartitionId partition);
   void ask(PartitionSet& partitions, bool is_round, Instant now);
   void grant(const Peer& backup, wire::ReadGrantMessage ask);

@@ -1,0 +1,30 @@
+#include "node/session/reads/local_backup.h"
+
+#include <algorithm>
+#include <cstdint>
+
+#include "model/collection_query.h"
+
+namespace dht::node {
+
+bool LocalBackup::run(std::span<const TransactionStep> steps, TransactionResult& result) const {
+  const auto returns_value = [](const TransactionStep& step) {
+    return step.action == TransactionStep::Action::read && step.returns != TransactionStep::Returns::nothing &&
+           !base::has_query(step);
+  };
+  const bool is_partial = std::ranges::none_of(steps, returns_value);
+  base::TransactionRun run(steps);
+  std::uint64_t now_ms = 0;
+  for (std::size_t i = 0; i < run.keys().size(); ++i) {
+    BackupRead read{.key = run.keys()[i].key, .awaits_write = awaits_write, .is_partial = is_partial};
+    if (run.has_read_too_much() || !grants.read(partition, slot, read)) return false;
+    now_ms = std::max(now_ms, read.now_ms);
+    run.set_entry(i, std::move(read.entry));
+  }
+  if (run.run(now_ms, kMaxValueBytes, nullptr, &slot.replica->absence_marks())) return false;
+  result = std::move(run.result());
+  result.touched_bytes = run.read_bytes();
+  return true;
+}
+
+}  // namespace dht::node
