@@ -116,6 +116,13 @@ struct ScannedEntry {
 struct ScanChunk {
   std::vector<ScannedEntry> entries{};  ///< sorted by `at`; entries with the same `at` are in one chunk
   ScanCursor next = kScanEnd;           ///< above each `at` of this chunk
+  std::uint64_t skipped = 0;            ///< how many entries a ScanFilter has left out
+};
+
+/// What the caller of a scan needs. The view is valid only during the call.
+struct ScanFilter {
+  std::string_view prefix{};  ///< of the keys
+  bool with_values = true;
 };
 
 struct StorageStatistics {
@@ -248,6 +255,13 @@ class PartitionStorage {
   /// After the default's error, the node asks no more for this partition.
   virtual std::optional<StorageReadResult> get_from_memory(std::string_view /*key*/) {
     return StorageReadResult{std::make_error_code(std::errc::operation_not_supported)};
+  }
+
+  /// Like `scan`, for a listing. It may leave out the entries and the values that `filter` does not ask for, so the
+  /// result may be empty although more entries follow. It should do about as much work as a `scan` of `max_bytes`.
+  virtual std::optional<StorageScanResult> scan_filtered(ScanCursor from, std::size_t max_bytes,
+                                                         const ScanFilter& /*filter*/, StorageScanHandler later) {
+    return scan(from, max_bytes, std::move(later));
   }
 };
 

@@ -14,6 +14,7 @@ namespace dht {
 /// A decorator that changes keys or values must override each function that carries them: `get`, `get_version`,
 /// `apply` and the three scans. The hints `expect` and `expect_chunk` may stay as they are. Only
 /// `get_from_memory` is not forwarded, because it would bypass your `get`: override it to allow reads at backups.
+/// Likewise `scan_filtered` calls your `scan`.
 class PartitionStorageDecorator : public PartitionStorage {
  public:
   explicit PartitionStorageDecorator(std::unique_ptr<PartitionStorage> partition) noexcept
@@ -37,6 +38,10 @@ class PartitionStorageDecorator : public PartitionStorage {
   }
   std::optional<StorageScanResult> scan(ScanCursor from, std::size_t max_bytes, StorageScanHandler later) override {
     return inner_->scan(from, max_bytes, std::move(later));
+  }
+  std::optional<StorageScanResult> scan_filtered(ScanCursor from, std::size_t max_bytes, const ScanFilter& filter,
+                                                 StorageScanHandler later) override {
+    return PartitionStorage::scan_filtered(from, max_bytes, filter, std::move(later));
   }
   std::optional<StorageScanResult> scan_expired(std::uint64_t up_to_ms, std::size_t most,
                                                 StorageScanHandler later) override {

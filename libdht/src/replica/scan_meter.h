@@ -24,12 +24,12 @@ namespace dht::replica {
 class ScanMeter {
  public:
   void note(std::string_view prefix, PartitionId partition, ScanCursor from, const ScanChunk& chunk) {
-    if (prefix.empty() || chunk.entries.empty() || has_found_) return;
+    if (prefix.empty() || (chunk.entries.empty() && chunk.skipped == 0) || has_found_) return;
     const std::size_t hash = std::hash<std::string_view>()(prefix);
     const base::Lock lock(mutex_);
     Listing& listing = listings_[hash % listings_.size()];
     if (listing.hash != hash || (listing.first == partition && from == 0)) listing = {hash, partition};
-    listing.read += chunk.entries.size();
+    listing.read += chunk.entries.size() + chunk.skipped;
     listing.returned += static_cast<std::uint64_t>(
         std::ranges::count_if(chunk.entries, [prefix](const auto& found) { return found.key.starts_with(prefix); }));
     if (listing.read < kWasteFactor * std::max(listing.returned, kLeastReturned) || has_found_.exchange(true)) return;

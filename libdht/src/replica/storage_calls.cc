@@ -27,10 +27,14 @@ struct StorageCalls::IndexedScan {
   Ticket ticket = 0;  ///< what the caller awaits; zero while all steps have completed inline
 };
 
-std::optional<StorageScanResult> StorageCalls::scan_prefix(std::string_view prefix, ScanCursor from,
-                                                           std::size_t max_bytes) {
-  if (!index_ || !index_->serves(prefix, statistics().entries)) return scan(from, max_bytes);
-  return continue_scan({std::string(prefix), max_bytes, {.chunk = {.next = index_->next(prefix, from)}}});
+std::optional<StorageScanResult> StorageCalls::scan_filtered(const ScanFilter& filter, ScanCursor from,
+                                                             std::size_t max_bytes) {
+  const std::string_view prefix = filter.prefix;
+  if (index_ && index_->serves(prefix, statistics().entries))
+    return continue_scan({std::string(prefix), max_bytes, {.chunk = {.next = index_->next(prefix, from)}}});
+  auto result = storage_->scan_filtered(from, max_bytes, filter, later<StorageScanResult>());
+  if (result) note_error(result->error);
+  return result;
 }
 
 std::optional<StorageScanResult> StorageCalls::continue_scan(IndexedScan job) {

@@ -94,8 +94,8 @@ class StorageCalls {
     has_hole_ = false;
     return result;
   }
-  /// Like `scan`, but may skip keys without the prefix. No entry may change until it completes.
-  std::optional<StorageScanResult> scan_prefix(std::string_view prefix, ScanCursor from, std::size_t max_bytes);
+  /// Like `PartitionStorage::scan_filtered`, with the index if it helps. No entry may change until it completes.
+  std::optional<StorageScanResult> scan_filtered(const ScanFilter& filter, ScanCursor from, std::size_t max_bytes);
   /// Scans further entries for the index. Returns false if none are left, or if such a scan is in flight.
   bool fill_index(std::size_t max_bytes);
 

@@ -164,6 +164,30 @@ std::optional<StorageScanResult> MemoryPartition::scan(ScanCursor from, std::siz
   return StorageScanResult{out_of_memory(), {}};
 }
 
+std::optional<StorageScanResult> MemoryPartition::scan_filtered(ScanCursor from, std::size_t max_bytes,
+                                                                const ScanFilter& filter,
+                                                                StorageScanHandler /*later*/) try {
+  // An entry without its value counts as much as a small one, so that a short page needs only a short scan.
+  constexpr std::size_t kLeastValueBytes = 128;
+  ScanChunk chunk;
+  std::size_t bytes = 0;
+  Function<bool(const Record&)> collect = [&](const Record& record) {
+    bytes += record.key().size();
+    if (record.key().starts_with(filter.prefix)) {
+      chunk.entries.push_back({std::string(record.key()), filter.with_values ? entry_of(record) : version_of(record),
+                               index_.position_of(record)});
+      bytes += filter.with_values ? record.value().size() : std::min(record.value().size(), kLeastValueBytes);
+    } else {
+      ++chunk.skipped;
+    }
+    return bytes < max_bytes;
+  };
+  chunk.next = index_.scan(from, collect);
+  return StorageScanResult{{}, std::move(chunk)};
+} catch (const std::bad_alloc&) {
+  return StorageScanResult{out_of_memory(), {}};
+}
+
 std::optional<StorageScanResult> MemoryPartition::scan_expired(std::uint64_t up_to_ms, std::size_t most,
                                                                StorageScanHandler) try {
   ScanChunk chunk;

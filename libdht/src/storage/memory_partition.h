@@ -37,6 +37,8 @@ class MemoryPartition : public PartitionStorage {
   std::optional<StorageWriteResult> apply(std::span<const StorageChange> changes, std::string_view,
                                           StorageWriteHandler) override;
   std::optional<StorageScanResult> scan(ScanCursor from, std::size_t max_bytes, StorageScanHandler later) override;
+  std::optional<StorageScanResult> scan_filtered(ScanCursor from, std::size_t max_bytes, const ScanFilter& filter,
+                                                 StorageScanHandler later) override;
   std::optional<StorageScanResult> scan_expired(std::uint64_t up_to_ms, std::size_t most,
                                                 StorageScanHandler later) override;
   std::uint64_t next_expiry_ms() const noexcept override { return expiring_.first_ms(); }

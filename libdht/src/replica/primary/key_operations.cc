@@ -238,23 +238,23 @@ void KeyOperations::write_as_transaction(const WriteJob& job, WriteHandler handl
 
 std::optional<StorageScanResult> KeyOperations::scan(ScanCursor from, std::size_t max_bytes,
                                                      StorageScanHandler& handler, ReplicaActions& effects,
-                                                     const ClusterTime& time, std::string_view prefix) {
+                                                     const ClusterTime& time, const ScanFilter& filter) {
   if (sequencer_.status().is_drained) return StorageScanResult{};
-  if (sequencer_.turns().is_idle()) return start_scan(prefix, from, max_bytes, time, handler, effects);
+  if (sequencer_.turns().is_idle()) return start_scan(filter, from, max_bytes, time, handler, effects);
   sequencer_.turns().wait(
       kWholePartition,
-      [this, prefix = std::string(prefix), from, max_bytes, time,
+      [this, prefix = std::string(filter.prefix), with_values = filter.with_values, from, max_bytes, time,
        handler = std::move(handler)](ReplicaActions& later) mutable {
-        later.answer(handler, start_scan(prefix, from, max_bytes, time, handler, later));
+        later.answer(handler, start_scan({prefix, with_values}, from, max_bytes, time, handler, later));
       },
       effects);
   return std::nullopt;
 }
 
-std::optional<StorageScanResult> KeyOperations::start_scan(std::string_view prefix, ScanCursor from,
+std::optional<StorageScanResult> KeyOperations::start_scan(const ScanFilter& filter, ScanCursor from,
                                                            std::size_t max_bytes, const ClusterTime& time,
                                                            StorageScanHandler& handler, ReplicaActions& effects) {
-  if (auto scanned = copy_.storage.scan_prefix(prefix, from, max_bytes))
+  if (auto scanned = copy_.storage.scan_filtered(filter, from, max_bytes))
     return finish_scan(std::move(*scanned), time, handler, effects);
   sequencer_.await<StorageScanResult>(
       {}, [this, time, handler = std::move(handler)](StorageScanResult scanned, ReplicaActions& later) mutable {

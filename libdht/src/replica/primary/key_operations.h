@@ -41,7 +41,7 @@ class KeyOperations {
   /// Given a `time`, which needs a serving primary, it erases and leaves out the entries that may expire at this time.
   std::optional<StorageScanResult> scan(ScanCursor from, std::size_t max_bytes, StorageScanHandler& handler,
                                         ReplicaActions& effects, const ClusterTime& time = {},
-                                        std::string_view prefix = {});
+                                        const ScanFilter& filter = {});
 
  private:
   struct WriteJob;
@@ -59,7 +59,7 @@ class KeyOperations {
   std::optional<WriteOutcome> answer_unchanged(std::string_view key, const WriteOutcome& outcome,
                                                WriteHandler& handler);
   void write_as_transaction(const WriteJob& job, WriteHandler handler, ReplicaActions& effects);
-  std::optional<StorageScanResult> start_scan(std::string_view prefix, ScanCursor from, std::size_t max_bytes,
+  std::optional<StorageScanResult> start_scan(const ScanFilter& filter, ScanCursor from, std::size_t max_bytes,
                                               const ClusterTime& time, StorageScanHandler& handler,
                                               ReplicaActions& effects);
   std::optional<StorageScanResult> finish_scan(StorageScanResult scanned, const ClusterTime& time,

@@ -315,8 +315,9 @@ void Primary::scan_for_page(const request::ListPartition& request, ScanChunk rea
     if (!with_primary(parts, partition, scan_more, [](PartitionSlot&) {})) handler(Errc::not_applied, {});
   };
   // A scan that uses the index of prefixes ends at the first damage.
-  const std::string_view indexed = request.skips_damaged ? std::string_view() : request.prefix;
-  effects_.answer(on_scanned, role_.keys().scan(from, scan_bytes, on_scanned, effects_, time, indexed));
+  const ScanFilter filter{.prefix = request.skips_damaged ? std::string_view() : request.prefix,
+                          .with_values = request.with_values && !request.only_counts};
+  effects_.answer(on_scanned, role_.keys().scan(from, scan_bytes, on_scanned, effects_, time, filter));
 }
 
 }  // namespace dht::node
