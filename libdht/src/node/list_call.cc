@@ -25,6 +25,22 @@ ListCall::ListCall(const Parts& parts, std::shared_ptr<ClusterSession> session, 
   ++parts_.calls;
 }
 
+void ListCall::begin() {
+  std::optional<std::pair<PartitionId, PartitionId>> counted;
+  {
+    const base::Lock lock(mutex_);
+    if (listing_.counts_all()) counted = listing_.partitions();
+  }
+  if (!counted || only_own_ || session_->map()->least_protocol < kNewestProtocol) return go_on();
+  // A node that does not answer must leave time for the questions to each partition.
+  const Instant now = parts_.strand.now();
+  count_partitions(session_, parts_.operations, counted->first, counted->second, now + (late_at_ - now) / 2,
+                   [self = shared_from_this()](PartitionCounts counts) {
+                     self->counts_ = std::move(counts);
+                     self->go_on();
+                   });
+}
+
 void ListCall::go_on() {
   const base::HandlerScope scope;
   for (int count = 0; count < kQuestionsOfTask && !base::HandlerScope::must_defer_answer(); ++count) {
@@ -37,12 +53,12 @@ void ListCall::go_on() {
     if (!question) return;
     ask(*question);
   }
-  go_on_later();
+  post(&ListCall::go_on);
 }
 
-void ListCall::go_on_later() {
-  parts_.operations.post(parts_.strand, [self = shared_from_this()](std::error_code error) {
-    if (!error) return self->go_on();
+void ListCall::post(void (ListCall::*next)()) {
+  parts_.operations.post(parts_.strand, [self = shared_from_this(), next](std::error_code error) {
+    if (!error) return (self.get()->*next)();
     {
       const base::Lock lock(self->mutex_);
       if (std::exchange(self->is_over_, true)) return;
@@ -55,6 +71,8 @@ void ListCall::ask(const Listing::Question& question) {
   const PartitionId partition = question.partition;
   if (only_own_ && session_->map()->partitions[partition].primary != session_->table().self())
     return on_answer(partition, {}, {});
+  if (const auto counted = counts_.find(partition); counted != counts_.end() && question.request.from == 0)
+    return on_answer(partition, {}, {.count = counted->second});
   auto take = [self = shared_from_this(), partition](std::error_code error, request::PartitionPage part) {
     self->on_answer(partition, error, std::move(part));
   };

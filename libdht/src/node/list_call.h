@@ -9,6 +9,7 @@
 #include <memory>
 
 #include "base/mutex.h"
+#include "node/count_call.h"
 #include "node/listing.h"
 #include "node/session/session.h"
 
@@ -27,10 +28,12 @@ class ListCall final : public std::enable_shared_from_this<ListCall> {
            TablePageHandler handler);
 
   /// Call one of these to begin. The handler may be called inside the call.
-  void go_on();
-  void go_on_later();
+  void begin();
+  void begin_later() { post(&ListCall::begin); }
 
  private:
+  void go_on();
+  void post(void (ListCall::*next)());
   void ask(const Listing::Question& question);
   void on_answer(PartitionId partition, std::error_code error, request::PartitionPage part);
   void finish(std::error_code error, TablePage page);
@@ -43,6 +46,7 @@ class ListCall final : public std::enable_shared_from_this<ListCall> {
   /// deadline.
   const Instant late_at_;
   TablePageHandler handler_;
+  PartitionCounts counts_;  ///< set before the first question
 
   base::Mutex mutex_;
   Listing listing_ DHT_GUARDED_BY(mutex_);

@@ -7,6 +7,7 @@
 #include <optional>
 #include <string>
 #include <system_error>
+#include <utility>
 
 #include <dht/cluster_map.h>
 
@@ -36,6 +37,10 @@ class Listing {
 
   /// True if there is no partition to ask.
   bool is_empty() const noexcept { return partition_ >= end_; }
+  /// The partitions that are left: from the first up to, but without, the second.
+  std::pair<PartitionId, PartitionId> partitions() const noexcept { return {partition_, end_}; }
+  /// True if it asks only for the numbers of all entries.
+  bool counts_all() const noexcept { return whole_.only_counts && prefix_.empty(); }
   /// Nullopt if answers must come first. At most `widest` questions are open.
   std::optional<Question> ask_next(std::size_t widest);
   void put(PartitionId partition, std::error_code error, request::PartitionPage part);

@@ -138,7 +138,7 @@ OperationId Node::Impl::list(TableCursor from, const ListOptions& options, Table
   const auto call =
       std::make_shared<node::ListCall>(node::ListCall::Parts{strand_, operations_, list_calls_, widest_window()},
                                        session, *std::move(listing), options, std::move(handler));
-  must_defer ? call->go_on_later() : call->go_on();
+  must_defer ? call->begin_later() : call->begin();
   return 0;
 }
 

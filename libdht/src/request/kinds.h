@@ -5,6 +5,7 @@
 #include <type_traits>
 #include <variant>
 
+#include "request/count.h"
 #include "request/find_outcome.h"
 #include "request/get.h"
 #include "request/group_poll.h"
@@ -33,7 +34,7 @@ struct KindList {
 
 /// Between nodes.
 using PeerKinds = KindList<Get, Write, Transact, ListPartition, Merge, DropCopies, Poll, Hold, GroupPoll, FindOutcome,
-                           Prepare, Finish, Push>;
+                           Prepare, Finish, Push, Count>;
 /// From a dht::Client to a server.
 using ClientKinds = KindList<Get, Write, Transact, ListTable, ReadChanges, FindOutcome>;
 

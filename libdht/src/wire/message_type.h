@@ -29,6 +29,7 @@ enum class MessageType : std::uint16_t {
   prepare = 30,
   finish = 31,
   push = 34,
+  count = 35,
   // replication lane
   stream_piece = 16,
   stream_ack = 17,

@@ -291,6 +291,27 @@ void Primary::count(PageHandler handler) {
   role_.sequencer().turns().wait(replica::kWholePartition, std::move(read), effects_);
 }
 
+/// The other partitions have their own locks, so they are counted after the unlock.
+void Primary::count(const request::Count& request, request::Handler<request::Count> handler) {
+  auto count_all = [&parts = parts_, partitions = request.partitions,
+                    handler = std::move(handler)](std::error_code) mutable {
+    request::Count::Result counts(partitions.size(), request::Count::kUnknown);
+    for (std::size_t i = 0; i < partitions.size() && partitions[i] < parts.table.size(); ++i)
+      with_primary(
+          parts, partitions[i], [&](Primary& primary) { counts[i] = primary.count_at_once(); }, [](PartitionSlot&) {});
+    handler({}, std::move(counts));
+  };
+  effects_.done.push_back({std::move(count_all), {}});
+}
+
+std::uint32_t Primary::count_at_once() {
+  const bool is_exact = role_.sequencer().is_idle() && role_.sequencer().may_answer() && ledger().intents().empty() &&
+                        !role_.expiry().may_have_overdue(table_.cluster_time(now_));
+  if (!is_exact) return request::Count::kUnknown;
+  return static_cast<std::uint32_t>(
+      std::min<std::uint64_t>(slot_.replica->statistics().entries, request::Count::kUnknown));
+}
+
 void Primary::scan_for_page(const request::ListPartition& request, ScanChunk read, std::size_t scan_bytes,
                             PageHandler handler) {
   const ScanCursor from = read.next;

@@ -91,6 +91,7 @@ class Primary {
     }
   }
   void list(const request::ListPartition& request, PageHandler handler);
+  void count(const request::Count& request, request::Handler<request::Count> handler);
   void poll(const wire::PollRequest& request, request::Handler<request::Poll> handler);
   void poll(const wire::GroupPoll& request, request::Handler<request::Poll> handler);
   void merge(wire::MergeBatch batch, request::Handler<request::Merge> handler);
@@ -140,6 +141,7 @@ class Primary {
   template <typename Write>
   auto measure_growth(std::uint64_t added_bytes, Write write);
   void count(PageHandler handler);
+  std::uint32_t count_at_once();
   /// `read` has the entries from `request.from` up to `read.next`, where the scan begins.
   void scan_for_page(const request::ListPartition& request, ScanChunk read, std::size_t scan_bytes,
                      PageHandler handler);
