@@ -67,6 +67,17 @@ void ExpirySweep::check_waiting_reads(Instant now) {
   with_waiting_reads_.take_each([&](PartitionId partition) { run_in(partition, now, pass_.next_ms); });
 }
 
+/// Nobody waits for these erases: reads and listings erase the expired entries that they meet.
+bool ExpirySweep::collects_expiries(const PartitionSlot& slot) const {
+  return table_.is_durable() && !slot.replica->journal().has_feeds();
+}
+
+/// The same on all nodes, so that their erases share syncs.
+std::uint64_t ExpirySweep::collected_up_to_ms(std::uint64_t now_ms) const {
+  const auto period_ms = static_cast<std::uint64_t>(2 * table_.lease() / std::chrono::milliseconds(1));
+  return now_ms - now_ms % period_ms;
+}
+
 bool ExpirySweep::run_in(PartitionId partition, Instant now, std::uint64_t& next_ms) {
   bool has_more = false;
   ReplicaActions effects;
@@ -75,7 +86,8 @@ bool ExpirySweep::run_in(PartitionId partition, Instant now, std::uint64_t& next
     PrimaryRole& primary = *slot.as_primary();
     const replica::OperationTime time = table_.operation_time(now);
     const std::uint64_t now_ms = time.cluster.now_ms;
-    const bool is_due = primary.has_waiting_reads() || primary.expiry().next_expiry_ms(time.cluster) <= now_ms;
+    const std::uint64_t up_to_ms = collects_expiries(slot) ? collected_up_to_ms(now_ms) : now_ms;
+    const bool is_due = primary.has_waiting_reads() || primary.expiry().next_expiry_ms(time.cluster) <= up_to_ms;
     if (is_due) {
       const bool was_idle = slot.replica->is_idle();
       has_more = primary.transactions().end_expired(time, kMostEndedTogether, effects);
@@ -85,7 +97,9 @@ bool ExpirySweep::run_in(PartitionId partition, Instant now, std::uint64_t& next
       }
       table_.before_unlock(slot, effects);
     }
-    next_ms = std::min(next_ms, primary.expiry().next_expiry_ms(time.cluster));
+    // A collected entry is no backlog, but the sweep looks at it regularly, because a watch may begin.
+    const std::uint64_t first_ms = primary.expiry().next_expiry_ms(time.cluster);
+    next_ms = std::min(next_ms, first_ms <= up_to_ms ? first_ms : std::max(first_ms, now_ms + 1));
     if (primary.has_waiting_reads()) {
       has_waiting_reads_ = true;
       with_waiting_reads_.add(partition);

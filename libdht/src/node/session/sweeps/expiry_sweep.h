@@ -37,6 +37,9 @@ class ExpirySweep {
   /// Ends one part of the expired entries of one partition. Returns true if there are more. Lowers `next_ms` to the end
   /// of the partition's next entry.
   bool run_in(PartitionId partition, Instant now, std::uint64_t& next_ms);
+  /// True if the partition's expired entries are erased together, once in two leases.
+  bool collects_expiries(const PartitionSlot& slot) const;
+  std::uint64_t collected_up_to_ms(std::uint64_t now_ms) const;
   /// True if the pass must wait, because the disk has not finished the partitions that the pass has begun.
   bool awaits_disk(Instant now);
   /// Keeps the deadlines of waiting reads while the pass waits.
