@@ -388,7 +388,7 @@ void Leader::change_all(const LeaderContext& at, MapChange& change) {
   fail_over(at, return_patience_, change);
   hand_over_to_backups_ahead(at, change);
   moves_.finish(*map_, inputs, change);
-  takeover_.take_over(at, ineligible, change);
+  takeover_.take_over(at, ineligible, return_patience_, change);
   forgets_.carry_out(at, ineligible, change);
   leaves_.remove(at, change);
   remove_replaced(change);

@@ -4,6 +4,7 @@
 #include <map>
 #include <utility>
 
+#include "leader/moves/absence.h"
 #include "leader/moves/move_inputs.h"
 
 namespace dht::cluster {
@@ -97,7 +98,8 @@ std::vector<NodeId> find_eligible_members(PartitionId partition, const LeaderCon
   return {};
 }
 
-void EligibleTakeover::take_over(const LeaderContext& context, const std::set<NodeId>& unfit, MapChange& change) {
+void EligibleTakeover::take_over(const LeaderContext& context, const std::set<NodeId>& unfit, Duration patience,
+                                 MapChange& change) {
   const ClusterMap& map = *context.map;
   const NodeRecord* const missing = map.copies.minimum > 1 ? only_missing_member(map) : nullptr;
   const NodeId id = missing != nullptr ? missing->id : NodeId{};
@@ -108,11 +110,14 @@ void EligibleTakeover::take_over(const LeaderContext& context, const std::set<No
     return item.first != id && !item.second.has_reported_since(missing_since_);
   });
   if (awaits_reports_) return;
+  const bool may_return = map.is_durable(id) && !is_overdue(id, map, context.members, context.now, patience);
+  const auto is_worse = [&](NodeId node) { return context.members.is_worse(node, id); };
   for (PartitionId p = 0; p < map.partitions.size(); ++p) {
     const PartitionRecord& record = change.map().partitions[p];
     if (record.primary != id || !record.backups.empty() || !record.learners.empty()) continue;
     std::vector<NodeId> nodes = find_eligible_members(p, context, change.map());
     std::erase_if(nodes, [&unfit](NodeId node) { return unfit.contains(node); });
+    if (may_return || !std::ranges::all_of(nodes, is_worse)) std::erase_if(nodes, is_worse);
     if (!nodes.empty()) change.reopen_from_copy(p, nodes[p % nodes.size()], record.floor);
   }
 }

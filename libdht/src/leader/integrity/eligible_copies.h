@@ -27,7 +27,9 @@ std::vector<NodeId> find_eligible_members(PartitionId partition, const LeaderCon
 class EligibleTakeover {
  public:
   /// Call this after the learners of a primary that is down are removed. The members in `unfit` take nothing over.
-  void take_over(const LeaderContext& context, const std::set<NodeId>& unfit, MapChange& change);
+  /// As in a failover, an outlier takes over only if no other copy can, and only after `patience` with a durable
+  /// primary.
+  void take_over(const LeaderContext& context, const std::set<NodeId>& unfit, Duration patience, MapChange& change);
   bool awaits_reports() const noexcept { return awaits_reports_; }
 
  private:
