@@ -45,6 +45,7 @@ inline auto fields(const request::Hold& m) { return std::tie(m.id, m.releases, m
 inline auto fields(const request::Prepare& m) { return std::tie(m.owned, m.transaction); }
 inline auto fields(const request::Finish& m) { return std::tie(m.id, m.applies); }
 inline auto fields(const request::Push& m) { return std::tie(m.id, m.wounds, m.waited_ms); }
+inline auto fields(const request::Count& m) { return std::tie(m.partitions); }
 inline auto fields(const request::ReadChanges& m) {
   const ChangeQuery& q = m.query;
   return std::tie(q.prefix, q.cursor, q.token, q.with_values, q.catches_up, q.wait);

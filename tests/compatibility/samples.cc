@@ -211,11 +211,15 @@ void add_messages(WireSamples& all, MessageType type) {
       add("stream_piece", sample_of(decode_stream_piece, sample_piece(PieceKind::copy, {})), Lane::replication);
       add("stream_piece.ranges", sample_of(decode_stream_piece, sample_piece(PieceKind::replace, {{{71, 72}, 73}})),
           Lane::replication);
+      add("stream_piece.patches", sample_of(decode_stream_piece, sample_piece(PieceKind::patches, {})),
+          Lane::replication);
       add("stream_piece.journal", sample_of(decode_stream_piece, sample_journal_piece()), Lane::replication);
       break;
     case MessageType::stream_ack: {
       const ReplicaPosition position{.term = 72, .seq = 73};
       add("stream_ack.refused", sample_of(decode_stream_ack, {kStream, 71, true}), Lane::replication);
+      add("stream_ack.lacks_base",
+          sample_of(decode_stream_ack, {.stream = kStream, .refused = true, .lacks_base = true}), Lane::replication);
       add("stream_ack.position", sample_of(decode_stream_ack, {kStream, 71, false, position}), Lane::replication);
       add("stream_ack.ranges", sample_of(decode_stream_ack, {kStream, 71, false, position, true, {{74, 75}}}),
           Lane::replication);
@@ -299,6 +303,11 @@ void add_messages(WireSamples& all, MessageType type) {
     case MessageType::push:
       add("push", sample_of(decode_request<Push>, {kRequest, {71, true, 72}}));
       all["body_reply.push"] = body_of(sample_of(decode_reply<Push>, {kDone, Push::Result::aborted}), encode(kDone));
+      break;
+    case MessageType::count:
+      add("count", sample_of(decode_request<request::Count>, {kRequest, {{71, 72}}}));
+      all["body_reply.count"] =
+          body_of(sample_of(decode_reply<request::Count>, {kDone, {73, request::Count::kUnknown}}), encode(kDone));
       break;
     case MessageType::body_reply:
       add("body_reply", sample_of(decode_reply<BrokerCall>, {kDone, "body"}));

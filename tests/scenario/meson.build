@@ -5,7 +5,7 @@ scenario_names = ['catch_up', 'churn', 'client', 'clock', 'crash', 'deployment',
                   'protocol_gate', 'injected_protocol', 'blocking_intent', 'pubsub',
                   'replication', 'restart', 'snapshot', 'standing_alone', 'storage_failure', 'takeover', 'watch',
                   'watch_history', 'zones', 'index', 'many_prefixes', 'inspection', 'room', 'copy_progress',
-                  'client_transactions', 'transactions', 'hot_keys', 'snapshot_read',
+                  'client_transactions', 'transactions', 'hot_keys', 'snapshot_read', 'patches', 'small_reads',
                   'scrub', 'bad_disk', 'twins', 'restart_clock', 'static_membership', 'placement', 'discovery', 'wrong_parts',
                   'orderly_stop', 'sick_disk', 'empty_table', 'collection_cache', 'eligible_copies', 'private_copy',
                   'move_progress', 'rollout', 'even_bytes', 'backup_reads', 'homecoming', 'two_tables']

@@ -20,6 +20,7 @@ namespace {
 /// Shows that the runs have reached what they are for.
 struct CrashCoverage {
   std::atomic<std::uint64_t> ingestions = 0;
+  std::atomic<std::uint64_t> patched_entries = 0;  ///< that an opening has found
   std::atomic<std::uint64_t> failed_calls = 0;
   std::atomic<std::uint64_t> power_cuts = 0;
   std::atomic<std::uint64_t> survived_losses = 0;  ///< openings after a loss of synced bytes
@@ -164,6 +165,7 @@ class CrashRun {
       entries[one.key] = one.entry;
     const auto take_entry = [&](std::string_view key, std::string_view value) {
       const rocks::EntryValueView entry = rocks::parse_entry_value(value).value();
+      if (entry.patches != 0) ++coverage_.patched_entries;
       summary.entry_digest += PartitionSummary::digest_of(key.substr(rocks::kEntryPrefixBytes),
                                                           {Value(entry.value), entry.version, {}, entry.expires_at_ms});
       return true;
@@ -215,6 +217,7 @@ void run_crashes(std::uint64_t runs) {
                       coverage.ingestions.load(), coverage.failed_calls.load(), coverage.power_cuts.load(),
                       coverage.survived_losses.load(), coverage.reported_losses.load()));
   CHECK(coverage.ingestions > 0);
+  CHECK(coverage.patched_entries > 0);
   CHECK(coverage.failed_calls > 0);
   CHECK(coverage.power_cuts > 0);
   CHECK(coverage.survived_losses + coverage.reported_losses > 0);

@@ -14,6 +14,7 @@
 
 #include "base/read_file.h"
 #include "copy_source.h"
+#include "patches.h"
 #include "rocksdb_version.h"
 
 namespace dht::testing {
@@ -25,18 +26,19 @@ constexpr std::uint64_t kStages = 4;
 constexpr std::uint64_t kKeysOfStage = 12;
 constexpr std::uint64_t kIngestedKeys = 30;
 
-/// Each stage overwrites half of the keys of the stage before it.
+/// Each stage overwrites half of the keys of the stage before it, and patches one large value.
 std::map<std::string, std::string> entries_of_stage(std::uint64_t stage) {
   std::map<std::string, std::string> entries;
   for (std::uint64_t i = 0; i < kKeysOfStage; ++i)
     entries[std::to_string(stage * kKeysOfStage / 2 + i)] = noise(stage * kKeysOfStage + i, 200);
+  entries["patched"] = noise(0, rocks::kLeastLoggedPatchBytes).insert(stage * 100, "stage");
   return entries;
 }
 
 /// Leaves a table file from a start, one from a flush, an ingested one, and two logs. All entries are synced.
 void fill_small_directory(Trial& trial) {
   ingest_small_copies(trial);
-  trial.open();
+  REQUIRE_FALSE(trial.open().raise_format_for(kNewestProtocol));
   for (std::uint64_t stage = 0; stage < kStages; ++stage) {
     if (stage == 1) {
       trial.close();

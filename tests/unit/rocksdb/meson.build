@@ -33,6 +33,7 @@ if dht_rocksdb_dep.found()
       'partition_files_test.cc',
       'crash_property_test.cc',
       'orphans_test.cc',
+      'patches_test.cc',
     ),
     cpp_args: light_test_args,
     include_directories: [dht_src, dht_rocksdb_src],

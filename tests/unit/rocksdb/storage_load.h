@@ -1,6 +1,6 @@
 // StorageLoad: makes random calls of a storage as a node does, and tells them to the model. The calls are writes,
-// drops, full copies, syncs and reads. With small limits, the storage's own threads flush, compact and free between
-// them.
+// small edits of a large value, drops, full copies, syncs and reads. With small limits, the storage's own threads
+// flush, compact and free between them.
 //
 // Thread rule: one thread.
 #pragma once
@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "damaged_files.h"
+#include "patches.h"
 #include "storage_model.h"
 
 namespace dht::testing {
@@ -26,6 +27,7 @@ class StorageLoad {
       : trial_(trial), model_(model), random_(random) {
     for (PartitionId id = 0; id < StorageModel::kPartitions; ++id)
       partitions_[id] = trial.partition(id);
+    static_cast<void>(trial.storage().raise_format_for(kNewestProtocol));
   }
 
   /// Returns false if a call has failed. The load must then end.
@@ -35,6 +37,7 @@ class StorageLoad {
     // A crash has left a part of a copy.
     if (model_.now().state_before_staging[id]) return drop_partition(id);
     const std::uint64_t chance = below(100);
+    if (chance < 15) return edit(id);
     if (chance < 35) return write(id);
     if (chance < 50) return sync_partition(id);
     if (chance < 60) return read(id);
@@ -75,6 +78,21 @@ class StorageLoad {
     for (Change& change : changes)
       change = {any_key(), below(4) == 0 ? std::nullopt : std::optional(new_entry())};
     return apply(id, changes);
+  }
+  /// All but the first are logged as patches.
+  bool edit(PartitionId id) {
+    const std::string key = "0";
+    const auto found = model_.entries(id).find(key);
+    const bool is_large =
+        found != model_.entries(id).end() && found->second.value.size() >= rocks::kLeastLoggedPatchBytes;
+    std::string value = is_large ? found->second.value : noise(random_(), 2 * rocks::kLeastLoggedPatchBytes);
+    for (std::uint64_t edits = 1 + below(4); edits > 0; --edits) {
+      value.replace(below(value.size()), below(20), noise(random_(), below(30)));
+      StoredEntry entry = new_entry();
+      entry.value = Value(value);
+      if (!apply(id, {{key, entry}})) return false;
+    }
+    return true;
   }
   bool erase_all(PartitionId id) {
     std::vector<Change> changes;
@@ -131,7 +149,7 @@ class StorageLoad {
     if (chance < 2) return drop_partition(id);
     if (chance < 4) return read(id);
     // As in a learner, the first chunk comes before all other writes.
-    if (chance < 25 && !model_.entries(id).empty()) return write(id);
+    if (chance < 25 && !model_.entries(id).empty()) return chance < 8 ? edit(id) : write(id);
     std::vector<Change> chunk;
     for (; !copies_[id].empty() && chunk.size() < kEntriesOfChunk; copies_[id].pop_front())
       chunk.push_back({copies_[id].front(), new_entry()});

@@ -35,6 +35,28 @@ void scan_gives_all(StorageTester& tester) {
     require(tester.contents(partition, max_bytes) == model, "a scan does not give all entries");
 }
 
+void filtered_scan_gives_all(StorageTester& tester) {
+  PartitionStorage& partition = tester.partition();
+  fill(tester, partition, 0, 500);
+  for (int i = 0; i < 20; ++i)
+    tester.put(partition, "wanted/" + std::to_string(i), "value");
+  for (const ScanFilter filter : {ScanFilter{"wanted/", true}, ScanFilter{"wanted/", false}}) {
+    std::set<std::string> keys;
+    for (ScanCursor at = 0; at != kScanEnd;) {
+      const StorageScanResult scanned = tester.wait(start<StorageScanResult>(
+          [&](StorageScanHandler later) { return partition.scan_filtered(at, 300, filter, std::move(later)); }));
+      require(!scanned.error && scanned.chunk.next > at, "a filtered scan fails, or makes no progress");
+      for (const ScannedEntry& found : scanned.chunk.entries) {
+        if (!found.key.starts_with(filter.prefix)) continue;
+        require(!filter.with_values || found.entry.value == "value", "a filtered scan lacks a value that it needs");
+        keys.insert(found.key);
+      }
+      at = scanned.chunk.next;
+    }
+    require(keys.size() == 20, "a filtered scan does not give all entries with its prefix");
+  }
+}
+
 void chunk_keeps_its_size(StorageTester& tester) {
   PartitionStorage& partition = tester.partition();
   fill(tester, partition, 0, 500);
@@ -196,6 +218,7 @@ std::span<const StorageCheck> scan_checks() {
   using enum StorageCheck::Needs;
   static constexpr StorageCheck kChecks[] = {
       {"a scan gives all entries, whatever the size of its chunks", nothing, run_body<scan_gives_all>},
+      {"a filtered scan gives all entries that it asks for", nothing, run_body<filtered_scan_gives_all>},
       {"a chunk of a scan ends soon after max_bytes", nothing, run_body<chunk_keeps_its_size>},
       {"a chunk of a scan has at least one entry where one is left", nothing, run_body<chunk_has_an_entry>},
       {"a scan of nothing, or from the end, gives nothing", nothing, run_body<empty_partition_ends_scan>},

@@ -14,6 +14,7 @@
 #include "log_watch.h"
 #include "network_faults.h"
 #include "observer.h"
+#include "patch_run.h"
 #include "properties/copies.h"
 #include "properties/rest.h"
 #include "replacement_run.h"
@@ -236,6 +237,7 @@ class DamageRun {
 SimulationReport simulate_damage(const SimulationOptions& options) {
   if (options.seed % 3 == 1) return simulate_replacement(options);
   if (options.seed % 6 == 2) return simulate_difference(options);
+  if (options.seed % 12 == 5) return simulate_wrong_bases(options);
   Dice dice(options.seed);
   RoomPlan plan = draw_room_plan(dice, options.nodes);
   Setting& setting = plan.setting;

@@ -7,6 +7,7 @@
 #include <dht/error.h>
 
 #include "model/collection_query.h"
+#include "model/patch.h"
 
 namespace dht::testing::simulation {
 namespace {
@@ -16,6 +17,8 @@ constexpr std::size_t kMostEditsAtOnce = 3;
 constexpr std::size_t kMostUnknownEdits = 3;
 constexpr unsigned kRemoteEditPercent = 25;
 constexpr unsigned kOtherTypePercent = 4;
+constexpr unsigned kLargeKeyPercent = 50;
+constexpr unsigned kWithHomePercent = 30;
 
 /// Asks for the elements with the two names of `read`, and for the size. The answer has the form of the model.
 void send_query(Table& table, std::string_view key, const ModelEdit& read, const TransactionOptions& options,
@@ -45,6 +48,7 @@ EditClient::EditClient(OperationRecorder& recorder, const Losses& losses, const 
 void EditClient::use_next_key() {
   key_ = fmt::format("edited-{}", used_keys_++);
   prefers_hash_ = dice_.percent(50);
+  has_large_field_ = dice_.percent(kLargeKeyPercent);
   is_key_spoiled_ = false;
 }
 
@@ -73,6 +77,7 @@ ModelEdit EditClient::draw_edit() {
     if (drawn < 2) return {pop_members, {std::to_string(dice_.below(3)), std::to_string(dice_.below(1000))}};
     return {drawn < 7 ? add_members : drawn < 9 ? erase_members : find_members, {name(), name()}};
   }
+  if (drawn == 0 && has_large_field_) return {put_fields, {"e", std::string(base::kLeastPatchedBytes, 'x') + name()}};
   if (drawn < 2) return {put_fields, {name(), value(), name(), value()}};
   if (drawn < 3) return {put_absent_fields, {name(), value()}};
   if (drawn < 6) return {add_to_field, {name(), dice_.percent(50) ? "7" : "-3"}};
@@ -96,9 +101,14 @@ void EditClient::send(const Request& request) {
   }
   const std::vector<std::string_view> words(request.edit.words.begin(), request.edit.words.end());
   const Edit edit(*request.edit.kind, words);
-  const TransactionStep step = edit.on(key_);
-  table.transact({&step, 1}, {.deadline = deadline_}, [answer](std::error_code error, const TransactionResult& result) {
-    answer(error, !error && result.steps.at(0).value ? &*result.steps[0].value : nullptr);
+  std::vector<TransactionStep> steps{edit.on(key_)};
+  if (has_large_field_ && dice_.percent(kWithHomePercent)) {
+    has_used_home_ = true;
+    steps.insert(dice_.percent(70) ? steps.begin() : steps.end(), TransactionStep::read("edited-home"));
+  }
+  const std::size_t own = steps.front().key == key_ ? 0 : 1;
+  table.transact(steps, {.deadline = deadline_}, [answer, own](std::error_code error, const TransactionResult& result) {
+    answer(error, !error && result.steps.at(own).value ? &*result.steps[own].value : nullptr);
   });
 }
 
@@ -136,7 +146,8 @@ void EditClient::end_round() {
 
 bool EditClient::check(const std::string& key, const std::vector<AnsweredEdit>& round) {
   const std::optional<std::string> reason = histories_[key].observe(round);
-  if (reason) suspect("exact edits", key, fmt::format("for {} {}", key, *reason));
+  // The loss of a home can undo the edit.
+  if (reason) suspect("exact edits", has_used_home_ ? "" : key, fmt::format("for {} {}", key, *reason));
   return !reason;
 }
 

@@ -1,5 +1,6 @@
 // EditClient edits a key that is a hash at times, and a set at others. It sends up to three edits at once, through
-// members and dht::Clients, and ExactEdits judges the answers.
+// members and dht::Clients, and ExactEdits judges the answers. Some hashes are so large that their edits travel as
+// patches, also in the intents of transactions.
 //
 // Thread rule: that of the timeline.
 #pragma once
@@ -48,6 +49,8 @@ class EditClient final : public MemberClient {
   std::string key_;
   std::size_t used_keys_ = 0;
   bool prefers_hash_ = true;
+  bool has_large_field_ = false;
+  bool has_used_home_ = false;  ///< an edit was part of a transaction with its home in another partition
   std::vector<AnsweredEdit> round_;
   std::size_t in_flight_ = 0;
   bool is_key_spoiled_ = false;

@@ -79,17 +79,22 @@ std::vector<ModelOutcome> model_edit(const ModelEdit& edit, const ModelValue& va
   return {may_change(edit) ? model_insert(edit, value) : model_find(edit, value)};
 }
 
-/// Reads an item of less than 128 bytes, whose length is one byte.
+/// Reads an item of less than 16 KiB, whose length has one or two bytes.
 std::optional<std::string> take_short_item(std::string_view& items) {
-  if (items.empty()) return std::nullopt;
-  const std::size_t size = static_cast<unsigned char>(items.front());
-  if (size >= items.size()) return std::nullopt;
-  std::string item(items.substr(1, size));
-  items.remove_prefix(1 + size);
+  const auto take_byte = [&items]() -> std::size_t {
+    if (items.empty()) return SIZE_MAX / 256;
+    const auto byte = static_cast<unsigned char>(items.front());
+    items.remove_prefix(1);
+    return byte;
+  };
+  std::size_t size = take_byte();
+  if (size >= 128) size += (take_byte() - 1) * 128;
+  if (size > items.size()) return std::nullopt;
+  std::string item(items.substr(0, size));
+  items.remove_prefix(size);
   return item;
 }
 
-/// Returns nullopt unless the bytes are a hash or set with elements, whose names differ.
 std::optional<ModelValue> parse_stored_form(std::string_view bytes) {
   ModelValue value{.is_hash = bytes.starts_with(kHashMark)};
   if (!value.is_hash && !bytes.starts_with(kSetMark)) return std::nullopt;

@@ -24,7 +24,7 @@ struct ModelValue {
   auto operator<=>(const ModelValue&) const = default;  // NOLINT(modernize-use-nullptr): a false positive
 };
 
-/// The words fit the kind, and the values of fields are short: numbers in halves, or letters.
+/// The words fit the kind, and the values of fields have less than 16 KiB: numbers in halves, or letters.
 struct ModelEdit {
   std::optional<Edit::Kind> kind{};  ///< nullopt for a get, or with names for a query; never an edit of a string
   std::vector<std::string> words{};
