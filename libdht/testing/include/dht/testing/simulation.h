@@ -103,6 +103,9 @@
 //   safe replacement     files are set aside only if the new member can join, and go only beside the minimum of copies
 //   no false notice      `possible_loss` stays empty
 //
+// In a twelfth of the damage runs backups get patches for bases that their storage has lost or changed. Each copy must
+// end with the right value, and must keep its role.
+//
 // In a sixth of the damage runs one of three copies has wrong values with right checksums, and a scrub has found that.
 // Members then restart, pause, drain, join and leave, one fault at a time, or several stop together. In the end the
 // disk is replaced:
