@@ -109,7 +109,7 @@ void Polls::announce_feeds(Poll poll, wire::PollAnswer answer, ReplicaActions& e
 }
 
 void Polls::list_for(Poll poll, const ClusterTime& time, ReplicaActions& effects) {
-  auto result = copy_.storage.scan_prefix(poll.prefix, poll.fields.position, poll.fields.page_bytes);
+  auto result = copy_.storage.scan_filtered({.prefix = poll.prefix}, poll.fields.position, poll.fields.page_bytes);
   sequencer_.when_done(std::move(result), effects,
                        [this, time, poll = std::move(poll)](StorageScanResult scanned, ReplicaActions& later) mutable {
                          finish_listing(std::move(poll), std::move(scanned), time, later);
