@@ -261,8 +261,8 @@ TEST_CASE("a read may wait for the longest time that a duration can hold") {
 
 TEST_CASE("a page has no more entries than wanted, and ends in time although no key has the prefix") {
   Cluster cluster({.nodes = 2, .node = {.partitions = 2}});
-  for (int i = 0; i < 300; ++i)
-    cluster.table(0).put("key" + std::to_string(i), std::string(20'000, 'x'));
+  for (int i = 0; i < 6000; ++i)
+    cluster.table(0).put(std::string(1000, 'k') + std::to_string(i), "x");
   CHECK(cluster.table(0).list(0, {.with_values = false, .page_entries = 7}).entries.size() == 7);
   const dht::TablePage none = cluster.table(0).list(0, {.prefix = "other", .page_bytes = 1});
   CHECK(none.entries.empty());

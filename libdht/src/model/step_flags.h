@@ -19,8 +19,10 @@ inline constexpr std::int64_t kMarksAbsence = INT64_MIN + 4;
 /// For a read: `StepResult::ttl` is the entry's expiry in cluster time, but at most Ttl::kLongest. For a put: `ttl` is
 /// such an expiry. So an expiry can move to another partition unchanged.
 inline constexpr std::int64_t kAbsoluteExpiry = INT64_MIN + 8;
+/// For a read: no backup answers it, so an answer shows that the primary is alive.
+inline constexpr std::int64_t kAsksPrimary = INT64_MIN + 16;
 
-constexpr bool has_flags(const TransactionStep& step) noexcept { return step.amount < INT64_MIN + 16; }
+constexpr bool has_flags(const TransactionStep& step) noexcept { return step.amount < INT64_MIN + 32; }
 /// The step must be no `add`.
 constexpr bool has_flag(const TransactionStep& step, std::int64_t flag) noexcept {
   return has_flags(step) && (step.amount & flag) == flag;

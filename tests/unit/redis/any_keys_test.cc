@@ -74,7 +74,7 @@ TEST_CASE_FIXTURE(Recorded, "a command or EXEC that computes nothing is one tran
 }
 
 TEST_CASE_FIXTURE(Recorded, "an EXEC reads and guards only the keys of commands that compute or have failed") {
-  CHECK(transactions_of("MULTI\nINCR a\nSETBIT b 1 1\nSET c x\nEXEC") == Transactions{"b", "b a b c"});
+  CHECK(transactions_of("MULTI\nINCR a\nINCRBYFLOAT b 1\nSET c x\nEXEC") == Transactions{"b", "b a b c"});
   CHECK(transactions_of("MULTI\nINCR a\nINCR c\nINCR d\nEXEC") == Transactions{"a c d", "c", "c a d"});
   CHECK(replies.ends_with("*3\r\n:2\r\n-ERR value is not an integer or out of range\r\n:1\r\n"));
   wire.ask("MSET e x f x g x");
@@ -85,15 +85,15 @@ TEST_CASE_FIXTURE(Recorded, "an EXEC reads and guards only the keys of commands 
 TEST_CASE_FIXTURE(Recorded, "an EXEC may compute on more keys than one partition allows") {
   std::string lines = "MULTI\n";
   for (int key = 0; key < 1500; ++key)
-    lines += fmt::format("SETBIT {} 7 1\n", key);
+    lines += fmt::format("INCRBYFLOAT {} 7\n", key);
   CHECK(transactions_of(lines + "EXEC").size() == 2);
-  CHECK(replies.ends_with("*1500\r\n" + repeated(":0\r\n", 1500)));
+  CHECK(replies.ends_with("*1500\r\n" + repeated("$1\r\n7\r\n", 1500)));
 }
 
 TEST_CASE_FIXTURE(Recorded, "--redis-exec by-slot splits only what needs no single transaction") {
   service.exec_by_slot = true;
   CHECK(transactions_of("MSET a 1 b 2") == Transactions{"a", "b"});
-  CHECK(transactions_of("MULTI\nINCR a\nSETBIT b 1 1\nDBSIZE\nEXEC") == Transactions{"a", "b", "b b"});
+  CHECK(transactions_of("MULTI\nINCR a\nINCRBYFLOAT b 1\nDBSIZE\nEXEC") == Transactions{"a", "b", "b b"});
   CHECK(transactions_of("WATCH a\nMULTI\nINCR a\nDEL b\nEXEC") == Transactions{"a", "a a b"});
   CHECK(transactions_of("MULTI\nSET b 7\nRENAME b a\nGET a\nEXEC").size() == 2);
   CHECK(replies.ends_with("*3\r\n+OK\r\n+OK\r\n$1\r\n7\r\n"));

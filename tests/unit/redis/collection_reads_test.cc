@@ -76,13 +76,13 @@ struct RemoteCollections {
   }
 
   std::size_t reply_bytes = 0;  ///< between the nodes, during the last `ask`
-  dht::testing::Cluster cluster{{.node = {.partitions = 1, .max_value_bytes = 1 << 16, .max_memory_bytes = 1 << 22},
-                                 .on_new_process = [this](const dht::testing::NewProcess& process) {
-                                   auto counting =
-                                       std::make_shared<ReadCountingTransport>(process.parts.transport, reply_bytes);
-                                   process.parts.transport = counting.get();
-                                   return counting;
-                                 }}};
+  dht::testing::Cluster cluster{
+      {.node = {.partitions = 1, .max_value_bytes = 1 << 16, .max_memory_bytes = 1 << 22, .read_at_backups = false},
+       .on_new_process = [this](const dht::testing::NewProcess& process) {
+         auto counting = std::make_shared<ReadCountingTransport>(process.parts.transport, reply_bytes);
+         process.parts.transport = counting.get();
+         return counting;
+       }}};
   dht::Node& node = cluster.node(cluster.node(0).map()->partitions[0].primary == cluster.node(0).id() ? 1 : 0);
   NodeClusterAdmin admin{node, ""};
   listener::ConnectionLimits limits;

@@ -134,7 +134,7 @@ std::vector<dht::StepResult> transact(MaybeEntry& entry, std::span<const Step> s
   dht::base::TransactionRun run(steps);
   run.set_entry(0, entry);
   REQUIRE(!run.run(dht::base::kCopyTimeMs, max_value_bytes, [] { return dht::Version{1}; }));
-  entry = run.keys()[0].entry;
+  if (run.keys()[0].is_changed) entry = run.keys()[0].entry;
   return run.result().steps;
 }
 

@@ -89,15 +89,15 @@ TEST_CASE_FIXTURE(ServedCluster, "a write with a key or value that only this ser
   const std::vector<std::string> refused{resp_command({"INCR", ""}), resp_command({"INCR", reserved}),
                                          resp_command({"SET", "b", too_large}), resp_command({"HSET", "", "f", "v"})};
   for (const std::string& command : refused) {
-    wire.ask("MULTI\nDECR a\n" + command);
-    CHECK(wire.ask("EXEC").starts_with("*2\r\n-"));
-    CHECK(wire.ask("EXISTS a") == ":0\r\n");
+    ask(plain, "MULTI\nDECR a\n" + command);
+    CHECK(ask(plain, "EXEC").starts_with("*2\r\n-"));
+    CHECK(ask(plain, "EXISTS a") == ":0\r\n");
   }
-  wire.ask("MULTI\nDECR a\n" + resp_command({"GET", ""}));
-  CHECK(wire.ask("EXEC").starts_with("*2\r\n:-1\r\n-ERR "));
+  ask(plain, "MULTI\nDECR a\n" + resp_command({"GET", ""}));
+  CHECK(ask(plain, "EXEC").starts_with("*2\r\n:-1\r\n-ERR "));
   service.exec_by_slot = true;
-  wire.ask("MULTI\nDECR a\n" + refused.front());
-  CHECK(wire.ask("EXEC").starts_with("*2\r\n:-2\r\n-ERR "));
+  ask(plain, "MULTI\nDECR a\n" + refused.front());
+  CHECK(ask(plain, "EXEC").starts_with("*2\r\n:-2\r\n-ERR "));
 }
 
 /// Each value, and the reply to each single command of the tests, is far below the limit.

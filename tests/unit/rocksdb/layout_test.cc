@@ -57,7 +57,7 @@ TEST_CASE("malformed bytes are refused") {
   CHECK_FALSE(parse_entry_value("\0\0\0\0\0\0\0\0"s));
   CHECK_FALSE(parse_entry_value("\1\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0"s));
   CHECK_FALSE(parse_entry_value("\2\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0"s));
-  CHECK_FALSE(parse_entry_value("\4\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0"s));
+  CHECK_FALSE(parse_entry_value("\10\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0"s));
   CHECK_FALSE(parse_expiry_key("x"));
   CHECK_FALSE(parse_partition_value("\0\0\0"s));
   CHECK_FALSE(parse_partition_value(std::string(17, '\1')));

@@ -56,13 +56,15 @@ class HarmedPartition final : public PartitionStorageDecorator {
 
 class HarmedStorage final : public StorageDecorator {
  public:
-  HarmedStorage(std::unique_ptr<Storage> below, BaseHarm& harm) : StorageDecorator(std::move(below)), harm_(harm) {}
+  HarmedStorage(NodeStorage below, BaseHarm& harm)
+      : StorageDecorator(below.get()), below_(std::move(below)), harm_(harm) {}
 
   std::unique_ptr<PartitionStorage> open(const StoredPartitionId& name, const PartitionOptions& options) override {
     return std::make_unique<HarmedPartition>(inner().open(name, options), harm_);
   }
 
  private:
+  const NodeStorage below_;
   BaseHarm& harm_;
 };
 
@@ -167,7 +169,7 @@ class WrongBaseRun {
   void check_copies(const PartitionRecord& before) {
     if (record() != before) findings_.add("a backup keeps its role", "the holders of the partition have changed");
     const std::optional<Entry> entry = cluster_.table(0).get(kPatchedKey);
-    if (Hash(cluster_.table(0), std::string(kPatchedKey)).fields() != fields_)
+    if (dht::Hash(cluster_.table(0), std::string(kPatchedKey)).fields() != fields_)
       findings_.add("no wrong value", "the hash has other fields than were put");
     for (std::size_t place = 0; place < kNodes; ++place) {
       const auto& entries = storage_watch_.of(place, cluster_.node(0).map()->table(), partitions_.of(kPatchedKey));

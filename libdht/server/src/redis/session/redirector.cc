@@ -4,6 +4,7 @@
 #include <string>
 #include <utility>
 
+#include "model/step_flags.h"
 #include "redis/protocol/error_texts.h"
 
 namespace dhtd::redis {
@@ -59,7 +60,8 @@ void Redirector::begin_probe(const CommandCall& call, std::span<const SlotOwner>
   probe_ = {.begun = call.service.now()};
   Translation reads{.reply = reply_existed_count};
   for (const SlotOwner& owner : owners) {
-    if (!owner.is_self && !owner.ranges.empty()) reads.steps.push_back(read_without_value(owner.sample_key));
+    if (owner.is_self || owner.ranges.empty()) continue;
+    reads.steps.push_back({.key = owner.sample_key, .amount = dht::base::kAsksPrimary});
   }
   run_key_job({call.service, call.host, call.service.unchecked_table}, std::move(reads), RespVersion::two,
               [this](const JobResult& result) { probe_->outcome = result.error; });

@@ -12,6 +12,8 @@ bool LocalBackup::run(std::span<const TransactionStep> steps, TransactionResult&
     return step.action == TransactionStep::Action::read && step.returns != TransactionStep::Returns::nothing &&
            !base::has_query(step);
   };
+  const auto asks_primary = [](const TransactionStep& step) { return base::has_flag(step, base::kAsksPrimary); };
+  if (std::ranges::any_of(steps, asks_primary)) return false;
   const bool is_partial = std::ranges::none_of(steps, returns_value);
   base::TransactionRun run(steps);
   std::uint64_t now_ms = 0;
