@@ -4,7 +4,9 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
+#include <string_view>
 #include <utility>
 
 #include <doctest/doctest.h>
@@ -80,6 +82,44 @@ TEST_CASE_FIXTURE(LargeValue, "the next primary applies the patch in an intent")
   cluster.restart(1);
   check_nothing_is_left();
   check_copies();
+}
+
+TEST_CASE_FIXTURE(LargeValue, "a large put with a wrong version tells that the key exists") {
+  std::optional<dht::WriteResult> refused;
+  cluster.table(1).put(b, value, {.precondition = Precondition::matches(1)},
+                       [&](std::error_code error, const dht::WriteResult& result) {
+                         CHECK(error == dht::Errc::precondition_failed);
+                         refused = result;
+                       });
+  REQUIRE(cluster.run_until([&] { return refused.has_value(); }, 5s));
+  CHECK(refused.value_or(dht::WriteResult{}).existed);
+}
+
+TEST_CASE("an intent whose base has another version frees its keys, and the log says so") {
+  std::string log;
+  const auto note = [&](dht::LogLevel, std::string_view line) { log += line; };
+  Accounts site({.node = {.partitions = kPartitions, .replicas = 1, .log = note}, .durable = true});
+  Cluster& cluster = site.cluster;
+  const std::string beside = site.key_beside(site.b, "x");
+  const dht::Edit append(dht::Edit::Kind::append, {"!"});
+  cluster.table(1).put(site.b, std::string(kLargeBytes, 'v'));
+  site.break_frames(
+      [](const dht::Address&, MessageType type) { return type == MessageType::finish || type == MessageType::push; });
+  REQUIRE_FALSE(site.run(0, {Step::add(site.a, 1), append.on(site.b), Step::add(beside, 7)}).error);
+  cluster.crash(1);
+  {
+    const dht::ClusterMapPtr map = cluster.node(0).map();
+    const auto storage = cluster.disk(1).open(cluster.scheduler(0), {});
+    const auto partition = storage->open({map->table(), partition_of(site.b)}, {.scan_seed = map->settings.scan_seed});
+    const dht::StorageChange other{.key = site.b, .value = "other", .version = 1};
+    REQUIRE(partition->apply({&other, 1}, partition->state(), nullptr));
+  }
+  site.heal();
+  cluster.restart(1);
+  site.check_nothing_is_left();
+  CHECK(read(cluster, 2, site.b) == "other");
+  CHECK(read(cluster, 2, beside) == "7");
+  CHECK(log.find("a transaction has lost its change of one entry") != std::string::npos);
 }
 
 TEST_CASE_FIXTURE(LargeValue, "a stalled backup gets whole values before the patched ones use up the memory") {

@@ -5,8 +5,8 @@
 //   user.put("name", "Anna");
 //   user.increment("visits");
 //
-// The primary applies each change, so clients that change one entry at the same time need no retry. A change rewrites
-// the whole entry.
+// The primary applies each change, so clients that change one entry at the same time need no retry. The CPU time of a
+// change grows with the entry.
 //
 // Errors: those of Table, and wrong_type.
 //

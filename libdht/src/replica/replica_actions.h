@@ -117,8 +117,9 @@ struct ReplicaActions {
   bool recalls = false;           ///< call `GivenGrants::send_recalls` before the unlock
   /// The replica now serves: call `Expiry::begin_grace` before the unlock. Waiting operations can then continue.
   bool opened = false;
-  bool unblocks = false;         ///< an intent or a transaction has ended: run the parked operations again
-  bool has_ledger_work = false;  ///< the partition has an intent or a decision that `LedgerSweep` may not know
+  bool unblocks = false;           ///< an intent or a transaction has ended: run the parked operations again
+  bool has_ledger_work = false;    ///< the partition has an intent or a decision that `LedgerSweep` may not know
+  bool has_dropped_patch = false;  ///< an intent was applied without the change of an entry that had another version
 
   // Each `answer` takes the result of one of the replica's methods. It passes an outcome to the handler after the step.
   // If the result is nullopt, the replica has taken the handler and answers later.

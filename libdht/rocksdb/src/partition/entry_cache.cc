@@ -4,6 +4,8 @@
 #include <utility>
 #include <vector>
 
+#include "patches.h"
+
 namespace dht::rocks {
 namespace {
 
@@ -11,6 +13,7 @@ using storage::Record;
 
 /// For a larger entry the look-up in RocksDB costs little beside the copying.
 constexpr std::uint64_t kLargestEntryBytes = std::uint64_t{16} * 1024;
+static_assert(kLargestEntryBytes < kLeastLoggedPatchBytes);
 /// A cache takes at most this many even shares of the budget. So caches that fall idle leave room for the others.
 constexpr std::uint64_t kMostShares = 4;
 /// Bounds the work of one `put`.

@@ -106,6 +106,11 @@ void ClusterSession::after_unlock(ReplicaActions& effects) {
     done.handler(done.error);
   for (auto& scan : effects.scans)
     scan.handler(std::move(scan.scanned));
+  if (effects.has_dropped_patch) {
+    log_(LogLevel::error,
+         "a transaction has lost its change of one entry, because the copies of that entry differed. Its other changes "
+         "are applied. Run `dht verify`, and check the disks and the memory of the members that it names");
+  }
   if (effects.doubts != replica::MergeConflicts{}) {
     const base::Lock lock(mutex_);
     doubts_ += effects.doubts;

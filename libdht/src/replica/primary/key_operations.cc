@@ -149,9 +149,7 @@ std::optional<WriteOutcome> KeyOperations::write(const WriteRequest& request, co
 
 std::optional<WriteOutcome> KeyOperations::start_write(WriteJob& job, WriteHandler& handler, ReplicaActions& effects) {
   // A transaction reads the value, too.
-  const bool may_be_patch = job.request.value.size() >= base::kLeastPatchedBytes &&
-                            job.precondition.kind == Precondition::Kind::version && sequencer_.sends_patches();
-  if (job.precondition.kind == Precondition::Kind::value || job.shortage.exists || may_be_patch) {
+  if (job.precondition.kind == Precondition::Kind::value || job.shortage.exists) {
     write_as_transaction(job, std::move(handler), effects);
     return std::nullopt;
   }
@@ -181,6 +179,12 @@ std::optional<WriteOutcome> KeyOperations::apply_write(WriteJob& job, const Stor
   }
   if (job.request.kind == WriteRequest::Kind::erase && !job.existed) {
     return answer_unchanged(job.key(), {{}, {0, false}}, handler);
+  }
+  // A transaction reads the old value, which a patch needs.
+  if (job.request.value.size() >= base::kLeastPatchedBytes && job.precondition.kind == Precondition::Kind::version &&
+      sequencer_.sends_patches()) {
+    write_as_transaction(job, std::move(handler), effects);
+    return std::nullopt;
   }
   effects.touched_bytes += job.request.value.size();
   copy_.options.note_value(job.key(), job.request.value);

@@ -210,22 +210,24 @@ void Ledger::expand_then_end(FinishJob job, ReplicaActions& effects) {
     const std::optional<StorageReadResult> base = copy_.storage.get(*key);
     if (!base) {
       auto go_on = [this, job = std::move(job)](const StorageReadResult& late, ReplicaActions& later) mutable {
-        if (!take_base(job, late)) return job.refuse(later);
+        if (!take_base(job, late, later)) return job.refuse(later);
         expand_then_end(std::move(job), later);
       };
       return sequencer_.await<StorageReadResult>({}, std::move(go_on));
     }
-    if (!take_base(job, *base)) return job.refuse(effects);
+    if (!take_base(job, *base, effects)) return job.refuse(effects);
   }
   end_intent(std::move(job), effects);
 }
 
-/// Returns false if another copy must apply the intent. The key is locked, so its entry has another version only after
-/// an accepted loss. The change is then lost with its base, because no later attempt could do better.
-bool Ledger::take_base(FinishJob& job, const StorageReadResult& base) {
+/// Returns false if another copy must apply the intent. The key is locked, so its entry has another version only if
+/// copies have differed. No copy may have the base then, so the change is dropped instead of blocking its keys for
+/// ever.
+bool Ledger::take_base(FinishJob& job, const StorageReadResult& base, ReplicaActions& effects) {
   if (base.error || !sequencer_.may_answer()) return false;
   const Expansion::Base verdict = job.expansion.value().take(base.entry);
   if (verdict != Expansion::Base::fits) job.patches = {};
+  effects.has_dropped_patch |= verdict == Expansion::Base::other_version;
   if (verdict == Expansion::Base::damaged) copy_.storage.note_hole();
   return verdict != Expansion::Base::damaged;
 }

@@ -77,7 +77,7 @@ class Ledger {
   bool take_ledger(LoadJob& job, const std::optional<StoredEntry>& entry);
   void end_load(LoadJob job, bool is_complete, ReplicaActions& effects);
   void expand_then_end(FinishJob job, ReplicaActions& effects);
-  bool take_base(FinishJob& job, const StorageReadResult& base);
+  bool take_base(FinishJob& job, const StorageReadResult& base, ReplicaActions& effects);
   void end_intent(FinishJob job, ReplicaActions& effects);
   void note_written(const StoredIntent& intent, ReplicaActions& effects) const;
   StoredLedger to_stored() const;

@@ -14,7 +14,7 @@ bool LocalBackup::run(std::span<const TransactionStep> steps, TransactionResult&
   };
   const auto asks_primary = [](const TransactionStep& step) { return base::has_flag(step, base::kAsksPrimary); };
   if (std::ranges::any_of(steps, asks_primary)) return false;
-  const bool is_partial = std::ranges::none_of(steps, returns_value);
+  const bool is_partial = !std::ranges::all_of(steps, returns_value);
   base::TransactionRun run(steps);
   std::uint64_t now_ms = 0;
   for (std::size_t i = 0; i < run.keys().size(); ++i) {

@@ -1,6 +1,7 @@
 #include "node/session/replication/replication_streams.h"
 
 #include <algorithm>
+#include <cstdint>
 #include <memory>
 #include <string>
 #include <utility>
@@ -12,6 +13,11 @@
 #include "wire/message_type.h"
 
 namespace dht::node {
+namespace {
+
+constexpr std::uint16_t kPatchesProtocol = 6;
+
+}  // namespace
 
 void ReplicationStreams::send_pieces(PartitionSlot& slot, ReplicaActions& effects) {
   watch_followers(slot.replica->partition());
@@ -58,10 +64,10 @@ bool ReplicationStreams::has_congested_backup(PartitionId partition) const {
 /// If an older process has replaced the follower since, it closes the connection, and the stream begins again.
 bool ReplicationStreams::takes_patches(NodeId follower) const {
   const ClusterMapPtr map = table_.map();
-  if (map->least_protocol >= kNewestProtocol) return true;
+  if (map->least_protocol >= kPatchesProtocol) return true;
   const NodeRecord* const record = map->find(follower);
   return record != nullptr &&
-         transport_.protocol_of({record->address, map->cluster, follower}, Lane::replication) >= kNewestProtocol;
+         transport_.protocol_of({record->address, map->cluster, follower}, Lane::replication) >= kPatchesProtocol;
 }
 
 void ReplicationStreams::watch_followers(PartitionId partition) {

@@ -265,7 +265,7 @@ void Primary::list(const request::ListPartition& request, PageHandler handler) {
   // The statistics count expired entries until the sweep erases them. So scan if the sweep is far behind.
   if (request.only_counts && request.prefix.empty() && request.from == 0 &&
       !role_.expiry().may_have_overdue(table_.cluster_time(now_))) {
-    return count(std::move(handler));
+    return count_in_page(std::move(handler));
   }
   const std::size_t page_bytes = std::min<std::size_t>(request.page_bytes, request.page_entries * kUsualEntryBytes);
   std::size_t scan_bytes = std::max(page_bytes, request.prefix.empty() ? kUsualEntryBytes : kPrefixScanBytes);
@@ -280,7 +280,7 @@ void Primary::list(const request::ListPartition& request, PageHandler handler) {
 
 /// The statistics are exact while no call of the storage is in flight. They include pending writes, so the answer
 /// waits for these.
-void Primary::count(PageHandler handler) {
+void Primary::count_in_page(PageHandler handler) {
   auto read = [&replica = *slot_.replica, &sequencer = role_.sequencer(),
                handler = std::move(handler)](ReplicaActions& later) mutable {
     auto answer = [entries = replica.statistics().entries, inner = std::move(handler)](std::error_code error) mutable {

@@ -140,7 +140,7 @@ class Primary {
   /// Returns `write()`, and sets `ReplicaActions::grown_bytes`. `added_bytes` ignores the entries that are replaced.
   template <typename Write>
   auto measure_growth(std::uint64_t added_bytes, Write write);
-  void count(PageHandler handler);
+  void count_in_page(PageHandler handler);
   std::uint32_t count_at_once();
   /// `read` has the entries from `request.from` up to `read.next`, where the scan begins.
   void scan_for_page(const request::ListPartition& request, ScanChunk read, std::size_t scan_bytes,
