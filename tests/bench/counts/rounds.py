@@ -2,15 +2,16 @@
 import itertools
 import random
 import re
-from collections.abc import Sequence
+import socket
+from collections.abc import Mapping, Sequence
 from contextlib import ExitStack
 
+from features import NUMBER
 from harness import require
 from harness.clients import Client
 from lockstep import Lockstep
-from rows import Row
+from rows import KEYS, Row
 
-KEYS = 10_000
 REFUSAL = re.compile(rb"HTTP/1.1 [345]|^\$?-", re.MULTILINE)
 
 
@@ -23,24 +24,31 @@ class Rounds:
         self._sockets = [stack.enter_context(Client(port)).socket for port in ports]
         self._serials = {client: itertools.count() for client in self._sockets}
 
+    def prepare(self) -> None:
+        for command in self._row.preparation():
+            self._exchange({self._sockets[0]: command}, re.compile(NUMBER))
+
     def run(self, rounds: int) -> None:
         """Sends each random key to each node once, so the share of forwarded requests does not depend on the map."""
         nodes = len(self._cluster.ports)
         assert rounds % nodes == 0
         for _ in range(rounds // nodes):
             # The requests of a round share no key, so no transaction waits for another.
-            keys = self._random.sample(range(0, KEYS, self._row.keys_per_request),
-                                       self._row.connections * self._row.depth)
+            keys = self._random.sample(self._row.keys, self._row.connections * self._row.depth)
             for first in range(nodes):
                 self.send(keys, first)
 
     def send(self, keys: Sequence[int], first_connection: int = 0) -> None:
         row = self._row
-        received = dict.fromkeys(self._sockets[first_connection:][:row.connections], b"")
-        for number, client in enumerate(received):
-            client.sendall(b"".join(row.request(key, next(self._serials[client]))
-                                    for key in keys[number::row.connections]))
-        expected = row.responses()
+        pipelines = {client: b"".join(row.request(key, next(self._serials[client]), self._random)
+                                      for key in keys[number::row.connections])
+                     for number, client in enumerate(self._sockets[first_connection:][:row.connections])}
+        self._exchange(pipelines, row.responses())
+
+    def _exchange(self, pipelines: Mapping[socket.socket, bytes], expected: re.Pattern[bytes]) -> None:
+        for client, pipeline in pipelines.items():
+            client.sendall(pipeline)
+        received = dict.fromkeys(pipelines, b"")
         while received:
             for client in self._cluster.run(list(received)):
                 piece = client.recv(1 << 16)
@@ -49,7 +57,7 @@ class Rounds:
                     del received[client]
                 else:
                     require(piece and not REFUSAL.search(received[client]),
-                            f"{row}: wrong response or closed connection: {received[client][-400:]!r}")
+                            f"{self._row}: wrong response or closed connection: {received[client][-400:]!r}")
 
 
 def fill(cluster: Lockstep) -> None:

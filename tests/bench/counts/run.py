@@ -7,6 +7,7 @@ A row is named SETUP PROTOCOL OPERATION CONNECTIONSxPIPELINE, and then what chan
     disk   one node that syncs each write. Its storage threads run freely, so a figure is the median of five
 
 The operations mget and mset have two keys, nearly always in two partitions: a snapshot, and a transaction.
+features.py describes the operations on collections, on large strings and on the whole table.
 """
 import argparse
 import json
@@ -26,14 +27,13 @@ from harness.nodes import Servers
 from lockstep import INSTRUMENT, Lockstep
 from rounds import Rounds, fill
 from rows import ROWS, Row
-from verdict import TOLERANCE, Counts, rises, toolchain_differences
+from verdict import TOLERANCE, WIDE_TOLERANCE, Counts, rises, toolchain_differences
 
 RECORDED = Path(__file__).with_name("recorded.json")
 RECORD_COMMAND = "ninja -C build/release record_counts"
 SKIPPED = 77
 # The first requests of a connection cost more.
 WARM_UP_ROUNDS = 9
-ROUNDS_BY_CONNECTIONS = {1: 150, 16: 12, 64: 24}
 
 
 def toolchain(dhtd: Path) -> dict[str, str]:
@@ -48,9 +48,10 @@ def toolchain(dhtd: Path) -> dict[str, str]:
 
 
 def count_row(cluster: Lockstep, row: Row, keep: Path | None) -> Counts:
-    count = ROUNDS_BY_CONNECTIONS[row.connections]
+    count = row.rounds
     with ExitStack() as stack:
         rounds = Rounds(stack, cluster, row)
+        rounds.prepare()
         rounds.run(WARM_UP_ROUNDS)
         samples = [cluster.count(partial(rounds.run, count), keep / str(row).replace(" ", "-") if keep else None)
                    for _ in range(5 if row.setup == "disk" else 1)]
@@ -60,7 +61,7 @@ def count_row(cluster: Lockstep, row: Row, keep: Path | None) -> Counts:
 
 
 def measure(options: argparse.Namespace, rows: list[Row]) -> Iterator[tuple[str, Counts]]:
-    print(f"{'':30} instructions  system calls")
+    print(f"{'':32} instructions  system calls")
     for setup, of_setup in groupby(rows, lambda row: row.setup):
         with Servers(options.dhtd.absolute(), patience=300) as servers:
             cluster = Lockstep(servers, options.library.absolute(), 3 if setup == "three" else 1, setup == "disk")
@@ -68,7 +69,7 @@ def measure(options: argparse.Namespace, rows: list[Row]) -> Iterator[tuple[str,
             cluster.tell_nodes(INSTRUMENT)
             for row in of_setup:
                 counts = count_row(cluster, row, options.keep)
-                print(f"{row!s:30} {counts['instructions']:12} {counts['system calls']:13.3f}", flush=True)
+                print(f"{row!s:32} {counts['instructions']:12} {counts['system calls']:13.3f}", flush=True)
                 yield str(row), counts
 
 
@@ -79,11 +80,13 @@ def check(options: argparse.Namespace, rows: list[Row]) -> int:
               f"To judge a change here, record its parent commit first: {RECORD_COMMAND}")
         return SKIPPED
     measured = dict(measure(options, rows))
-    if risen := rises(recorded["rows"], measured):
-        print(*risen, f"FAILED: a count must rise by less than {TOLERANCE:.0%}. Find the cause with --keep and "
-              f"callgrind_annotate. If the cost is intended, record it: {RECORD_COMMAND}", sep="\n")
+    noisy = {str(row) for row in rows if row.is_noisy}
+    if risen := rises(recorded["rows"], measured, noisy):
+        print(*risen, f"FAILED: a count must rise by less than {TOLERANCE:.0%}, or {WIDE_TOLERANCE:.0%} if its request "
+              "visits each partition. Find the cause with --keep and callgrind_annotate. "
+              f"If the cost is intended, record it: {RECORD_COMMAND}", sep="\n")
         return 1
-    if rises(measured, recorded["rows"]):
+    if rises(measured, recorded["rows"], noisy):
         print(f"Some counts have fallen. To guard the gain, record them: {RECORD_COMMAND}")
     if any(count < recorded["rows"][row][name] * 0.8 for row in measured for name, count in measured[row].items()):
         print("FAILED: a count has fallen by a fifth. Unless a change explains that, the profile is incomplete.")

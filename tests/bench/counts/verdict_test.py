@@ -16,6 +16,11 @@ class VerdictTest(unittest.TestCase):
         self.assertEqual(rises(row(1000), row(1030)), ["get: 1030 instructions instead of 1000 (+3.0%)"])
         self.assertEqual(rises(row(1000), row(900, 3)), ["get: 3 system calls instead of 2 (+50.0%)"])
 
+    def test_a_noisy_row_fails_only_from_a_quarter_on(self):
+        self.assertEqual(rises(row(1000), row(1249), noisy={"get"}), [])
+        self.assertEqual(rises(row(1000), row(1250), noisy={"get"}),
+                         ["get: 1250 instructions instead of 1000 (+25.0%)"])
+
     def test_a_new_or_missing_row_fails(self):
         self.assertEqual(rises({}, row(1)), ["get: not both measured and recorded"])
         self.assertEqual(rises(row(1), {}), ["get: not both measured and recorded"])
