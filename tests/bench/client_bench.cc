@@ -4,6 +4,11 @@
 //   bench_client client GETS KEYS PORT          the port of any node
 //   bench_client hiredis GETS KEYS PORT         the Redis Cluster port of any node
 //   bench_client first TIMES 0 PORT             prints the median time from construction to the first answer instead
+//
+// The load of the part "interfaces". table_calls.h describes its input and output.
+//
+//   bench_client remote ELEMENTS KEYS PORT      through a dht::Client
+//   bench_client embedded ELEMENTS KEYS 0       through a dht::Node in this process
 #include <algorithm>
 #include <chrono>
 #include <cstdint>
@@ -20,6 +25,9 @@
 #include <hiredis/hiredis.h>
 
 #include <dht/client.h>
+#include <dht/node.h>
+
+#include "table_calls.h"
 
 namespace {
 
@@ -135,7 +143,8 @@ double median_first_answer_us(const std::string& server, std::size_t times) {
 
 int main(int argc, char** argv) try {
   const std::vector<std::string> arguments(argv + 1, argv + argc);
-  if (arguments.size() != 4) throw std::invalid_argument("usage: bench_client client|hiredis|first COUNT KEYS PORT");
+  if (arguments.size() != 4)
+    throw std::invalid_argument("usage: bench_client client|hiredis|first|remote|embedded COUNT KEYS PORT");
   const std::size_t count = std::stoul(arguments[1]);
   Keys keys(std::stoul(arguments[2]));
   for (std::size_t i = 0; i < keys.size(); ++i)
@@ -144,6 +153,14 @@ int main(int argc, char** argv) try {
   if (arguments[0] == "client") std::cout << cpu_us_per_get(ClientLoad(server, keys), count) << '\n';
   if (arguments[0] == "hiredis") std::cout << cpu_us_per_get(HiredisLoad(std::stoi(arguments[3]), keys), count) << '\n';
   if (arguments[0] == "first") std::cout << median_first_answer_us(server, count) << '\n';
+  if (arguments[0] == "remote") {
+    dht::Client client{{.servers = server}};
+    table_calls::take_turns(client, count, keys);
+  }
+  if (arguments[0] == "embedded") {
+    dht::Node node{{.listen = "127.0.0.1:0"}};
+    table_calls::take_turns(node, count, keys);
+  }
 } catch (const std::exception& error) {
   std::cerr << error.what() << '\n';
   return 1;

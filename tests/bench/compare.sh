@@ -3,8 +3,8 @@
 #
 #   sh tests/bench/compare.sh [--brief] [--turns N] [--write PAGE] [--dhtd FILE] [--redis-server FILE] [PART...]
 #
-# Without PART, the parts of RESULTS.md run, for at most twenty minutes after the build:
-#   memory cluster durable hashes scripts pubsub client watches listings heavy transfers production
+# Without PART, the parts of RESULTS.md run, for at most 25 minutes after the build:
+#   memory cluster durable hashes scripts pubsub client interfaces watches listings heavy breadth transfers production
 # These parts only print their figures, and take up to minutes each:
 #   single forwarded copies connections threads idle start disk peers large tail move growth eviction ends tls export
 # --write tests/bench/RESULTS.md rewrites the page's tables and its chart.

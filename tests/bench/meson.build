@@ -78,16 +78,16 @@ if benchmark_dep.found()
                                        dependencies: [crypto_dep, fmt_dep, threads_dep])
       executable('bench_zipf_load', 'compare/zipf_load.cc', dependencies: [crypto_dep, fmt_dep, threads_dep])
     endif
-    bench_client = hiredis_dep.found() ? executable('bench_client', 'client_bench.cc',
+    bench_client = hiredis_dep.found() ? executable('bench_client', 'client_bench.cc', 'table_calls.cc',
                                                     dependencies: [dht_dep, fmt_dep, hiredis_dep]) : []
     brief_parts = ['single', 'forwarded', 'copies', 'connections', 'threads', 'idle', 'start', 'tail', 'move', 'growth',
                    'memory', 'cluster', 'hashes', 'pubsub', 'listings', 'ends']
     if dht_rocksdb_dep.found()
       brief_parts += ['disk', 'watches']
-      brief_parts += crypto_dep.found() ? ['transfers'] : []
+      brief_parts += crypto_dep.found() ? ['breadth', 'transfers'] : []
     endif
     if hiredis_dep.found()
-      brief_parts += 'client'
+      brief_parts += ['client', 'interfaces']
     endif
     benchmark('export_import', python, env: harness_env, depends: [dhtd_exe, dht_exe], timeout: 120,
               args: ['-B', files('export_import.py'), meson.project_build_root(), '100000'])

@@ -15,7 +15,7 @@ def tables_client(bench: Any) -> Iterator[Table]:
         fill(bench, Side(nodes, at_any_port(bench.turn_keys), SET))
 
         def run(mode: str, count: int, port: int) -> float:
-            program = f"{bench.programs.build}/tests/bench/bench_client"
+            program = bench.programs.client_load
             return float(load.output_of([program, mode, str(count), str(bench.turn_keys), str(port)]))
 
         def costs_us(mode: str, port: int) -> tuple[float, float]:

@@ -12,10 +12,12 @@ import sys
 import time
 import traceback
 
+import breadth
 import client
 import durable
 import ends
 import heavy
+import interfaces
 import listings
 import load
 import moves
@@ -37,8 +39,8 @@ from servers import LOAD_CORE, Failed
 
 # Limits for the page's parts, with the default number of turns.
 PART_SECONDS = 100
-LONG_PART_SECONDS = {"production": 900}  # its turns must be long enough for compactions
-ALL_SECONDS = 280 + sum(LONG_PART_SECONDS.values())
+LONG_PART_SECONDS = {"breadth": 200, "production": 900}  # many rows; turns that are long enough for compactions
+ALL_SECONDS = 310 + sum(LONG_PART_SECONDS.values())
 TURNS = 15
 
 
@@ -49,6 +51,9 @@ class Bench:
         self.keys = 2_000 if brief else 1_000_000
         self.turn_keys = 2_000 if brief else 100_000
         self.zipf_keys = 200 if brief else 30_000
+        self.elements = 300 if brief else 12_000
+        self.string_bytes = 15_000 if brief else 600_000
+        self.bulk_keys = 10 if brief else 300
         self.accounts = 200 if brief else 10_000
         self.zipf_seconds = 0.02 if brief else 1
         self.turns = 2 if brief else TURNS
@@ -103,7 +108,8 @@ def parts_of(prefix, *modules):
             for module in modules for name, part in vars(module).items() if name.startswith(prefix)}
 
 
-PAGE_PARTS = parts_of("tables_", strings, structures, client, watches, listings, heavy, transfers, production)
+PAGE_PARTS = parts_of("tables_", strings, structures, client, interfaces, watches, listings, heavy, breadth, transfers,
+                      production)
 PARTS = PAGE_PARTS | parts_of("part_", one_node, durable, peers, moves, ends, security, listings)
 
 

@@ -1,5 +1,4 @@
 """The page's table for a light client beside a heavy one. The clients are those of tests/bench/isolation."""
-import time
 from collections.abc import Iterator
 from concurrent.futures import ProcessPoolExecutor
 from functools import partial
@@ -10,17 +9,12 @@ from bench.isolation.loads import LOADS, Load
 from harness import require
 from page import Table
 from servers import Server, eventually
+from sides import is_idle
 
 LABELS = {"set": "pipelines of 10,000 `SET`s", "multi-sinter": "a `MULTI` of 40 `SINTER`s of 100,000 members",
           "hset": "`HSET` on 100,000 fields, from 32 connections", "bitcount": "`BITCOUNT` of 1 MB",
           "expire": "`EXPIRE` of 1 MB, from 16 connections", "get": "`GET` of 1 MB, from 500 connections",
           "subscribers": "1,000 subscribers that do not read", "patterns": "10,000 patterns"}
-
-
-def is_idle(server: Server) -> bool:
-    before = server.cpu_seconds()
-    time.sleep(0.02)
-    return bool(server.cpu_seconds() - before < 0.002)
 
 
 def longest_wait_ms(pool: ProcessPoolExecutor, server: Server, load: Load, seconds: float) -> float:

@@ -12,14 +12,27 @@ CHARTED = {"production": "The production cluster", "memory": "One node in memory
 TICKS = (0.05, 0.1, 0.2, 0.5, 1, 2, 5, 10, 20)
 
 
-class Table:
-    def __init__(self, name: str, unit: str = "CPU time in us") -> None:
+class PlainTable:
+    """Has columns of text, and then columns of figures."""
+
+    def __init__(self, name: str, texts: Sequence[str], figures: Sequence[str]) -> None:
         self.name = name
-        self.text = f"| {unit} | compared with | dhtd | other | ratio (quartiles) | turns |\n"
-        self.text += "|---|---|---:|---:|---:|---:|\n"
+        self.text = ""
+        self.add_row(*texts, *figures)
+        self.text += "|" + "---|" * len(texts) + "---:|" * len(figures) + "\n"
+
+    def add_row(self, *row: object) -> None:
+        self.text += f"| {' | '.join(map(str, row))} |\n"
+
+
+class Table(PlainTable):
+    """Compares one figure of dhtd with that of another server."""
+
+    def __init__(self, name: str, unit: str = "CPU time in us") -> None:
+        super().__init__(name, (unit, "compared with"), ("dhtd", "other", "ratio (quartiles)", "turns"))
 
     def add(self, label: str, other: str, ours: Sequence[float], theirs: Sequence[float]) -> None:
-        self.text += f"| {' | '.join([label, other, *cells(ours, theirs)])} | {len(ours)} |\n"
+        self.add_row(label, other, *cells(ours, theirs), len(ours))
 
 
 def find_table(page: str, name: str) -> re.Match[str]:

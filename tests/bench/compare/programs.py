@@ -57,6 +57,7 @@ class Programs:
         self.turn_load = f"{build}/tests/bench/bench_turn_load"
         self.zipf_load = f"{build}/tests/bench/bench_zipf_load"
         self.transfer_load = f"{build}/tests/bench/bench_transfer_load"
+        self.client_load = f"{build}/tests/bench/bench_client"
 
     @contextlib.contextmanager
     def ruler(self, *how):

@@ -79,6 +79,12 @@ def cpu_us_since(server: Server, before: float) -> float:
     return float(server.cpu_seconds() - before) * 1e6
 
 
+def is_idle(server: Server) -> bool:
+    before = server.cpu_seconds()
+    time.sleep(0.02)
+    return bool(server.cpu_seconds() - before < 0.002)
+
+
 def fill(bench: Any, side: Side, depth: int = 16) -> None:
     with connected(bench, side, 48, depth) as turn:
         turn(0)
