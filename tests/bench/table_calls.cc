@@ -113,13 +113,15 @@ class Calls {
 
   void fill_collections() {
     for (std::size_t first = 0; first < elements_; first += kStepsOfFill) {
-      std::vector<dht::Edit> fields;
+      std::vector<std::string> fields;
       std::vector<dht::Edit> scores;
       for (std::size_t i = first; i < std::min(first + kStepsOfFill, elements_); ++i) {
-        fields.push_back(dht::Edit(dht::Edit::Kind::put_fields, {name_of(i), field_value()}));
+        fields.push_back(name_of(i));
+        fields.push_back(field_value());
         scores.push_back(dht::Edit::put_score(name_of(i), static_cast<double>(i)));
       }
-      apply(fields, hash_.key());
+      const std::vector<std::string_view> words(fields.begin(), fields.end());
+      table_.transact({dht::Edit(dht::Edit::Kind::put_fields, words).on(hash_.key())});
       apply(scores, ranking_.key());
     }
   }

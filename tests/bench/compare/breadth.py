@@ -47,15 +47,19 @@ class Target:
         clients = self.clients
         count = round(EXPIRIES_PER_SECOND * seconds)
         goal = clients.expired_keys() + count
-        first = time.time() + 0.3 + seconds / 2
-        clients.write_all(("SET", f"session/{number}", record(clients.random), "PXAT",
-                           round(1000 * (first + number / EXPIRIES_PER_SECOND))) for number in range(count))
+        first = time.monotonic() + 0.3 + seconds
+
+        def ttl_ms(number: int) -> int:
+            return max(1, round(1000 * (first + number / EXPIRIES_PER_SECOND - time.monotonic())))
+
+        clients.write_all(("SET", f"session/{number}", record(clients.random), "PX", ttl_ms(number))
+                          for number in range(count))
         self.meter.wait_until_idle()
         left = goal - clients.expired_keys()
         require(left > 0, "all entries have expired during their writes; try again on a quiet machine")
 
         def work() -> int:
-            time.sleep(max(0, first + seconds - time.time()))
+            time.sleep(max(0, first + seconds - time.monotonic()))
             wait_for("all entries have expired", lambda: clients.expired_keys() >= goal, seconds=20, pause=seconds / 2)
             return left
 

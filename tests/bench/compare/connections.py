@@ -32,6 +32,8 @@ class Connections:
         self._after_writes = [("WAIT", replicas, 0)] if replicas else []
         self._port_count = len(ports)
         self._rounds = itertools.count()
+        for client in self._http:
+            body_of(client.request("GET", "/dht/peers"))  # a node closes a connection that shows no token in time
 
     def call(self, *command: object) -> Any:
         return checked(self.random.choice(self._redis).call(*command))
@@ -80,4 +82,4 @@ def checked(reply: Any) -> Any:
 
 def body_of(answer: Answer) -> bytes:
     require(answer.status == 200 and b'"error":' not in answer.body, f"a request got {answer.body[-300:]!r}")
-    return answer.body
+    return bytes(answer.body)

@@ -71,6 +71,6 @@ FEATURES = {
     "hset-large": Feature(hset, rb":0\r\n", partial(fill_hash, LARGE_ELEMENTS)),
     "zadd-large": Feature(zadd, rb":0\r\n", fill_sorted_set),
     "getbit-large": Feature(getbit, rb":[01]\r\n", fill_string),
-    "dbsize": Feature(lambda key, random: encode("DBSIZE"), rb":1\d{4}\r\n", visits_each_partition=True),
+    "dbsize": Feature(lambda key, random: bytes(encode("DBSIZE")), rb":1\d{4}\r\n", visits_each_partition=True),
     "prefix": Feature(lambda key, random: LISTING, LISTED, visits_each_partition=True),
 }
