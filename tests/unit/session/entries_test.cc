@@ -65,7 +65,7 @@ TEST_CASE("ExpirySweep: a slow disk gets the scans of only some partitions at a 
   for (int i = 0; i < kEntries; ++i)
     one.put(std::to_string(i), "v", {.ttl = 1ms});
   one.disk.hang(DiskCalls::all);
-  one.tick_after(10ms);
+  one.tick_after(2 * one.session.table().lease() + 10ms);
   int busy = 0;
   one.session.table().for_each_slot(
       [&busy](PartitionId, const node::PartitionSlot& slot) { busy += slot.replica->is_idle() ? 0 : 1; });
