@@ -80,6 +80,7 @@ void KnownDifferences::forget_ended(const PartitionTable& table) {
     if (partition >= table.size()) return true;
     // A replaced directory has another id. But a wrong copy stays wrong, whatever becomes of the others.
     if (map->find(peer) == nullptr && known.second != table.self()) return true;
+    if (table.is_dropping(partition)) return false;
     return table.with_slot(partition, [&](const PartitionSlot& slot) {
       if (!slot.replica) return !map->partitions[partition].is_held_by(table.self());
       return !differs_from_primary(slot).value_or(true);

@@ -18,9 +18,15 @@ void PartitionDropper::drop(ClusterId cluster, PartitionId partition) {
     std::lock_guard lock(mutex_);
     under_way_.at(name) = std::move(opened);
   }
-  // Call `end` in a later task: it closes the storage, which is not possible inside the storage's own handler.
-  const auto dropped = storage.drop([this, name](StorageWriteResult) { strand_.post([this, name] { end(name); }); });
-  if (dropped) end(name);
+  // Go on in a later task: `end` closes the storage, which is not possible inside the storage's own handler.
+  const auto go_on = [this, name, &storage] { sync_then_end(name, storage); };
+  if (storage.drop([this, go_on](StorageWriteResult) { strand_.post(go_on); })) go_on();
+}
+
+/// After the end no crash brings the copy back, so the node may forget what it knows about it.
+void PartitionDropper::sync_then_end(const Name& name, PartitionStorage& storage) {
+  const auto go_on = [this, name] { end(name); };
+  if (storage.sync(SyncPurpose::role, [this, go_on](StorageWriteResult) { strand_.post(go_on); })) go_on();
 }
 
 void PartitionDropper::drop_after_barrier(ClusterId cluster, PartitionId partition) {

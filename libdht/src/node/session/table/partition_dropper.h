@@ -39,12 +39,13 @@ class PartitionDropper {
   /// Closes `storage` and calls `drop`, but later and with pauses between partitions. Closing a storage in memory frees
   /// all its entries, so clients would wait long if many were closed in one step.
   void close_quietly(ClusterId cluster, PartitionId partition, std::unique_ptr<PartitionStorage> storage);
-  /// True from `announce` until the drop ends.
+  /// True from `announce` until the drop is durable.
   bool is_under_way(ClusterId cluster, PartitionId partition) const;
 
  private:
   using Name = std::pair<ClusterId, PartitionId>;
   std::optional<CopyThrottle::Chunk> close_next();
+  void sync_then_end(const Name& name, PartitionStorage& storage);
   void end(const Name& name);
 
   Storage& storage_;
