@@ -47,6 +47,10 @@ class RocksdbStorage::Partition final : public PartitionStorage {
   std::optional<StorageScanResult> scan(ScanCursor from, std::size_t max_bytes, StorageScanHandler later) override {
     return core_->scan(from, max_bytes, std::move(later));
   }
+  std::optional<StorageScanResult> scan_filtered(ScanCursor from, std::size_t max_bytes, const ScanFilter& filter,
+                                                 StorageScanHandler later) override {
+    return core_->scan_filtered(from, max_bytes, filter, std::move(later));
+  }
   std::optional<StorageScanResult> scan_expired(std::uint64_t up_to_ms, std::size_t most,
                                                 StorageScanHandler later) override {
     return core_->scan_expired(up_to_ms, most, std::move(later));

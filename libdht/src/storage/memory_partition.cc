@@ -10,20 +10,12 @@
 #include <dht/error.h>
 
 #include "storage/batch.h"
+#include "storage/filtered_scan.h"
 
 namespace dht::storage {
 namespace {
 
 std::error_code out_of_memory() noexcept { return std::make_error_code(std::errc::not_enough_memory); }
-
-/// The record's entry without its value.
-StoredEntry version_of(const Record& record) {
-  return {.version = record.version(), .copy_of = record.copy_of(), .expires_at_ms = record.expires_at_ms()};
-}
-
-StoredEntry entry_of(const Record& record) {
-  return {Value(record.value()), record.version(), record.copy_of(), record.expires_at_ms()};
-}
 
 std::error_code check(const StorageChange& change) noexcept {
   if (change.key.size() > kMaxKeyBytes) return Errc::too_large;
@@ -167,23 +159,7 @@ std::optional<StorageScanResult> MemoryPartition::scan(ScanCursor from, std::siz
 std::optional<StorageScanResult> MemoryPartition::scan_filtered(ScanCursor from, std::size_t max_bytes,
                                                                 const ScanFilter& filter,
                                                                 StorageScanHandler /*later*/) try {
-  // An entry without its value counts as much as a small one, so that a short page needs only a short scan.
-  constexpr std::size_t kLeastValueBytes = 128;
-  ScanChunk chunk;
-  std::size_t bytes = 0;
-  Function<bool(const Record&)> collect = [&](const Record& record) {
-    bytes += record.key().size();
-    if (record.key().starts_with(filter.prefix)) {
-      chunk.entries.push_back({std::string(record.key()), filter.with_values ? entry_of(record) : version_of(record),
-                               index_.position_of(record)});
-      bytes += filter.with_values ? record.value().size() : std::min(record.value().size(), kLeastValueBytes);
-    } else {
-      ++chunk.skipped;
-    }
-    return bytes < max_bytes;
-  };
-  chunk.next = index_.scan(from, collect);
-  return StorageScanResult{{}, std::move(chunk)};
+  return StorageScanResult{{}, filtered_scan(index_, from, max_bytes, filter)};
 } catch (const std::bad_alloc&) {
   return StorageScanResult{out_of_memory(), {}};
 }

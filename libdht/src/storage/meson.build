@@ -1,6 +1,7 @@
 dht_storage_sources = files(
   'batch.cc',
   'expiry_tree.cc',
+  'filtered_scan.cc',
   'index.cc',
   'leaf.cc',
   'log_progress.cc',

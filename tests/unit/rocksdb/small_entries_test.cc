@@ -87,6 +87,24 @@ TEST_CASE("a read of a small entry takes a few blocks with any cache, also from 
   check_cost_of_reads(trial);
 }
 
+TEST_CASE("a listing needs no other thread while all entries are cached") {
+  Trial trial;
+  trial.options.cache_bytes = 64 << 20;
+  trial.open();
+  const auto partition = trial.partition();
+  const std::vector<StorageChange> changes{{.key = "a1", .value = "x", .version = 1},
+                                           {.key = "b1", .value = "y", .version = 2}};
+  REQUIRE(partition->apply(changes, "", [](StorageWriteResult) {}));
+  const auto list = [&] { return partition->scan_filtered(0, 1000, {.prefix = "b"}, [](const StorageScanResult&) {}); };
+  const ScanChunk chunk = list().value_or(StorageScanResult{}).chunk;
+  REQUIRE(chunk.entries.size() == 1);
+  CHECK(chunk.entries[0].entry.value == "y");
+  const std::string uncached(100'000, 'z');
+  const StorageChange large{.key = "b2", .value = uncached, .version = 3};
+  REQUIRE(partition->apply({&large, 1}, "", [](StorageWriteResult) {}));
+  CHECK_FALSE(list());
+}
+
 TEST_CASE("keys that a backup misses again and again are loaded in the background") {
   Trial trial;
   trial.options.cache_bytes = 64 << 20;

@@ -132,6 +132,8 @@ class DurablePartition : public std::enable_shared_from_this<DurablePartition> {
   std::optional<StorageWriteResult> drop(StorageWriteHandler later);
   std::optional<StorageWriteResult> sync(SyncPurpose purpose, StorageWriteHandler later);
   std::optional<StorageScanResult> scan(ScanCursor from, std::size_t max_bytes, StorageScanHandler later);
+  std::optional<StorageScanResult> scan_filtered(ScanCursor from, std::size_t max_bytes, const ScanFilter& filter,
+                                                 StorageScanHandler later);
   std::optional<StorageScanResult> scan_expired(std::uint64_t up_to_ms, std::size_t most, StorageScanHandler later);
   std::uint64_t next_expiry_ms() const noexcept { return expiry_.next_ms(); }
   /// The first call begins to count the entries from before the opening.

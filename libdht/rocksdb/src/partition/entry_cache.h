@@ -47,6 +47,7 @@ class EntryCache {
   void erase(ScanCursor position, std::string_view key) noexcept;
   void clear() noexcept;
 
+  const storage::Index& index() const noexcept { return index_; }
   std::uint64_t entries() const noexcept { return entries_; }
   void expect(PartitionStorage::ExpectedKey& expected, unsigned step) const noexcept { index_.expect(expected, step); }
 

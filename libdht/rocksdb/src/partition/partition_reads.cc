@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "partition/durable_partition.h"
+#include "storage/filtered_scan.h"
 
 namespace dht::rocks {
 namespace {
@@ -175,6 +176,18 @@ std::optional<StorageScanResult> DurablePartition::scan(ScanCursor from, std::si
   if ((from == kScanEnd || is_empty()) && !failed()) return StorageScanResult{};
   return scan_on_thread([from, max_bytes](DurablePartition& core) { return core.scan_now(from, max_bytes); },
                         std::move(later));
+}
+
+std::optional<StorageScanResult> DurablePartition::scan_filtered(ScanCursor from, std::size_t max_bytes,
+                                                                 const ScanFilter& filter,
+                                                                 StorageScanHandler later) try {
+  std::unique_lock lock(mutex_);
+  const bool is_cached = !staged_ && is_all_cached();
+  lock.unlock();
+  if (!is_cached || failed()) return scan(from, max_bytes, std::move(later));
+  return StorageScanResult{{}, storage::filtered_scan(cache_.index(), from, max_bytes, filter)};
+} catch (const std::bad_alloc&) {
+  return StorageScanResult{out_of_memory(), {}};
 }
 
 std::optional<StorageScanResult> DurablePartition::scan_expired(std::uint64_t up_to_ms, std::size_t most,
