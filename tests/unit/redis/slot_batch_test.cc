@@ -67,9 +67,8 @@ TEST_CASE_FIXTURE(BatchInFlight, "a later command on the slot waits for the whol
   CHECK(table.gets.size() == 1);
 }
 
-TEST_CASE("commands with an absolute time, and reads that may be long or tell a time, join no batch") {
-  for (const std::string command : {"SET {a}2 x PXAT 1900000000000", "GETEX {a}2 exat 1900000000",
-                                    "EXPIREAT {a}2 1900000000", "PEXPIRETIME {a}2", "MGET {a}1 {a}2"}) {
+TEST_CASE("reads that may be long or tell a time join no batch") {
+  for (const std::string command : {"PEXPIRETIME {a}2", "MGET {a}1 {a}2"}) {
     CAPTURE(command);
     ServiceOver<HeldTable> served;
     served.wire.ask("SET {a}1 x\nSET {a}2 x\n" + command);

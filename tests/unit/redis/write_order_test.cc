@@ -76,10 +76,25 @@ TEST_CASE_FIXTURE(Pipeline, "a write does not join a group while a read of its s
 }
 
 TEST_CASE_FIXTURE(Pipeline, "a write that joins no group keeps its place") {
-  CHECK(send("SET a 1\nMULTI\nINCR b\nEXEC\nSET c 1 PXAT 1900000000000\nDEL d") == "a");
+  CHECK(send("SET a 1\nMULTI\nINCR b\nEXEC\nMSET c 1 x 1\nDEL d") == "a");
   CHECK(finish() == "b");
-  CHECK(finish() == "c");
+  CHECK(finish() == "c x");
   CHECK(finish() == "d");
+}
+
+TEST_CASE_FIXTURE(Pipeline, "an absolute time joins a group, and stays the same if its write is sent again") {
+  send("SET x 1\nSET a 1 PXAT 1800000010000\nSET b 1 PX 10000\nPEXPIREAT x 1800000020000");
+  CHECK(finish() == "a b x");
+  service.now = [] { return dht::Instant{} + std::chrono::seconds(3); };
+  finish(dht::Errc::overloaded);
+  for (int write = 0; write < 3; ++write)
+    finish();
+  replies.clear();
+  for (const char* const key : {"a", "b", "x"}) {
+    send(std::string("PTTL ") + key);
+    finish();
+  }
+  CHECK(reply_words() == ":7000 :10000 :17000");
 }
 
 TEST_CASE_FIXTURE(Pipeline, "after a definite failure the writes of a group go singly, and the later ones still wait") {

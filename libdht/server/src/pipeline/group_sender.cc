@@ -4,6 +4,15 @@
 #include <utility>
 
 namespace dhtd::pipeline {
+namespace {
+
+dht::TransactionStep aged(dht::TransactionStep step, std::chrono::milliseconds age) {
+  if (age.count() > 0 && step.ttl.kind() == dht::Ttl::Kind::after)
+    step.ttl = std::max(step.ttl.time() - age, std::chrono::milliseconds(1));
+  return step;
+}
+
+}  // namespace
 
 GroupSender::GroupSender(dht::Table& table, const ClusterAdmin& admin, GroupPolicy& policy,
                          std::chrono::milliseconds deadline, std::span<const dht::TransactionStep> steps,
@@ -37,15 +46,19 @@ void GroupSender::send_next() {
 }
 
 void GroupSender::send(Run run) {
-  std::size_t steps = 0;
-  for (const Member& member : std::span(members_).subspan(next_, run.count))
-    steps += member.steps;
-  table_.transact(steps_.get().subspan(next_step_, steps), {deadline_},
-                  [self = shared_from_this(), run](std::error_code error, dht::TransactionResult result) {
-                    self->post([self, run, error, results = std::move(result.steps)]() mutable {
-                      self->take(run, error, results);
-                    });
-                  });
+  const std::span<const dht::TransactionStep> unsent = steps_.get().subspan(next_step_);
+  std::vector<dht::TransactionStep> steps;
+  steps.reserve(run.count);
+  for (std::size_t member = next_; member < next_ + run.count; ++member) {
+    const std::chrono::milliseconds age = age_of(member);
+    for (const dht::TransactionStep& step : unsent.subspan(steps.size(), members_[member].steps))
+      steps.push_back(aged(step, age));
+  }
+  table_.transact(
+      steps, {deadline_}, [self = shared_from_this(), run](std::error_code error, dht::TransactionResult result) {
+        self->post(
+            [self, run, error, results = std::move(result.steps)]() mutable { self->take(run, error, results); });
+      });
 }
 
 void GroupSender::take(Run run, std::error_code error, std::span<dht::StepResult> results) {

@@ -71,6 +71,8 @@ class GroupSender : public std::enable_shared_from_this<GroupSender> {
                        dht::Function<void(std::error_code)>& /*handler*/) {
     return false;
   }
+  /// The time by which a member's TTLs have shrunk, if they stand for absolute times.
+  virtual std::chrono::milliseconds age_of(std::size_t /*member*/) const { return {}; }
 
   /// Consecutive members whose partitions are all served, or all unserved.
   struct Run {

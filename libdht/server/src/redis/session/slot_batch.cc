@@ -1,6 +1,7 @@
 #include "redis/session/slot_batch.h"
 
 #include <algorithm>
+#include <chrono>
 #include <memory>
 #include <span>
 #include <utility>
@@ -8,15 +9,18 @@
 namespace dhtd::redis {
 namespace {
 
-/// False for commands whose result may depend on the batch. An absolute time becomes a time to live when the command is
-/// translated, and would be too late if the command is sent again. Other reads than GET and HGET may tell a time, or
-/// may need several transactions.
+/// False for commands whose result may depend on the batch. Other reads than GET and HGET may tell a time, or may need
+/// several transactions.
 bool may_be_batched(const CommandCall& call) {
   if (call.command.script != nullptr && call.service.lua != nullptr) return false;
   if (call.command.access != Access::writes) return call.command.name == "get" || call.command.name == "hget";
-  const auto is_absolute_time = [](std::string_view word) { return is_word(word, "exat") || is_word(word, "pxat"); };
-  return call.command.translate != nullptr && !call.command.name.ends_with("expireat") &&
-         std::ranges::none_of(call.arguments, is_absolute_time);
+  return call.command.translate != nullptr;
+}
+
+/// A key or value with these words does no harm: its TTL then counts from the command's arrival.
+bool may_have_absolute_time(const CommandCall& call) {
+  const auto is_option = [](std::string_view word) { return is_word(word, "exat") || is_word(word, "pxat"); };
+  return call.command.name.ends_with("expireat") || std::ranges::any_of(call.arguments, is_option);
 }
 
 class SentBatch final : public pipeline::GroupSender {
@@ -24,6 +28,7 @@ class SentBatch final : public pipeline::GroupSender {
   SentBatch(dht::Table& its_table, const RedisService& service, pipeline::GroupPolicy& policy,
             std::span<const Step> steps, std::vector<Member> shapes, std::vector<SlotBatch::Member> commands)
       : GroupSender(its_table, service.admin, policy, service.deadline(), steps, std::move(shapes)),
+        service_(service),
         host_(commands.front().replier.host().shared_from_this()),
         commands_(std::move(commands)) {}
 
@@ -45,6 +50,12 @@ class SentBatch final : public pipeline::GroupSender {
     return true;
   }
 
+  std::chrono::milliseconds age_of(std::size_t member) const override {
+    const std::optional<dht::Instant> since = commands_[member].ttl_counts_from;
+    return std::chrono::floor<std::chrono::milliseconds>(since ? service_.now() - *since : dht::Duration::zero());
+  }
+
+  const RedisService& service_;
   const std::shared_ptr<listener::SessionHost> host_;
   std::vector<SlotBatch::Member> commands_;
 };
@@ -83,10 +94,12 @@ void SlotBatch::add(const CommandCall& call, SlotUse slots, Translation translat
   if (translation.value) edits_.push_back(std::move(translation.value));
   const KeyLocator locator(call.service.admin, call.database);
   shapes_.push_back({.steps = translation.steps.size(), .keys = locator.group_of(translation.steps.front().key)});
-  members_.push_back({.slots = slots,
-                      .writes = call.command.access == Access::writes,
-                      .reply = std::move(translation.reply),
-                      .replier = std::move(replier)});
+  members_.push_back(
+      {.slots = slots,
+       .writes = call.command.access == Access::writes,
+       .ttl_counts_from = may_have_absolute_time(call) ? std::optional(call.service.now()) : std::nullopt,
+       .reply = std::move(translation.reply),
+       .replier = std::move(replier)});
 }
 
 void SlotBatch::copy_arguments() {

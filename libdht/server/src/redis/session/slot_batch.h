@@ -21,6 +21,7 @@ class SlotBatch {
   struct Member {
     SlotUse slots{};
     bool writes = false;
+    std::optional<dht::Instant> ttl_counts_from{};  ///< set if an absolute time has become a TTL
     ReplyFunction reply;
     Replier replier;
   };
