@@ -194,12 +194,16 @@ class CrashRun {
   bool has_reported_loss_ = false;
 };
 
+void set_rocksdb_threads(int count) {
+  rocksdb::Env::Default()->SetBackgroundThreads(count, rocksdb::Env::Priority::LOW);
+  rocksdb::Env::Default()->SetBackgroundThreads(count, rocksdb::Env::Priority::HIGH);
+}
+
 /// RocksDB sleeps for a second after a failed flush or compaction, so many runs go on at once. That needs more of its
 /// threads, which all databases of a process share. So these cases run in a process of their own.
 void run_crashes(std::uint64_t runs) {
   constexpr int kParallelRuns = 20;
-  rocksdb::Env::Default()->SetBackgroundThreads(kParallelRuns, rocksdb::Env::Priority::LOW);
-  rocksdb::Env::Default()->SetBackgroundThreads(kParallelRuns, rocksdb::Env::Priority::HIGH);
+  set_rocksdb_threads(kParallelRuns);
   CrashCoverage coverage;
   std::atomic<std::uint64_t> next_seed = chosen_seed();
   const auto run_seeds = [&] {
