@@ -142,18 +142,9 @@ void MemoryPartition::erase(const StorageChange& change) noexcept {
   statistics_.bytes -= record->bytes();
 }
 
-std::optional<StorageScanResult> MemoryPartition::scan(ScanCursor from, std::size_t max_bytes, StorageScanHandler) try {
-  ScanChunk chunk;
-  std::size_t bytes = 0;
-  Function<bool(const Record&)> collect = [&](const Record& record) {
-    chunk.entries.push_back({std::string(record.key()), entry_of(record), index_.position_of(record)});
-    bytes += record.bytes();
-    return bytes < max_bytes;
-  };
-  chunk.next = index_.scan(from, collect);
-  return StorageScanResult{{}, std::move(chunk)};
-} catch (const std::bad_alloc&) {
-  return StorageScanResult{out_of_memory(), {}};
+std::optional<StorageScanResult> MemoryPartition::scan(ScanCursor from, std::size_t max_bytes,
+                                                       StorageScanHandler later) {
+  return MemoryPartition::scan_filtered(from, max_bytes, {}, std::move(later));
 }
 
 std::optional<StorageScanResult> MemoryPartition::scan_filtered(ScanCursor from, std::size_t max_bytes,
