@@ -244,6 +244,10 @@ std::vector<NodeId> Leader::successors(Instant now) const {
   std::stable_partition(nodes.begin(), nodes.end(),
                         [this](NodeId node) { return members_.of(node).acknowledged >= map_->revision; });
   std::stable_partition(nodes.begin(), nodes.end(), [this](NodeId node) { return may_lead(*map_, node); });
+  // A member whose leave was refused may ask again. Two such members would pass the leadership back and forth, and a
+  // leader that wants to leave admits no joins.
+  std::stable_partition(nodes.begin(), nodes.end(),
+                        [this](NodeId node) { return !members_.of(node).leave_checks_room.has_value(); });
   return nodes;
 }
 

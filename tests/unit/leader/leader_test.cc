@@ -228,6 +228,19 @@ TEST_CASE("a resigned leader makes no proposal until it resumes, and names alive
   bench.run_moves();
 }
 
+TEST_CASE("a member whose leave was refused is the last choice as a successor") {
+  ClusterMap map = durable(copied_map(3, 4, 1));
+  map.least_protocol = kCopiesProtocol;
+  map.copies = {.replicas = 4, .minimum = 3, .wanted_minimum = 3};
+  LeaderBench bench(map);
+  using Nodes = std::vector<NodeId>;
+  CHECK(bench.leader.successors(bench.now) == Nodes{NodeId{2}, NodeId{3}});
+  const Ticket ticket = bench.leave(2);
+  bench.choose_all();
+  REQUIRE(bench.is_answered(ticket));
+  CHECK(bench.leader.successors(bench.now) == Nodes{NodeId{3}, NodeId{2}});
+}
+
 TEST_CASE("a leader has no successor if no other member is alive and active") {
   LeaderBench bench(even_map(2, 8));
   CHECK(bench.leader.successors(bench.now) == std::vector{NodeId{2}});
