@@ -276,14 +276,22 @@ void Lifecycle::restart_in_order(std::size_t place, Duration downtime) {
   const auto end = [this, place, downtime](const Status& status) {
     trace_.line("{} stepped aside: {}", world_.name(place), status ? status.message : "done");
     stop(place);
+    ++restarts_due_;
     planned_.after(downtime, [this, place] {
+      --restarts_due_;
       if (!world_.is_running(place)) restart(place);
     });
   };
   world_.cluster().node(place).step_aside(handler(place, "step aside", end));
 }
 
+void Lifecycle::cancel_plans() {
+  planned_.clear();
+  restarts_due_ = 0;
+}
+
 bool Lifecycle::awaits_orderly_end() const {
+  if (restarts_due_ != 0) return true;
   return std::any_of(going_aside_.begin(), going_aside_.end(), [this](const auto& item) {
     return world_.is_running(item.first) && world_.incarnation(item.first) == item.second;
   });

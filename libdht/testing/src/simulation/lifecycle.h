@@ -44,8 +44,8 @@ class Lifecycle {
   /// Lets a member that has a disk step aside and end, and starts it again after `downtime`.
   void restart_in_order(std::size_t place, Duration downtime);
   /// Cancels the restarts, joins and leaves that are planned for later.
-  void cancel_plans() { planned_.clear(); }
-  /// Whether a node is still stepping aside.
+  void cancel_plans();
+  /// Whether a node is still stepping aside, or has yet to start again after that.
   bool awaits_orderly_end() const;
   /// A member was given up, and stands alone from now on.
   void cast_out(std::size_t place);
@@ -102,6 +102,7 @@ class Lifecycle {
   std::map<std::size_t, std::pair<unsigned, std::size_t>> guided_;
   /// The place and incarnation of each such request in flight. It lets a node join that learns of its removal.
   std::multiset<std::pair<std::size_t, unsigned>> open_guides_;
+  std::size_t restarts_due_ = 0;  ///< of nodes that have stepped aside
   bool has_home_ended_ = false;
   bool has_lost_time_ = false;
   PlannedTasks planned_;
