@@ -21,7 +21,7 @@ struct LocalBackup {
     if (!grants.read(partition, slot, read)) return false;
     if (read.entry) {
       entry = Entry{std::move(read.entry->value), read.entry->version};
-      if (read.entry->expires_at_ms != 0) entry->ttl = base::ttl_at(read.now_ms, read.entry->expires_at_ms);
+      entry->ttl = base::ttl_at(read.now_ms, read.entry->expires_at_ms);
     }
     return true;
   }
