@@ -27,6 +27,7 @@
 #include <dht/rocksdb.h>
 #include <dht/server.h>
 #include <dht/subscription.h>
+#include <dht/typed_mirror.h>
 #include <dht/typed_table.h>
 #include <dht/watch.h>
 
@@ -204,6 +205,10 @@ void mirror(dht::Table& table) {
   const std::optional<dht::Entry> workers = config.get("config/workers");
 
   check(workers && workers->value.view() == "8", "after sync the mirror has the write");
+
+  const dht::TypedMirror<int> numbers{table, "config/"};
+  const int threads = numbers.get("workers").value_or(1);  // the key is "config/workers"
+  check(threads == 8, "a typed mirror decodes the value");
 }
 
 void catch_up(dht::Table& table, std::map<std::string, std::string>& jobs, std::string& token) {

@@ -281,6 +281,17 @@ auto async_update(const TypedTable<T, ValueCodec>& view, std::string_view key, U
   return async_update(view, key, std::move(function), UpdateOptions{}, std::forward<Token>(token));
 }
 
+template <typename T, typename ValueCodec, typename Token>
+requires requires(const TypedTable<T, ValueCodec>& view) { view.increment(""); }
+auto async_increment(const TypedTable<T, ValueCodec>& view, std::string_view key, std::int64_t amount,
+                     const IncrementOptions& options, Token&& token) {
+  return async_increment(view.table(), view.full_key(key), amount, options, std::forward<Token>(token));
+}
+template <typename T, typename ValueCodec, typename Token>
+auto async_increment(const TypedTable<T, ValueCodec>& view, std::string_view key, std::int64_t amount, Token&& token) {
+  return async_increment(view, key, amount, IncrementOptions{}, std::forward<Token>(token));
+}
+
 // Hash, Set and SortedSet. The handlers get a std::error_code, and the result of the blocking call.
 
 template <typename Token>

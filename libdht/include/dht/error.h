@@ -75,6 +75,9 @@ struct Status {
   std::string message;
 
   explicit operator bool() const noexcept { return static_cast<bool>(code); }  ///< True if there is an error.
+  /// Compares `code`, as in `status == Errc::stopped` or `status == std::errc::timed_out`.
+  bool operator==(std::error_code other) const noexcept { return code == other; }
+  bool operator==(std::error_condition other) const noexcept { return code == other; }
 };
 
 }  // namespace dht

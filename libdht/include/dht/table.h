@@ -136,6 +136,9 @@ using IncrementHandler = Function<void(std::error_code, std::int64_t)>;
 using ExpireHandler = Function<void(std::error_code, bool)>;
 using TablePageHandler = Function<void(std::error_code, TablePage)>;
 using PublishHandler = Function<void(std::error_code, std::uint64_t)>;
+/// A function that takes the error and the result of an operation.
+template <typename Handler, typename Result>
+concept HandlerOf = std::invocable<Handler, std::error_code, Result>;
 /// Gets the present entry, or nullopt if the key does not exist. Returns the new value, or nullopt to change nothing.
 using UpdateFunction = Function<std::optional<std::string>(const std::optional<Entry>&)>;
 
@@ -169,7 +172,7 @@ class Table {
  public:
   virtual ~Table() { detach_users(); }
 
-  // Operations with a handler. Keys and values need to be valid only during the call.
+  // Operations with a handler. Keys and values need to be valid only during the call. Options can be left out.
 
   /// Gives `handler` the entry, or nullopt if the key does not exist.
   template <std::invocable<std::error_code, std::optional<Entry>> Handler>
@@ -190,6 +193,13 @@ class Table {
   void multi_get(std::span<const std::string_view> keys, const ReadOptions& options, MultiGetHandler handler);
   void multi_get(const OwnedKeys auto& keys, const ReadOptions& options, MultiGetHandler handler) {
     multi_get(views_of(keys), options, std::move(handler));
+  }
+  void multi_get(std::initializer_list<std::string_view> keys, const ReadOptions& options, MultiGetHandler handler) {
+    multi_get(std::span(keys), options, std::move(handler));
+  }
+  template <typename Keys = std::initializer_list<std::string_view>>
+  void multi_get(const Keys& keys, HandlerOf<std::vector<std::optional<Entry>>> auto handler) {
+    multi_get(keys, {}, std::move(handler));
   }
   /// Inserts or overwrites the entry, if the precondition holds.
   template <std::invocable<std::error_code, WriteResult> Handler>
@@ -217,17 +227,45 @@ class Table {
                        TransactionHandler handler) {
     return do_transact(steps, options, std::move(handler));
   }
+  OperationId transact(std::span<const TransactionStep> steps, HandlerOf<TransactionResult> auto handler) {
+    return do_transact(steps, {}, std::move(handler));
+  }
+  OperationId transact(std::initializer_list<TransactionStep> steps, const TransactionOptions& options,
+                       TransactionHandler handler) {
+    return do_transact(steps, options, std::move(handler));
+  }
+  OperationId transact(std::initializer_list<TransactionStep> steps, HandlerOf<TransactionResult> auto handler) {
+    return do_transact(steps, {}, std::move(handler));
+  }
+  /// Like the blocking `update`. `function` runs on any thread, and must not block or throw. Cannot be cancelled,
+  /// unlike `async_update` (dht/async.h).
+  void update(std::string_view key, UpdateFunction function, const UpdateOptions& options, GetHandler handler);
+  void update(std::string_view key, UpdateFunction function, HandlerOf<std::optional<Entry>> auto handler) {
+    update(key, std::move(function), {}, std::move(handler));
+  }
   /// Adds `amount` to the value, a decimal integer, and gives `handler` the sum. An absent key counts as 0.
   OperationId increment(std::string_view key, std::int64_t amount, const IncrementOptions& options,
                         IncrementHandler handler);
+  OperationId increment(std::string_view key, std::int64_t amount, HandlerOf<std::int64_t> auto handler) {
+    return increment(key, amount, {}, std::move(handler));
+  }
+  OperationId increment(std::string_view key, HandlerOf<std::int64_t> auto handler) {
+    return increment(key, 1, {}, std::move(handler));
+  }
   /// Sets when the entry ends: `30s` from now, or never (`Ttl()`). Gives `handler` false if the key does not exist. The
   /// entry gets a new version.
   OperationId expire(std::string_view key, Ttl ttl, const TransactionOptions& options, ExpireHandler handler);
+  OperationId expire(std::string_view key, Ttl ttl, HandlerOf<bool> auto handler) {
+    return expire(key, ttl, {}, std::move(handler));
+  }
   /// Gives `handler` the next page of a listing of the whole table, in no useful order. An entry that exists during the
   /// whole listing is listed exactly once, even if partitions move meanwhile. If the prefix contains a whole hash tag
   /// (`{users}/`), only one partition is asked.
   OperationId list(TableCursor from, const ListOptions& options, TablePageHandler handler) {
     return do_list(from, options, std::move(handler));
+  }
+  OperationId list(TableCursor from, HandlerOf<TablePage> auto handler) {
+    return do_list(from, {}, std::move(handler));
   }
   /// Gives `handler` the next changes of the entries with a prefix. Watch and Mirror call this: use them instead.
   OperationId read_changes(const ChangeQuery& query, ChangePageHandler handler) {
@@ -238,6 +276,9 @@ class Table {
   /// limit of a value. Cannot be cancelled. After Errc::outcome_unknown some subscribers may have the message.
   void publish(std::string_view channel, std::string_view payload, const PublishOptions& options,
                PublishHandler handler);
+  void publish(std::string_view channel, std::string_view payload, HandlerOf<std::uint64_t> auto handler) {
+    publish(channel, payload, {}, std::move(handler));
+  }
   /// A hint: the next operations use these keys, in this order. A table in memory can then load all their entries into
   /// the processor's caches in parallel. This helps if there are at least two keys.
   void expect(std::span<const std::string_view> keys) { do_expect(keys); }
@@ -263,8 +304,17 @@ class Table {
                                               std::error_code& error) {
     return multi_get(views_of(keys), options, error);
   }
-  std::vector<std::optional<Entry>> multi_get(std::initializer_list<std::string_view> keys) {
-    return multi_get(std::span(keys.begin(), keys.size()));
+  std::vector<std::optional<Entry>> multi_get(std::initializer_list<std::string_view> keys,
+                                              const ReadOptions& options = {}) {
+    return multi_get(std::span(keys), options);
+  }
+  std::vector<std::optional<Entry>> multi_get(std::initializer_list<std::string_view> keys, const ReadOptions& options,
+                                              std::error_code& error) {
+    return multi_get(std::span(keys), options, error);
+  }
+  template <typename Keys = std::initializer_list<std::string_view>>
+  std::vector<std::optional<Entry>> multi_get(const Keys& keys, std::error_code& error) {
+    return multi_get(keys, {}, error);
   }
   std::vector<std::optional<Entry>> multi_get(std::span<const std::string_view> keys, const ReadOptions& options,
                                               std::error_code& error);
@@ -299,6 +349,9 @@ class Table {
   /// written. Fails with Errc::conflict if other writers win until the deadline is near. Never repeats a write after
   /// Errc::outcome_unknown, because the function could then be applied twice.
   std::optional<Entry> update(std::string_view key, UpdateFunction function, const UpdateOptions& options = {});
+  std::optional<Entry> update(std::string_view key, UpdateFunction function, std::error_code& error) {
+    return update(key, std::move(function), {}, error);
+  }
   std::optional<Entry> update(std::string_view key, UpdateFunction function, const UpdateOptions& options,
                               std::error_code& error);
   TransactionResult transact(std::span<const TransactionStep> steps, const TransactionOptions& options = {});
@@ -308,16 +361,21 @@ class Table {
   TransactionResult transact(std::initializer_list<TransactionStep> steps, std::error_code& error) {
     return transact(std::span(steps.begin(), steps.size()), {}, error);
   }
-  TransactionResult transact(std::initializer_list<TransactionStep> steps) {
-    return transact(std::span(steps.begin(), steps.size()));
+  TransactionResult transact(std::initializer_list<TransactionStep> steps, const TransactionOptions& options = {}) {
+    return transact(std::span(steps), options);
+  }
+  TransactionResult transact(std::initializer_list<TransactionStep> steps, const TransactionOptions& options,
+                             std::error_code& error) {
+    return transact(std::span(steps), options, error);
   }
   TransactionResult transact(std::span<const TransactionStep> steps, const TransactionOptions& options,
                              std::error_code& error);
   /// Like `transact`, but returns nullopt if a condition does not hold. Throws for every other error.
   std::optional<TransactionResult> try_transact(std::span<const TransactionStep> steps,
                                                 const TransactionOptions& options = {});
-  std::optional<TransactionResult> try_transact(std::initializer_list<TransactionStep> steps) {
-    return try_transact(std::span(steps.begin(), steps.size()));
+  std::optional<TransactionResult> try_transact(std::initializer_list<TransactionStep> steps,
+                                                const TransactionOptions& options = {}) {
+    return try_transact(std::span(steps), options);
   }
   std::int64_t increment(std::string_view key, std::int64_t amount = 1, const IncrementOptions& options = {});
   std::int64_t increment(std::string_view key, std::error_code& error) { return increment(key, 1, {}, error); }
@@ -327,10 +385,15 @@ class Table {
   std::int64_t increment(std::string_view key, std::int64_t amount, const IncrementOptions& options,
                          std::error_code& error);
   bool expire(std::string_view key, Ttl ttl, const TransactionOptions& options = {});
+  bool expire(std::string_view key, Ttl ttl, std::error_code& error) { return expire(key, ttl, {}, error); }
   bool expire(std::string_view key, Ttl ttl, const TransactionOptions& options, std::error_code& error);
   TablePage list(TableCursor from, const ListOptions& options = {});
+  TablePage list(TableCursor from, std::error_code& error) { return list(from, {}, error); }
   TablePage list(TableCursor from, const ListOptions& options, std::error_code& error);
   std::uint64_t publish(std::string_view channel, std::string_view payload, const PublishOptions& options = {});
+  std::uint64_t publish(std::string_view channel, std::string_view payload, std::error_code& error) {
+    return publish(channel, payload, {}, error);
+  }
   std::uint64_t publish(std::string_view channel, std::string_view payload, const PublishOptions& options,
                         std::error_code& error);
   /// All entries whose keys begin with `prefix`, for a loop. Reads page after page while the loop runs, and throws
@@ -360,12 +423,14 @@ class Table {
   void put(std::string_view key, NotAString auto value, const WriteOptions&, auto&&...) = delete;
   void erase(NotAString auto key, auto&&...) = delete;
   void erase(NotAString auto key, const WriteOptions&, auto&&...) = delete;
-  void update(NotAString auto key, UpdateFunction, const UpdateOptions& = {}, auto&&...) = delete;
-  void increment(NotAString auto key, std::error_code&) = delete;
-  void increment(NotAString auto key, std::int64_t, std::error_code&) = delete;
-  void increment(NotAString auto key, std::int64_t = 1, const IncrementOptions& = {}, auto&&...) = delete;
-  void expire(NotAString auto key, Ttl, const TransactionOptions& = {}, auto&&...) = delete;
-  void publish(std::string_view channel, NotAString auto payload, const PublishOptions& = {}, auto&&...) = delete;
+  void update(NotAString auto key, auto&&...) = delete;
+  void update(NotAString auto key, UpdateFunction, const UpdateOptions&, auto&&...) = delete;
+  void increment(NotAString auto key, auto&&...) = delete;
+  void increment(NotAString auto key, std::int64_t, const IncrementOptions&, auto&&...) = delete;
+  void expire(NotAString auto key, Ttl, auto&&...) = delete;
+  void expire(NotAString auto key, Ttl, const TransactionOptions&, auto&&...) = delete;
+  void publish(std::string_view channel, NotAString auto payload, auto&&...) = delete;
+  void publish(std::string_view channel, NotAString auto payload, const PublishOptions&, auto&&...) = delete;
 
  protected:
   virtual OperationId do_get(std::string_view key, const ReadOptions& options, GetHandler handler) = 0;

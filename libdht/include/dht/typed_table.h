@@ -11,6 +11,7 @@
 #include <array>
 #include <charconv>
 #include <concepts>
+#include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -61,8 +62,16 @@ struct Codec<bool> {
   }
 };
 
+namespace detail {
+template <typename Last, typename Result>
+concept ErrorOrHandlerOf = std::same_as<Last, std::error_code&> || HandlerOf<Last, Result>;
+}  // namespace detail
+
 template <typename T, typename ValueCodec = Codec<T>>
 class TypedTable {
+  /// The cluster adds only to decimal integers.
+  static constexpr bool kIsCounter = std::integral<T> && !std::same_as<T, bool> && std::same_as<ValueCodec, Codec<T>>;
+
  public:
   /// `prefix` goes before each key.
   explicit TypedTable(Table& table, std::string prefix = {}) : table_(&table), prefix_(std::move(prefix)) {}
@@ -85,12 +94,7 @@ class TypedTable {
   }
   template <std::invocable<std::error_code, std::optional<T>> Handler>
   OperationId get(std::string_view key, const ReadOptions& options, Handler handler) const {
-    return table_->get(
-        full_key(key), options,
-        [handler = std::move(handler)](std::error_code error, const std::optional<Entry>& entry) mutable {
-          std::optional<T> value = decode(entry, error);
-          handler(error, std::move(value));
-        });
+    return table_->get(full_key(key), options, decoding(std::move(handler)));
   }
 
   template <typename... ErrorOrHandler>
@@ -133,6 +137,35 @@ class TypedTable {
                           std::error_code& error) const {
     return decode(table_->update(full_key(key), on_bytes(std::move(function)), options, error), error);
   }
+  template <std::invocable<std::optional<T>> Update>
+  std::optional<T> update(std::string_view key, Update function, std::error_code& error) const {
+    return update(key, std::move(function), {}, error);
+  }
+  template <std::invocable<std::optional<T>> Update>
+  void update(std::string_view key, Update function, const UpdateOptions& options,
+              HandlerOf<std::optional<T>> auto handler) const {
+    table_->update(full_key(key), on_bytes(std::move(function)), options, decoding(std::move(handler)));
+  }
+  template <std::invocable<std::optional<T>> Update>
+  void update(std::string_view key, Update function, HandlerOf<std::optional<T>> auto handler) const {
+    update(key, std::move(function), {}, std::move(handler));
+  }
+
+  /// Has the forms of `Table::increment`, and so returns a sum of 64 bits. A sum that is no T is stored, too, and `get`
+  /// then fails with Errc::corrupt.
+  template <typename... ErrorOrHandler>
+  requires kIsCounter auto increment(std::string_view key, std::int64_t amount = 1,
+                                     const IncrementOptions& options = {}, ErrorOrHandler&&... last) const {
+    return table_->increment(full_key(key), amount, options, std::forward<ErrorOrHandler>(last)...);
+  }
+  template <detail::ErrorOrHandlerOf<std::int64_t> Last>
+  requires kIsCounter auto increment(std::string_view key, std::int64_t amount, Last&& last) const {
+    return increment(key, amount, {}, std::forward<Last>(last));
+  }
+  template <detail::ErrorOrHandlerOf<std::int64_t> Last>
+  requires kIsCounter auto increment(std::string_view key, Last&& last) const {
+    return increment(key, 1, {}, std::forward<Last>(last));
+  }
 
   /// Calls `visit(key, value)` for each entry with the prefix, like `Table::entries`. The key is without the prefix.
   template <std::invocable<std::string_view, T> Visit>
@@ -168,6 +201,12 @@ class TypedTable {
   }
 
  private:
+  static auto decoding(auto handler) {
+    return [handler = std::move(handler)](std::error_code error, const std::optional<Entry>& entry) mutable {
+      std::optional<T> value = decode(entry, error);
+      handler(error, std::move(value));
+    };
+  }
   [[noreturn]] void fail(std::error_code error, std::string_view operation, std::string_view key) const {
     throw_table_error(*table_, error, operation, key);
   }

@@ -118,6 +118,11 @@ std::optional<Entry> Table::update(std::string_view key, UpdateFunction function
   return std::nullopt;
 }
 
+void Table::update(std::string_view key, UpdateFunction function, const UpdateOptions& options, GetHandler handler) {
+  const auto run_at_once = [](Function<void()> step) { step(); };
+  detail::start_update(*this, std::string(key), std::move(function), options, {}, run_at_once, std::move(handler));
+}
+
 void detail::start_update(Table& table, std::string key, UpdateFunction function, const UpdateOptions& options,
                           std::stop_token stop, Function<void(Function<void()>)> run, GetHandler handler) {
   UpdateRun::Call call{std::move(key), std::move(function), std::move(stop), std::move(run), std::move(handler)};

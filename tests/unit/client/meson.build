@@ -2,6 +2,7 @@
 unit_client = executable('unit_client',
   files(
     'async_test.cc',
+    'call_forms_test.cc',
     'collections_test.cc',
     'lifetime_test.cc',
     'lock_test.cc',

@@ -11,6 +11,7 @@
 #include <dht/mirror.h>
 #include <dht/testing/fake_table.h>
 #include <dht/testing/manual_scheduler.h>
+#include <dht/typed_mirror.h>
 
 namespace dht::testing::mirror_test {
 namespace {
@@ -35,6 +36,32 @@ TEST_CASE("mirror: it has the entries in order, and its handler misses nothing")
   table.erase("a/x/2");
   CHECK(lines == Lines{"put a/x/1", "put a/x/2", "put a/y/1", "erase a/x/2"});
   CHECK(mirror.size() == 2);
+}
+
+TEST_CASE("mirror: a typed one has keys without the prefix, and reports a value of another type") {
+  FakeTable table;
+  table.put("limits/a", "1");
+  TypedMirror<int> limits{table, "limits/"};
+  Lines lines;
+  limits.on_change([&lines](std::error_code error, std::string_view key, std::optional<int> value) {
+    lines.push_back(std::string(key) + (error ? "!" : "=" + std::to_string(value.value_or(-1))));
+  });
+  table.put("limits/b", "2");
+  limits.sync();
+  CHECK(limits.get("b") == 2);
+  CHECK_FALSE(limits.get("limits/b"));
+  CHECK(limits.entries() == TypedMirror<int>::Entries{{"a", 1}, {"b", 2}});
+
+  table.erase("limits/a");
+  table.put("limits/b", "two");
+  CHECK(lines == Lines{"a=1", "b=2", "a=-1", "b!"});
+  CHECK_THROWS_WITH(limits.get("b"), doctest::Contains("\"limits/b\""));
+  CHECK_THROWS_WITH(limits.entries(), doctest::Contains("\"limits/b\""));
+  std::error_code error;
+  CHECK_FALSE(limits.get("b", error));
+  CHECK(error == Errc::corrupt);
+  CHECK_FALSE(TypedMirror<int>().get("b", error));
+  CHECK(error == Errc::stopped);
 }
 
 TEST_CASE("mirror: a handler sees a transaction whole") {
