@@ -62,6 +62,29 @@ TEST_CASE("a member returns as another crashes, and the third loses its disk") {
   }
 }
 
+TEST_CASE("only the stop that ends the majority says so") {
+  std::vector<std::string> warnings;
+  ClusterOptions options = three_copies(3, 1);
+  options.on_new_process = [&warnings](const NewProcess& process) {
+    process.options.log = [&warnings](LogLevel, std::string_view line) {
+      if (line.starts_with("this stop ends the majority")) warnings.emplace_back(line);
+    };
+    return nullptr;
+  };
+  Cluster cluster(options);
+  cluster.run_for(10s);
+  for (const std::size_t node : {2U, 1U}) {
+    CHECK(warnings.empty());
+    const PendingStatus aside = cluster.step_aside(node);
+    REQUIRE(cluster.run_until([&] { return aside.is_done(); }, 1min));
+    cluster.stop(node);
+    cluster.run_for(3s);
+  }
+  REQUIRE(warnings.size() == 1);
+  CHECK(warnings[0].find("stopped: node1, node2.") != std::string::npos);
+  CHECK_FALSE(cluster.node(0).is_ready());
+}
+
 TEST_CASE("with three copies and a minimum of two, a rolling restart fails no request, and a crash refuses none") {
   Cluster cluster(three_copies(3, 2));
   SteadyWriter writer(cluster, 0);

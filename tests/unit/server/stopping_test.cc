@@ -407,3 +407,21 @@ TEST_CASE("a node that leaves for good waits for silent members, since it has da
   stop.scheduler.run_for(9s);
   CHECK(stop.ends.empty());
 }
+
+TEST_CASE("the last node of a cluster in memory ends after a short wait for the crashed members") {
+  Stop stop(false, std::nullopt);
+  dht::ClusterMap map;
+  map.nodes = {{.id = stop.admin.node_status.id}, {.id = dht::NodeId{2}, .state = dht::NodeState::down}};
+  stop.admin.node_status.holds_lease = true;
+  bool is_last = false;
+  SUBCASE("all others have crashed") { is_last = true; }
+  SUBCASE("another member may return with its directory") { map.nodes.edit(1).is_durable = true; }
+  SUBCASE("without a lease it knows nothing of the others") { stop.admin.node_status.holds_lease = false; }
+  stop.admin.node_status.map = std::make_shared<const dht::ClusterMap>(map);
+  stop.sequence.begin();
+  stop.scheduler.run_for(14s);
+  CHECK(stop.ends.empty());
+  stop.scheduler.run_for(2s);
+  CHECK(stop.ends == std::vector<std::error_code>(is_last ? 1 : 0));
+  CHECK(stop.log.mention("the entries end with this node") == is_last);
+}

@@ -90,14 +90,19 @@ bool add_risks(const dht::NodeStatus& status, const Findings& warnings, Health& 
 
 std::vector<std::string> advice_for(const dht::NodeStatus& status, bool may_advise_removal) {
   std::vector<std::string> stopped;
+  std::vector<std::string> dispensable;
   for (const dht::MemberStatus& member : status.members) {
-    if (member.state == dht::NodeState::down && !member.is_dispensable && !is_known_to_run(status, member.id))
-      stopped.push_back(member.name);
+    if (member.state != dht::NodeState::down || is_known_to_run(status, member.id)) continue;
+    (member.is_dispensable ? dispensable : stopped).push_back(member.name);
   }
   std::ranges::sort(stopped);
+  std::ranges::sort(dispensable);
   if (!stopped.empty())
     return {fmt::format("Start {}, or check the network.{}", list_names(stopped),
                         may_advise_removal ? " If a member is lost for good, remove it with 'dht forget'." : "")};
+  if (!dispensable.empty() && may_advise_removal)
+    return {fmt::format("The cluster does not need {}. 'dht forget' removes a member that is down from the list.",
+                        list_names(dispensable))};
   // The advice on zones would be to remove the members that are down. Nobody expects one zone to survive its loss.
   const dht::ZoneReport report = dht::report_zones(*status.map);
   const bool lacks_member = std::ranges::any_of(report.zones, [](const auto& zone) { return zone.down > 0; });

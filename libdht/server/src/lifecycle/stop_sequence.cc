@@ -16,6 +16,9 @@ constexpr std::chrono::milliseconds kRetryPause{200};
 /// After this time without a member that can take over, a node with a data directory ends without a hand-over. Shorter
 /// gaps are normal while the leader changes or other members restart.
 constexpr std::chrono::milliseconds kAlone{5000};
+/// The same for a node in memory. It waits longer, because its entries end with it unless a crashed member is
+/// restarted.
+constexpr std::chrono::milliseconds kLastInMemory{15000};
 constexpr std::chrono::milliseconds kWatchInterval{250};
 /// Time to answer requests that other members sent before they knew that this node stops. Without an answer, these
 /// members would not know the outcome of the requests.
@@ -36,6 +39,15 @@ bool has_successor(const ClusterAdmin& admin) {
   if (!status.ready && !is_leaving && find_exclusion(status, status.id) == nullptr) return false;
   return std::ranges::any_of(status.members, [&](const dht::MemberStatus& member) {
     return member.id != status.id && member.state == dht::NodeState::active && member.lease;
+  });
+}
+
+/// True if all other members are down, and had their entries in memory. A node without a lease cannot know that.
+bool is_last_in_memory(const dht::NodeStatus& status) {
+  if (!status.holds_lease || !status.map) return false;
+  return std::ranges::all_of(status.map->nodes, [&](const dht::NodeRecord& node) {
+    if (node.id == status.id) return true;
+    return node.state == dht::NodeState::down && !node.is_durable && !is_known_to_run(status, node.id);
   });
 }
 
@@ -63,7 +75,7 @@ void StopSequence::begin() {
   } else {
     watch_progress(parts_.scheduler.now());
   }
-  if (parts_.comes_back) watch(std::chrono::milliseconds(0));
+  watch(std::chrono::milliseconds(0));
   leave();
 }
 
@@ -110,13 +122,25 @@ void StopSequence::on_left(const dht::Status& status) {
   next_ = parts_.scheduler.call_later(kAnsweringMembers, [this] { forwards_ ? end_connections() : refuse_clients(); });
 }
 
-/// Ends the attempt to hand over after `kAlone` without a member that can take over. `alone` is the time so far.
+/// Ends the attempt to hand over after some time without a member that can take over. `alone` is the time so far.
 /// Without this limit, the last member to stop would wait until the time-out.
 void StopSequence::watch(std::chrono::milliseconds alone) {
-  if (has_successor(parts_.admin)) alone = {};
-  if (alone < parts_.admin.deadline(kAlone)) {
-    watch_ = parts_.scheduler.call_later(kWatchInterval, [this, alone] { watch(alone + kWatchInterval); });
-    return;
+  const bool is_alone = parts_.comes_back ? !has_successor(parts_.admin) : is_last_in_memory(parts_.admin.status());
+  if (!is_alone) alone = {};
+  if (alone >= parts_.admin.deadline(parts_.comes_back ? kAlone : kLastInMemory)) return end_without_hand_over();
+  watch_ = parts_.scheduler.call_later(kWatchInterval, [this, alone] { watch(alone + kWatchInterval); });
+}
+
+void StopSequence::end_without_hand_over() {
+  has_given_up_ = true;
+  limit_.reset();
+  next_.reset();
+  if (!parts_.comes_back) {
+    parts_.log(dht::LogLevel::warning,
+               "nothing is handed over, because all other members are down. No member has a data directory, so the "
+               "entries end with this node");
+    parts_.state.store(ServiceState::left, std::memory_order_release);
+    return refuse_clients();
   }
   const std::string cause = refusal_cause(parts_.admin);
   parts_.log(
@@ -125,9 +149,6 @@ void StopSequence::watch(std::chrono::milliseconds alone) {
           ? "nothing is handed over, because no other member answers. The data of this node is on disk, and served "
             "again when a majority of the voters runs"
           : "nothing is handed over, and the data of this node stays on disk. " + cause);
-  has_given_up_ = true;
-  limit_.reset();
-  next_.reset();
   end_connections();
 }
 

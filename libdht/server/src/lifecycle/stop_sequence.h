@@ -5,7 +5,8 @@
 //
 // A node with a data directory stays a member, because it will be started again. It hands over only partitions of which
 // other members have a copy, and waits for the minimum of copies. If no other member can take over, the server ends
-// without a hand-over.
+// without a hand-over. So does a node in memory that is the last of a cluster in memory, although crashed members are
+// still listed.
 //
 // Thread rule: used on the scheduler; `cut_short` from any thread. The object must outlive the handlers given to
 // `admin` and the tasks given to the scheduler.
@@ -60,6 +61,7 @@ class StopSequence {
   void leave();
   void on_left(const dht::Status& status);
   void watch(std::chrono::milliseconds alone);
+  void end_without_hand_over();
   void refuse_clients();
   void end_connections();
   void watch_progress(dht::Instant last_progress);

@@ -183,6 +183,7 @@ std::string waits_for(const dht::NodeStatus& status, const dht::MemberStatus& me
   }
   if (awaits_replacement(status, member.id)) return "a new data directory";
   if (!why_forked(status, member.id).empty()) return "a decision on its history";
+  if (member.is_dispensable) return "";
   if (member.state == dht::NodeState::down)
     return std::string(status.map->is_durable(member.id) ? "a restart" : "its return") +
            (may_advise_removal ? ", or dht forget" : "");
