@@ -53,6 +53,7 @@ class PlacementService;
 struct ServerParts {
   std::shared_ptr<RequestMemory> request_memory{};  ///< replaces `NodeOptions::max_request_bytes`
   PlacementService* placement = nullptr;            ///< outlives the server's nodes
+  NodeMetrics* metrics = nullptr;                   ///< outlives the server's nodes
 };
 }  // namespace detail
 

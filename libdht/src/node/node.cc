@@ -14,6 +14,7 @@
 #include "node/node_impl.h"
 #include "node/runtime/departure.h"
 #include "node/runtime/readiness.h"
+#include "table/await_status.h"
 #include "table/blocking_call.h"
 #include "table/time_budget.h"
 
@@ -102,34 +103,16 @@ void detail::NodeHooks::find_cut(Node& node, CutHandler handler) {
   node.impl_->find_cut(std::move(handler));
 }
 
-namespace {
-
-/// Starts an asynchronous call and waits for its result. Throws std::system_error if the call fails.
-template <typename Start>
-void wait_for(bool may_block, Start start) {
-  if (!may_block) throw std::system_error(make_error_code(Errc::would_deadlock));
-  WaitableEvent completion;
-  Status result;
-  start([&](Status status) {
-    result = std::move(status);
-    completion.signal();
-  });
-  completion.wait();
-  if (result) throw std::system_error(result.code, result.message);
-}
-
-}  // namespace
-
 void Node::join(std::string_view peers, JoinGoal goal) {
-  wait_for(may_block(), [&](StatusHandler handler) { join(peers, goal, std::move(handler)); });
+  base::await_status(may_block(), [&](StatusHandler handler) { join(peers, goal, std::move(handler)); });
 }
 
 void Node::leave() {
-  wait_for(may_block(), [&](StatusHandler handler) { leave(std::move(handler)); });
+  base::await_status(may_block(), [&](StatusHandler handler) { leave(std::move(handler)); });
 }
 
 void Node::set_copies(CopyCounts counts) {
-  wait_for(may_block(), [&](StatusHandler handler) { set_copies(counts, std::move(handler)); });
+  base::await_status(may_block(), [&](StatusHandler handler) { set_copies(counts, std::move(handler)); });
 }
 
 const std::string& Node::name() const noexcept { return impl_->options().name; }

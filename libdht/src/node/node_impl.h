@@ -211,7 +211,8 @@ class Node::Impl final : public detail::OutcomeFinder,
   const std::optional<cluster::StoredMembership> past_;
   const NodeId id_;
   cluster::FencedTransport data_lanes_{*parts_.transport};
-  NodeMetrics metrics_;
+  NodeMetrics own_metrics_;
+  NodeMetrics& metrics_ = parts_.server.metrics != nullptr ? *parts_.server.metrics : own_metrics_;
   base::ClosableScheduler strand_;
   const base::ForkGuard fork_{&strand_};
   std::atomic<Instant> housekeeping_due_{strand_.now()};

@@ -8,6 +8,9 @@
 
 #include <doctest/doctest.h>
 
+#include <dht/http_route.h>
+#include <dht/testing/fake_table.h>
+
 #include "http/parser.h"
 
 namespace dhtd::testing::header_cache {
@@ -16,7 +19,7 @@ namespace {
 using http::Parser;
 
 /// All that a session can see after a call of `parse`.
-std::string visible_state(Parser& parser, Parser::ParseResult result) {
+std::string visible_state(Parser& parser, Parser::ParseResult result, bool with_lines) {
   std::string text;
   const auto add = [&text](auto... numbers) {
     ((text += std::to_string(static_cast<std::size_t>(numbers)) + ' '), ...);
@@ -31,6 +34,11 @@ std::string visible_state(Parser& parser, Parser::ParseResult result) {
   text.append(request.path).append("|").append(request.query).append("|").append(request.body);
   for (std::size_t i = 0; i < http::kFields; ++i)
     text.append("|").append(request.field(static_cast<http::Field>(i)).value_or("-"));
+  if (!with_lines) return text;
+  dht::testing::FakeTable table;
+  const dht::HttpRequest of_program{{}, {}, {}, table, {}, {}, request.header_lines};
+  for (const char* const name : {"accept", "connection", "host", "if-match", "origin", "x-trace"})
+    text.append("|").append(of_program.header(name).value_or("-"));
   return text;
 }
 
@@ -123,7 +131,8 @@ std::size_t compare_parsers(const std::vector<std::string>& inputs, const http::
     CAPTURE(input);
     for (std::string_view rest = input; !rest.empty();) {
       const Parser::ParseResult result = plain.parse(rest);
-      REQUIRE(visible_state(cached, cached.parse(rest)) == visible_state(plain, result));
+      const bool with_lines = limits.keeps_header_lines;
+      REQUIRE(visible_state(cached, cached.parse(rest), with_lines) == visible_state(plain, result, with_lines));
       REQUIRE_FALSE(plain.is_cache_hit());
       if (cached.is_cache_hit()) ++hits;
       if (plain.failed() || (result.outcome == Parser::Outcome::request && !plain.request().keep_alive)) return hits;
@@ -140,6 +149,7 @@ TEST_CASE("the header cache changes no result for split, pipelined and mutated r
   limits.max_value_bytes = 16;
   limits.max_command_bytes = 8;
   limits.max_header_bytes = 100;
+  limits.keeps_header_lines = true;
   std::size_t hits = 0;
   for (unsigned seed = 0; seed < 5000; ++seed) {
     CAPTURE(seed);

@@ -52,6 +52,39 @@ TEST_CASE("a route gets the path, the query and a body as large as a value") {
   CHECK(fetch(server, "POST /echo/", "", "Origin: http://other.example\r\n").starts_with("HTTP/1.1 403"));
 }
 
+TEST_CASE("a route reads header fields, also from a repeated header block, but no trailers") {
+  const auto fields = [](const HttpRequest& request, HttpResponder send) {
+    send({.body = "<" + request.header("x-user").value_or("none") + "|" + request.header("X-Empty").value_or("none") +
+                  ">"});
+  };
+  dht::Server server{small_server(), {.routes = {{"GET", "/who", fields}, {"POST", "/who", fields}}}};
+  server.start();
+  CHECK(fetch(server, "GET /who").ends_with("<none|none>"));
+  CHECK(fetch(server, "GET /who", "", "X-User: \ta:b \r\nX-Empty:\r\nX-USER:c\r\n").ends_with("<a:b, c|>"));
+  const std::string block = " HTTP/1.1\r\nHost: localhost\r\nX-User: anna\r\n\r\n";
+  const std::string answers =
+      talk_to(server.address(), "GET /kv/a" + block + "GET /who" + block +
+                                    "POST /who HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n"
+                                    "Transfer-Encoding: chunked\r\n\r\n0\r\nX-User: late\r\n\r\n");
+  CHECK(answers.find("<anna|none>") != std::string::npos);
+  CHECK(answers.ends_with("<none|none>"));
+}
+
+TEST_CASE("deferred routes and /readyz wait for the program, while the table serves") {
+  dht::Server server{small_server(), {.routes = {answering("GET", "/a", {.body = "open"})}, .defers_routes = true}};
+  server.start();
+  server.wait_until_ready();
+  CHECK(fetch(server, "PUT /kv/key", "value").starts_with("HTTP/1.1 201"));
+  CHECK(fetch(server, "GET /healthz").starts_with("HTTP/1.1 200"));
+  CHECK(fetch(server, "GET /a").starts_with("HTTP/1.1 503"));
+  CHECK(fetch(server, "GET /readyz").ends_with("(Server::open_routes).\n"));
+  CHECK(fetch(server, "OPTIONS /readyz").starts_with("HTTP/1.1 503"));
+  CHECK(fetch(server, "GET /metrics").find("\ndhtd_ready 0\n") != std::string::npos);
+  server.open_routes();
+  CHECK(fetch(server, "GET /a").ends_with("open"));
+  CHECK(fetch(server, "GET /readyz").starts_with("HTTP/1.1 200"));
+}
+
 TEST_CASE("a route reads a plus in its query as the server's option says") {
   for (const bool is_blank : {false, true}) {
     dht::ServerOptions options = small_server();

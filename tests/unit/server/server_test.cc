@@ -114,6 +114,23 @@ TEST_CASE("the program's table refuses the copy of a node that an operator has t
   CHECK(fetch(second, "GET /key").starts_with("HTTP/1.1 200"));
 }
 
+TEST_CASE("a program lets its server leave, and reads its metrics at any time") {
+  dht::Server first{small_server()};
+  const dht::NodeMetrics& metrics = first.metrics();
+  CHECK_THROWS_WITH(first.leave(), doctest::Contains("does not run"));
+  first.start();
+  first.table().put("key", "kept");
+  dht::Server second{joining(first)};
+  second.start();
+  REQUIRE(comes_true([&] { return second.status().serving.size() == 8; }));
+  first.leave();
+  CHECK(put_error(first) == dht::Errc::no_cluster);
+  first.stop();
+  CHECK(metrics.copied_bytes > 0);
+  second.leave();
+  CHECK(second.table().get("key").value_or(dht::Entry{}).value == "kept");
+}
+
 TEST_CASE("a node that has left refuses clients, except under /db after GET /dht/leave") {
   dht::ServerOptions options = small_server();
   std::string leave = "GET /dht/leave";

@@ -26,11 +26,15 @@ struct HttpRequest {
   /// Like `Server::table`, with the role and the prefix of the client's token. Use it only in
   /// the route's handler and in the handlers of its own operations. Other threads use `Server::table`.
   Table& table;
-  std::string_view token_name{};  ///< empty if the client has no token
-  std::string_view key_prefix{};  ///< of the keys that the token may use; `Server::table` does not check it
+  std::string_view token_name{};    ///< empty if the client has no token
+  std::string_view key_prefix{};    ///< of the keys that the token may use; `Server::table` does not check it
+  std::string_view header_lines{};  ///< all header fields, each in the form "Name: value\r\n"; see `header`
 
   /// Returns the decoded value of a query parameter; nullopt if it is missing, repeated or malformed.
   std::optional<std::string> parameter(std::string_view name) const;
+  /// Returns the value of a header field, without surrounding blanks; nullopt if the field is missing. The case of
+  /// `name` does not matter. The values of a repeated field are joined by ", ".
+  std::optional<std::string> header(std::string_view name) const;
 };
 
 struct HttpResponse {

@@ -4,9 +4,9 @@
 // The server has its own threads. It installs no signal handler, changes no limit of the process, and never ends the
 // process. Several servers can run in one process.
 //
-// Thread rule: all methods may be called from any thread. The destructor, `stop` and `wait` block, so do not call them
-// in a handler or in `ServerOptions::on_end`. `ServerOptions::log` must not call the server at all. Handlers of table
-// operations, `log` and `on_end` must not throw.
+// Thread rule: all methods may be called from any thread. The destructor, `leave()`, `stop` and `wait` block, so do not
+// call them in a handler or in `ServerOptions::on_end`. `ServerOptions::log` must not call the server at all. Handlers
+// of table operations, `log` and `on_end` must not throw.
 #pragma once
 
 #include <chrono>
@@ -31,6 +31,9 @@ struct ServerParts {
   std::function<std::unique_ptr<Storage>(const RocksdbOptions&)> open_data_dir{};
   const Partitioner* partitioner = nullptr;  ///< must outlive the server; Redis Cluster clients need the default
   std::vector<HttpRoute> routes{};
+  /// True: `routes` and `/readyz` answer 503 until `Server::open_routes`. Meanwhile the program can make what its
+  /// routes need from the running table, such as a Mirror.
+  bool defers_routes = false;
 };
 
 class Server {
@@ -52,6 +55,14 @@ class Server {
   /// The same with a handler. `stop` makes it fail with Errc::cancelled. See also dht/async.h.
   void when_ready(std::chrono::milliseconds timeout, const std::stop_token& stop,
                   Function<void(std::error_code)> handler);
+  /// See `ServerParts::defers_routes`. The handlers of the routes see all that this thread has done before the call.
+  void open_routes() noexcept;
+  /// Removes this node from its cluster, as `POST /dht/leave` does: the other members take its entries and its vote. To
+  /// shrink a cluster with data directories, call this before `stop`. The server goes on, but refuses clients until it
+  /// joins again. The last member stays, and keeps its entries. Throws std::system_error with an error of
+  /// `Node::leave_if_it_fits`, with Errc::stopped if no node runs, or with Errc::would_deadlock.
+  void leave();
+  void leave(StatusHandler handler);
   /// Hands this node's partitions over to the other members, answers the last requests, and closes everything. A node
   /// with durable storage stays a member, and any other node leaves its cluster. Throws std::system_error with the
   /// result of `wait` if that is an error. Before `start` this call and the next two do nothing.
@@ -78,6 +89,8 @@ class Server {
   /// The reference and its observations are valid as long as the server exists, also before `start`. While no node
   /// runs, the server has no cluster and owns nothing.
   Placement& placement() noexcept;
+  /// The reference is valid as long as the server exists. The counts go on if the node restarts.
+  const NodeMetrics& metrics() const noexcept;
 
   // These methods are those of Node. While no node runs, they return an empty value.
   bool is_ready() const;

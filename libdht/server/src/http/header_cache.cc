@@ -12,6 +12,8 @@ namespace {
 
 /// The size of a request line after its URL.
 constexpr std::size_t kVersionBytes = std::string_view(" HTTP/1.1\r\n").size();
+/// The size of the empty line that ends a head.
+constexpr std::size_t kLastLineBytes = 2;
 
 using TwoWords [[gnu::vector_size(16)]] = std::uint64_t;
 
@@ -106,6 +108,7 @@ std::size_t HeaderCache::match(std::string_view input, Request& request) const n
   request.query = target.query;
   request.body = {text + block.bytes.size(), block.body_bytes};
   request.body_copy = nullptr;
+  request.header_lines = {text + kVersionBytes, block.bytes.size() - kVersionBytes - kLastLineBytes};
   request.present = block.present;
   for (unsigned left = block.present; left != 0; left &= left - 1) {
     const auto index = static_cast<std::size_t>(std::countr_zero(left));

@@ -33,6 +33,7 @@ class KeptRequest {
   void for_each_view(auto visit) {
     visit(request_.path);
     visit(request_.query);
+    visit(request_.header_lines);
     for (std::size_t i = 0; i < kFields; ++i) {
       if (request_.field(static_cast<Field>(i))) visit(request_.fields.at(i));
     }

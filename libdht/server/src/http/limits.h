@@ -28,6 +28,7 @@ struct Limits : listener::ConnectionLimits {
   std::uint16_t max_cached_header_bytes = 512;
   /// If this is set, it names further requests whose body may be as large as a value.
   std::function<bool(std::string_view path, Method method)> takes_value{};
+  bool keeps_header_lines = false;  ///< true if a handler needs `Request::header_lines`
   /// Returns the seconds since 1970, for the field Date. If this is null, answers have no such field.
   std::int64_t (*wall_clock_s)() = nullptr;
 

@@ -63,6 +63,8 @@ struct Request {
   std::string* body_copy = nullptr;                ///< the memory of `body` if it is a copy: see `take_body`
   std::uint16_t present = 0;                       ///< one bit per Field, set if the request has the field
   std::array<std::string_view, kFields> fields{};  ///< values without surrounding blanks; valid only if `present`
+  /// All header fields, for `dht::HttpRequest`. May be empty without `Limits::keeps_header_lines`.
+  std::string_view header_lines;
 
   /// Returns the value of a header field; nullopt if the request does not have the field. An empty field gives an empty
   /// text.

@@ -63,6 +63,7 @@ void RequestHead::clear() noexcept {
     values_[lowest_bit(left)].clear();
   present_ = 0;
   current_.reset();
+  lines_.clear();
   field_bytes_ = 0;
   fields_ = 0;
   expects_continue_ = false;
@@ -102,6 +103,8 @@ std::optional<HttpFailure> RequestHead::count_field() {
 std::optional<HttpFailure> RequestHead::field_name_complete() {
   if (auto failure = count_field()) return failure;
   const KnownHeaderField* known = find_field(name_.view());
+  end_line();
+  if (limits_.keeps_header_lines) lines_.append(name_.view()).append(": ");
   name_.clear();
   current_.reset();
   if (known == nullptr) return std::nullopt;
@@ -120,6 +123,11 @@ std::optional<HttpFailure> RequestHead::field_name_complete() {
 
 void RequestHead::add_field_value(const char* at, std::size_t size) {
   if (current_) values_[static_cast<std::size_t>(*current_)].append(at, size);
+  if (limits_.keeps_header_lines) lines_.append(at, size);
+}
+
+void RequestHead::end_line() {
+  if (!lines_.empty()) lines_.append("\r\n");
 }
 
 std::optional<HttpFailure> RequestHead::trailer_name_complete() {
@@ -139,6 +147,7 @@ std::optional<HttpFailure> RequestHead::check_codings(const HeadInfo& facts) {
 
 std::optional<HttpFailure> RequestHead::complete(const HeadInfo& facts) {
   facts_ = facts;
+  end_line();
   if (facts.major != 1 || facts.minor > 1) {
     return HttpFailure{505, "version_not_supported", "This server supports only HTTP/1.1 and HTTP/1.0."};
   }
@@ -208,6 +217,7 @@ void RequestHead::fill(Request& request) const noexcept {
   const RequestTarget target = split_target(url_.view());  // split again: `keep` may have moved the URL in memory
   request.path = target.path;
   request.query = target.query;
+  request.header_lines = lines_;
   request.present = present_;
   for (unsigned left = present_; left != 0; left &= left - 1)
     request.fields[lowest_bit(left)] = trim(values_[lowest_bit(left)].view());

@@ -7,6 +7,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <optional>
+#include <string>
 
 #include "http/failure.h"
 #include "http/limits.h"
@@ -63,6 +64,7 @@ class RequestHead {
   enum class BodyUse : std::uint8_t { none, value, batch, command };
   void set_body_use(Method method) noexcept;
 
+  void end_line();
   std::optional<HttpFailure> count_field();
   std::optional<HttpFailure> check_codings(const HeadInfo& facts);
   std::string_view value(Field field) const noexcept;
@@ -74,6 +76,7 @@ class RequestHead {
   std::array<AssembledText, kFields> values_;
   std::uint16_t present_ = 0;     ///< one bit per Field, set if the field has appeared
   std::optional<Field> current_;  ///< the field that is being read; nullopt if dhtd ignores it
+  std::string lines_;             ///< see `Request::header_lines`
   std::size_t field_bytes_ = 0;
   std::size_t fields_ = 0;
   HeadInfo facts_;

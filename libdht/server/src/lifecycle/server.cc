@@ -25,8 +25,8 @@
 #include "lifecycle/service.h"
 #include "lifecycle/stable_table.h"
 #include "lifecycle/stop_watchdog.h"
-#include "node/placement/placement_service.h"
 #include "node/runtime/readiness.h"
+#include "table/await_status.h"
 #include "table/time_budget.h"
 
 namespace dht {
@@ -60,11 +60,14 @@ class Server::Impl {
     check_storage(options_, parts_);
     if (const std::string fault = dhtd::member_file_fault(options_); !fault.empty()) throw std::invalid_argument(fault);
     dhtd::check_program_routes(parts_.routes);
-    placement_.set_hidden(true);
+    lasting_.placement.set_hidden(true);
+    lasting_.defers_routes = parts_.defers_routes;
   }
 
   /// A server that was neither started nor observed before the fork may run in the child.
-  bool is_inherited() const noexcept { return (has_run_ && started_in_.is_inherited()) || placement_.is_inherited(); }
+  bool is_inherited() const noexcept {
+    return (has_run_ && started_in_.is_inherited()) || lasting_.placement.is_inherited();
+  }
 
   void start() {
     if (is_inherited()) throw std::system_error(Errc::stopped, base::kInheritedText);
@@ -111,7 +114,7 @@ class Server::Impl {
   /// True also while the node restarts.
   bool is_running() const noexcept { return is_running_ && !is_inherited(); }
   dhtd::StableTable& table() noexcept { return table_; }
-  detail::PlacementService& placement() noexcept { return placement_; }
+  dhtd::LastingParts& lasting() noexcept { return lasting_; }
   dhtd::Gate<dhtd::Service>::Pass service() const noexcept { return gate_.enter(); }
 
  private:
@@ -202,19 +205,19 @@ class Server::Impl {
   }
 
   void open_service() {
-    auto service = std::make_unique<dhtd::Service>(options_, parts_, placement_);
+    auto service = std::make_unique<dhtd::Service>(options_, parts_, lasting_);
     service->start();
     service_ = std::move(service);
     service_->keep_ports_in(options_);
     table_.attach(service_->table());
     gate_.open(*service_);
-    placement_.set_hidden(false);
+    lasting_.placement.set_hidden(false);
     const std::lock_guard lock(requests_mutex_);
     pass_requests_on();
   }
 
   void close_service() {
-    placement_.set_hidden(true);
+    lasting_.placement.set_hidden(true);
     gate_.close();
     table_.detach();
     service_.reset();
@@ -232,7 +235,7 @@ class Server::Impl {
   ServerOptions options_;
   ServerParts parts_;
   dhtd::StableTable table_;
-  detail::PlacementService placement_;
+  dhtd::LastingParts lasting_;
   dhtd::StopWatchdog watchdog_{
       {.ping = [this] { ping_service(); }, .on_hang = [this](const Status& end) { on_hang(end); }},
       options_.stop_timeout};
@@ -265,7 +268,7 @@ Server::~Server() {
   impl_->begin_stop();
   if (impl_->wait().code == Errc::would_deadlock)
     base::rule_broken("A dht::Server was destroyed in a handler. Call begin_stop there, and destroy it elsewhere");
-  impl_->placement().close();
+  impl_->lasting().placement.close();
   impl_->table().detach_users();
 }
 
@@ -288,6 +291,18 @@ void Server::when_ready(std::chrono::milliseconds timeout, const std::stop_token
   node::poll_readiness(table(), look, timeout, stop, std::move(handler));
 }
 
+void Server::open_routes() noexcept { impl_->lasting().defers_routes = false; }
+
+void Server::leave() {
+  base::await_status(!base::HandlerScope::is_inside(), [this](StatusHandler handler) { leave(std::move(handler)); });
+}
+
+void Server::leave(StatusHandler handler) {
+  if (const auto service = impl_->service()) return service->node().leave_if_it_fits(std::move(handler));
+  const base::HandlerScope scope;
+  handler({Errc::stopped, "the server does not run; nothing was changed"});
+}
+
 void Server::stop() {
   if (!base::HandlerScope::is_inside()) impl_->begin_stop();
   if (const Status end = impl_->wait()) throw std::system_error(end.code, end.message);
@@ -301,7 +316,9 @@ Status Server::wait() { return impl_->wait(); }
 
 Table& Server::table() noexcept { return impl_->table(); }
 
-Placement& Server::placement() noexcept { return impl_->placement(); }
+Placement& Server::placement() noexcept { return impl_->lasting().placement; }
+
+const NodeMetrics& Server::metrics() const noexcept { return impl_->lasting().metrics; }
 
 bool Server::is_ready() const {
   const auto service = impl_->service();

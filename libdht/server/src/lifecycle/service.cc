@@ -60,9 +60,9 @@ std::string why_no_join(const dht::ServerOptions& options, const listener::Liste
 
 }  // namespace
 
-Service::Service(const dht::ServerOptions& options, const dht::ServerParts& parts,
-                 dht::detail::PlacementService& placement)
+Service::Service(const dht::ServerOptions& options, const dht::ServerParts& parts, LastingParts& lasting)
     : log_(options.log),
+      defers_routes_(lasting.defers_routes),
       options_(options),
       has_random_port_(options.port == 0 && options.advertise.empty()),
       limits_(to_limits(options)),
@@ -94,13 +94,14 @@ Service::Service(const dht::ServerOptions& options, const dht::ServerParts& part
   std::vector<dht::Scheduler*> other_loops;
   for (auto loop = std::next(serving_.begin()); loop != serving_.end(); ++loop)
     other_loops.push_back(&other_schedulers_.emplace_back(*loop));
+  const dht::detail::ServerParts shared{request_memory_, &lasting.placement, &lasting.metrics};
   node_ = std::make_unique<dht::Node>(node_options(), dht::NodeParts{.scheduler = &*scheduler_,
                                                                      .transport = transport_.get(),
                                                                      .storage = storage_,
                                                                      .partitioner = parts.partitioner,
                                                                      .control_scheduler = &membership_scheduler_,
                                                                      .watched_loops = std::move(other_loops),
-                                                                     .server = {request_memory_, &placement}});
+                                                                     .server = shared});
   inspection().was_member = member_file_.exists();
   auto admin = std::make_unique<NodeClusterAdmin>(*node_, why_no_join(options, bound),
                                                   std::bind_front(check_join_scheme, std::cref(options_)));
@@ -111,6 +112,7 @@ Service::Service(const dht::ServerOptions& options, const dht::ServerParts& part
   closable_own_table_.emplace(own_table_.emplace(*node_), state_);
   program_routes_.emplace(parts.routes, *table_, audit_, log_);
   ProgramRoutes* const added = parts.routes.empty() ? nullptr : &*program_routes_;
+  limits_.keeps_header_lines = added != nullptr;
   if (added != nullptr)
     limits_.takes_value = [added](std::string_view path, http::Method method) {
       const Route* const route = added->find(path, method);
@@ -135,7 +137,8 @@ Service::Service(const dht::ServerOptions& options, const dht::ServerParts& part
                   .flush_needs_operate = options.flush_needs_operate,
                   .query_plus_is_blank = options.query_plus_is_blank,
                   .doctor = &*doctor_,
-                  .own_table = own_table_parts()});
+                  .own_table = own_table_parts(),
+                  .defers_routes = &defers_routes_});
   redis_.emplace(redis_parts());
   redis_->accounts = &*access_;
   if (script_threads_) redis_->lua = &script_router_.emplace(*redis_, *script_threads_, inspection().queries);
@@ -264,7 +267,7 @@ redis::RedisParts Service::redis_parts() {
                 return redis::ProcessFacts{
                     .version = DHTD_VERSION,
                     .process_id = static_cast<std::uint64_t>(getpid()),
-                    .is_ready = why_not_ready(*admin_, state_).empty(),
+                    .is_ready = !defers_routes_ && why_not_ready(*admin_, state_).empty(),
                     .is_durable = storage_->is_durable(),
                     .memory_bytes = storage_->memory_bytes(),
                     .max_memory_bytes = options_.max_memory_bytes,
@@ -320,8 +323,10 @@ std::string Service::metrics_page() const {
   dht::DurationHistogram loop_steps;
   listener_->add_step_times_to(loop_steps);
   const std::size_t collection_bytes = inspection().large_values.largest_collection_bytes();
+  dht::NodeStatus status = current_status(*admin_, state_);
+  if (defers_routes_) status.ready = false;
   return metrics::metrics_page({.version = DHTD_VERSION,
-                                .status = current_status(*admin_, state_),
+                                .status = status,
                                 .node = node_->metrics(),
                                 .storage_syncs = storage_syncs_,
                                 .loop_steps = loop_steps,

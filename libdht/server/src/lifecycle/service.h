@@ -33,6 +33,7 @@
 #include "config/descriptor_budget.h"
 #include "doctor/doctor.h"
 #include "lifecycle/closable_table.h"
+#include "lifecycle/lasting_parts.h"
 #include "lifecycle/member_file.h"
 #include "lifecycle/stop_sequence.h"
 #include "listener/listener.h"
@@ -51,8 +52,8 @@ namespace dhtd {
 class Service {
  public:
   /// Opens the ports and the storage, and starts the node. Throws std::exception on failure. `options` must be
-  /// `completed`. `parts` and `placement` must outlive this object.
-  Service(const dht::ServerOptions& options, const dht::ServerParts& parts, dht::detail::PlacementService& placement);
+  /// `completed`. `parts` and `lasting` must outlive this object.
+  Service(const dht::ServerOptions& options, const dht::ServerParts& parts, LastingParts& lasting);
   ~Service();
   Service(const Service&) = delete;
   Service& operator=(const Service&) = delete;
@@ -70,7 +71,7 @@ class Service {
 
   /// Replaces each port 0 by the port that the system has chosen, so that clients find the next Service.
   void keep_ports_in(dht::ServerOptions& options) const;
-  const dht::Node& node() const noexcept { return *node_; }
+  dht::Node& node() noexcept { return *node_; }
   dht::Table& table() noexcept { return *table_; }
 
  private:
@@ -93,6 +94,7 @@ class Service {
   void on_node_failure(std::string_view cause);
 
   const dht::LogSink log_;
+  const std::atomic<bool>& defers_routes_;
   dht::ServerOptions options_;  ///< with the real ports, once they are open
   const bool has_random_port_;
   const std::chrono::system_clock::time_point started_ = std::chrono::system_clock::now();

@@ -30,6 +30,10 @@ namespace {
 constexpr const char* kAmbiguousPlus =
     "The request was not carried out: a + in 'prefix' is ambiguous. Write %20 for a blank, and %2B for a plus sign.";
 
+constexpr const char* kRoutesAreDeferred =
+    "The request was not carried out, because this program is still starting. Send it again when GET /readyz says "
+    "ready.";
+
 /// Of the routes that need no role, only the built-in ones are served without a required TLS: they have no secrets.
 bool is_denied(const Route& route, const http::Request& request) noexcept {
   return !request.account->has_role(route.role_for(request.method)) ||
@@ -88,7 +92,10 @@ void HttpRouter::handle(const http::Request& request, http::Responder responder)
     parts_.audit.log_refusal(access::RefusalReason::web_page, request.client_name(), route.path);
     return responder.fail(*refusal);
   }
-  if (is_health_check) return answer_health_check(parts_.admin, parts_.state, route, request, std::move(responder));
+  if (is_health_check)
+    return answer_health_check(parts_.admin, parts_.state, defers_routes(), route, request, std::move(responder));
+  if (route.is_of_program && defers_routes())
+    return responder.fail({503, "not_applied", kRoutesAreDeferred}, http::kTryAgainSoon);
   if (asks_for_methods) return send_methods(responder, route.methods);
   if (!request.query.empty() && request.query.find('+') != std::string_view::npos) {
     if (!parts_.query_plus_is_blank && route.operation_of(request) == HttpOperation::erase_prefix)

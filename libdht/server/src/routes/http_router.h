@@ -4,6 +4,7 @@
 // Thread rule: called from many threads at once.
 #pragma once
 
+#include <atomic>
 #include <chrono>
 #include <functional>
 #include <optional>
@@ -42,6 +43,7 @@ struct RouterParts {
   std::optional<bool> query_plus_is_blank{};
   doctor::Doctor* doctor = nullptr;
   OwnTableParts own_table{};
+  const std::atomic<bool>* defers_routes = nullptr;  ///< see `dht::ServerParts::defers_routes`
 };
 
 class HttpRouter final : public http::RequestHandler {
@@ -54,6 +56,7 @@ class HttpRouter final : public http::RequestHandler {
 
  private:
   const Route& route_of(const http::Request& request) const;
+  bool defers_routes() const noexcept { return parts_.defers_routes != nullptr && *parts_.defers_routes; }
   void deny(const Route& route, const http::Request& request, http::Responder& responder);
   void handle_with_blanks(http::Request request, http::Responder responder);
   void handle_with_key_in_query(http::Request request, http::Responder responder);

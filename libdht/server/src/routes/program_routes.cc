@@ -19,6 +19,19 @@ std::optional<std::string> dht::HttpRequest::parameter(std::string_view name) co
   return dhtd::http::query_value(query, name);
 }
 
+std::optional<std::string> dht::HttpRequest::header(std::string_view name) const {
+  std::optional<std::string> joined;
+  for (std::string_view rest = header_lines; !rest.empty();) {
+    const std::string_view line = rest.substr(0, rest.find("\r\n"));
+    rest.remove_prefix(std::min(rest.size(), line.size() + 2));
+    const std::size_t colon = line.find(':');
+    if (colon == std::string_view::npos || !dhtd::http::equal_ignoring_case(line.substr(0, colon), name)) continue;
+    joined = joined ? *joined + ", " : "";
+    joined->append(dhtd::http::trim(line.substr(colon + 1)));
+  }
+  return joined;
+}
+
 namespace dhtd {
 namespace {
 
@@ -194,7 +207,7 @@ void ProgramRoutes::handle(const Route& route, const http::Request& request, htt
   try {
     given_[static_cast<std::size_t>(&route - routes_.data())].handler(
         {*path, request.query, request.body, table_for(*request.account), request.account->token().name,
-         request.account->token().prefix},
+         request.account->token().prefix, request.header_lines},
         [ticket](const dht::HttpResponse& response) { ticket->answer(response); });
   } catch (const std::exception& error) {
     ticket->fail(error.what());

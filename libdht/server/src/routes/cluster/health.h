@@ -12,7 +12,7 @@
 namespace dhtd {
 
 /// Answers OPTIONS with the same status as GET, because HAProxy's `option httpchk /readyz` sends OPTIONS.
-void answer_health_check(const ClusterAdmin& admin, const SharedServiceState& state, const Route& route,
-                         const http::Request& request, http::Responder responder);
+void answer_health_check(const ClusterAdmin& admin, const SharedServiceState& state, bool defers_routes,
+                         const Route& route, const http::Request& request, http::Responder responder);
 
 }  // namespace dhtd
