@@ -28,6 +28,10 @@ if dht_server_dep.found()
   embedded_server_exe = executable('example_embedded_server', 'embedding/embedded_server.cc',
                                    dependencies: dht_server_dep, override_options: 'optimization=0')
 endif
+if dht_server_dep.found() and dht_rocksdb_dep.found()
+  user_service_exe = executable('example_user_service', 'embedding/user_service.cc',
+                                dependencies: [dht_server_dep, dht_rocksdb_dep], override_options: 'optimization=0')
+endif
 
 if not builds_tests
   subdir_done()
@@ -51,6 +55,11 @@ endforeach
 test('sharded_worker', executable('example_sharded_worker_test', 'embedding/sharded_worker_test.cc',
                                   dependencies: [dht_testing_dep, doctest_header_dep], override_options: 'optimization=0'),
      suite: 'examples', timeout: 60)
+if dht_server_dep.found()
+  test('user_service', executable('example_user_service_test', 'embedding/user_service_test.cc',
+                                  dependencies: [dht_server_dep, dht_testing_dep, doctest_header_dep],
+                                  override_options: 'optimization=0'), suite: 'examples', timeout: 60)
+endif
 
 if sqlite_dep.found()
   # Simulations make thousands of syncs, so their disks are in memory. The storage checks use a real disk.

@@ -16,10 +16,9 @@
 namespace {
 
 void count_visit(const dht::HttpRequest& request, dht::HttpResponder send) {
-  request.table.increment(
-      request.path, 1, {}, [send = std::move(send)](std::error_code error, std::int64_t sum) mutable {
-        send({.status = error ? 500U : 200U, .body = (error ? error.message() : std::to_string(sum)) + "\n"});
-      });
+  request.table.increment(request.path, [send = std::move(send)](std::error_code error, std::int64_t sum) mutable {
+    send({.status = error ? 500U : 200U, .body = (error ? error.message() : std::to_string(sum)) + "\n"});
+  });
 }
 
 }  // namespace

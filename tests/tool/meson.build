@@ -46,3 +46,7 @@ if builds_examples
   test('tool_scaling', python, args: ['-B', files('scaling_test.py')], depends: scaling_worker_exe,
        env: tool_env + {'SCALING_WORKER': scaling_worker_exe.full_path()}, suite: 'tool', timeout: 300)
 endif
+if builds_examples and dht_rocksdb_dep.found()
+  test('tool_user_service', python, args: ['-B', files('user_service_test.py')], depends: user_service_exe,
+       env: tool_env + {'USER_SERVICE': user_service_exe.full_path()}, suite: 'tool', timeout: 300)
+endif
