@@ -25,6 +25,15 @@ namespace {
 
 using namespace std::chrono_literals;
 
+TEST_CASE("the README's cluster") {
+  // NOLINTBEGIN(bugprone-unchecked-optional-access): the README's code is as short as it can be
+  dht::testing::Cluster cluster{{.nodes = 3}};
+  cluster.table(0).put("key", "value");
+  cluster.crash(0);
+  CHECK(cluster.table(1).get("key")->value == "value");
+  // NOLINTEND(bugprone-unchecked-optional-access)
+}
+
 TEST_CASE("a write whose answer was lost may be applied") {
   dht::testing::FakeTable table;
   SessionStore store{table};
