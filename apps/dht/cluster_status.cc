@@ -78,7 +78,7 @@ const MemberRow& ClusterStatus::member(const std::string& name) const {
   const auto found = std::ranges::find(members_, name, &MemberRow::name);
   if (found != members_.end()) return *found;
   throw CommandError(ExitCode::refused,
-                     fmt::format("No member has the name \"{}\". 'dht status' lists the members.", name));
+                     fmt::format("No member has the name \"{}\". {}", printable(name), describe_members()));
 }
 
 const MemberRow& ClusterStatus::only_member(const std::string& name) const {
@@ -105,6 +105,13 @@ std::uint64_t ClusterStatus::entries() const {
   for (const MemberRow& member : members_)
     sum += member.entries;
   return sum;
+}
+
+std::string ClusterStatus::describe_members() const {
+  std::vector<std::string> items;
+  for (const MemberRow& member : members_)
+    items.push_back(fmt::format("\"{}\" at {}", member.name, member.address));
+  return fmt::format("The members are {}.", listed(items));
 }
 
 std::string ClusterStatus::describe_copies() const {

@@ -78,6 +78,8 @@ class ClusterStatus {
   std::uint64_t entries() const;
   std::uint64_t min_copies() const { return json_.value("min_copies", std::uint64_t{1}); }
   std::uint64_t wanted_min_copies() const { return json_.value("wanted_min_copies", min_copies()); }
+  /// A sentence with the names and addresses.
+  std::string describe_members() const;
   /// Such as "up to 3 copies, at least 2".
   std::string describe_copies() const;
   /// Such as "12.0 MiB/s, 3 min 5 s left". Empty without a rate.

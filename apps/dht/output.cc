@@ -5,6 +5,7 @@
 #include <utility>
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <dht/text.h>
 
@@ -56,6 +57,16 @@ std::string printable(std::string_view bytes) { return dht::escape_as_text(bytes
 
 std::string counted(std::uint64_t count, std::string_view singular, std::string_view plural) {
   return fmt::format("{} {}", count, count == 1 ? singular : plural);
+}
+
+std::string listed(std::vector<std::string> items) {
+  constexpr std::size_t kMostItems = 30;
+  if (items.size() > kMostItems) {
+    items[kMostItems - 1] = fmt::format("{} more", items.size() - kMostItems + 1);
+    items.resize(kMostItems);
+  }
+  if (items.size() < 2) return items.empty() ? "none" : items.front();
+  return fmt::format("{} and {}", fmt::join(items.begin(), items.end() - 1, ", "), items.back());
 }
 
 }  // namespace dht_tool

@@ -26,5 +26,7 @@ std::string printable(std::string_view bytes);
 std::string shortened(std::string text, std::size_t most);
 /// Such as "1 entry" or "2 entries".
 std::string counted(std::uint64_t count, std::string_view singular, std::string_view plural);
+/// Such as "a, b and c". A long list ends with the number of the omitted items.
+std::string listed(std::vector<std::string> items);
 
 }  // namespace dht_tool

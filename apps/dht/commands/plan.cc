@@ -15,6 +15,7 @@
 
 #include "cluster_status.h"
 #include "commands/commands.h"
+#include "member_lookup.h"
 #include "output.h"
 
 namespace dht_tool {
@@ -224,7 +225,7 @@ void run_plan_leave(const Invocation& call) {
   MovePlan plan(call.server);
   if (call.names.empty()) plan.remove(plan.status().own_member());
   for (const std::string& name : call.names)
-    plan.remove(plan.status().only_member(name));
+    plan.remove(member_of_host(plan.status(), name));
   print_plan(plan.compute(), call.json);
 }
 

@@ -13,6 +13,7 @@
 #include <dht/text.h>
 
 #include "access/authority_expiry.h"
+#include "base/shell_word.h"
 #include "base/split.h"
 #include "config/config_file.h"
 
@@ -141,7 +142,7 @@ void update_seeds(ClusterRecipe& recipe, const Hosts& hosts, const dht::Address&
   const std::size_t quotes = std::erase(list, '\'') + std::erase(list, '"');
   // Anything else is the operator's choice, such as a load balancer.
   if (dht::parse_peer_list(list).value_or(std::vector<dht::NamedAddress>()).size() > 1)
-    environment.replace(begin, list.size() + quotes, shell_word(change(list)));
+    environment.replace(begin, list.size() + quotes, dht::base::shell_word(change(list)));
 }
 
 void finish_edit(ClusterRecipe& recipe, const Hosts& hosts, const std::string& directory) {
@@ -231,7 +232,7 @@ void remove_host(ClusterRecipe& recipe, const std::string& directory, const std:
   recipe.next_steps = fmt::format(
       "Removed {0} from the lists of hosts. Delete its folder when the node has stopped.\n\n"
       "Let the node leave, and stop it. If it is lost for good, run 'dht forget {1}' instead.\n  dht leave {1}\n",
-      removed.name, shell_word(option_in(folder, "name")));
+      removed.name, dht::base::shell_word(option_in(folder, "name")));
   if (!removed.shares_machine)
     recipe.next_steps +=
         fmt::format("  ssh root@{} systemctl disable --now dhtd\n\nThen copy the files:\n", removed.address.host);

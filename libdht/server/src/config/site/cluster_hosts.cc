@@ -1,43 +1,26 @@
 #include "config/site/cluster_hosts.h"
 
 #include <algorithm>
-#include <array>
 #include <optional>
 #include <stdexcept>
 
-#include <arpa/inet.h>
 #include <fmt/format.h>
 
-#include <dht/server_options.h>
 #include <dht/text.h>
 
+#include "base/host_word.h"
 #include "base/letter_case.h"
 #include "base/numeric_host.h"
 
 namespace dhtd::site {
 namespace {
 
-bool is_ipv6_host(std::string_view host) noexcept { return host.find(':') != std::string_view::npos; }
-
-/// Returns one spelling for each host, so that a repeated host is noticed. Nullopt if the host is malformed.
-std::optional<std::string> canonical_host(const std::string& host) {
-  if (!dht::base::is_numeric_host(host))
-    return dht::base::is_alphanumeric(host.front()) ? std::optional(dht::base::to_lower(host)) : std::nullopt;
-  const int family = is_ipv6_host(host) ? AF_INET6 : AF_INET;
-  in6_addr bytes{};
-  std::array<char, INET6_ADDRSTRLEN> text{};
-  if (inet_pton(family, host.c_str(), &bytes) != 1) return std::nullopt;
-  return inet_ntop(family, &bytes, text.data(), text.size());
-}
-
 bool is_loopback_host(std::string_view host) noexcept {
   return host == "localhost" || host == "::1" || (dht::base::is_numeric_host(host) && host.starts_with("127."));
 }
 
 std::string node_name_for(const dht::Address& address, bool is_host_repeated) {
-  std::string name = is_ipv6_host(address.host) ? "ip6_" + address.host : address.host;
-  std::ranges::replace(name, ':', '_');
-  return is_host_repeated || name == kOperatorFolder ? fmt::format("{}-{}", name, address.port) : name;
+  return dht::base::host_folder_name(address, is_host_repeated || address.host == kOperatorFolder);
 }
 
 }  // namespace
@@ -56,20 +39,16 @@ std::vector<std::string> split_host_list(std::span<const std::string> arguments)
 }
 
 dht::Address parse_host_word(const std::string& word) {
-  const std::uint16_t default_port = dht::ServerOptions().port;
-  std::optional<dht::Address> address = dht::parse_address(word);
-  if (!address) address = dht::parse_address(fmt::format("{}:{}", word, default_port));
-  if (!address) address = dht::parse_address(fmt::format("[{}]:{}", word, default_port));
-  const std::optional<std::string> host = address ? canonical_host(address->host) : std::nullopt;
-  if (!host) {
+  const std::optional<dht::Address> address = dht::base::canonical_address(word);
+  if (!address) {
     throw std::invalid_argument(
         fmt::format("'{}' is not a host such as db1, 192.0.2.1:7000 or [2001:db8::1]:7000. Separate hosts by blanks or "
                     "commas",
                     dht::escape_controls(word)));
   }
-  if (*host == "0.0.0.0" || *host == "::")
+  if (address->host == "0.0.0.0" || address->host == "::")
     throw std::invalid_argument(fmt::format("'{}' is no address that other nodes can connect to", word));
-  return {.host = *host, .port = address->port};
+  return *address;
 }
 
 std::vector<ClusterHost> parse_cluster_hosts(std::span<const std::string> words,
@@ -92,7 +71,7 @@ std::vector<ClusterHost> parse_cluster_hosts(std::span<const std::string> words,
                       (is_loopback ? address : addresses.front()).host));
     }
     // A machine's own name may resolve to a loopback address there, or to the outer address of a NAT.
-    const char* const wildcard = is_ipv6_host(address.host) ? "::" : "0.0.0.0";
+    const char* const wildcard = dht::base::is_ipv6_host(address.host) ? "::" : "0.0.0.0";
     const std::string name =
         hosts.size() < existing_names.size() ? existing_names[hosts.size()] : node_name_for(address, is_repeated);
     // The first node of a machine stays installed when a second one is added. Only its name has no port.

@@ -10,7 +10,7 @@
 #include <dht/text.h>
 
 #include "access/token.h"
-#include "base/letter_case.h"
+#include "base/shell_word.h"
 
 namespace dhtd::site {
 namespace {
@@ -180,16 +180,17 @@ std::string next_steps_for(std::span<const ClusterHost> hosts, const std::filesy
 }  // namespace
 
 std::string start_command(const ClusterHost& host, const std::filesystem::path& directory) {
-  return fmt::format("  (cd {} && exec dhtd --config dhtd.conf) &\n", shell_word(directory / host.name));
+  return fmt::format("  (cd {} && exec dhtd --config dhtd.conf) &\n", dht::base::shell_word(directory / host.name));
 }
 
 std::string install_command(const ClusterHost& host, const std::filesystem::path& directory) {
-  return fmt::format("  sh {} root@{}\n", shell_word(directory / host.name / "install.sh"), host.address.host);
+  return fmt::format("  sh {} root@{}\n", dht::base::shell_word(directory / host.name / "install.sh"),
+                     host.address.host);
 }
 
 std::string check_commands(std::size_t members, const std::filesystem::path& directory) {
   return fmt::format("\nThen check the cluster:\n  . {}\n  dht status --wait healthy --members {}\n  dht doctor\n",
-                     shell_word(directory / kOperatorFolder / "env"), members);
+                     dht::base::shell_word(directory / kOperatorFolder / "env"), members);
 }
 
 bool update_install_script(std::string& script) {
@@ -210,17 +211,6 @@ bool names_file_of_folder(const std::string& path, const std::string& file) {
   return plain == file || plain == "/etc/dhtd/" + file;
 }
 
-std::string shell_word(const std::string& text) {
-  const auto is_plain = [](char c) {
-    return dht::base::is_alphanumeric(c) || std::string_view("-_./:,@").find(c) != std::string_view::npos;
-  };
-  if (std::ranges::all_of(text, is_plain)) return text;
-  std::string quoted = "'";
-  for (const char c : text)
-    quoted += c == '\'' ? R"('\'')" : std::string(1, c);
-  return quoted + '\'';
-}
-
 ClusterRecipe make_cluster_recipe(std::span<const ClusterHost> hosts, const std::string& directory,
                                   const std::string& absolute_directory) {
   std::string seeds;
@@ -232,9 +222,9 @@ ClusterRecipe make_cluster_recipe(std::span<const ClusterHost> hosts, const std:
   ClusterRecipe recipe{.next_steps = next_steps_for(hosts, directory)};
   ClusterRecipe::Folder& of_operator = recipe.folders[std::string(kOperatorFolder)];
   of_operator["authority-key.pem"] = authority;
-  of_operator["env"] =
-      fmt::format(fmt::runtime(kOperatorEnvironment), fmt::arg("seeds", shell_word(seeds)),
-                  fmt::arg("folder", shell_word(std::filesystem::path(absolute_directory) / kOperatorFolder)));
+  of_operator["env"] = fmt::format(
+      fmt::runtime(kOperatorEnvironment), fmt::arg("seeds", dht::base::shell_word(seeds)),
+      fmt::arg("folder", dht::base::shell_word(std::filesystem::path(absolute_directory) / kOperatorFolder)));
   for (const auto& [name, role, prefix] : kRecipeTokens) {
     const std::string token = "dht_" + access::random_secret();
     of_operator[fmt::format("{}.token", name)] = token + '\n';

@@ -30,7 +30,6 @@ bool update_install_script(std::string& script);
 bool names_file_of_folder(const std::string& path, const std::string& file);
 
 // Parts of `next_steps`.
-std::string shell_word(const std::string& text);
 std::string start_command(const ClusterHost& host, const std::filesystem::path& directory);
 std::string install_command(const ClusterHost& host, const std::filesystem::path& directory);
 std::string check_commands(std::size_t members, const std::filesystem::path& directory);
