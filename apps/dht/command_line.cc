@@ -435,7 +435,9 @@ void ToolParser::add_plan_commands() {
   json("Print the plan as JSON");
 
   command("leave", run_plan_leave, "Show what would move away from members");
-  option("NAME", call_.names, "", "The members (default: the node at --server)");
+  option("NAME", call_.names, "",
+         "The members, by name or as dhtd remove-host takes them: HOST,\nHOST:PORT or the folder (default: the node at "
+         "--server)");
   json("Print the plan as JSON");
   parent_ = &app_;
 }
@@ -490,8 +492,17 @@ void ToolParser::add_file_commands() {
       "import", run_import, "Write the entries of a file into the cluster",
       "The file is an export, JSON lines with \"key\" and \"value\", a JSON object, CSV with the title row key,value,\n"
       "or the output of 'consul kv export' or 'etcdctl get -w json'.\n"
+      "With --key-field it is CSV with any titles, or JSON records in an array or on lines:\n"
+      "  dht import customers.csv --key-field id --key-prefix customer:\n"
       "The whole file is checked first. An import deletes nothing, and may be interrupted and repeated.");
   option("FILE", call_.file, "", "The file, or - for the standard input")->required()->check(check_not_empty);
+  option("--key-field", call_.records.key_field, "NAME",
+         "Store each row or JSON object as one entry. This column or field has\nits key, which must be unique")
+      ->check(check_not_empty);
+  option("--key-prefix", call_.records.key_prefix, "TEXT", "Put this text before the key of each record")
+      ->needs("--key-field");
+  choice("--as", call_.records.form, "json|hash", "Store each record as a JSON object, or as a hash (default: json)")
+      ->needs("--key-field");
   add_rule(
       "When to write an entry. absent: if the key has no entry. newer: also\nif the file's entry was written later "
       "than the cluster's\n(default: as absent, but fail if a key keeps another value)");
@@ -555,6 +566,7 @@ CommandFunction ToolParser::parse(int argc, const char* const* argv) {
     throw CommandError(ExitCode::bad_usage, explain_usage_error(app_, error));
   }
   finish_server_options();
+  call_.records.file_argument = call_.file;
   return chosen_;
 }
 

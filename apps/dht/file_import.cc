@@ -135,7 +135,7 @@ CheckedFile check_file(const Invocation& call, File& file, File* copy) {
     checked.largest_value_bytes = std::max(checked.largest_value_bytes, entry.value->size());
     checked.newest_version = std::max(checked.newest_version, entry.version);
   };
-  EntryFile reader(file.name(), take, !call.no_checksum, call.reading);
+  EntryFile reader(file.name(), take, !call.no_checksum, call.reading, call.records);
   try {
     ProgressBar bar("Checking", "MiB", call.quiet);
     file.read([&](std::string_view piece) {
@@ -192,7 +192,7 @@ ImportCounts write_entries(const Invocation& call, File& file, const CheckedFile
     if (is_foreign) entry.version = capped_version(entry.version, checked.report.time_ms);
     pipeline.add(std::move(entry), names_databases ? std::optional(database.number()) : std::nullopt);
   };
-  EntryFile reader(file.name(), take, !call.no_checksum, call.reading);
+  EntryFile reader(file.name(), take, !call.no_checksum, call.reading, call.records);
   try {
     file.rewind();
     file.read([&](std::string_view piece) {

@@ -11,6 +11,7 @@
 #include <dht/defaults.h>
 
 #include "import/file_reading.h"
+#include "import/record_options.h"
 
 namespace dht_tool {
 
@@ -93,6 +94,7 @@ struct Invocation {
   bool is_partial = false;         ///< the user knows that the file lacks entries
   bool lists_differences = false;  ///< print each key that does not get the file's value
   FileReading reading = FileReading::by_look;
+  RecordOptions records;
   bool is_plain = false;
   bool is_salvage = false;
   bool only_check = false;

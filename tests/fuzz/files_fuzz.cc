@@ -16,9 +16,11 @@
 namespace {
 
 /// Returns the entries as one text, or nothing if the file is refused.
-std::string import_in_pieces(std::string_view bytes, std::size_t piece_bytes) try {
+std::string import_in_pieces(std::string_view bytes, std::size_t piece_bytes,
+                             const dht_tool::RecordOptions& records = {}) try {
   std::string entries;
-  dht_tool::EntryFile file("", [&](const dht_tool::JsonLine& entry) { entries += entry.key + '=' + *entry.value; });
+  const auto take = [&entries](const dht_tool::JsonLine& entry) { entries += entry.key + '=' + *entry.value; };
+  dht_tool::EntryFile file("", take, /*needs_checksum=*/true, dht_tool::FileReading::by_look, records);
   for (std::size_t at = 0; at < bytes.size(); at += piece_bytes)
     file.feed(bytes.substr(at, piece_bytes));
   file.finish();
@@ -37,6 +39,12 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
                                 R"({"header":{"cluster_id":1},"kvs":[)"}) {
     const std::string file = beginning + std::string(bytes);
     if (import_in_pieces(file, file.size()) != import_in_pieces(file, 3)) std::abort();
+  }
+  const dht_tool::RecordOptions records{
+      .key_field = "id", .form = size % 2 == 0 ? dht_tool::RecordForm::json : dht_tool::RecordForm::hash};
+  for (const char* beginning : {"id,", R"([{"id":)"}) {
+    const std::string file = beginning + std::string(bytes);
+    if (import_in_pieces(file, file.size(), records) != import_in_pieces(file, 3, records)) std::abort();
   }
   dht::parse_byte_size(bytes);
   dht::parse_duration(bytes, std::chrono::seconds(1));

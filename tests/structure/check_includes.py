@@ -84,7 +84,8 @@ ALLOWED = {
     "config": {"base", "contracts", "facade", "server", "node", "access", "http", "doctor", "gnutls"},
     "lifecycle": {"base", "table", "contracts", "asio", "facade", "rocksdb", "server", "pubsub", "net", "node",
                   *SERVER_PARTS},
-    "tool": {"base", "contracts"},
+    # The import writes hashes in their stored form.
+    "tool": {"base", "model", "contracts"},
     "apps": {"contracts", "asio", "rocksdb", "server"},
     "examples": {"contracts", "asio", "facade", "rocksdb", "gnutls", "server", "testing"},
 }

@@ -92,6 +92,8 @@ class CommandLine(ToolTest):
         self.assertEqual(complete("dht plan join --z"), ["--zone"])
         self.assertEqual(complete("dht import --if a"), ["absent", "always"])
         self.assertEqual(complete("dht import --if = a"), ["absent", "always"])
+        self.assertEqual(complete("dht import --key"), ["--key-field", "--key-prefix"])
+        self.assertEqual(complete("dht import --as "), ["json", "hash"])
         self.assertEqual(complete("dht import "), ["files"])
         self.assertEqual(complete("dht get "), [])
 

@@ -11,6 +11,17 @@
 namespace dht_tool {
 namespace {
 
+void refuse_options_of_other_files(const Invocation& call) {
+  if (call.records.key_field.empty()) return;
+  const auto refuse = [](const char* reason) {
+    throw CommandError(ExitCode::bad_usage, fmt::format("Nothing was imported: {}.", reason));
+  };
+  if (!call.prefix.empty())
+    refuse("--prefix selects keys, and does not go with --key-field. To put a text before each key, use --key-prefix");
+  if (call.database.value_or(0) != 0) refuse("--key-field stores the records in database 0. Leave --db out");
+  if (names_json(call.reading)) refuse("with --key-field, --format can only be csv or tsv. JSON needs no --format");
+}
+
 void only_check(const Invocation& call, File& file) {
   const auto [report, summary, selected, longest_key_bytes, largest_value_bytes, newest_version, expiring] =
       check_file(call, file, nullptr);
@@ -42,6 +53,7 @@ void check_and_import(const Invocation& call, File& file, File* copy, InterruptN
 }  // namespace
 
 void run_import(const Invocation& call) {
+  refuse_options_of_other_files(call);
   const Stopwatch time;
   InterruptNotice notice("Nothing was imported.");
   File file = File::open(call.file);

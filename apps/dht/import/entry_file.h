@@ -19,8 +19,12 @@ class EntryFile {
  public:
   /// `name` stands for the file in messages. Without a handler the entries of an export are counted, but not parsed.
   explicit EntryFile(std::string name, EntrySink::Handler handler = {}, bool needs_checksum = true,
-                     FileReading reading = FileReading::by_look)
-      : name_(std::move(name)), sink_(std::move(handler)), needs_checksum_(needs_checksum), reading_(reading) {}
+                     FileReading reading = FileReading::by_look, RecordOptions records = {})
+      : name_(std::move(name)),
+        sink_(std::move(handler)),
+        needs_checksum_(needs_checksum),
+        reading_(reading),
+        records_(std::move(records)) {}
   EntryFile(const EntryFile&) = delete;
   EntryFile& operator=(const EntryFile&) = delete;
 
@@ -35,11 +39,13 @@ class EntryFile {
 
  private:
   void take_text(std::string_view text, bool is_last);
+  std::unique_ptr<EntryFormat> make_format(std::string_view beginning);
 
   std::string name_;
   EntrySink sink_;
   bool needs_checksum_;
   FileReading reading_;
+  RecordOptions records_;
   dht::TextDecoder decoder_;
   std::string beginning_;  ///< the text until the format is known
   std::unique_ptr<EntryFormat> format_;

@@ -48,8 +48,10 @@ void EntrySink::add(JsonLine entry, std::uint64_t line) {
   if (entry.version == 0) {
     report.lacks_versions = true;
     // Batches run side by side, so chance would decide which of two values stays.
-    if (!key_hashes_.emplace(std::hash<std::string>{}(entry.key), dht::extend_export_checksum(0, entry.key)).second)
-      refuse_file("line {} has the key '{}' a second time. Keep only one of its values", line, shown_key());
+    if (const auto first_line = keys_.add(entry.key, line)) {
+      refuse_file("line {} has the key '{}' a second time{}. Remove one of the two, or give it another key", line,
+                  shown_key(), *first_line == line ? "" : fmt::format(", after line {}", *first_line));
+    }
   }
   are_values_base64_ = are_values_base64_ && entry.version == 0 && is_text(dht::decode_base64(*entry.value));
   has_padding_ = has_padding_ || entry.value->ends_with('=');

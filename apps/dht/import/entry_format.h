@@ -17,6 +17,8 @@
 #include <fmt/format.h>
 
 #include "import/file_reading.h"
+#include "import/record_options.h"
+#include "import/seen_keys.h"
 #include "json_line.h"
 
 namespace dht_tool {
@@ -66,7 +68,7 @@ class EntrySink {
   bool are_values_base64_ = true;
   bool has_padding_ = false;
   std::size_t value_bytes_ = 0;
-  std::set<std::pair<std::size_t, std::uint32_t>> key_hashes_;  ///< of the entries without a version
+  SeenKeys keys_;  ///< of the entries without a version
 };
 
 class EntryFormat {
@@ -76,10 +78,17 @@ class EntryFormat {
   virtual void finish() = 0;
 };
 
+// `sink` and `options` must outlive the readers that these four functions return.
+
 /// For exports, lines of JSON, arrays, objects, and the output of consul and etcdctl.
-std::unique_ptr<EntryFormat> make_json_format(EntrySink& sink, bool needs_checksum, FileReading reading);
-/// Returns null unless `beginning` has the title row.
+std::unique_ptr<EntryFormat> make_json_format(EntrySink& sink, bool needs_checksum, FileReading reading,
+                                              const RecordOptions& options);
+std::unique_ptr<EntryFormat> make_json_records(EntrySink& sink, const RecordOptions& options);
+/// Returns null unless `beginning` has a title row with key and value.
 std::unique_ptr<EntryFormat> make_csv_format(EntrySink& sink, std::string_view beginning, FileReading reading);
+/// Returns null unless `beginning` has a title row with the key field.
+std::unique_ptr<EntryFormat> make_csv_records(EntrySink& sink, std::string_view beginning, FileReading reading,
+                                              const RecordOptions& options);
 
 template <typename... Values>
 [[noreturn]] void refuse_file(fmt::format_string<Values...> reason, Values&&... values) {

@@ -1,5 +1,6 @@
 #include "import/json_entries.h"
 
+#include <algorithm>
 #include <chrono>
 #include <utility>
 #include <vector>
@@ -8,9 +9,23 @@
 #include <dht/units.h>
 
 #include "import/foreign_fields.h"
+#include "import/json_fault.h"
 #include "import/json_splitter.h"
 
 namespace dht_tool {
+
+JsonObject parse_object(simdjson::dom::parser& parser, std::string_view text, std::uint64_t line, JsonNumbers numbers) {
+  JsonObject object;
+  simdjson::error_code error = parser.parse(text.data(), text.size()).get(object);
+  if (error != simdjson::SUCCESS && numbers == JsonNumbers::as_text) {
+    const std::string shortened = with_short_numbers(text);
+    error = parser.parse(shortened.data(), shortened.size()).get(object);
+  }
+  if (error != simdjson::SUCCESS)
+    refuse_file("line {} cannot be parsed as JSON ({})", line + count_lines_above_json_fault(text),
+                simdjson::error_message(error));
+  return object;
+}
 
 std::optional<simdjson::dom::element> find_field(JsonObject object, std::string_view name) {
   for (const auto [key, value] : object) {
@@ -20,6 +35,17 @@ std::optional<simdjson::dom::element> find_field(JsonObject object, std::string_
 }
 
 bool is_entry(JsonObject object) { return find_field(object, "key") || find_field(object, "key64"); }
+
+bool is_record_with_key(JsonObject object) {
+  constexpr std::string_view kListedFields[] = {"key", "key64", "version", "ttl", "end_ms"};
+  if (!is_entry(object) || reading_by_look(object) != FileReading::entries) return false;
+  if (find_field(object, "value") || find_field(object, "value64") || find_field(object, "op")) return false;
+  if (std::string_view type; object["type"].get(type) == simdjson::SUCCESS && is_redis_type(type)) return false;
+  for (const auto [name, value] : object) {
+    if (std::ranges::count(kListedFields, plain_name(name)) == 0) return true;
+  }
+  return false;
+}
 
 std::optional<std::string> text_of(simdjson::dom::element value, std::string_view literal) {
   if (value.is_null()) return std::nullopt;

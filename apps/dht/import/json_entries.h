@@ -15,9 +15,18 @@ namespace dht_tool {
 
 using JsonObject = simdjson::dom::object;
 
+enum class JsonNumbers : std::uint8_t {
+  parsed,
+  as_text,  ///< a number may have any size, and only its literal text is right
+};
+
+/// The result is valid until `parser` parses again. `line` is that of the object's beginning, for messages.
+JsonObject parse_object(simdjson::dom::parser& parser, std::string_view text, std::uint64_t line, JsonNumbers numbers);
 /// Returns the field with this name in any letter case.
 std::optional<simdjson::dom::element> find_field(JsonObject object, std::string_view name);
 bool is_entry(JsonObject object);
+/// True for an object that has a key, no value, and fields that neither a listing nor another store writes.
+bool is_record_with_key(JsonObject object);
 /// A value that is no string is stored as it is written.
 std::optional<std::string> text_of(simdjson::dom::element value, std::string_view literal);
 /// True for an object with the type and the value of a key of Redis, and either a TTL or nothing else.

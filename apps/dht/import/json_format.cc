@@ -8,6 +8,7 @@
 #include "import/json_entries.h"
 #include "import/json_fault.h"
 #include "import/json_splitter.h"
+#include "import/key_field.h"
 #include "output.h"
 
 namespace dht_tool {
@@ -51,27 +52,39 @@ void refuse_foreign_object(JsonObject object) {
     refuse_file("it looks like a dump of Redis, with a type for each key. {}. {}", kRedisDumpCure, kAsItIs);
 }
 
+bool is_output_of_etcdctl(JsonObject object) { return object["header"]["cluster_id"].error() == simdjson::SUCCESS; }
+
+std::vector<std::string_view> names_in(JsonObject object) {
+  std::vector<std::string_view> names;
+  for (const auto [name, value] : object)
+    names.push_back(name);
+  return names;
+}
+
 std::uint64_t line_ends_in(std::string_view text) { return static_cast<std::uint64_t>(std::ranges::count(text, '\n')); }
 
 class JsonFormat final : public EntryFormat {
  public:
-  JsonFormat(EntrySink& sink, bool needs_checksum, FileReading reading)
-      : sink_(sink), needs_checksum_(needs_checksum), chosen_(reading), entries_(sink, reading) {
+  JsonFormat(EntrySink& sink, bool needs_checksum, FileReading reading, const RecordOptions& options)
+      : sink_(sink), needs_checksum_(needs_checksum), chosen_(reading), options_(options), entries_(sink, reading) {
     sink.report.format = "a JSON array";
   }
 
   void feed(std::string_view text) override { objects_.feed(text, std::bind_front(&JsonFormat::take, this)); }
   void finish() override {
     if (export_) return export_->finish(!objects_.is_complete());
-    if (!objects_.is_complete())
-      refuse_file("it is cut off after {}", counted(sink_.report.entries, "entry", "entries"));
-    if (objects_.line() == 0 && !objects_.has_array()) refuse_file("it is empty");
+    objects_.finish(sink_.report.entries);
+    if (!unkeyed_object_.empty()) take_only_object(parse(unkeyed_object_), unkeyed_object_);
     entries_.finish();
   }
 
  private:
   void take(std::string_view text) {
     if (export_ && export_->has_ended()) refuse_file("more bytes follow the checksum. Import one export at a time");
+    if (!unkeyed_object_.empty()) {
+      refuse_records(parse(unkeyed_object_),
+                     ". If the names in these objects are the keys, merge the objects instead: jq -s add FILE");
+    }
     if (has_ended_)
       refuse_file(
           "line {} follows an object with many entries. Import one such object at a time, or merge them: jq -s add "
@@ -88,37 +101,52 @@ class JsonFormat final : public EntryFormat {
       if (!is_guessed) refuse_file("it is an export. Leave --format out");
       return void(export_.emplace(sink_.report, needs_checksum_, object, text));
     }
+    if (is_first && is_guessed && is_record_with_key(object)) {
+      refuse_records(object,
+                     objects_.has_array() ? "" : ". If each name of one object is a key, add --format object instead");
+    }
     if (chosen_ != FileReading::object) {
       if (is_entry(object) && export_) return take_exported(object, text);
       if (is_entry(object))
         return entries_.take(object, text, objects_.has_array() ? Place::array : Place::line, line());
       if (take_last_line(object, is_first)) return;
     }
-    if (is_first && objects_.has_array() && is_guessed)
-      refuse_file("line {} has no key. Is it a dump of Redis, with an object for each database? {}", line(),
-                  kRedisDumpCure);
+    if (is_first && objects_.has_array() && is_guessed) refuse_array_of_records(object);
     if (!is_first || objects_.has_array())
       refuse_file("line {} {}", line(),
                   chosen_ == FileReading::object ? "is in an array, and no single object" : "has no key");
     has_ended_ = true;
+    if (is_guessed && !is_output_of_etcdctl(object)) {
+      unkeyed_object_ = text;
+    } else {
+      take_only_object(object, text);
+    }
+  }
+
+  void take_only_object(JsonObject object, std::string_view text) {
+    const bool is_guessed = chosen_ == FileReading::by_look;
     if (is_guessed) refuse_foreign_object(object);
-    const bool is_of_etcdctl = object["header"]["cluster_id"].error() == simdjson::SUCCESS;
+    const bool is_of_etcdctl = is_output_of_etcdctl(object);
     if (chosen_ == FileReading::object || (is_guessed && !is_of_etcdctl)) return take_pairs(object, text);
     take_wrapped(object, text, is_of_etcdctl);
   }
 
   /// Outside of an export, numbers are read from their text.
   JsonObject parse(std::string_view text) {
-    JsonObject object;
-    simdjson::error_code error = parser_.parse(text.data(), text.size()).get(object);
-    if (error != simdjson::SUCCESS && !export_) {
-      const std::string shortened = with_short_numbers(text);
-      error = parser_.parse(shortened.data(), shortened.size()).get(object);
-    }
-    if (error != simdjson::SUCCESS)
-      refuse_file("line {} cannot be parsed as JSON ({})", line() + count_lines_above_json_fault(text),
-                  simdjson::error_message(error));
-    return object;
+    return parse_object(parser_, text, line(), export_ ? JsonNumbers::parsed : JsonNumbers::as_text);
+  }
+
+  [[noreturn]] void refuse_records(JsonObject first, std::string_view other_reading) const {
+    const std::vector<std::string_view> names = names_in(first);
+    refuse_file("it has JSON records with the fields {}. {}{}", list_field_names(names),
+                advise_key_field(names, options_), other_reading);
+  }
+
+  /// redis-rdb-tools writes such an array, too. Its names are keys of Redis, which often have a colon.
+  [[noreturn]] void refuse_array_of_records(JsonObject first) const {
+    const auto has_colon = [](std::string_view name) { return name.find(':') != std::string_view::npos; };
+    if (std::ranges::none_of(names_in(first), has_colon)) refuse_records(first, "");
+    refuse_records(first, fmt::format(". Is it a dump of Redis, with an object for each database? {}", kRedisDumpCure));
   }
 
   /// Returns false if the object is not the last line of an export or of a listing.
@@ -209,18 +237,22 @@ class JsonFormat final : public EntryFormat {
   EntrySink& sink_;
   const bool needs_checksum_;
   const FileReading chosen_;
+  const RecordOptions& options_;
   JsonEntries entries_;
   JsonSplitter objects_;
   simdjson::dom::parser parser_;
   std::optional<ExportChecker> export_;
   bool is_first_ = true;
   bool has_ended_ = false;  ///< an object with all entries was read
+  /// The first object, if it has no key. Its names are the keys if it stays alone, and otherwise it is a record.
+  std::string unkeyed_object_;
 };
 
 }  // namespace
 
-std::unique_ptr<EntryFormat> make_json_format(EntrySink& sink, bool needs_checksum, FileReading reading) {
-  return std::make_unique<JsonFormat>(sink, needs_checksum, reading);
+std::unique_ptr<EntryFormat> make_json_format(EntrySink& sink, bool needs_checksum, FileReading reading,
+                                              const RecordOptions& options) {
+  return std::make_unique<JsonFormat>(sink, needs_checksum, reading, options);
 }
 
 }  // namespace dht_tool

@@ -2,6 +2,7 @@
 
 #include "import/entry_format.h"
 #include "line_splitter.h"
+#include "output.h"
 
 namespace dht_tool {
 
@@ -22,6 +23,11 @@ void JsonSplitter::feed(std::string_view text, const Take& take) {
     begun_.clear();
     text.remove_prefix(end);
   }
+}
+
+void JsonSplitter::finish(std::uint64_t entries) const {
+  if (!is_complete()) refuse_file("it is cut off after {}", counted(entries, "entry", "entries"));
+  if (object_line_ == 0 && !has_array_) refuse_file("it is empty");
 }
 
 void JsonSplitter::take_between_objects(char c) {

@@ -18,6 +18,8 @@ class JsonSplitter {
   using Take = std::function<void(std::string_view object)>;
 
   void feed(std::string_view text, const Take& take);
+  /// Throws if the text is cut off or empty. `entries` is for the message.
+  void finish(std::uint64_t entries) const;
   /// False if the text has ended within an object or the array.
   bool is_complete() const noexcept { return depth_ == 0 && !is_array_open_; }
   bool has_array() const noexcept { return has_array_; }

@@ -1,7 +1,6 @@
 // EntryFile: each format gives the same entries however it is saved, or a message with the cause.
 #include "import/entry_file.h"
 
-#include <map>
 #include <random>
 
 #include <doctest/doctest.h>
@@ -10,34 +9,10 @@
 #include <dht/export_format.h>
 
 #include "../../saved_text.h"
-#include "command_error.h"
+#include "read_in_pieces.h"
 
 namespace dht_tool {
 namespace {
-
-using Entries = std::map<std::string, std::string>;
-
-struct Outcome {
-  Entries entries;
-  FileReport report;
-  std::string error;
-};
-
-Outcome read(std::string_view bytes, std::size_t piece_bytes = 7, bool needs_checksum = true,
-             FileReading reading = FileReading::by_look) {
-  Outcome outcome;
-  EntryFile file(
-      "the file", [&](const JsonLine& entry) { outcome.entries[entry.key] = *entry.value; }, needs_checksum, reading);
-  try {
-    for (std::size_t at = 0; at < bytes.size(); at += piece_bytes)
-      file.feed(bytes.substr(at, piece_bytes));
-    file.finish();
-  } catch (const CommandError& error) {
-    outcome.error = error.what();
-  }
-  outcome.report = file.report();
-  return outcome;
-}
 
 constexpr std::string_view kHeader = "{\"dht_export\":1,\"prefix\":\"\"}\n";
 constexpr std::string_view kFirst = "{\"key\":\"a\",\"version\":\"117849173567078400\",\"value\":\"1.10\"}\n";
@@ -126,7 +101,8 @@ TEST_CASE("a file that could be misread is refused with the cause") {
       {"{\n\"a\":1,\n\"a\":2}", "line 3 has the key"},
       {R"({"a":null})", "no value"},
       {R"({"op":"delete","key":"a"})", "/batch"},
-      {R"({"a":"1"} {"a":"2"})", "one such object"},
+      {R"({"a":"1"} {"b":"2"})", "jq -s add"},
+      {R"({"header":{"cluster_id":1},"kvs":[]} {"header":{"cluster_id":1}})", "one such object"},
       {R"([{"key":"a","value":"1"},)", "cut off"},
       {join({kFirst, R"({"next":"1","error":"not_applied","message":"down"})"}), "could not finish"},
       {join({kHeader, kFirst, kSecond}), "--no-checksum"},
@@ -156,7 +132,7 @@ TEST_CASE("a dump of another store is refused if an entry would change its meani
       {"key,value,encoding\na,6869,hex\n", "encoded value"},
       {R"({"a":{"type":"string","value":"x","ttl":9,"expireat":1.9e9},"b":{"type":"set","value":["y"]}})", script},
       {R"({"n":1,"keys":[{"key":"a","type":"string","ttl":-1,"value":"x"}]})", "'keys' has the keys of a dump"},
-      {R"([{"a":"x","h":{"f":"1"}},{"b":"y"}])", script},
+      {R"([{"a":"x","user:1":{"f":"1"}},{"b":"y"}])", script},
       {R"({"action":"get","node":{"dir":true,"nodes":[{"key":"/a","value":"x"}]}})", "API v2"},
       {"*3\n$3\nSET\n$1\na\n$1\nx\n", script},
       {"SELECT 0\nSET a x\n", script},

@@ -1,0 +1,68 @@
+// CsvTable: the rules that all CSV files share: blank rows, lines above the title row, repeated title rows, and what
+// may be a comment. One subclass reads the columns key and value, and one reads records.
+//
+// Thread rule: use an object from one thread at a time. Faults are thrown as in EntryFormat.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <string>
+#include <string_view>
+
+#include "import/csv_splitter.h"
+#include "import/entry_format.h"
+
+namespace dht_tool {
+
+inline constexpr char kCsvSeparators[] = {',', ';', '\t'};
+
+/// Returns a title in lower case, without blanks at its ends and without quotes.
+std::string plain_title(std::string_view field);
+bool is_blank_row(const CsvRow& row);
+/// True for a comment, and for a caption, which a spreadsheet fills up with empty fields.
+bool is_caption_row(const CsvRow& row);
+void require_utf8(std::string_view field, std::uint64_t line);
+void require_utf8(const CsvRow& row, std::uint64_t line);
+
+class CsvTable : public EntryFormat {
+ public:
+  void feed(std::string_view text) final;
+  void finish() final;
+
+ protected:
+  CsvTable(EntrySink& sink, char separator, FileReading reading);
+
+  /// Gets each row until it returns true for the title row.
+  virtual bool take_titles(const CsvRow& row, std::uint64_t line) = 0;
+  /// Gets each row below the title row.
+  virtual void take_row(const CsvRow& row, std::uint64_t line) = 0;
+
+  EntrySink& sink() const noexcept { return sink_; }
+  char separator() const noexcept { return separator_; }
+  /// True if --format has said that each row below the title row is an entry.
+  bool is_format_chosen() const noexcept { return is_format_chosen_; }
+  const CsvRow& titles() const noexcept { return titles_; }
+  void trim_fields() noexcept { rows_.trim_fields(); }
+  void require_all_columns(const CsvRow& row, std::uint64_t line) const;
+  /// For a filled field that is not imported.
+  void leave_out(std::size_t column, std::uint64_t line);
+
+ private:
+  void take(const CsvRow& row);
+  void take_above_entries(const CsvRow& row);
+  void refuse_other_readings() const;
+
+  EntrySink& sink_;
+  const char separator_;
+  const bool is_format_chosen_;
+  CsvSplitter rows_;
+  CsvRow titles_;
+  std::uint64_t title_line_ = 0;
+  bool are_titles_quoted_ = false;
+  std::uint64_t comment_line_ = 0;  ///< the first entry that may be a comment, or zero
+  /// For each number of fields, the first line above the title row that may be an entry.
+  std::map<std::size_t, std::uint64_t> lines_by_width_;
+};
+
+}  // namespace dht_tool

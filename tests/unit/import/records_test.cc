@@ -1,0 +1,242 @@
+// EntryFile with --key-field: each row or object becomes one entry, or the message names the line and the cause.
+#include <algorithm>
+#include <random>
+#include <utility>
+#include <vector>
+
+#include <doctest/doctest.h>
+#include <fmt/ranges.h>
+
+#include <dht/collections.h>
+#include <dht/export_format.h>
+
+#include "../../saved_text.h"
+#include "read_in_pieces.h"
+
+namespace dht_tool {
+namespace {
+
+using Fields = std::map<std::string, std::string>;
+using Hashes = std::map<std::string, Fields>;
+
+Outcome read_records(std::string_view bytes, RecordForm form = RecordForm::json,
+                     FileReading reading = FileReading::by_look, std::size_t piece_bytes = 7) {
+  return read(bytes, piece_bytes, true, reading, {.key_field = "id", .key_prefix = "c:", .form = form});
+}
+
+Hashes hashes_in(const Outcome& outcome) {
+  Hashes hashes;
+  for (const auto& [key, value] : outcome.entries)
+    hashes[key] = dht::fields_of(value).value_or(Fields());
+  return hashes;
+}
+
+bool has_part(const std::string& text, std::string_view part) { return text.find(part) != std::string::npos; }
+
+TEST_CASE("each shape of file gives the same records however it is saved") {
+  const std::string files[] = {
+      "id,size,note\n007,1e5,\"a, \"\"b\"\"\"\n8,,x\n",
+      "id;size;note\n007;1e5;\"a, \"\"b\"\"\"\n;;\n8;;x\n",
+      "id\tsize\tnote\n007\t1e5\t\"a, \"\"b\"\"\"\n8\t\tx\n",
+      "sep=;\nCustomers, as of May;;\n\"id\";\"size\";\"note\"\n007;1e5;\"a, \"\"b\"\"\"\n8;\"\";x\n",
+      "# exported, twice, today\nid , size, \"note\"\n007, 1e5 , \"a, \"\"b\"\"\"\n8  ,     , x\n",
+      ",id,size,note,\n0,007,1e5,\"a, \"\"b\"\"\",\n,id,size,note,\n1,8,,x,\n",
+      R"({"id":"007","size":"1e5","note":"a, \"b\""})"
+      "\n"
+      R"({"id": "8", "size": "", "note": "x"})"
+      "\n",
+      "[\n {\n  \"id\": \"007\",\n  \"size\": \"1e5\",\n  \"note\": \"a, \\\"b\\\"\"\n },\n"
+      " {\"id\": \"8\", \"size\": \"\", \"note\": \"x\"}\n]\n",
+  };
+  const Entries json{{"c:007", R"({"id":"007","size":"1e5","note":"a, \"b\""})"},
+                     {"c:8", R"({"id":"8","size":"","note":"x"})"}};
+  const Hashes hashes{{"c:007", {{"id", "007"}, {"size", "1e5"}, {"note", "a, \"b\""}}},
+                      {"c:8", {{"id", "8"}, {"size", ""}, {"note", "x"}}}};
+  for (const std::string& file : files) {
+    for (const std::string& saved : dht::testing::saved_variants(file)) {
+      CAPTURE(saved);
+      const Outcome outcome = read_records(saved);
+      REQUIRE(outcome.error == "");
+      CHECK((outcome.entries == json));
+      CHECK((hashes_in(read_records(saved, RecordForm::hash)) == hashes));
+    }
+  }
+}
+
+TEST_CASE("the values of a JSON record stay as they are written") {
+  const std::string file = R"([{"id": 123456789012345678901234567890, "price": 1.10, "huge": 1e999, "ok": true,
+                                "gone": null, "tags": [1.0, {"a b": "c d"}], "name": "\u00e4"}])";
+  const std::string id = "123456789012345678901234567890";
+  const std::string json = R"({"id":)" + id +
+                           R"(,"price":1.10,"huge":1e999,"ok":true,"gone":null,"tags":[1.0,{"a b":"c d"}],)"
+                           R"("name":"\u00e4"})";
+  CHECK((read_records(file).entries == Entries{{"c:" + id, json}}));
+  const Outcome outcome = read_records(file, RecordForm::hash);
+  const Fields fields{{"id", id},     {"price", "1.10"}, {"huge", "1e999"}, {"tags", R"([1.0,{"a b":"c d"}])"},
+                      {"ok", "true"}, {"name", "\u00e4"}};
+  CHECK((hashes_in(outcome) == Hashes{{"c:" + id, fields}}));
+  CHECK(has_part(fmt::to_string(fmt::join(outcome.report.notices, "")), "null are not imported"));
+}
+
+TEST_CASE("unusual records are read as they are meant") {
+  const std::pair<std::string, Entries> files[] = {
+      {"ID,a\n1,x\n", {{"c:1", R"({"ID":"1","a":"x"})"}}},
+      {"ID,id\n1,2\n", {{"c:2", R"({"ID":"1","id":"2"})"}}},
+      {"id\n1\n", {{"c:1", R"({"id":"1"})"}}},
+      {"id,a\n", {}},
+      {"[]", {}},
+      {"id;a,b,c\n1;2,5\n", {{"c:1", R"({"id":"1","a,b,c":"2,5"})"}}},
+      {"id,a\n1, x \n", {{"c:1", R"({"id":"1","a":" x "})"}}},
+      {"id,key,value,ttl,type\n1,k,MQ==,0,hash\n",
+       {{"c:1", R"({"id":"1","key":"k","value":"MQ==","ttl":"0","type":"hash"})"}}},
+      {R"({"key":"k","value":"v","Id":-1.50})", {{"c:-1.50", R"({"key":"k","value":"v","Id":-1.50})"}}},
+  };
+  for (const auto& file : files) {
+    const Outcome outcome = read_records(file.first);
+    CHECK_MESSAGE((outcome.error.empty() && outcome.entries == file.second), file.first, outcome.error);
+  }
+}
+
+TEST_CASE("the key field is found at the end of a wide table") {
+  std::string titles;
+  for (int column = 0; column < 2000; ++column)
+    titles += fmt::format("column {},", column);
+  const Hashes hashes = hashes_in(read_records(titles + "id\n" + std::string(2000, ',') + "1\n", RecordForm::hash));
+  CHECK(hashes.at("c:1").size() == 2001);
+}
+
+TEST_CASE("a record that would be lost or misread is refused with its line") {
+  const std::pair<std::string, std::string> files[] = {
+      {"id,a\n1,\"x\ny\"\n\n2,x\n1,z\n", "line 6 has the key 'c:1' a second time, after line 2"},
+      {"{\"id\":1}\n{\"id\":2}\n{\"id\":\"1\"}\n", "line 3 has the key 'c:1' a second time, after line 1"},
+      {R"([{"id":1},{"id":1}])", "line 1 has the key 'c:1' a second time."},
+      {"id,a\n1,x\n,y\n", "line 3 has an empty key in the column 'id'"},
+      {"id,a\n\" \",y\n", "line 2 has an empty key"},
+      {"{\"id\":1}\n{\"id\":\"\"}\n", "line 2 has an empty key in the field 'id'"},
+      {R"([{"id":1},{"id":null}])", "record 2 in line 1 has null as its key"},
+      {"[{\"id\":1},\n{\"a\":1,\"b\":2}]", "record 2 in line 2 has no field 'id'. Its fields are 'a' and 'b'"},
+      {R"({"id":{"$oid":"1"}})", "neither text nor a number"},
+      {R"({"id":true})", "neither text nor a number"},
+      {R"({"id":1,"id":2})", "line 1 has two fields 'id'"},
+      {R"({"id":1,"a":1,"a":2})", "line 1 has two fields 'a'"},
+      {R"({"data":[{"id":1}],"total":1})", "remove the outer object"},
+      {R"([{"id":1},)", "cut off after 1 entry"},
+      {"{\"id\":1}\n{\n\"id\":007}", "line 3 cannot be parsed"},
+      {"{\"id\":\"\xe4\"}", "UTF-8"},
+      {"```json\n{\"id\":1}\n```\n", "text around the JSON"},
+      {"no;name\n1;x\n", "no column 'id'. The columns in line 1 are 'no' and 'name'"},
+      {"id|name\n1|x\n", "commas, semicolons or tabs"},
+      {"id,a,a\n1,x,y\n", "line 1 has two columns 'a'"},
+      {"id,,b\n1,,y\n2,x,y\n", "line 3 has a field in a column without a title"},
+      {"id,a,b\n1,x\n", "line 2 has 2 fields, but the title row has 3"},
+      {"id,a\n1,x,y\n", "line 2 has 3 fields"},
+      {"id,a\n1,\"x\n2,y\n", "a quote in line 2 is never closed"},
+      {"id,a\n1,\"x\"y\n", "line 2 has text after a closing quote"},
+      {"id,a\n1,x\n2,\xe4\n", "line 3 is not UTF-8"},
+      {"id,\xe4\n1,x\n", "line 1 is not UTF-8"},
+      {"id,a\n1,x\na,id\ny,2\n", "line 3 may be the title row"},
+      {"id,a\n1,x\nid,b\n2,y\n", "line 3 may be the title row"},
+      {"0,x\nid,a\n1,y\n", "line 1 is above the title row in line 2"},
+      {"id,a\n#1,x\n", "line 2 begins with #"},
+      {"id\ta\n1\t\"x\"\n", "line 2 has quotes"},
+  };
+  for (const auto& file : files) {
+    const std::string error = read_records(file.first, RecordForm::hash).error;
+    CHECK_MESSAGE(has_part(error, file.second), file.first, error);
+  }
+}
+
+TEST_CASE("--format decides the doubts about a table of records") {
+  CHECK(read_records("0,x\nid,a\n#1,y\nid,b\n", RecordForm::json, FileReading::csv).entries.size() == 2);
+  CHECK((hashes_in(read_records("id\ta\n1\t\"x\"\n", RecordForm::hash, FileReading::tsv)) ==
+         Hashes{{"c:1", {{"id", "1"}, {"a", "\"x\""}}}}));
+}
+
+TEST_CASE("without a key field the error lists the fields and shows the command") {
+  const std::string files[] = {
+      "name,ID,plan\nx,1,\"a\n{\"\"b\"\":1}\"\n",
+      "Customers, as of May\nname;ID;plan\nx;1;1,5\ny;2;2,5\n",
+      "name\tID\tplan\n",
+      R"([{"name":"x","ID":1,"plan":null}])",
+      "{\"name\":\"x\",\"ID\":1,\"plan\":null}\n{\"name\":\"y\",\"ID\":2}\n",
+  };
+  for (const std::string& file : files) {
+    const Outcome outcome = read(file, 7, true, FileReading::by_look, {.file_argument = "in/my users.txt"});
+    CAPTURE(outcome.error);
+    CHECK(has_part(outcome.error, "'name', 'ID' and 'plan'"));
+    CHECK(has_part(outcome.error, "\n  dht import 'in/my users.txt' --key-field ID --key-prefix 'my users:'\n"));
+    CHECK_FALSE(has_part(outcome.error, "Redis"));
+    CHECK(outcome.entries.empty());
+  }
+  CHECK(has_part(read(R"([{"title":"x","key":"A-1","expires":2030}])").error, "import - --key-field key"));
+  CHECK(has_part(read(R"({"key":"a","version":"1"})").error, "?values"));
+}
+
+TEST_CASE("a file with a command of Redis in each line is sent to redis-cli") {
+  for (const char* file : {"HSET book:1 title \"A, B\"\nHSET book:2 title \"C, D\"\n", "set a 1\r\n\r\nset b 2\r\n"})
+    CHECK_MESSAGE(has_part(read(file).error, "redis-cli -p PORT <FILE\n"), read(file).error);
+  CHECK(has_part(read("Set name,price\nCastle,10\n").error, "columns 'Set name' and 'price'"));
+}
+
+std::string random_field(std::mt19937_64& random) {
+  const std::vector<std::string> parts{"a", "0", " ", "\"", ",", ";", "\t", "\r", "\n", "\\", "{", "]", ":", "\u00e4"};
+  std::string field;
+  while (random() % 5 != 0)
+    field += parts[random() % parts.size()];
+  return field;
+}
+
+std::string as_csv_field(const std::string& field) {
+  std::string quoted = "\"";
+  for (const char c : field)
+    quoted.append(c == '"' ? 2 : 1, c);
+  return quoted + '"';
+}
+
+TEST_CASE("random records are read back from CSV and JSON in pieces of any size") {
+  for (unsigned seed = 0; seed < 30; ++seed) {
+    CAPTURE(seed);
+    std::mt19937_64 random(seed);
+    std::vector<std::string> names{"id"};
+    while (random() % 4 != 0)
+      names.push_back(fmt::format("{}{}", names.size(), random_field(random)) + '.');
+    std::ranges::shuffle(names, random);
+    const std::string separator(1, ",;\t"[seed % 3]);
+    const auto as_row = [&separator](std::vector<std::string> fields) {
+      std::ranges::transform(fields, fields.begin(), as_csv_field);
+      return fmt::format("{}\r\n", fmt::join(fields, separator));
+    };
+    Hashes hashes;
+    Entries objects;
+    std::string csv = as_row(names);
+    std::vector<std::string> lines;
+    // The longest files go on after the text that decides their format.
+    for (unsigned number = 0; number < (seed < 3 ? 5000 : 50); ++number) {
+      const std::string id = std::to_string(number);
+      std::vector<std::string> row;
+      std::vector<std::string> members;
+      for (const std::string& name : names) {
+        row.push_back(name == "id" ? id : random_field(random));
+        hashes["c:" + id][name] = row.back();
+        std::string& member = members.emplace_back();
+        dht::append_text(member, name);
+        member += ':';
+        dht::append_text(member, row.back());
+      }
+      csv += as_row(row);
+      objects["c:" + id] = fmt::format("{{{}}}", fmt::join(members, ","));
+      lines.push_back(fmt::format("{{ {} }}", fmt::join(members, ",\n\t")));
+    }
+    const std::string json_lines = fmt::to_string(fmt::join(lines, "\n"));
+    const std::string json_array = fmt::format("[{}]", fmt::join(lines, ","));
+    for (const std::string& file : {csv, json_lines, json_array}) {
+      const Outcome outcome = read_records(file, RecordForm::json, FileReading::by_look, 1 + random() % 50);
+      REQUIRE(outcome.error == "");
+      REQUIRE((outcome.entries == objects));
+      REQUIRE((hashes_in(read_records(file, RecordForm::hash, FileReading::by_look, 1 + random() % 50)) == hashes));
+    }
+  }
+}
+
+}  // namespace
+}  // namespace dht_tool
