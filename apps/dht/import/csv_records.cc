@@ -4,6 +4,7 @@
 
 #include <dht/export_format.h>
 
+#include "base/letter_case.h"
 #include "base/split.h"
 #include "import/csv_layout.h"
 #include "import/csv_table.h"
@@ -47,6 +48,8 @@ class CsvRecords final : public CsvTable {
     require_utf8(row, line);
     if (dht::base::trim(row[key_]).empty())
       refuse_file("line {} has an empty key in the column '{}'", line, printable(titles()[key_]));
+    if (!is_format_chosen() && may_be_sums(row))
+      refuse_file("line {} may be a row of sums. Remove it, or add --format csv to store it", line);
     for (std::size_t column = 0; column < row.size(); ++column) {
       if (titles()[column].empty() && !row[column].empty()) leave_out(column, line);
     }
@@ -58,6 +61,11 @@ class CsvRecords final : public CsvTable {
   bool may_be_other_titles(const CsvRow& row) const {
     const bool has_key_title = key_ < row.size() && row[key_] == titles()[key_];
     return has_key_title || (std::ranges::count(row, titles()[key_]) > 0 && std::ranges::is_permutation(row, titles()));
+  }
+
+  /// A spreadsheet's row of sums leaves the columns with text empty.
+  bool may_be_sums(const CsvRow& row) const {
+    return dht::base::equal_ignoring_case(row[key_], "total") && std::ranges::count(row, "") > 0;
   }
 
   std::string to_json(const CsvRow& row) const {

@@ -55,6 +55,8 @@ void CsvTable::finish() {
 
 void CsvTable::require_all_columns(const CsvRow& row, std::uint64_t line) const {
   if (row.size() == titles_.size()) return;
+  if (row.front().starts_with("```"))
+    refuse_file("line {} is a Markdown fence. Remove all text around the table", line);
   refuse_file("line {} has {}, but the title row has {}{}", line, counted(row.size(), "field", "fields"),
               titles_.size(), row.size() > titles_.size() ? ". Put a field with the separator in quotes" : "");
 }

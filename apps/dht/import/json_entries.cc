@@ -21,10 +21,10 @@ JsonObject parse_object(simdjson::dom::parser& parser, std::string_view text, st
     const std::string shortened = with_short_numbers(text);
     error = parser.parse(shortened.data(), shortened.size()).get(object);
   }
-  if (error != simdjson::SUCCESS)
-    refuse_file("line {} cannot be parsed as JSON ({})", line + count_lines_above_json_fault(text),
-                simdjson::error_message(error));
-  return object;
+  if (error == simdjson::SUCCESS) return object;
+  const JsonFault fault = find_json_fault(text);
+  refuse_file("line {} cannot be parsed as JSON ({})", line + fault.lines_above,
+              fault.cause.empty() ? simdjson::error_message(error) : fault.cause);
 }
 
 std::optional<simdjson::dom::element> find_field(JsonObject object, std::string_view name) {

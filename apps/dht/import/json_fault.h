@@ -8,8 +8,13 @@
 
 namespace dht_tool {
 
-/// Returns the number of lines above the first token that is malformed or misplaced, or zero if there is no such token.
-std::uint64_t count_lines_above_json_fault(std::string_view text);
+struct JsonFault {
+  std::uint64_t lines_above = 0;
+  std::string_view cause{};  ///< empty unless the mistake is a common one
+};
+
+/// Describes the first token that is malformed or misplaced. Returns the defaults if there is no such token.
+JsonFault find_json_fault(std::string_view text);
 
 /// True if the text begins with a comment or a Markdown fence, or if a later line begins as JSON does.
 bool has_text_above_json(std::string_view text);

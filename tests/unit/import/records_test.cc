@@ -124,6 +124,11 @@ TEST_CASE("a record that would be lost or misread is refused with its line") {
       {"{\"id\":1}\n{\n\"id\":007}", "line 3 cannot be parsed"},
       {"{\"id\":\"\xe4\"}", "UTF-8"},
       {"```json\n{\"id\":1}\n```\n", "text around the JSON"},
+      {R"({"id":1,"a":NaN})", "no NaN or Infinity"},
+      {R"({"id":1,"a":-Infinity})", "no NaN or Infinity"},
+      {R"({"id":1, })", "a comma follows the last item"},
+      {"```csv\nid,a\n1,x\n```\n", "line 4 is a Markdown fence"},
+      {"id,a,b\n1,x,5\nTotal,,5\n", "line 3 may be a row of sums"},
       {"no;name\n1;x\n", "no column 'id'. The columns in line 1 are 'no' and 'name'"},
       {"id|name\n1|x\n", "commas, semicolons or tabs"},
       {"id,a,a\n1,x,y\n", "line 1 has two columns 'a'"},
@@ -147,7 +152,7 @@ TEST_CASE("a record that would be lost or misread is refused with its line") {
 }
 
 TEST_CASE("--format decides the doubts about a table of records") {
-  CHECK(read_records("0,x\nid,a\n#1,y\nid,b\n", RecordForm::json, FileReading::csv).entries.size() == 2);
+  CHECK(read_records("0,x\nid,a\n#1,y\nid,b\nTotal,\n", RecordForm::json, FileReading::csv).entries.size() == 3);
   CHECK((hashes_in(read_records("id\ta\n1\t\"x\"\n", RecordForm::hash, FileReading::tsv)) ==
          Hashes{{"c:1", {{"id", "1"}, {"a", "\"x\""}}}}));
 }
