@@ -49,7 +49,8 @@ class RecordsTest(ToolTest):
 
     def test_options_that_do_not_fit_are_refused(self):
         node = self.node()
-        for options, says in (("--key-field=id --prefix=1", "use --key-prefix"), ("--key-field=id --db=1", "database 0"),
+        for options, says in (("--key-field=id --prefix=1", "use --key-prefix"),
+                              ("--key-field=id --db=1", "database 0"),
                               ("--key-field=id --format=etcd", "csv or tsv"), ("--key-prefix=a", "--key-field"),
                               ("--as=hash", "--key-field")):
             self.dht(node, "import", "-", *options.split(), code=BAD_USAGE, says=says)

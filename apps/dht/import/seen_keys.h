@@ -1,6 +1,5 @@
 // SeenKeys: finds the keys that a file has twice. It keeps 88 bits of hash for each key, so its memory does not grow
-// with the length of the keys. The table is flat, because a node for each key would take half the time of a file's
-// check.
+// with the length of the keys. The table is flat, because an allocation for each key is slow.
 //
 // Thread rule: use an object from one thread at a time.
 #pragma once
