@@ -2,6 +2,7 @@
 
 #include <chrono>
 #include <cstddef>
+#include <cstdint>
 #include <set>
 #include <string>
 #include <vector>
@@ -14,6 +15,8 @@
 
 #include "../seeds.h"
 #include "support/cluster_checks.h"
+#include "wire/control.h"
+#include "wire/message_type.h"
 
 namespace {
 
@@ -98,6 +101,25 @@ TEST_CASE("a write that is acknowledged just after the founding survives the cra
     for (int i = 0; i < 60; ++i)
       CHECK(scenario::read(cluster, (seed + 1) % 3, "key" + std::to_string(i)) == "value");
   }
+}
+
+TEST_CASE("a node that reaches enough nodes does not report a lack of nodes while they agree") {
+  Founders founders(1, kThree);
+  founders.cluster.network().set_filter([](const Address&, const Address&, dht::Lane, dht::Frame frame) {
+    if (frame.type != static_cast<std::uint16_t>(dht::wire::MessageType::call)) return true;
+    const auto call = dht::wire::decode_call(frame.payload);
+    return !call || call->kind != dht::wire::CallKind::prepare;
+  });
+  founders.start(3);
+  std::set<std::string> summaries;
+  const auto note_summary = [&] {
+    const dht::SearchView search = founders.cluster.node(0).status().search.value();
+    if (search.found >= search.needed) summaries.insert(search.summary);
+    return false;
+  };
+  founders.cluster.run_until(note_summary, 8s);
+  CHECK(summaries.contains("Waiting to bootstrap: the reachable nodes have not yet agreed on a new cluster."));
+  CHECK_FALSE(summaries.contains("Waiting to bootstrap: 3 of 2 required nodes reachable."));
 }
 
 TEST_CASE("a node whose list has one name waits for a cluster there, and joins it") {

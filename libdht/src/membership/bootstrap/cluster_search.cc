@@ -308,10 +308,12 @@ void ClusterSearch::tell_wait() {
   }
   if (bootstrap_.is_listening() && found.found >= found.needed && silent.empty())
     return publish("Ready to bootstrap, but first listening for a running cluster.", {});
-  if (found.found < found.needed || silent.empty() || !bootstrap_.waits_for_silent()) {
+  if (found.found < found.needed) {
     return publish(fmt::format("Waiting to bootstrap: {} of {} required nodes reachable.", found.found, found.needed),
                    silent);
   }
+  if (silent.empty() || !bootstrap_.waits_for_silent())
+    return publish("Waiting to bootstrap: the reachable nodes have not yet agreed on a new cluster.", silent);
   publish(fmt::format("Ready to bootstrap, but waiting {} seconds for unreachable seed addresses.",
                       std::chrono::duration_cast<std::chrono::seconds>(kFoundersPatience).count()),
           silent);
