@@ -100,6 +100,11 @@ const MemberRow& ClusterStatus::own_member() const {
 
 bool ClusterStatus::has_majority() const { return std::ranges::any_of(members_, &MemberRow::lease); }
 
+bool ClusterStatus::has_left() const {
+  const Json& faults = health().at("faults");
+  return !faults.empty() && faults.front().at("kind") == "left_cluster";
+}
+
 std::uint64_t ClusterStatus::entries() const {
   std::uint64_t sum = 0;
   for (const MemberRow& member : members_)

@@ -88,6 +88,8 @@ class ClusterStatus {
   std::string describe_protocol_raise() const;
   /// False if the node has no contact with a majority of the voters. Then its view of the members may be old.
   bool has_majority() const;
+  /// True if the node has left its cluster. The members and partitions are then not those of that cluster.
+  bool has_left() const;
   /// The messages of the symptoms, the most important first.
   std::vector<std::string> symptoms() const { return messages_in("symptoms"); }
   /// The messages of the warnings of one kind, or of all.

@@ -84,7 +84,9 @@ TEST_CASE("a survivor names the silent address that it waits for, and recovers w
   const dht::NodeStatus status = cluster.node(2).status();
   CHECK(status.outage.empty());
   CHECK(mentions(status.possible_loss, "Writes after "));
-  CHECK(mentions(status.possible_loss, " of 8 partitions began empty: "));
+  CHECK(status.possible_loss.starts_with("Entries were lost: all entries of "));
+  CHECK(mentions(status.possible_loss, " of 8 partitions ("));
+  CHECK(mentions(status.possible_loss, "These partitions began empty: "));
   CHECK(mentions(three.log, status.possible_loss));
   CHECK(scenario::trouble(cluster, {0, 1, 2}) == "");
 }

@@ -47,7 +47,8 @@ class AfterTheLeave(ToolTest):
         """Checks all interfaces but /db."""
         self.assertFalse(node.is_ready())
         self.assertIn("has left its cluster", node.status()["outage"])
-        self.assertNotIn("Healthy", self.status_text(node))
+        self.assertRegex(self.status_text(node), "^Not healthy: This node has left its cluster")
+        self.assertNotRegex(self.status_text(node), "active|Voters")
         for line in ("GET /kv/key-1", "PUT /kv/key-1", "POST /kv/key-1?add=1", "GET /kv", "GET /dht/export"):
             self.assertEqual(node.request(*line.split()).refusal(), NO_CLUSTER, line)
         self.dht(node, "put", "key-1", "unseen", code=UNAVAILABLE, says="has left its cluster")

@@ -215,7 +215,7 @@ void run_status(const Invocation& call) {
   const std::string fault = status.why_not_healthy();
   print_wrapped(first_line(status, fault));
   if (status.json().contains("possible_loss")) print_wrapped("Notice: " + status.json().value("possible_loss", ""));
-  if (status.members().empty()) return print_advice(status);
+  if (status.members().empty() || status.has_left()) return print_advice(status);
   print_wrapped(fmt::format("{}, leader {}. {} with {}.", counted(status.members().size(), "member", "members"),
                             status.json().at("leader").dump(),
                             counted(status.partitions("total"), "partition", "partitions"), status.describe_copies()));

@@ -2,6 +2,7 @@
 #include <chrono>
 #include <cstdint>
 #include <memory>
+#include <set>
 #include <string>
 #include <string_view>
 
@@ -40,6 +41,13 @@ struct ThreeMembers : ServerDouble {
       map.partitions.edit(partition) = record;
   }
   void mark_down(dht::NodeId member) { map.nodes.edit(map.index_of(member)).state = dht::NodeState::down; }
+  /// The leader lists all members, and has reports only from `reporters`.
+  void report_from(const std::set<dht::NodeId>& reporters) {
+    dht::ClusterStatistics statistics;
+    for (const dht::NodeRecord& node : map.nodes)
+      statistics.members.push_back({.node = node.id, .usage = {.uptime_ms = reporters.contains(node.id) ? 1U : 0U}});
+    admin.statistics = std::make_shared<dht::ClusterStatistics>(statistics);
+  }
   void lose_lease() {
     status.ready = false;
     status.holds_lease = false;
@@ -171,7 +179,7 @@ TEST_CASE_FIXTURE(ThreeMembers, "links to crashed voters do not hide that the ma
 }
 
 TEST_CASE_FIXTURE(ThreeMembers, "the health lists the worst fault first") {
-  admin.statistics = std::make_shared<dht::ClusterStatistics>(dht::ClusterStatistics{.members = {{kMemberA, {}, {}}}});
+  report_from({kMemberA, kMemberB, kMemberC});
   const auto worst = [&] {
     const nlohmann::json health = fetch_status().at("health");
     return health.value("level", "") + " " + health.at("faults").at(0).value("kind", "");
@@ -207,6 +215,27 @@ TEST_CASE_FIXTURE(ThreeMembers, "the health lists the worst fault first") {
   CHECK(worst() == "bad no_majority");
   status.outage = "Two clusters serve.";
   CHECK(worst() == "bad requests_refused");
+}
+
+TEST_CASE_FIXTURE(ThreeMembers, "a member that has not reported to a new leader is silent, and not empty") {
+  report_from({kMemberB});
+  const nlohmann::json answer = fetch_status();
+  CHECK(answer.at("health").at("faults").size() == 1);
+  CHECK(answer.at("health").at("faults").at(0).at("message") == R"("c" does not answer.)");
+  CHECK(answer.at("members").at(0).at("lease") == true);
+  CHECK(answer.at("members").at(2).at("lease") == false);
+}
+
+TEST_CASE_FIXTURE(ThreeMembers, "a certain loss is in the headline, also if another member reports it") {
+  report_from({kMemberA, kMemberB, kMemberC});
+  status.possible_loss = "Later writes may be lost.";
+  CHECK(fetch_status().at("health").at("risks").empty());
+  status.possible_loss.clear();
+  const doctor::Health health =
+      doctor::assess_health(status, *admin.statistics, {.possible_loss = R"("b" reports: Entries were lost: all.)"});
+  CHECK(health.faults.empty());
+  CHECK(health.risks.at(0) == "entries were lost");
+  CHECK(health.level == "warning");
 }
 
 TEST_CASE_FIXTURE(ThreeMembers, "the health advises a removal only after the member has had time to return") {

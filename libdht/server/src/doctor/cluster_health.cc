@@ -8,6 +8,7 @@
 #include <dht/zones.h>
 
 #include "admin/diagnosis.h"
+#include "base/loss_notice.h"
 
 namespace dhtd::doctor {
 namespace {
@@ -17,10 +18,10 @@ std::string count_of(std::size_t count, const char* singular, const char* plural
 }
 
 /// Adds the faults that make requests fail or put data at risk.
-void add_severe_faults(const dht::NodeStatus& status, std::vector<Fault>& faults) {
+void add_severe_faults(const dht::NodeStatus& status, bool has_left, std::vector<Fault>& faults) {
   using enum dht::CopyFault::Kind;
   if (std::string cause = refusal_cause(status); !cause.empty())
-    faults.push_back({"requests_refused", std::move(cause), "troubleshooting.md"});
+    faults.push_back({has_left ? "left_cluster" : "requests_refused", std::move(cause), "troubleshooting.md"});
   if (lacks_majority(status)) faults.push_back({"no_majority", describe_lost_majority(*status.map), "recovery.md"});
   for (const dht::CopyFault& fault : status.copy_faults) {
     if (fault.kind == different) continue;
@@ -111,10 +112,14 @@ std::vector<std::string> advice_for(const dht::NodeStatus& status, bool may_advi
 
 }  // namespace
 
+const std::string& loss_notice(const dht::NodeStatus& status, const Observations& observed) {
+  return status.possible_loss.empty() ? observed.possible_loss : status.possible_loss;
+}
+
 Health assess_health(const dht::NodeStatus& status, const dht::ClusterStatistics& statistics,
                      const Observations& observed) {
   Health health;
-  add_severe_faults(status, health.faults);
+  add_severe_faults(status, observed.has_left, health.faults);
   const bool has_severe_fault = !health.faults.empty();
   if (status.search) health.faults.push_back({"no_cluster", status.search->summary, "troubleshooting.md"});
   // Without a lease, this node's view of the other members may be old.
@@ -133,7 +138,8 @@ Health assess_health(const dht::NodeStatus& status, const dht::ClusterStatistics
   }
   const Findings warnings = all_warnings(status, observed.certificates);
   const bool has_severe_risk = add_risks(status, warnings, health);
-  health.level = health.faults.empty() && warnings.empty() ? "good" : "warning";
+  if (dht::base::reports_certain_loss(loss_notice(status, observed))) health.risks.emplace_back("entries were lost");
+  health.level = health.faults.empty() && health.risks.empty() && warnings.empty() ? "good" : "warning";
   if (has_severe_fault || has_severe_risk) health.level = "bad";
   return health;
 }

@@ -1,6 +1,6 @@
 // Health: what is wrong with a cluster, the worst first. `dht status` and the web page both show this one ranking.
 //
-// Thread rule: plain values and a pure function.
+// Thread rule: plain values and pure functions.
 #pragma once
 
 #include <string>
@@ -24,6 +24,9 @@ struct Health {
   std::vector<std::string> risks{};
   std::vector<std::string> advice{};
 };
+
+/// This node's own notice of a possible loss, or else that of another member. Empty if there is none.
+const std::string& loss_notice(const dht::NodeStatus& status, const Observations& observed);
 
 /// `statistics` is empty if the leader has not answered.
 Health assess_health(const dht::NodeStatus& status, const dht::ClusterStatistics& statistics,

@@ -39,6 +39,8 @@ struct Observations {
   bool may_advise_removal = false;
   /// The members that cannot use a changed file of credentials, sorted.
   std::vector<std::string> with_refused_file{};
+  /// True if this node has left its cluster and refuses clients. Its status then describes a cluster of one.
+  bool has_left = false;
 };
 
 struct Member {

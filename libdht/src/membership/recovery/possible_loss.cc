@@ -9,6 +9,7 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include "base/loss_notice.h"
 #include "map/node_roles.h"
 
 namespace dht::cluster {
@@ -113,8 +114,12 @@ std::string PossibleLoss::describe(std::size_t most_partitions) const {
     text += "Writes since this node last served in it may be lost.";
   }
   if (begun_empty_.empty()) return text;
-  text += fmt::format(" {} of {} partitions began empty:", begun_empty_.size(), seen_->partitions.size());
-  return text + list_of(begun_empty_, most_partitions);
+  const std::size_t total = seen_->partitions.size();
+  const double percent = 100.0 * static_cast<double>(begun_empty_.size()) / static_cast<double>(total);
+  return fmt::format(
+      "{}: all entries of {} of {} partitions ({:.1f}%), whatever their age. Restore them from a backup file if you "
+      "need them. {} These partitions began empty:{}",
+      base::kEntriesWereLost, begun_empty_.size(), total, percent, text, list_of(begun_empty_, most_partitions));
 }
 
 void PossibleLoss::publish() {

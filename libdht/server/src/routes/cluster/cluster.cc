@@ -304,7 +304,9 @@ void ClusterHandler::where(const http::Request& request, Responder responder) {
 }
 
 doctor::Observations ClusterHandler::observations() const {
-  return doctor_ != nullptr ? doctor_->observations() : doctor::Observations();
+  doctor::Observations observed = doctor_ != nullptr ? doctor_->observations() : doctor::Observations();
+  observed.has_left = admin_.has_left() && !admin_.is_ready();
+  return observed;
 }
 
 void ClusterHandler::safe_to_stop(Responder responder) {

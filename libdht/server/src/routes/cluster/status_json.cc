@@ -128,7 +128,11 @@ Json room_for_loss_to_json(const dht::NodeStatus& status, const dht::ClusterStat
   const dht::Warning* member_loss = find_warning(status, Kind::no_room_for_member_loss);
   const std::string* warned_zone = nullptr;
   for (const dht::MemberStatus& member : status.members) {
-    if (!member.lease || member.state != dht::NodeState::active) continue;
+    if (member.state != dht::NodeState::active) continue;
+    if (!member.lease) {
+      is_known = false;
+      continue;
+    }
     ++members;
     ++zone_sizes[member.zone];
     if (member_loss != nullptr && member_loss->node == member.id) warned_zone = &member.zone;
@@ -253,10 +257,22 @@ Json to_json(const dht::SearchView& search) {
   return {{"found", search.found}, {"needed", search.needed}, {"summary", search.summary}, {"addresses", addresses}};
 }
 
+/// A new leader treats each member as alive for a lease, also a crashed predecessor. Until the member's first report
+/// its figures are zero, so it must not count as a member that answers.
+void mark_unreported_members(dht::NodeStatus& status, const dht::ClusterStatistics& statistics) {
+  if (statistics.members.empty()) return;
+  for (dht::MemberStatus& member : status.members) {
+    // The leader ignores the reports of a joining node.
+    if (member.id == status.id || member.state == dht::NodeState::joining) continue;
+    if (statistics_of(member.id, statistics).usage == dht::NodeUsage{}) member.lease = false;
+  }
+}
+
 }  // namespace
 
-std::string to_json(const dht::NodeStatus& status, const dht::ClusterStatistics& statistics,
+std::string to_json(dht::NodeStatus status, const dht::ClusterStatistics& statistics,
                     const doctor::Observations& observed) {
+  mark_unreported_members(status, statistics);
   Json json;
   json["name"] = status.name;
   json["id"] = to_string(status.id);
@@ -294,14 +310,14 @@ std::string to_json(const dht::NodeStatus& status, const dht::ClusterStatistics&
     for (const char* field : {"outage", "refusal_cause"})
       json[field] = describe_lost_majority(*status.map);
   }
-  if (const auto left = doctor::fault_tolerance(status)) {
+  if (const auto left = doctor::fault_tolerance(status); left && !observed.has_left) {
     json["fault_tolerance"] = {{"members", left->members},       {"zones", left->zones},
                                {"by_voters", left->by_voters},   {"by_copies", left->by_copies},
                                {"by_minimum", left->by_minimum}, {"message", left->message}};
   }
-  if (observed.degraded_since) json["degraded_since_s"] = observed.degraded_since->time_since_epoch().count();
-  if (!observed.possible_loss.empty()) json["possible_loss"] = observed.possible_loss;
-  if (!status.possible_loss.empty()) json["possible_loss"] = status.possible_loss;
+  if (observed.degraded_since && !observed.has_left)
+    json["degraded_since_s"] = observed.degraded_since->time_since_epoch().count();
+  if (const std::string& loss = doctor::loss_notice(status, observed); !loss.empty()) json["possible_loss"] = loss;
   json["partitions"] = {{"total", status.map == nullptr ? 0 : status.map->settings.partitions},
                         {"healthy", status.healthy},
                         {"under_replicated", status.under_replicated},

@@ -12,7 +12,7 @@
 namespace dhtd {
 
 /// `statistics` is empty if the leader has not answered.
-std::string to_json(const dht::NodeStatus& status, const dht::ClusterStatistics& statistics,
+std::string to_json(dht::NodeStatus status, const dht::ClusterStatistics& statistics,
                     const doctor::Observations& observed);
 
 }  // namespace dhtd
