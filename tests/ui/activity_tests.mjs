@@ -7,6 +7,8 @@ import { it } from 'node:test';
 import { checkFitsScreen, checkFitsTelephone, screenshot, selectKey, shows, visit } from './browser.mjs';
 import { startCluster, startNode } from './nodes.mjs';
 
+const TEXT = 'C:\\dir\n{"quote":"\\""}';
+
 async function put(node, path, body) {
   assert((await fetch(`${node.url}/kv/${path}`, { method: 'PUT', body })).ok);
 }
@@ -55,8 +57,9 @@ export function activityTests() {
     await put(node, 'user?field=name', '<b>Anna</b>');
     await put(node, 'user?field=note', 'x'.repeat(200));
     await put(node, 'tags?db=3&member=a%0Ab');
-    await put(node, 'large?db=3&field=first', '1');
-    await put(node, 'large?db=3&field=second', 'x'.repeat(20_000));
+    await put(node, 'large?db=3&field=first', 'x'.repeat(20_000));
+    await put(node, 'large?db=3&field=second', TEXT);
+    await put(node, 'large?db=3&field=third', Uint8Array.of(0, 255));
     await visit(node, async (page) => {
       await shows(page, '[role=option]', 'user');
       await selectKey(page, 'user');
@@ -67,11 +70,15 @@ export function activityTests() {
       await page.getByLabel('Database').selectOption('3');
       await shows(page, '[role=option]', 'large|tags');
       await selectKey(page, 'large');
-      await shows(page, '#entry-elements tr > *', 'Field|Value|first|1');
-      await shows(page, '#entry-notice', 'Only the first 16 KiB are shown.');
+      await shows(page, '#entry-elements tbody th', 'first|second|third');
+      await shows(page, '#entry-elements td', `${'x'.repeat(256)} … 19.5 KiB|${TEXT}|00 ff (hexadecimal)`);
+      await shows(page, '#entry-size', /hash of 3 fields$/);
+      await screenshot(page, 'large-hash');
+      await page.getByRole('button', { name: 'Show all' }).click();
+      await shows(page, '#entry-elements tr:first-child td', 'x'.repeat(20_000));
       await selectKey(page, 'tags');
       await page.reload();
-      await shows(page, '#entry-elements tr > *', 'Member|a\\x0ab');
+      await shows(page, '#entry-elements tr > *', 'Member|a\nb');
     });
   });
 
@@ -80,15 +87,30 @@ export function activityTests() {
     // This write waits until the node serves.
     await node.write({ key: 'ready', value: '' });
     await addScores(node, 'ranks', [['inf', 'top'], [0.1, '<b>Anna</b>'], ['-inf', 'a\nb'], [1700000000000, 'now']]);
-    await addScores(node, 'large', [[1, 'first'], [2, 'x'.repeat(20_000)]]);
+    await addScores(node, 'large', Array.from({ length: 2000 }, (_, score) => [score, `member ${score}`]));
     await visit(node, async (page) => {
       await selectKey(page, 'ranks');
-      await shows(page, '#entry-elements tr > *', 'Member|Score|a\\x0ab|-inf|<b>Anna</b>|0.1|now|1700000000000|top|inf');
+      await shows(page, '#entry-elements tr > *', 'Member|Score|a\nb|-inf|<b>Anna</b>|0.1|now|1700000000000|top|inf');
       await shows(page, '#entry-size', /sorted set of 4 members$/);
       await checkFitsScreen(page);
       await selectKey(page, 'large');
-      await shows(page, '#entry-elements tr > *', 'Member|Score|first|1');
-      await shows(page, '#entry-notice', 'Only the first 16 KiB are shown.');
+      await shows(page, '#entry-size', /sorted set of 2,000 members$/);
+      await shows(page, '#entry-notice', 'Only the first 500 members are shown.');
+      await shows(page, '#entry-elements tbody tr:last-child > *', 'member 499|499');
+      await page.getByRole('button', { name: 'Show all' }).click();
+      await shows(page, '#entry-elements tbody tr:last-child > *', 'member 1999|1999');
+    });
+  });
+
+  it('shows the beginning of a hash that is too large to read', async (test) => {
+    const node = await startNode(test, { 'max-value-bytes': '16M' });
+    await node.write({ key: 'ready', value: '' });
+    await put(node, 'huge?field=first', 'x'.repeat(9 << 20));
+    await visit(node, async (page) => {
+      await selectKey(page, 'huge');
+      await shows(page, '#entry-elements tbody tr > *', `first|${'x'.repeat(256)} … 9 MiB`);
+      await shows(page, '#entry-size', '9 MiB, hash of at least 1 field');
+      await shows(page, '#entry-notice', 'Only the first 8 MiB are shown.');
     });
   });
 }

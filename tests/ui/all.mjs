@@ -5,6 +5,7 @@ import { activityTests } from './activity_tests.mjs';
 import { browser } from './browser.mjs';
 import { clusterTests } from './cluster_tests.mjs';
 import { keyTests } from './key_tests.mjs';
+import { outageTests } from './outage_tests.mjs';
 import { tokenTests } from './token_tests.mjs';
 import { watchTests } from './watch_tests.mjs';
 
@@ -17,6 +18,7 @@ describe('the page', () => {
   }
   if (process.env.UI_FORM !== 'short') {
     describe('cluster', { concurrency: 2 }, clusterTests);
+    describe('outages', { concurrency: 2 }, outageTests);
     describe('activity', { concurrency: 2 }, activityTests);
     describe('watches', watchTests);
   }

@@ -51,6 +51,11 @@ export async function checkFitsScreen(page) {
   assert.deepEqual(size, page.viewportSize());
 }
 
+export async function checkIsOnScreen(page, selector) {
+  const { y, height } = await page.locator(selector).boundingBox();
+  assert(y >= 0 && Math.floor(y + height) <= page.viewportSize().height, `${selector} is at ${y}, and ${height} high`);
+}
+
 export async function checkFitsTelephone(page) {
   await page.setViewportSize({ width: 360, height: 740 });
   const tooWide = (all) => all.filter((box) => box.scrollWidth > box.clientWidth).map((box) => box.id || box.tagName);

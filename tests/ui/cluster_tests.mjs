@@ -128,12 +128,17 @@ export function clusterTests() {
   });
 
   it('says that its node has left the cluster', async (test) => {
-    const [a] = await startCluster(test, ['a', 'b', 'c']);
+    const [a, b] = await startCluster(test, ['a', 'b', 'c']);
     await visit(a, async (page) => {
       await shows(page, '#health', 'Healthy');
       assert.equal((await fetch(`${a.url}/dht/leave`, { method: 'POST' })).status, 200);
       await shows(page, '#alert', /has left its cluster/);
-      assert.doesNotMatch(await page.textContent('#health'), /Healthy/);
+      await shows(page, '#health.bad', 'Left cluster');
+      await shows(page, '#notice', '');
+      await shows(page, '.panel', '');
+      await screenshot(page, 'left');
+      assert.equal((await fetch(`${a.url}/dht/join`, { method: 'POST', body: b.address })).status, 200);
+      await shows(page, '#member-rows bdi', 'a|b|c');
     });
   });
 

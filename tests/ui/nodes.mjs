@@ -45,6 +45,10 @@ class NodeProcess {
   }
 }
 
+/** Writes the keys user:1 to user:COUNT. */
+export const writeUsers = (node, count) =>
+  node.write(...Array.from({ length: count }, (_, index) => ({ key: `user:${index + 1}`, value: `of ${index + 1}` })));
+
 /** `options` are those of dhtd, without the dashes. */
 export async function startNode(test, options = {}) {
   const all = { name: 'a', host: '127.0.0.1', port: 0, threads: 1, partitions: 64, ...options };

@@ -28,11 +28,14 @@ export function tokenTests() {
     await visit(node, async (page) => {
       // The browser's own dialog for a password would hold the request, and the page would say "No answer".
       await shows(page, '#health', 'Signed out');
+      await page.getByLabel('Token', { exact: true }).fill('two words');
+      await page.keyboard.press('Enter');
+      await shows(page, '#token-fault', /^A token is one word/);
       await signIn(page, 'wrong');
       await shows(page, '#alert', /^Unknown token/);
       await screenshot(page, 'token');
 
-      await signIn(page, admin);
+      await signIn(page, `Bearer ${admin}`);
       await shows(page, '[role=option]', 'salary|shop/today');
       await page.getByRole('button', { name: 'Sign out' }).click();
 

@@ -1,12 +1,14 @@
 // All requests of the page. Each of them only reads.
 import { bytesField, percentEncode } from './bytes.js';
+import { collectionKind } from './collections.js';
 import { token } from './token.js';
 
 const ANSWER_SECONDS = 4;
 const LISTING_SECONDS = 120;
 const WAIT_SECONDS = 20;
 const KEYS_PER_PAGE = 100;
-const MOST_VALUE_BYTES = 16 * 1024;
+export const MOST_STRING_BYTES = 16 * 1024;
+const MOST_COLLECTION_BYTES = 8 * 1024 * 1024;
 const PROXY_LOGIN = { message: 'A proxy asks for a login, or redirects. This page sends no cookie and no password.' };
 
 /** An error that the node, or a proxy in front of it, has answered. */
@@ -18,7 +20,12 @@ export class Refusal extends Error {
   }
 }
 
-export const explain = (error) => (error instanceof Refusal ? error.message : 'No answer from the node.');
+/** The advice for an outage stands only at the top of the page, where it ends with the outage. */
+export function explain(error) {
+  if (!(error instanceof Refusal)) return 'No answer from the node.';
+  const isOutage = error.code === 'not_applied' || error.code === 'no_cluster';
+  return isOutage ? 'The cluster cannot answer now. This page keeps trying.' : error.message;
+}
 
 /** A response without an error code of dhtd comes from a proxy, so it tells nothing about the node or the request. */
 async function refusalOf(response) {
@@ -105,12 +112,19 @@ async function readAt(target, known, signal) {
 
 async function readBeginning(body) {
   const reader = body.getReader();
-  const bytes = [];
-  while (bytes.length < MOST_VALUE_BYTES) {
-    const { done, value } = await reader.read();
-    if (done) break;
-    bytes.push(...value.subarray(0, MOST_VALUE_BYTES - bytes.length));
-  }
+  const chunks = [];
+  let length = 0;
+  const readUpTo = async (most) => {
+    while (length < most) {
+      const { done, value } = await reader.read();
+      if (done) break;
+      chunks.push(value);
+      length += value.length;
+    }
+    return new Uint8Array(await new Blob(chunks).slice(0, most).arrayBuffer());
+  };
+  const beginning = await readUpTo(MOST_STRING_BYTES);
+  const bytes = collectionKind(beginning) ? await readUpTo(MOST_COLLECTION_BYTES) : beginning;
   await reader.cancel();
-  return Uint8Array.from(bytes);
+  return bytes;
 }

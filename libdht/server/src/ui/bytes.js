@@ -26,11 +26,16 @@ function decode(bytes, isCut = false) {
   }
 }
 
-/** Escapes backslashes and invisible characters, so that different keys get different texts. */
+// A joiner stays after a visible character that is not ASCII, because Persian, Indic scripts and emoji need it there.
+const INVISIBLE = /(?!(?<=[^\p{ASCII}\p{C}])\p{Join_Control})[\p{C}\p{Zl}\p{Zp}]/u;
+const BACKSLASH_BEFORE_ESCAPE = /\\(?=x[0-9a-fA-F]{2})/u;
+const TO_ESCAPE = new RegExp(`${INVISIBLE.source}|${BACKSLASH_BEFORE_ESCAPE.source}`, 'gu');
+
+/** Escapes invisible characters and what looks like an escape, so that different keys get different texts. */
 export function keyText(key) {
   const escapeCharacter = (character) => Array.from(utf8(character), escapeByte).join('');
   const byteText = (byte) => (isPrintable(byte) && byte !== 0x5c ? String.fromCharCode(byte) : escapeByte(byte));
-  return decode(key)?.replace(/[\p{C}\p{Zl}\p{Zp}\\]/gu, escapeCharacter) ?? Array.from(key, byteText).join('');
+  return decode(key)?.replace(TO_ESCAPE, escapeCharacter) ?? Array.from(key, byteText).join('');
 }
 
 /** The inverse of keyText. A backslash that begins no escape stands for itself. */

@@ -1,6 +1,4 @@
 // Reads the stored form of a hash, set or sorted set: a mark, items with their lengths, and a checksum.
-import { keyText } from './bytes.js';
-import { element } from './dom.js';
 
 const KINDS = [
   { mark: '\xffdht-fields/hash', type: 'hash', noun: 'field', columns: ['Field', 'Value'] },
@@ -11,46 +9,44 @@ const SCORE_BYTES = 8;
 const MARK_BYTES = 16;
 const CHECKSUM_BYTES = 4;
 
-/** Returns the complete items, and whether they fill `bytes`. */
+/** Returns the items {bytes, size}, and whether they fill `bytes`. The last item may have fewer bytes than its size. */
 function splitItems(bytes) {
   const items = [];
-  for (let at = 0; at < bytes.length;) {
+  let at = 0;
+  while (at < bytes.length) {
     let size = 0;
     let byte = 0x80;
     for (let factor = 1; byte >= 0x80; factor *= 0x80) {
       byte = bytes[at++];
       size += (byte & 0x7f) * factor;
     }
-    if (!(at + size <= bytes.length)) return { items, isWhole: false };
-    items.push(bytes.subarray(at, at += size));
+    if (at <= bytes.length) items.push({ bytes: bytes.subarray(at, at + size), size });
+    at += size;
   }
-  return { items, isWhole: true };
+  return { items, isWhole: at === bytes.length };
 }
 
-/** Returns {type, noun, columns, rows}, or null for a string. `value` may be the beginning of `size` bytes. */
+/** The kind of collection whose mark begins `value`, or undefined. */
+export const collectionKind = (value) =>
+  KINDS.find(({ mark }) => String.fromCharCode(...value.subarray(0, MARK_BYTES)) === mark);
+
+/**
+ * Returns {type, noun, columns, rows}, or null for a string. A row has an item for each column. `value` may be the
+ * beginning of `size` bytes, and then the last row may be incomplete.
+ */
 export function parseCollection(value, size) {
-  const kind = KINDS.find(({ mark }) => String.fromCharCode(...value.subarray(0, MARK_BYTES)) === mark);
+  const kind = collectionKind(value);
   if (!kind) return null;
   const { items, isWhole } = splitItems(value.subarray(MARK_BYTES, size - CHECKSUM_BYTES));
   const width = kind.columns.length;
   if (value.length === size && (!isWhole || items.length === 0 || items.length % width !== 0)) return null;
-  const rows = Array.from({ length: Math.floor(items.length / width) }, (_, i) => items.slice(i * width, (i + 1) * width));
-  if (kind.hasScores && rows.some(([, score]) => score.length !== SCORE_BYTES)) return null;
+  const rows = Array.from({ length: Math.ceil(items.length / width) }, (_, i) => items.slice(i * width, (i + 1) * width));
+  if (kind.hasScores && rows.some(([, score]) => score && score.size !== SCORE_BYTES)) return null;
   return { ...kind, rows };
 }
 
-function scoreText(bytes) {
-  const score = new DataView(bytes.buffer, bytes.byteOffset, SCORE_BYTES).getFloat64(0, true);
-  return String(score).replace('Infinity', 'inf');
-}
-
-export function collectionTable({ columns, rows, hasScores }) {
-  const row = ([name, ...rest]) => element(
-    'tr',
-    {},
-    element('th', { scope: 'row' }, keyText(name)),
-    ...rest.map((value) => element('td', {}, hasScores ? scoreText(value) : keyText(value))),
-  );
-  const titles = element('tr', {}, ...columns.map((title) => element('th', {}, title)));
-  return element('table', {}, element('thead', {}, titles), element('tbody', {}, ...rows.map(row)));
+/** The number in the item of a score, or null if the item is incomplete. */
+export function scoreOf({ bytes }) {
+  if (bytes.length < SCORE_BYTES) return null;
+  return new DataView(bytes.buffer, bytes.byteOffset, SCORE_BYTES).getFloat64(0, true);
 }

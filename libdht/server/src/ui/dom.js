@@ -14,13 +14,17 @@ export function element(tag, attributes, ...children) {
 }
 
 /** Sets the children of `parent`. Unchanged nodes stay, so that selected text and tooltips survive an update. */
-export function fill(parent, ...children) {
-  while (parent.childNodes.length > children.length) parent.lastChild.remove();
+export const fill = (parent, ...children) => fillFrom(parent, children);
+
+// Takes an array, because a table can have more rows than a call can have arguments.
+function fillFrom(parent, children) {
+  const old = [...parent.childNodes];
+  old.slice(children.length).forEach((node) => node.remove());
   children.forEach((child, index) => {
     const next = child instanceof Node ? child : new Text(child);
-    const present = parent.childNodes[index];
+    const present = old[index];
     if (!present) parent.append(next);
-    else if (present.cloneNode().isEqualNode(next.cloneNode())) fill(present, ...next.childNodes);
+    else if (present.cloneNode().isEqualNode(next.cloneNode())) fillFrom(present, [...next.childNodes]);
     else present.replaceWith(next);
   });
 }

@@ -1,9 +1,10 @@
 // EntryView: follows the entry of one key, and the members that have it.
-import { ABSENT, explain, locateKey, readEntry } from './api.js';
+import { ABSENT, MOST_STRING_BYTES, explain, locateKey, readEntry } from './api.js';
 import { keyLink, keyText, valueText } from './bytes.js';
-import { collectionTable, parseCollection } from './collections.js';
+import { PREVIEW, UNLIMITED, collectionTable, exceedsPreview } from './collection_table.js';
+import { parseCollection } from './collections.js';
 import { byId, element, fill } from './dom.js';
-import { UNKNOWN, counted, formatBytes, formatTimeLeft } from './format.js';
+import { UNKNOWN, counted, formatBytes, formatCount, formatTimeLeft } from './format.js';
 import { formatJson } from './json_text.js';
 import { memberLabel } from './member_colours.js';
 import { repeat } from './repeat.js';
@@ -11,31 +12,57 @@ import { repeat } from './repeat.js';
 const showFact = (name, ...content) => fill(byId(`entry-${name}`), ...content);
 const clearFacts = (...names) => names.forEach((name) => showFact(name, UNKNOWN));
 const memberLabels = (names) => (names.length > 0 ? names.map(memberLabel) : ['none']);
+const describeCut = (shown, size) => shown.length < size && `Only the first ${formatBytes(shown.length)} are shown.`;
+const showNotices = (...notices) => showFact('notice', notices.filter(Boolean).join(' '));
+
+/** Shows one of the boxes "value" and "elements", or neither. */
+function showBox(name) {
+  for (const box of ['value', 'elements']) byId(`entry-${box}`).hidden = box !== name;
+  if (name !== 'elements') byId('entry-all').hidden = true;
+}
 
 export class EntryView {
   #db;
   #key;
   #entry = null;
+  #hasExisted = false;
+  #showsAll = false;
   #running = new AbortController();
+  #reading = null;
 
   constructor(db, key) {
     this.#db = db;
     this.#key = key;
-    fill(byId('entry-key'), element('a', { href: keyLink(db, key), title: 'Link to this key' }, keyText(key)));
+    const link = element('a', { href: keyLink(db, key), title: 'Link to this key' }, keyText(key));
+    showFact('key', link, ...(db ? [element('span', { class: 'note' }, ` db ${db}`)] : []));
     byId('entry-facts').hidden = false;
     clearFacts('partition', 'primary', 'backups');
     this.#showNoEntry('');
     const { signal } = this.#running;
-    repeat(signal, () => this.#read(signal));
+    byId('entry-all').addEventListener('click', () => this.#toggleAll(), { signal });
+    repeat(signal, () => this.#read());
     repeat(signal, () => this.#locate(signal));
     repeat(signal, () => this.#showTimeLeft());
   }
 
-  stop() {
+  /** Ends all requests, and empties the panel. */
+  close() {
     this.#running.abort();
+    showFact('key');
+    byId('entry-facts').hidden = true;
+    this.#showNoEntry('Select a key to watch its entry.');
   }
 
-  async #read(signal) {
+  /** Ends the wait for a change. A wait can outlast the node's lease or membership, and then confirms an old value. */
+  readAgain() {
+    this.#reading?.abort();
+    this.#entry = null;
+    this.#hasExisted = false;
+  }
+
+  async #read() {
+    this.#reading = new AbortController();
+    const signal = AbortSignal.any([this.#running.signal, this.#reading.signal]);
     try {
       this.#entry = await readEntry(this.#db, this.#key, this.#entry, signal);
       signal.throwIfAborted();
@@ -44,8 +71,14 @@ export class EntryView {
       if (!signal.aborted) this.#showNoEntry(explain(error));
       return;
     }
-    if (this.#entry === ABSENT) this.#showNoEntry('No entry: it was deleted, or its time is over.');
-    else this.#showEntry(this.#entry);
+    if (this.#entry !== ABSENT) {
+      this.#hasExisted = true;
+      this.#showEntry(this.#entry);
+    } else if (this.#hasExisted) {
+      this.#showNoEntry('No entry any more: it was deleted or evicted, or has expired.');
+    } else {
+      this.#showNoEntry('No entry has this key.');
+    }
   }
 
   async #locate(signal) {
@@ -60,29 +93,45 @@ export class EntryView {
   }
 
   #showNoEntry(reason) {
-    fill(byId('entry-notice'), reason);
+    showNotices(reason);
     clearFacts('version', 'ttl', 'size');
-    byId('entry-value').hidden = true;
-    byId('entry-elements').hidden = true;
+    showBox(null);
   }
 
   #showEntry({ version, size, value }) {
-    const isCut = value.length < size;
-    const collection = parseCollection(value, size);
-    const { text, isBinary } = collection ? { text: '' } : valueText(value, isCut);
-    const json = isCut || collection ? null : formatJson(text);
-    const notices = [];
-    if (isBinary) notices.push('Binary value, shown in hexadecimal.');
-    if (isCut) notices.push(`Only the first ${formatBytes(value.length)} are shown.`);
-    fill(byId('entry-notice'), notices.join(' '));
     showFact('version', version);
-    const count = collection && !isCut ? ` of ${counted(collection.rows.length, collection.noun)}` : '';
-    showFact('size', formatBytes(size) + (json ? ', JSON' : '') + (collection ? `, ${collection.type}${count}` : ''));
     this.#showTimeLeft();
-    fill(byId('entry-value'), json ?? text);
-    fill(byId('entry-elements'), collection ? collectionTable(collection) : '');
-    byId('entry-value').hidden = Boolean(collection);
-    byId('entry-elements').hidden = !collection;
+    const collection = parseCollection(value, size);
+    if (collection) this.#showCollection(collection, value, size);
+    else this.#showString(value.subarray(0, MOST_STRING_BYTES), size);
+  }
+
+  #showString(value, size) {
+    const isCut = value.length < size;
+    const { text, isBinary } = valueText(value, isCut);
+    const json = isCut ? null : formatJson(text);
+    showNotices(isBinary && 'Binary value, shown in hexadecimal.', describeCut(value, size));
+    showFact('size', formatBytes(size) + (json ? ', JSON' : ''));
+    showFact('value', json ?? text);
+    showBox('value');
+  }
+
+  #showCollection(collection, value, size) {
+    const { type, noun, rows } = collection;
+    const limits = this.#showsAll ? UNLIMITED : PREVIEW;
+    const count = `${value.length < size ? 'at least ' : ''}${counted(rows.length, noun)}`;
+    const omitsRows = rows.length > limits.rows;
+    showNotices(omitsRows ? `Only the first ${formatCount(limits.rows)} ${noun}s are shown.` : describeCut(value, size));
+    showFact('size', `${formatBytes(size)}, ${type} of ${count}`);
+    showFact('elements', collectionTable(collection, limits));
+    showFact('all', this.#showsAll ? 'Show less' : 'Show all');
+    byId('entry-all').hidden = !exceedsPreview(collection);
+    showBox('elements');
+  }
+
+  #toggleAll() {
+    this.#showsAll = !this.#showsAll;
+    if (this.#entry !== null) this.#showEntry(this.#entry);
   }
 
   #showTimeLeft() {

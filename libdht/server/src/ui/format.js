@@ -17,7 +17,8 @@ export const counted = (count, one, many = `${one}s`) => `${formatCount(count)} 
 export function formatBytes(bytes) {
   const units = ['B', 'KiB', 'MiB', 'GiB', 'TiB'];
   const power = units.findLastIndex((_, index) => index === 0 || bytes >= 1024 ** index);
-  return `${threeDigits(bytes / 1024 ** power)} ${units[power]}`;
+  const amount = bytes / 1024 ** power;
+  return `${amount < 1000 ? threeDigits(amount) : formatCount(amount)} ${units[power]}`;
 }
 
 export function formatLatency(seconds) {

@@ -5,6 +5,8 @@ const MOST_DETAILS_SHOWN = 5;
 
 const titleOf = ({ kind }) => kind[0].toUpperCase() + kind.slice(1).replaceAll('_', ' ');
 
+export const hasLeft = (status) => status.health.faults[0]?.kind === 'left_cluster';
+
 /** Returns {tone, text, alert} for the worst thing in an answer of /dht/status. */
 export function healthOf(status) {
   const { health: { level, faults: [worst], risks, advice }, warnings } = status;

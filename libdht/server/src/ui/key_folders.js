@@ -6,7 +6,8 @@ const isSeparator = (byte) => byte === 0x2f || byte === 0x3a;
 
 /**
  * Returns the rows {key, text, count} for keys that begin with `prefix`. Several keys of one folder become one row,
- * whose `key` is their common prefix. `count` is their number, and 0 in the row of a single key.
+ * whose `key` is their common prefix. `count` is their number, and 0 in the row of a single key. A key that equals
+ * the prefix comes first, and then the folders.
  */
 export function foldKeys(keys, prefix) {
   const folderOf = (key) => key.slice(0, key.findIndex((byte, at) => at >= prefix.length && isSeparator(byte)) + 1);
@@ -14,7 +15,8 @@ export function foldKeys(keys, prefix) {
   const folders = Map.groupBy(keys, (key) => keyText(folderOf(key)));
   const rows = Array.from(folders, ([name, all]) =>
     (name !== '' && all.length > 1 ? [rowOf(folderOf(all[0]), all.length)] : all.map((key) => rowOf(key))));
-  return rows.flat().sort((a, b) => Math.sign(b.count) - Math.sign(a.count) || compareNames(a.text, b.text));
+  const rank = ({ key, count }) => (key.length === prefix.length ? 2 : Math.sign(count));
+  return rows.flat().sort((a, b) => rank(b) - rank(a) || compareNames(a.text, b.text));
 }
 
 /** The prefix of the folder above. */

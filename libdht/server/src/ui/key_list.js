@@ -1,5 +1,5 @@
 // KeyList: the keys with a prefix, folded into folders. The visitor selects one by pointer or keyboard.
-import { explain, listKeys } from './api.js';
+import { ABSENT, explain, listKeys, readEntry } from './api.js';
 import { keyBytes, keyText } from './bytes.js';
 import { byId, element, fill } from './dom.js';
 import { counted, formatClock } from './format.js';
@@ -14,28 +14,33 @@ const DATABASES = 16;
 
 export class KeyList {
   #box = byId('key-list');
-  #onSelect;
+  #listener;
   #db = 0;
   #prefix = keyBytes('');
   #keys = [];
+  #prefixIsKey = false; // A sample of the keys may lack this key.
   #rows = []; // see foldKeys
   #selected = null; // a row
   #next = null;
   #listing = null; // the AbortController of the listing under way
   #relistAtMs = 0;
-  #hasListed = false;
+  #dueCursor = FIRST_CURSOR; // of the listing that is still missing, or null
+  #hasSeenOutage = false;
 
-  constructor(onSelect) {
-    this.#onSelect = onSelect;
+  /** `listener` has onSelect(db, key), onDeselect(), and onOpen(), which asks to bring the entry into view. */
+  constructor(listener) {
+    this.#listener = listener;
     byId('key-form').addEventListener('submit', (event) => {
       event.preventDefault();
       this.#open(keyBytes(byId('prefix').value));
+      this.#openPrefixAsKey();
     });
     const numbers = Array.from({ length: DATABASES }, (_, number) => number);
     fill(byId('database'), ...numbers.map((number) => element('option', { value: number }, `db ${number}`)));
     byId('database').addEventListener('change', () => {
       this.#db = Number(byId('database').value);
       this.#selected = null;
+      this.#listener.onDeselect();
       this.#open(keyBytes(byId('prefix').value));
     });
     byId('parent-folder').addEventListener('click', () => this.#open(parentOf(this.#prefix)));
@@ -47,26 +52,34 @@ export class KeyList {
     byId('more-keys').addEventListener('click', () => this.#list(this.#next));
     this.#box.addEventListener('click', (event) => {
       const index = [...this.#box.children].indexOf(event.target);
-      if (this.#rows[index]?.count) this.#open(this.#rows[index].key);
-      else this.#select(index);
+      if (this.#rows[index]) this.#openRow(index);
     });
     this.#box.addEventListener('keydown', (event) => {
       const row = this.#rows[this.#selectedIndex()];
-      if (row?.count && (event.key === 'Enter' || event.key === 'ArrowRight')) this.#open(row.key);
+      const opens = event.key === 'Enter' || (event.key === 'ArrowRight' && row?.count);
+      if (row && opens) this.#openRow(this.#selectedIndex());
       else if (event.key === 'ArrowLeft' && this.#prefix.length > 0) this.#open(parentOf(this.#prefix));
       else this.#moveSelection(event);
     });
     document.addEventListener('keydown', (event) => {
-      if (event.key !== '/' || event.target instanceof HTMLInputElement) return;
+      if (event.key !== '/' || event.target === byId('prefix') || !this.#box.checkVisibility()) return;
       event.preventDefault();
       byId('prefix').focus();
+      byId('prefix').select();
     });
   }
 
   /** Lists the keys if that is due. `entries` is the size of the table, or null. */
-  refresh(entries) {
-    if (this.#listing || performance.now() < this.#relistAtMs) return;
-    if (!this.#hasListed || (entries !== null && entries <= MOST_ENTRIES_TO_RELIST)) this.#list(FIRST_CURSOR);
+  refresh(entries, areAllKeysServed) {
+    if (!areAllKeysServed) this.#hasSeenOutage = true;
+    if (this.#listing) return;
+    if (areAllKeysServed && this.#hasSeenOutage) {
+      this.#hasSeenOutage = false;
+      if (this.#dueCursor !== null) this.#relistAtMs = 0;
+    }
+    if (performance.now() < this.#relistAtMs) return;
+    if (this.#dueCursor !== null) this.#list(this.#dueCursor);
+    else if (entries !== null && entries <= MOST_ENTRIES_TO_RELIST) this.#list(FIRST_CURSOR);
   }
 
   stop() {
@@ -79,13 +92,40 @@ export class KeyList {
     byId('database').value = db;
     this.#selected = { text: keyText(key), count: 0 };
     this.#open(parentOf(key));
-    this.#onSelect(db, key);
+    this.#listener.onSelect(db, key);
+    this.#listener.onOpen();
+  }
+
+  #openRow(index) {
+    const { key, count } = this.#rows[index];
+    if (count) return this.#open(key);
+    this.#select(index);
+    this.#listener.onOpen();
+  }
+
+  async #openPrefixAsKey() {
+    const prefix = this.#prefix;
+    const selected = this.#selected;
+    if (prefix.length === 0) return;
+    // The listing of the same prefix shows any error.
+    const entry = await readEntry(this.#db, prefix, null).catch(() => ABSENT);
+    if (entry === ABSENT || prefix !== this.#prefix || !this.#box.isConnected) return;
+    this.#prefixIsKey = true;
+    this.#foldRows();
+    if (this.#selected === selected) this.#openRow(0);
+  }
+
+  /** A hidden button loses the focus, so the list takes it. */
+  #showButton(id, isShown) {
+    if (!isShown && document.activeElement === byId(id)) this.#box.focus();
+    byId(id).hidden = !isShown;
   }
 
   #open(prefix) {
     this.#prefix = prefix;
+    this.#prefixIsKey = false;
     byId('prefix').value = keyText(prefix);
-    byId('parent-folder').hidden = prefix.length === 0;
+    this.#showButton('parent-folder', prefix.length > 0);
     this.#show([], null, 'Listing…');
     this.#list(FIRST_CURSOR);
   }
@@ -99,13 +139,16 @@ export class KeyList {
     try {
       const { keys, next } = await listKeys(this.#db, this.#prefix, cursor, signal);
       const count = counted(kept.length + keys.length, 'key');
+      if (next === null) this.#prefixIsKey = false;
       this.#show([...kept, ...keys], next, `${next ? 'A sample of ' : ''}${count} · listed at ${formatClock()}`);
-      this.#hasListed = true;
+      this.#dueCursor = null;
     } catch (error) {
       if (signal.aborted) return;
       const message = error.code === 'forbidden' ? 'The token does not allow this prefix.' : explain(error);
       this.#show(kept, kept.length > 0 ? cursor : null, message);
-      if (error.status < 500) mayRelist = false;
+      const isTemporary = !(error.status < 500);
+      this.#dueCursor = isTemporary ? cursor : null;
+      mayRelist = isTemporary;
     }
     this.#listing = null;
     // Many partitions make even the listing of a small table slow. Listings take at most a tenth of the time.
@@ -114,10 +157,15 @@ export class KeyList {
 
   #show(keys, next, message) {
     this.#keys = keys;
-    this.#rows = foldKeys(keys, this.#prefix);
     this.#next = next;
-    byId('more-keys').hidden = next === null;
+    this.#showButton('more-keys', next !== null);
     fill(byId('key-count'), message);
+    this.#foldRows();
+  }
+
+  #foldRows() {
+    const lacksKey = this.#prefixIsKey && !this.#keys.some((key) => key.length === this.#prefix.length);
+    this.#rows = foldKeys(lacksKey ? [this.#prefix, ...this.#keys] : this.#keys, this.#prefix);
     this.#showRows();
   }
 
@@ -150,6 +198,6 @@ export class KeyList {
     this.#selected = row;
     this.#showRows();
     this.#box.children[index].scrollIntoView({ block: 'nearest' });
-    if (!row.count) this.#onSelect(this.#db, row.key);
+    if (!row.count) this.#listener.onSelect(this.#db, row.key);
   }
 }

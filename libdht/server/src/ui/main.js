@@ -5,10 +5,10 @@ import { keyLink, linkedKey } from './bytes.js';
 import { byId, fill } from './dom.js';
 import { EntryView } from './entry_view.js';
 import { formatClock } from './format.js';
-import { healthOf, noticeOf } from './health.js';
+import { hasLeft, healthOf, noticeOf } from './health.js';
 import { KeyList } from './key_list.js';
 import { memberLabel } from './member_colours.js';
-import { clusterTotal, showMembers } from './members.js';
+import { entryTotal, showMembers } from './members.js';
 import { showPartitionBar, showPartitionCounts } from './partitions.js';
 import { repeat } from './repeat.js';
 import { askForToken, offerSignOut, token } from './token.js';
@@ -20,10 +20,22 @@ let lastAnswer = null;
 const shown = {};
 let entryView = null;
 
-const keyList = new KeyList((db, key) => {
-  entryView?.stop();
-  entryView = new EntryView(db, key);
-  history.replaceState(null, '', keyLink(db, key));
+function closeEntry() {
+  entryView?.close();
+  entryView = null;
+}
+
+const keyList = new KeyList({
+  onSelect(db, key) {
+    closeEntry();
+    entryView = new EntryView(db, key);
+    history.replaceState(null, '', keyLink(db, key));
+  },
+  onDeselect() {
+    closeEntry();
+    history.replaceState(null, '', location.pathname);
+  },
+  onOpen: () => byId('entry').scrollIntoView({ block: 'nearest' }),
 });
 
 function followLink() {
@@ -60,16 +72,19 @@ async function updatePartitions(status) {
 
 async function update() {
   const status = await getStatus();
+  const previous = shown.status ?? status;
   showTraffic(status, await getMetrics());
-  showMembers(status);
+  showMembers(status, status.revision !== previous.revision);
+  if (status.cluster !== previous.cluster || status.ready !== previous.ready) entryView?.readAgain();
   await updatePartitions(status);
   showHealth(healthOf(status));
   fill(byId('notice'), noticeOf(status));
   fill(byId('node'), 'This node: ', memberLabel(status.name));
+  // A node that has left describes a cluster of one, which serves nothing.
+  panels.hidden = hasLeft(status);
   if (lastAnswer === null) followLink();
-  if (!panels.classList.contains('behind')) keyList.refresh(clusterTotal(status, 'entries'));
+  if (panels.checkVisibility()) keyList.refresh(entryTotal(status), status.ready && status.partitions.unserved === 0);
   lastAnswer = new Date();
-  panels.hidden = false;
   panels.classList.remove('stale');
 }
 
@@ -77,7 +92,7 @@ async function update() {
 function showDenial(refusal) {
   polling.abort();
   keyList.stop();
-  entryView?.stop();
+  closeEntry();
   panels.remove();
   showActivity(false);
   byId('top-tables').remove();

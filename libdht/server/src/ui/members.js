@@ -25,6 +25,11 @@ export function clusterTotal(status, figure) {
   return status.members.reduce((sum, member) => sum + (member.state === 'down' ? 0 : member[figure]), 0);
 }
 
+/** The number of entries, or null if a member that is the primary of some partitions does not report. */
+export function entryTotal(status) {
+  return status.members.some(({ primary, lease }) => primary > 0 && !lease) ? null : clusterTotal(status, 'entries');
+}
+
 const note = (text) => element('span', { class: 'note' }, text ? ` ${text}` : '');
 
 function gauge(value, most, ...content) {
@@ -65,7 +70,15 @@ function row(member, status, mostLoad) {
   );
 }
 
-export function showMembers(status) {
+/** Members report at different moments, so a partition that changes its primary may count twice, or not at all. */
+function describeData(status, hasNewMap) {
+  const entries = entryTotal(status);
+  if (entries === null) return [];
+  const about = hasNewMap || status.partitions.moving > 0 ? 'about ' : '';
+  return [about + counted(entries, 'entry', 'entries'), `${formatBytes(clusterTotal(status, 'bytes'))} of data`];
+}
+
+export function showMembers(status, hasNewMap) {
   // Give out the colours by name, so that a reload after a failure does not change them.
   status.members.map(({ name }) => name).toSorted(compareNames).forEach(colourOf);
   const rank = (member) => STATE_ORDER.indexOf(stateOf(member, status));
@@ -76,10 +89,7 @@ export function showMembers(status) {
 
   const byState = Map.groupBy(members, (member) => stateOf(member, status));
   const totals = Array.from(byState, ([state, all]) => `${all.length} ${state}`);
-  if (status.has_statistics) {
-    totals.push(counted(clusterTotal(status, 'entries'), 'entry', 'entries'));
-    totals.push(`${formatBytes(clusterTotal(status, 'bytes'))} of data`);
-  }
+  totals.push(...describeData(status, hasNewMap));
   const { total, no_durable_copy: inMemory } = status.partitions;
   if (inMemory > 0) totals.push(`${inMemory === total ? 'all data' : counted(inMemory, 'partition')} only in memory`);
   const { room_for_loss: fits = {} } = status;

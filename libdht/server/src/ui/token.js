@@ -1,7 +1,10 @@
 // The visitor's token. A change of the token reloads the page, which drops all data that was read with the old token.
-import { byId } from './dom.js';
+import { byId, fill } from './dom.js';
 
 const STORAGE_KEY = 'dhtd-token';
+// People copy a token together with the rest of its header field.
+const HEADER_WORDS = /^(Authorization:\s*)?Bearer\s+/i;
+const NOT_A_TOKEN = 'A token is one word of ASCII characters. Paste it as "dhtd make-token" has printed it.';
 
 function storedToken() {
   try {
@@ -28,7 +31,9 @@ export function askForToken() {
   byId('token').focus();
   byId('sign-in').addEventListener('submit', (event) => {
     event.preventDefault();
-    sessionStorage.setItem(STORAGE_KEY, byId('token').value.trim());
+    const entered = byId('token').value.trim().replace(HEADER_WORDS, '');
+    if (!/^[!-~]+$/.test(entered)) return fill(byId('token-fault'), NOT_A_TOKEN);
+    sessionStorage.setItem(STORAGE_KEY, entered);
     location.reload();
   });
 }

@@ -1,0 +1,44 @@
+// Shows a hash, set or sorted set as a table.
+import { valueText } from './bytes.js';
+import { scoreOf } from './collections.js';
+import { element } from './dom.js';
+import { UNKNOWN, formatBytes } from './format.js';
+
+/**
+ * @typedef {{bytes: Uint8Array, size: number}} Item
+ * @typedef {{columns: string[], rows: Item[][], hasScores?: boolean}} Collection
+ * @typedef {{rows: number, itemBytes: number}} Limits
+ */
+
+/** @type {Limits} A long item must not push the other rows out of sight, and many rows make the page slow. */
+export const PREVIEW = { rows: 500, itemBytes: 256 };
+/** @type {Limits} */
+export const UNLIMITED = { rows: Infinity, itemBytes: Infinity };
+
+/** @type {(collection: Collection) => boolean} */
+export const exceedsPreview = ({ rows }) =>
+  rows.length > PREVIEW.rows || rows.flat().some(({ size }) => size > PREVIEW.itemBytes);
+
+/** @type {(item: Item, mostBytes: number) => (string | Element)[]} */
+function itemContent({ bytes, size }, mostBytes) {
+  const shown = bytes.subarray(0, mostBytes);
+  const isCut = shown.length < size;
+  const { text, isBinary } = valueText(shown, isCut);
+  const remark = [isCut && `… ${formatBytes(size)}`, isBinary && '(hexadecimal)'].filter(Boolean).join(' ');
+  return remark ? [text, element('span', { class: 'note' }, ` ${remark}`)] : [text];
+}
+
+/** @type {(item: Item) => string} */
+const scoreText = (item) => String(scoreOf(item) ?? UNKNOWN).replace('Infinity', 'inf');
+
+/** @type {(collection: Collection, limits: Limits) => Element} */
+export function collectionTable({ columns, rows, hasScores }, limits) {
+  const content = (item) => itemContent(item, limits.itemBytes);
+  const valueCell = (item) => element('td', {}, ...(hasScores ? [scoreText(item)] : content(item)));
+  const body = element('tbody', {});
+  for (const [name, ...values] of rows.slice(0, limits.rows)) {
+    body.append(element('tr', {}, element('th', { scope: 'row' }, ...content(name)), ...values.map(valueCell)));
+  }
+  const titles = element('tr', {}, ...columns.map((title) => element('th', {}, title)));
+  return element('table', {}, element('thead', {}, titles), body);
+}
