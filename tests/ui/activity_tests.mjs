@@ -71,7 +71,7 @@ export function activityTests() {
       await shows(page, '[role=option]', 'large|tags');
       await selectKey(page, 'large');
       await shows(page, '#entry-elements tbody th', 'first|second|third');
-      await shows(page, '#entry-elements td', `${'x'.repeat(256)} … 19.5 KiB|${TEXT}|00 ff (hexadecimal)`);
+      await shows(page, '#entry-elements td', `${'x'.repeat(80)} … 19.5 KiB|${TEXT}|00 ff (hexadecimal)`);
       await shows(page, '#entry-size', /hash of 3 fields$/);
       await screenshot(page, 'large-hash');
       await page.getByRole('button', { name: 'Show all' }).click();
@@ -108,7 +108,7 @@ export function activityTests() {
     await put(node, 'huge?field=first', 'x'.repeat(9 << 20));
     await visit(node, async (page) => {
       await selectKey(page, 'huge');
-      await shows(page, '#entry-elements tbody tr > *', `first|${'x'.repeat(256)} … 9 MiB`);
+      await shows(page, '#entry-elements tbody tr > *', `first|${'x'.repeat(80)} … 9 MiB`);
       await shows(page, '#entry-size', '9 MiB, hash of at least 1 field');
       await shows(page, '#entry-notice', 'Only the first 8 MiB are shown.');
     });

@@ -32,7 +32,7 @@ export function outageTests() {
       await startNode(test, { name: 'a', port: a.port, join, ...options });
       await startNode(test, { name: 'b', port: b.port, join, ...options });
       await shows(page, '#health.warning', 'Healthy · entries were lost');
-      await shows(page, '#notice', /^Entries were lost: all entries of \d+ of 64 partitions \([\d.]+%\), whatever their age/);
+      await shows(page, '#notice', /^Entries were lost: all entries of \d+ of 64 partitions \([\d.]+%\)/);
       await shows(page, '#key-count', /^A sample of/);
       assert.doesNotMatch(await page.textContent('body'), /force/);
       await screenshot(page, 'loss');

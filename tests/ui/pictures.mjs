@@ -60,7 +60,7 @@ it('thirty nodes just after a crash', async (test) => {
   // Throttled copies last long enough for the picture.
   const nodes = await startCluster(test, names, { ...OPTIONS, 'move-rate': '16K' });
   await takePicture(nodes, 'ui_thirty_nodes', async (page) => {
-    await page.setViewportSize({ width: 1280, height: 900 });
+    await page.setViewportSize({ width: 1280, height: 970 });
     await nodes[16].kill();
     await shows(page, '#member-totals', /^1 down · 29 active · /);
     await shows(page, '#health', 'Copies missing');

@@ -11,9 +11,11 @@ import { UNKNOWN, formatBytes } from './format.js';
  */
 
 /** @type {Limits} A long item must not push the other rows out of sight, and many rows make the page slow. */
-export const PREVIEW = { rows: 500, itemBytes: 256 };
+export const PREVIEW = { rows: 500, itemBytes: 1024 };
 /** @type {Limits} */
 export const UNLIMITED = { rows: Infinity, itemBytes: Infinity };
+/** What remains of an item that exceeds its limit. */
+const EXCERPT_BYTES = 80;
 
 /** @type {(collection: Collection) => boolean} */
 export const exceedsPreview = ({ rows }) =>
@@ -21,7 +23,7 @@ export const exceedsPreview = ({ rows }) =>
 
 /** @type {(item: Item, mostBytes: number) => (string | Element)[]} */
 function itemContent({ bytes, size }, mostBytes) {
-  const shown = bytes.subarray(0, mostBytes);
+  const shown = size > mostBytes ? bytes.subarray(0, EXCERPT_BYTES) : bytes;
   const isCut = shown.length < size;
   const { text, isBinary } = valueText(shown, isCut);
   const remark = [isCut && `… ${formatBytes(size)}`, isBinary && '(hexadecimal)'].filter(Boolean).join(' ');

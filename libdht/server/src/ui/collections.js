@@ -40,7 +40,8 @@ export function parseCollection(value, size) {
   const { items, isWhole } = splitItems(value.subarray(MARK_BYTES, size - CHECKSUM_BYTES));
   const width = kind.columns.length;
   if (value.length === size && (!isWhole || items.length === 0 || items.length % width !== 0)) return null;
-  const rows = Array.from({ length: Math.ceil(items.length / width) }, (_, i) => items.slice(i * width, (i + 1) * width));
+  const length = Math.ceil(items.length / width);
+  const rows = Array.from({ length }, (_, i) => items.slice(i * width, (i + 1) * width));
   if (kind.hasScores && rows.some(([, score]) => score && score.size !== SCORE_BYTES)) return null;
   return { ...kind, rows };
 }
