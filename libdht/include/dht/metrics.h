@@ -1,4 +1,4 @@
-// NodeMetrics: what a node has counted since its start. DurationHistogram: counts durations in buckets.
+// NodeMetrics: what a Node or a Server has counted since its start. DurationHistogram: counts durations in buckets.
 //
 // Thread rule: everything here may be used from any thread. The numbers change while they are read.
 #pragma once

@@ -102,7 +102,7 @@ Node::Impl::Impl(NodeOptions options, NodeParts given)
       memory_(options_.max_memory_bytes, options_.max_value_bytes, *parts_.storage),
       copies_(
           strand_, [this] { return current()->copies().give_chunk(options_.move_bytes_per_s); },
-          options_.move_bytes_per_s),
+          options_.move_bytes_per_s, metrics_.copied_bytes),
       own_membership_(make_membership()),
       membership_(own_membership_ ? own_membership_.get() : parts_.membership) {
   const ClusterMapPtr map = membership_->map();

@@ -33,9 +33,9 @@ class BusyScheduler final : public Scheduler {
 
 /// Copies with `waiting` chunks to send. The pacer calls `on_chunk` for each of them.
 struct Copies {
-  explicit Copies(Scheduler& strand, std::uint64_t bytes_per_s = 0)
+  explicit Copies(Scheduler& strand, std::uint64_t bytes_per_s = 0, std::uint64_t total_bytes = 0)
       : pacer(
-            strand, [this] { return give(); }, bytes_per_s) {}
+            strand, [this] { return give(); }, bytes_per_s, total_bytes) {}
 
   std::optional<CopyThrottle::Chunk> give() {
     ++asked;
@@ -104,6 +104,18 @@ TEST_CASE("a given rate holds whatever the load is") {
     CHECK(copies.pace.total_bytes >= 5'000'000);
     CHECK(copies.pace.total_bytes < 5'100'000);
   }
+}
+
+TEST_CASE("the bytes that a server has copied before its node restarted cause no pause") {
+  constexpr std::uint64_t kEarlierBytes = 14'000'000'000;
+  BusyScheduler strand;
+  Copies copies(strand, 1'000'000, kEarlierBytes);
+  copies.waiting = 100;
+  copies.pace.total_bytes = kEarlierBytes;
+  copies.on_chunk = [&] { copies.pace.total_bytes += 1000; };
+  copies.pacer.wake();
+  strand.behind.run_for(std::chrono::seconds(1));
+  CHECK(copies.waiting == 0);
 }
 
 TEST_CASE("the pacer runs only while copies wait, and serves a new request at once") {

@@ -36,8 +36,9 @@ double load_at(std::uint64_t operations_per_s) noexcept {
   return std::clamp(above_idle / (kBusyOperationsPerS - kIdleOperationsPerS), 0.0, 1.0);
 }
 
-CopyThrottle::CopyThrottle(Scheduler& strand, Function<std::optional<Chunk>()> give_chunk, std::uint64_t bytes_per_s)
-    : strand_(strand), give_chunk_(std::move(give_chunk)), bytes_per_s_(bytes_per_s) {}
+CopyThrottle::CopyThrottle(Scheduler& strand, Function<std::optional<Chunk>()> give_chunk, std::uint64_t bytes_per_s,
+                           std::uint64_t total_bytes)
+    : strand_(strand), give_chunk_(std::move(give_chunk)), bytes_per_s_(bytes_per_s), total_bytes_(total_bytes) {}
 
 void CopyThrottle::wake() {
   if (!is_awake_ && !is_awake_.exchange(true)) strand_.post([this] { go_on(); });

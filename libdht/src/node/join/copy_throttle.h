@@ -36,8 +36,9 @@ class CopyThrottle {
 
   /// `give_chunk` sends one chunk, or returns nullopt if there is none. If `bytes_per_s` is not zero, the pauses keep
   /// this rate and ignore the load. The strand must outlive this object. After this object is destroyed, the strand
-  /// must run none of its tasks.
-  CopyThrottle(Scheduler& strand, Function<std::optional<Chunk>()> give_chunk, std::uint64_t bytes_per_s = 0);
+  /// must run none of its tasks. `Chunk::total_bytes` counts on from `total_bytes`, which causes no pause.
+  CopyThrottle(Scheduler& strand, Function<std::optional<Chunk>()> give_chunk, std::uint64_t bytes_per_s = 0,
+               std::uint64_t total_bytes = 0);
   CopyThrottle(const CopyThrottle&) = delete;
   CopyThrottle& operator=(const CopyThrottle&) = delete;
 
@@ -55,7 +56,7 @@ class CopyThrottle {
   Function<std::optional<Chunk>()> give_chunk_;
   const std::uint64_t bytes_per_s_;
   std::uint64_t pace_bytes_per_s_ = 0;
-  std::uint64_t total_bytes_ = 0;
+  std::uint64_t total_bytes_;
   base::Pacer<Instant> fixed_rate_{.credit = std::chrono::milliseconds(50)};
   std::atomic<bool> is_awake_ = false;  ///< a call of `go_on` is planned or running
   std::unique_ptr<Scheduler::Timer> timer_;
