@@ -409,14 +409,18 @@ TEST_CASE("a node that leaves for good waits for silent members, since it has da
 }
 
 TEST_CASE("the last node of a cluster in memory ends after a short wait for the crashed members") {
-  Stop stop(false, std::nullopt);
-  dht::ClusterMap map;
-  map.nodes = {{.id = stop.admin.node_status.id}, {.id = dht::NodeId{2}, .state = dht::NodeState::down}};
-  stop.admin.node_status.holds_lease = true;
+  dht::NodeRecord other{.id = dht::NodeId{2}, .state = dht::NodeState::down};
+  bool holds_lease = true;
+  std::optional<std::chrono::milliseconds> timeout;
   bool is_last = false;
   SUBCASE("all others have crashed") { is_last = true; }
-  SUBCASE("another member may return with its directory") { map.nodes.edit(1).is_durable = true; }
-  SUBCASE("without a lease it knows nothing of the others") { stop.admin.node_status.holds_lease = false; }
+  SUBCASE("another member may return with its directory") { other.is_durable = true; }
+  SUBCASE("without a lease it knows nothing of the others") { holds_lease = false; }
+  SUBCASE("the operator allows a longer wait") { timeout = 10min; }
+  Stop stop(false, timeout);
+  dht::ClusterMap map;
+  map.nodes = {{.id = stop.admin.node_status.id}, other};
+  stop.admin.node_status.holds_lease = holds_lease;
   stop.admin.node_status.map = std::make_shared<const dht::ClusterMap>(map);
   stop.sequence.begin();
   stop.scheduler.run_for(14s);

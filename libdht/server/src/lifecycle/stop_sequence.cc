@@ -75,7 +75,8 @@ void StopSequence::begin() {
   } else {
     watch_progress(parts_.scheduler.now());
   }
-  watch(std::chrono::milliseconds(0));
+  // A node in memory takes its entries along, so it waits for a successor as long as its operator allows.
+  if (parts_.comes_back || !timeout_) watch(std::chrono::milliseconds(0));
   leave();
 }
 

@@ -5,8 +5,7 @@
 //
 // A node with a data directory stays a member, because it will be started again. It hands over only partitions of which
 // other members have a copy, and waits for the minimum of copies. If no other member can take over, the server ends
-// without a hand-over. So does a node in memory that is the last of a cluster in memory, although crashed members are
-// still listed.
+// without a hand-over. So does the last running node of a cluster in memory, unless a time-out is given.
 //
 // Thread rule: used on the scheduler; `cut_short` from any thread. The object must outlive the handlers given to
 // `admin` and the tasks given to the scheduler.
