@@ -71,7 +71,8 @@ void CsvTable::leave_out(std::size_t column, std::uint64_t line) {
 void CsvTable::take(const CsvRow& row) {
   if (is_blank_row(row)) return;
   if (titles_.empty()) return take_above_entries(row);
-  if (std::ranges::equal(row, titles_, {}, plain_title, plain_title)) {
+  // In a single column, a key may well be the same word as the title.
+  if (titles_.size() > 1 && std::ranges::equal(row, titles_, {}, plain_title, plain_title)) {
     sink_.report.notices.insert("A repeated title row is not imported.");
     return;
   }

@@ -56,7 +56,9 @@ std::unique_ptr<EntryFormat> EntryFile::make_format(std::string_view beginning) 
   const bool has_records = !records_.key_field.empty();
   if (has_records) sink_.trust_values();
   if (reading_ != FileReading::by_look) sink_.choose_format();
-  if (first == std::string_view::npos || beginning[first] == '{' || beginning[first] == '[') {
+  const bool begins_like_json = first == std::string_view::npos || beginning[first] == '{' || beginning[first] == '[';
+  // The first title of records may be "[id]".
+  if (begins_like_json && !(has_records && names_rows(reading_))) {
     if (names_rows(reading_)) refuse_file("it begins like JSON. Leave --format out");
     if (has_records) return make_json_records(sink_, records_);
     return make_json_format(sink_, needs_checksum_, reading_, records_);

@@ -33,6 +33,17 @@ Hashes hashes_in(const Outcome& outcome) {
 
 bool has_part(const std::string& text, std::string_view part) { return text.find(part) != std::string::npos; }
 
+TEST_CASE("a key that is the same word as the only title is not dropped") {
+  CHECK(read_records("id\na\nId\n").entries.size() == 2);
+  CHECK(has_part(read_records("id\na\nid\n").error, "line 3 may be the title row"));
+  CHECK(read_records("id\na\nid\n", RecordForm::json, FileReading::csv).entries.size() == 2);
+}
+
+TEST_CASE("--format csv reads titles in brackets") {
+  const Outcome outcome = read_records("[name],id\nx,1\n", RecordForm::json, FileReading::csv);
+  CHECK((outcome.entries == Entries{{"c:1", R"({"[name]":"x","id":"1"})"}}));
+}
+
 TEST_CASE("each shape of file gives the same records however it is saved") {
   const std::string files[] = {
       "id,size,note\n007,1e5,\"a, \"\"b\"\"\"\n8,,x\n",
