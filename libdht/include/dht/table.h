@@ -221,6 +221,9 @@ class Table {
   OperationId write(const WriteRequest& request, const WriteOptions& options, WriteHandler handler) {
     return do_write(request, options, std::move(handler));
   }
+  OperationId write(const WriteRequest& request, HandlerOf<WriteResult> auto handler) {
+    return do_write(request, {}, std::move(handler));
+  }
   /// Carries out all steps at one moment, or none of them. See dht/transaction.h. If a condition does not hold, the
   /// handler gets Errc::precondition_failed, and the result names the step.
   OperationId transact(std::span<const TransactionStep> steps, const TransactionOptions& options,
@@ -330,6 +333,7 @@ class Table {
   WriteResult erase(std::string_view key, const WriteOptions& options, std::error_code& error) {
     return write({WriteRequest::Kind::erase, key, {}}, options, error);
   }
+  WriteResult write(const WriteRequest& request, std::error_code& error) { return write(request, {}, error); }
   WriteResult write(const WriteRequest& request, const WriteOptions& options, std::error_code& error);
   /// Writes `value` if the entry still has the version `expected`. If `expected` is zero, the key must not exist.
   /// Returns the entry's new version, or zero if this condition does not hold. Throws for every other error.

@@ -9,6 +9,7 @@
 #pragma once
 
 #include <concepts>
+#include <cstddef>
 #include <functional>
 #include <map>
 #include <optional>
@@ -32,6 +33,8 @@ class TypedMirror : private Mirror {
   /// Blocks and throws like the constructor of Mirror.
   TypedMirror(Table& table, std::string prefix, MirrorOptions options = {})
       : Mirror(table, prefix, options), prefix_(std::move(prefix)) {}
+  explicit TypedMirror(const TypedTable<T, ValueCodec>& view, MirrorOptions options = {})
+      : TypedMirror(view.table(), view.full_key({}), options) {}
   /// Takes a mirror of `prefix`, such as the result of `async_mirror`.
   TypedMirror(Mirror mirror, std::string prefix) noexcept : Mirror(std::move(mirror)), prefix_(std::move(prefix)) {}
 
@@ -68,6 +71,7 @@ class TypedMirror : private Mirror {
       handler(error, std::string_view(event.key).substr(skipped), std::move(value));
     });
   }
+  void on_change(std::nullptr_t) { Mirror::on_change(nullptr); }
 
   using Mirror::age;
   using Mirror::size;

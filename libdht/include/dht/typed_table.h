@@ -166,6 +166,7 @@ class TypedTable {
   requires kIsCounter auto increment(std::string_view key, Last&& last) const {
     return increment(key, 1, {}, std::forward<Last>(last));
   }
+  void increment(NotAString auto key, auto&&...) const = delete;
 
   /// Calls `visit(key, value)` for each entry with the prefix, like `Table::entries`. The key is without the prefix.
   template <std::invocable<std::string_view, T> Visit>

@@ -119,8 +119,8 @@ class Leader {
   }
   /// True if another living member is leaving or asks to leave.
   bool has_leaves(Instant now) const;
-  /// The other members that can become the leader, the best first. Voters come before other members. Among equals,
-  /// members that have the newest map come first. Members that have asked this leader for a leave come last.
+  /// The other members that can become the leader, the best first. Members that have ever asked this leader for a leave
+  /// come last. Among equals, voters come first, and then members that have the newest map.
   std::vector<NodeId> successors(Instant now) const;
 
   /// Answers every waiting call with Errc::not_applied and `try_later`.

@@ -42,7 +42,7 @@ constexpr bool kTakesNullWithoutOptions =
     requires(AnyTable table, std::error_code error) { table.publish("channel", 0, error); } ||
     requires(AnyTable table, UpdateFunction change, std::error_code error) { table.update(0, std::move(change), error); };
 // clang-format on
-static_assert(!kTakesNullWithoutOptions<testing::FakeTable>);
+static_assert(!kTakesNullWithoutOptions<testing::FakeTable> && !kTakesNullWithoutOptions<TypedTable<int>>);
 
 TEST_CASE("a handler needs no options before it") {
   testing::FakeTable table;
@@ -86,11 +86,14 @@ TEST_CASE("an error code needs no options before it") {
   CHECK(error_of([&](auto& error) { table.multi_get(std::vector<std::string_view>{"a"}, error); }) ==
         Errc::not_applied);
   CHECK(error_of([&](auto& error) { table.list(0, error); }) == Errc::not_applied);
-  CHECK(error_of([&](auto& error) { table.publish("channel", "text", error); }) == Errc::not_applied);
+  CHECK(error_of([&](auto& error) { table.write({.key = "key", .value = ""}, error); }) == Errc::not_applied);
   CHECK(error_of([&](auto& error) { table.update("key", unchanged, error); }) == Errc::not_applied);
   CHECK(error_of([&](auto& error) { counts.update("key", unchanged, error); }) == Errc::not_applied);
   CHECK(error_of([&](auto& error) { counts.increment("key", error); }) == Errc::not_applied);
   CHECK(error_of([&](auto& error) { counts.increment("key", 2, error); }) == Errc::not_applied);
+  std::error_code error;
+  table.publish(std::string(2000, 'c'), "text", error);
+  CHECK(error == Errc::too_large);
 }
 
 TEST_CASE("a typed counter has the forms of the table's, under its prefix") {
@@ -115,7 +118,7 @@ TEST_CASE("an update with a handler begins again after a rival, and leaves a val
   testing::FakeTable table;
   const TypedTable<int> numbers{table};
   const auto doubled = [&](std::optional<int> old) {
-    if (!old) numbers.put("key", 21);
+    if (!old) numbers.put("key", 21, [](std::error_code, WriteResult) {});
     return 2 * old.value_or(0);
   };
   std::optional<int> updated;

@@ -50,6 +50,7 @@ TEST_CASE("mirror: a typed one has keys without the prefix, and reports a value 
   limits.sync();
   CHECK(limits.get("b") == 2);
   CHECK_FALSE(limits.get("limits/b"));
+  CHECK(TypedMirror(TypedTable<int>{table, "limits/"}).get("a") == 1);
   CHECK(limits.entries() == TypedMirror<int>::Entries{{"a", 1}, {"b", 2}});
 
   table.erase("limits/a");
