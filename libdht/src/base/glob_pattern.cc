@@ -94,10 +94,31 @@ bool GlobPattern::matches(std::string_view text) const noexcept {
   if (!text.starts_with(prefix_)) return false;
   text.remove_prefix(prefix_.size());
   if (elements_ == 0) return text.empty() || staying_[0];
-  States states = 1;
-  for (const char byte : text)
-    states = ((states & advancing_[places_[static_cast<unsigned char>(byte)]]) << 1) | (states & staying_);
-  return states[elements_];
+  return states_after(text)[elements_];
+}
+
+std::optional<std::string> GlobPattern::prefix_after(std::string_view beginning) const {
+  if (prefix_.starts_with(beginning)) return prefix_.substr(beginning.size());
+  if (!beginning.starts_with(prefix_)) return std::nullopt;
+  States states = states_after(beginning.substr(prefix_.size()));
+  if (states.none()) return std::nullopt;
+  std::string bytes;
+  while (const std::optional<char> byte = only_next_byte(states)) {
+    bytes += *byte;
+    states = step(states, *byte);
+  }
+  return bytes;
+}
+
+std::optional<char> GlobPattern::only_next_byte(const States& states) const noexcept {
+  if (states[elements_] || (states & staying_).any()) return std::nullopt;
+  std::optional<char> only;
+  for (std::size_t byte = 0; byte < places_.size(); ++byte) {
+    if ((states & advancing_[places_[byte]]).none()) continue;
+    if (only) return std::nullopt;
+    only = static_cast<char>(byte);
+  }
+  return only;
 }
 
 }  // namespace dht::base

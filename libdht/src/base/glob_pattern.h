@@ -10,6 +10,7 @@
 #include <bitset>
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -29,6 +30,8 @@ class GlobPattern {
   /// The runs of literal bytes, the prefix included. Every matching text contains each of them.
   const std::vector<std::string>& literals() const noexcept { return literals_; }
   bool matches(std::string_view text) const noexcept;
+  /// Every matching text that begins with `beginning` goes on with these bytes. Nullopt if there is no such text.
+  std::optional<std::string> prefix_after(std::string_view beginning) const;
 
  private:
   /// Bit i: the first i elements have matched.
@@ -37,6 +40,18 @@ class GlobPattern {
   /// Takes the next element from `pattern`.
   void add_element(std::string_view& pattern);
   void advance_on(unsigned char byte);
+  States step(const States& states, char byte) const noexcept {
+    return ((states & advancing_[places_[static_cast<unsigned char>(byte)]]) << 1) | (states & staying_);
+  }
+  /// `text` follows the prefix.
+  States states_after(std::string_view text) const noexcept {
+    States states = 1;
+    for (const char byte : text)
+      states = step(states, byte);
+    return states;
+  }
+  /// Nullopt if a matching text may end here, or may go on in several ways.
+  std::optional<char> only_next_byte(const States& states) const noexcept;
 
   std::string prefix_;
   std::vector<std::string> literals_;

@@ -63,6 +63,25 @@ TEST_CASE("random patterns match the same texts as with fnmatch") {
   }
 }
 
+TEST_CASE("each match goes on with the prefix after each of its beginnings") {
+  const std::array elements{"a", "b", "*", "?", "[a]", "[ab]", "[^a]"};
+  std::mt19937 random(1);
+  for (int i = 0; i < 5000; ++i) {
+    std::string glob;
+    std::string text;
+    for (auto left = random() % 5; left > 0; --left) {
+      glob += elements[random() % elements.size()];
+      text += "ab"[random() % 2];
+    }
+    const GlobPattern pattern(glob);
+    if (!pattern.matches(text)) continue;
+    CAPTURE(glob);
+    CAPTURE(text);
+    for (std::size_t size = 0; size <= text.size(); ++size)
+      REQUIRE(text.substr(size).starts_with(pattern.prefix_after(text.substr(0, size)).value()));
+  }
+}
+
 TEST_CASE("a pattern that backtracking would never finish is decided, and a longer one is refused") {
   const std::string stars = testing::repeated("*a", GlobPattern::kMostElements - 1);
   CHECK_FALSE(GlobPattern(stars + "b").matches(std::string(65'536, 'a')));
