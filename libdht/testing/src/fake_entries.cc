@@ -95,6 +95,7 @@ std::error_code FakeEntries::read_changes(const ChangeQuery& query, ChangePage& 
     return refusal.code;
   }
   is_watched_ = true;
+  if (cursor == wire::kCursorWithoutListing) cursor = {.lineage = lineage_, .low_water = last_stamp_};
   page.is_gone =
       cursor && (cursor->lineage != lineage_ || cursor->low_water < horizon_ || cursor->low_water > last_stamp_);
   if (page.is_gone) return {};

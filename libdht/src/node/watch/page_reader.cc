@@ -20,9 +20,10 @@ constexpr std::chrono::milliseconds kUnknownAge{UINT32_MAX};
 PageReader::PageReader(const ChangeQuery& query, std::optional<wire::WatchCursor> cursor)
     : prefix_(query.prefix),
       with_values_(query.with_values),
-      is_new_(!cursor),
+      skips_listing_(cursor == wire::kCursorWithoutListing),
+      is_new_(!cursor || skips_listing_),
       cursor_(cursor.value_or(wire::WatchCursor{})),
-      wants_refresh_(query.catches_up && cursor) {
+      wants_refresh_((query.catches_up && cursor) || skips_listing_) {
   if (query.catches_up) cursor_.is_synced = false;
 }
 
@@ -58,8 +59,14 @@ bool PageReader::is_attached_to(const PrefixBuffer& buffer) const noexcept {
 bool PageReader::attach(PrefixBuffer& buffer) {
   first_partition_ = buffer.range().first_partition;
   partitions_ = buffer.range().partitions;
-  if (std::exchange(is_new_, false))
-    cursor_ = {.lineage = buffer.lineage(), .reader = buffer.id(), .next_item = buffer.end()};
+  if (std::exchange(is_new_, false)) {
+    const PartitionId skipped = skips_listing_ ? partitions_ : 0;
+    cursor_ = {.lineage = buffer.lineage(),
+               .listed = skipped,
+               .reader = buffer.id(),
+               .next_item = buffer.end(),
+               .followed = skipped};
+  }
   if (cursor_.lineage != buffer.lineage()) return false;
   cursor_.listed = std::min(cursor_.listed, partitions_);
   cursor_.followed = std::min(cursor_.followed, cursor_.listed);

@@ -65,6 +65,7 @@ class PageReader {
 
   const std::string prefix_;
   const bool with_values_;
+  const bool skips_listing_;
   bool is_new_;
   wire::WatchCursor cursor_;
   PartitionId first_partition_ = 0;
