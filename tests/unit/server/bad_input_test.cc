@@ -63,6 +63,11 @@ TEST_CASE("malformed requests are 400") {
   }
 }
 
+TEST_CASE("an inline Redis command is told the port that takes it") {
+  for (const char* line : {"SET k v\r\n", "HSET \"book:1\" title x\n", "DEL k\n", "PING\r\n", "FLUSHALL\n"})
+    CHECK_MESSAGE(contains(ServerDouble().exchange(line), "--redis-port"), std::string(line));
+}
+
 TEST_CASE("a length given twice or in two ways is 400, since another server might read another request") {
   CHECK(refusal(put_with("Content-Length: 3\r\nTransfer-Encoding: chunked", "0\r\n\r\n")) == "400");
   CHECK(refusal(put_with("Transfer-Encoding: chunked\r\nContent-Length: 3", "0\r\n\r\n")) == "400");

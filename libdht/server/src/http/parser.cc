@@ -64,7 +64,9 @@ HttpFailure describe(llhttp_errno error, std::string_view reason) {
     case HPE_STRICT:
       return malformed("The chunked body is malformed.");
     default:
-      return malformed("This is not a well-formed HTTP request.");
+      return malformed(
+          "This is not a well-formed HTTP request. Inline Redis commands, as from telnet or a file of lines in "
+          "redis-cli --pipe, work only on --redis-port.");
   }
 }
 
