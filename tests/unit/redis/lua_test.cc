@@ -214,6 +214,13 @@ TEST_CASE_FIXTURE(WithLua, "a script that needs more than its first limits runs 
   CHECK(lua.slow_tasks == 1);
 }
 
+TEST_CASE_FIXTURE(WithLua, "the error of a script names a feature that dhtd lacks, and a script can test for it") {
+  CHECK(has(eval("cjson.encode_max_depth(20)"), "'encode_max_depth' (a nil value). Redis has it, but dhtd does not"));
+  CHECK(has(eval("server.call('ping')"), "'server'. Valkey has it, but dhtd does not"));
+  CHECK_FALSE(has(eval("cjson.typo()"), "dhtd"));
+  CHECK(eval("return redis.acl_check_cmd == nil") == ":1\r\n");
+}
+
 TEST_CASE_FIXTURE(WithLua, "a script reaches nothing of the process, and leaves nothing for the next") {
   for (const char* name : {"os", "io", "package", "debug", "load", "loadstring", "loadfile", "dofile", "getfenv",
                            "module", "print", "coroutine", "collectgarbage"})

@@ -9,6 +9,7 @@
 #include "base/float_text.h"
 #include "lua/budget.h"
 #include "lua/libraries.h"
+#include "lua/missing_features.h"
 #include "lua/replies.h"
 
 namespace dhtd::lua {
@@ -173,7 +174,8 @@ class LuaInterpreter final : public redis::Interpreter {
     lua_rawgeti(lua, -1, 1);
     lua_rawgeti(lua, -2, 2);
     constexpr std::size_t kLongestError = std::size_t{64} * 1024;
-    out.error(fmt::format("{} script: {}, on {}:{}.", as_error_text(text_at(lua, -2).substr(0, kLongestError)),
+    const std::string_view error = text_at(lua, -2).substr(0, kLongestError);
+    out.error(fmt::format("{}{} script: {}, on {}:{}.", as_error_text(error), note_on_failed_call(error),
                           input.script.sha1, kChunkName, text_at(lua, -1)));
     return ScriptEnd::replied;
   }

@@ -10,6 +10,7 @@
 
 #include "lua/budget.h"
 #include "lua/libraries.h"
+#include "lua/missing_features.h"
 
 namespace dhtd::lua {
 namespace {
@@ -46,15 +47,10 @@ void check_writable(lua_State* lua) {
   lua_settop(lua, top);
 }
 
-/// The scripts of Redis have these globals.
-constexpr std::string_view kMissingGlobals[] = {"cmsgpack", "collectgarbage", "coroutine",
-                                                "gcinfo",   "load",           "loadstring"};
-
 int refuse_unknown_global(lua_State* lua) {
   const std::string_view name = text_at(lua, 2);
-  const bool is_missing = std::ranges::count(kMissingGlobals, name) != 0;
   raise_error(lua, fmt::format("Script attempted to access nonexistent global variable '{}'{}", redis::excerpt_of(name),
-                               is_missing ? ". Redis has it, but dhtd does not; see its scripts.md." : ""));
+                               note_on_global(name)));
 }
 
 // Guards. They run before a function of Lua.
