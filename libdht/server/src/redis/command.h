@@ -78,6 +78,8 @@ struct Command {
 
   /// The role that a client needs for this command.
   access::Role role() const noexcept { return access == Access::writes ? access::Role::write : least_role; }
+  /// Without Lua, the known scripts are translated like other commands.
+  bool is_lua_script(const RedisService& service) const noexcept { return script != nullptr && service.lua != nullptr; }
   bool is_flush() const noexcept { return walk != nullptr && access == Access::writes; }
   bool is_of_pubsub() const noexcept { return call_broker != nullptr || (is_for_subscribers && run != nullptr); }
   bool is_subcommand() const noexcept { return name.find('|') != std::string_view::npos; }

@@ -51,7 +51,7 @@ bool RedisSession::take_turn(const CommandCall& call, SlotUse slots, bool writes
 }
 
 bool RedisSession::must_follow_write(const Command& command) const {
-  const auto end = is_lua_script(command) ? end_of_writes_ : std::max(end_of_writes_, end_of_scripts_);
+  const auto end = command.is_lua_script(service_) ? end_of_writes_ : std::max(end_of_writes_, end_of_scripts_);
   if (replies_.is_complete_before(end)) return false;
   return client_.view == View::one_redis && !service_.exec_by_slot && service_.has_cross_partition_transactions();
 }
@@ -59,7 +59,7 @@ bool RedisSession::must_follow_write(const Command& command) const {
 /// Call this after a write has begun outside of a batch, unless all commands are complete.
 void RedisSession::note_write_in_flight(const Command& command, const BegunCommand& begun, SlotUse slots) {
   if (replies_.is_last_complete()) return;
-  if (is_lua_script(command)) {
+  if (command.is_lua_script(service_)) {
     end_of_scripts_ = replies_.next_number();
     return;
   }

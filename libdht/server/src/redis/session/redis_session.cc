@@ -370,7 +370,7 @@ void RedisSession::queue(const Command& command, Arguments arguments, SlotUse sl
     if (command.translate == nullptr) queued.without_keys += 1 + bytes / 1024;
     if (command.access == Access::writes) queued.writes = true;
     if (command.call_broker != nullptr) queued.writes = queued.calls_broker = true;
-    if (is_lua_script(command)) queued.has_lua_script = true;
+    if (command.is_lua_script(service_)) queued.has_lua_script = true;
     if (queued.bytes > service_.limits.max_batch_bytes) {
       return refuse_command(arguments,
                             "ERR the transaction is too large (option --max-batch-bytes), so EXEC will change nothing. "

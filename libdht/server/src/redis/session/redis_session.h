@@ -110,10 +110,6 @@ class RedisSession final : public listener::ProtocolSession {
   std::size_t operation_of(const Command* command) const noexcept;
   bool begin(Arguments arguments);
   bool take_turn(const CommandCall& call, SlotUse slots, bool writes, std::optional<Translation>& batched);
-  /// Without Lua, the known scripts are translated like other commands.
-  bool is_lua_script(const Command& command) const noexcept {
-    return command.script != nullptr && service_.lua != nullptr;
-  }
   bool must_follow_write(const Command& command) const;
   void note_write_in_flight(const Command& command, const BegunCommand& begun, SlotUse slots);
   bool passes_sentinel(const Command& command);

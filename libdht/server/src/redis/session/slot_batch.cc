@@ -12,7 +12,7 @@ namespace {
 /// False for commands whose result may depend on the batch. Other reads than GET and HGET may tell a time, or may need
 /// several transactions.
 bool may_be_batched(const CommandCall& call) {
-  if (call.command.script != nullptr && call.service.lua != nullptr) return false;
+  if (call.command.is_lua_script(call.service)) return false;
   if (call.command.access != Access::writes) return call.command.name == "get" || call.command.name == "hget";
   return call.command.translate != nullptr;
 }
