@@ -81,8 +81,10 @@ const Command& find_subcommand(const Command& parent, std::string_view name) {
   for (char& c : parent_name)
     c = dht::base::to_upper(c);
   const std::string shown(excerpt_of(name));
-  throw UnknownCommand("ERR unknown subcommand '" + shown + "'. Try " + parent_name + " HELP.",
-                       parent_name + '|' + shown);
+  const std::string full_name = parent_name + '|' + shown;
+  std::string text = "ERR unknown subcommand '" + shown + "'. Try " + parent_name + " HELP.";
+  if (const std::string advice = advice_without(full_name); !advice.empty()) text += ' ' + advice;
+  throw UnknownCommand(text, full_name);
 }
 
 }  // namespace
@@ -122,8 +124,9 @@ const Command& find_command(Arguments arguments) {
       found.has_subcommands && arguments.size() > 1 ? find_subcommand(*found.command, arguments[1]) : *found.command;
   const bool fits =
       command.arity > 0 ? std::ssize(arguments) == command.arity : std::ssize(arguments) >= -command.arity;
-  if (!fits) throw wrong_number_of_arguments(command.name);
-  return command;
+  if (fits) return command;
+  refuse_missing_option(arguments.back());
+  throw wrong_number_of_arguments(command.name);
 }
 
 }  // namespace dhtd::redis

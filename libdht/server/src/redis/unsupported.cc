@@ -40,6 +40,36 @@ constexpr CommandFamily kMissingFamilies[] = {
      " geoadd geodist geohash geopos georadius georadius_ro georadiusbymember georadiusbymember_ro geosearch "
      "geosearchstore "},
     {"functions", " fcall fcall_ro function "},
+    {"bit fields, or commands on several bitmaps", " bitfield bitfield_ro bitop "},
+    {"comparison of strings", " lcs "},
+    {"conditional deletions", " delex delifeq "},
+    {"HGETDEL or MSETEX", " hgetdel msetex "},
+    {"dumps of single keys", " dump migrate restore "},
+    {"moves between databases", " move swapdb "},
+    {"client-side caching", " client|caching client|getredir client|tracking client|trackinginfo "},
+    {"way to pause, mute or exempt a connection",
+     " client|no-evict client|no-touch client|pause client|reply client|unblock client|unpause "},
+    {"debugger for scripts", " script|debug "},
+};
+
+struct MissingOption {
+  std::string_view name;
+  std::string_view advice;
+};
+
+constexpr std::string_view kConditionAdvice = "Use WATCH and MULTI, or a script.";
+constexpr std::string_view kScanAdvice = "Omit it, and ignore every second element of the reply.";
+
+constexpr MissingOption kMissingOptions[] = {
+    {"filterby", "Omit it, and filter the reply."},
+    {"ifdeq", kConditionAdvice},
+    {"ifdne", kConditionAdvice},
+    {"ifeq", kConditionAdvice},
+    {"ifne", kConditionAdvice},
+    {"maxage", "Use ID, ADDR, USER or TYPE."},
+    {"noscores", kScanAdvice},
+    {"novalues", kScanAdvice},
+    {"withscore", "Omit it, and use ZSCORE."},
 };
 
 /// Anything else may be a value or a password that a confused client has sent in place of a command.
@@ -50,7 +80,7 @@ bool looks_like_name(std::string_view word) noexcept {
          });
 }
 
-/// Empty if the name is none of Redis' data commands.
+/// Empty if the command is in no family.
 std::string_view missing_feature_of(std::string_view command) {
   const std::string name = to_lower(excerpt_of(command));
   if (!looks_like_name(name)) return {};
@@ -69,6 +99,14 @@ std::string advice_without(std::string_view command) {
       "dhtd has no {}, so nothing was changed. Turn off the library feature that sends this command, "
       "or point it at a Redis. See redis.md of dhtd.",
       feature);
+}
+
+void refuse_missing_option(std::string_view word) {
+  for (const MissingOption& option : kMissingOptions) {
+    if (!is_word(word, option.name)) continue;
+    throw CommandError(fmt::format("{}: dhtd has no option {}, so this command has changed nothing. {}", kSyntaxError,
+                                   word, option.advice));
+  }
 }
 
 /// Does not say that nothing was changed, because the script's earlier writes stay.

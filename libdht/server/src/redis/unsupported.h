@@ -20,8 +20,12 @@ class Client;
 
 namespace dhtd::redis {
 
-/// Says what a user can do without this command of Redis. Empty if the name is none of Redis' data commands.
+/// Says what a user can do without this command of Redis. Empty if there is no advice for the name. A subcommand is
+/// named like "client|tracking".
 std::string advice_without(std::string_view command);
+
+/// Call this for a word that a command cannot use. Throws CommandError if Redis or Valkey has such an option.
+void refuse_missing_option(std::string_view word);
 
 /// The error of a script that calls a command which dhtd lacks.
 std::string unknown_script_command_text(std::string_view command);
@@ -34,7 +38,7 @@ class UnsupportedLog {
   /// `name` comes from the client. A subcommand is named like "client|list".
   void note_command(std::string_view name);
   void note_script(std::string_view sha1);
-  /// Logs only keyspace notifications, and the channels that go-redis expects of a Sentinel.
+  /// Logs only the channels that go-redis expects of a Sentinel.
   void note_subscription(std::string_view topic);
   /// Logs advice if the reply is CROSSSLOT, once for each client name. Call this on the client's thread.
   void note_error(std::string_view reply, const activity::Client& client);

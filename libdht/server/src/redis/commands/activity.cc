@@ -79,6 +79,7 @@ ConnectionFilter filter_of(std::string_view name, std::string_view value) {
   if (is_word(name, "user")) return [value](const ConnectionFacts& facts) { return user_of(facts) == value; };
   if (is_word(name, "laddr"))
     throw CommandError("ERR dhtd has no filter LADDR, so nothing was closed. Use ID, ADDR, USER or TYPE.");
+  refuse_missing_option(name);
   if (!is_word(name, "id")) throw CommandError(kSyntaxError);
   constexpr const char* kNoId = "ERR client-id should be greater than 0";
   const std::int64_t id = to_integer(value, kNoId);

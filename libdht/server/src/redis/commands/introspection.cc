@@ -61,7 +61,10 @@ void command_info(const CommandCall& call, ReplyWriter& out) {
 void command_count(const CommandCall&, ReplyWriter& out) { out.integer(commands_below({}).size()); }
 
 void command_list(const CommandCall& call, ReplyWriter& out) {
-  if (call.size() > 2) throw CommandError(kSyntaxError);
+  if (call.size() > 2) {
+    refuse_missing_option(call[2]);
+    throw CommandError(kSyntaxError);
+  }
   out.array(all_commands().size());
   for (const Command& command : all_commands())
     out.bulk(command.name);

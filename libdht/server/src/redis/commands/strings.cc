@@ -47,6 +47,7 @@ SetOptions parse_set_options(Arguments words, std::string_view end_flag) {
     } else if (is_word(words[i], "get")) {
       options.returns_old_value = true;
     } else {
+      refuse_missing_option(words[i]);
       throw CommandError(kSyntaxError);
     }
   }

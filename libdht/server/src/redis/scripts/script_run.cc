@@ -54,6 +54,7 @@ const Command& find_script_command(RedisService& service, Arguments words) try {
   service.unsupported.note_command(error.name());
   throw CommandError(unknown_script_command_text(error.name()));
 } catch (const CommandError&) {
+  refuse_missing_option(words.back());
   throw CommandError("ERR Wrong number of args calling Redis command from script");
 }
 

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <charconv>
 
+#include "redis/unsupported.h"
+
 namespace dhtd::redis {
 
 ScanOptions parse_scan_options(Arguments words, bool takes_type) {
@@ -11,6 +13,7 @@ ScanOptions parse_scan_options(Arguments words, bool takes_type) {
   const auto [end, error] = std::from_chars(cursor.data(), cursor.data() + cursor.size(), options.from);
   if (error != std::errc() || end != cursor.data() + cursor.size()) throw CommandError("ERR invalid cursor");
   for (std::size_t i = 1; i < words.size(); i += 2) {
+    refuse_missing_option(words[i]);
     if (i + 1 == words.size()) throw CommandError(kSyntaxError);
     if (is_word(words[i], "match")) {
       options.pattern = words[i + 1];
