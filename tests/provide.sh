@@ -85,6 +85,16 @@ provide_kubernetes() {
     kubernetes-server=1.34 kubernetes-client=1.34 etcd </dev/null
 }
 
+# For tests/redis/traefik_routes.py. Debian 12 has no Traefik.
+provide_traefik() {
+  [ ! -x "$root/build/traefik/bin/traefik" ] || return 0
+  command -v micromamba >/dev/null || return 0  # the test then looks in the PATH
+  echo "Installing with micromamba into $root/build/traefik: traefik"
+  rm -rf "$root/build/traefik"
+  micromamba create --quiet --yes --prefix "$root/build/traefik" --override-channels --channel conda-forge \
+    traefik=3.7 </dev/null
+}
+
 [ "$(id -u)" -eq 0 ] || packages_to_boot='' packages_to_bootstrap=''
 # The release build uses g++, whatever CXX says (tests/gcc.ini).
 (export CXX=g++ && install_for_build $packages_to_test) || exit 1
@@ -127,7 +137,7 @@ for step in "$@"; do
     manual) command -v node >/dev/null || install_packages nodejs ;;
     newest) provide_newest_packages ;;
     package) provide_newest_libraries ;;
-    redis_long) install_npm_packages tests/redis/clients build/redis ;;
+    redis_long) install_npm_packages tests/redis/clients build/redis && provide_traefik ;;
     ui | ui_long) install_npm_packages tests/ui build/ui ;;
   esac || failed=1
 done

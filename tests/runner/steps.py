@@ -75,7 +75,7 @@ BEFORE_A_RELEASE = (
     Step("disks", "each fault in each file of a data directory, in real clusters under a checked load"),
     Step("deploy_long", "the recipes for containers and backups, zones, and restarts behind HAProxy"),
     Step("kubernetes", "as root, the recipe for Kubernetes under its real controllers; needs micromamba"),
-    Step("redis_long", "more random commands, real Redis clients, Sentinel, and the copy from Redis"),
+    Step("redis_long", "more random commands, real Redis clients, Traefik, Sentinel, and the copy from Redis"),
     Step("security_long", "overload, and the rotation of credentials"),
     Step("ui_long", "the cluster, its activity and watches on the page at /ui/"),
     Step("planted", "each planted bug must be found, with its expected finding"),

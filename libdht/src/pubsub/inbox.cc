@@ -26,7 +26,8 @@ bool Inbox::restrict(std::string prefix, std::shared_ptr<const std::atomic<bool>
 bool Inbox::add(Delivery delivery, Effects& effects) {
   const base::Lock lock(mutex_);
   const std::string& channel = delivery.message->channel;
-  if (closure_ || (!channel.starts_with(prefix_) && (channel.empty() || channel != open_channel_))) return false;
+  const bool is_open = delivery.message->is_authorized || (!channel.empty() && channel == open_channel_);
+  if (closure_ || (!is_open && !channel.starts_with(prefix_))) return false;
   const std::size_t bytes = delivery.message->memory_bytes();
   const bool is_full = !deliveries_.empty() && bytes_ + bytes > max_bytes_;
   if (is_full || (is_revoked_ && *is_revoked_)) {

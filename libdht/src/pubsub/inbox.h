@@ -31,9 +31,9 @@ class Inbox : public std::enable_shared_from_this<Inbox> {
   /// also called each time the inbox has grown by some KiB, so that the subscriber can count this memory.
   Inbox(std::size_t max_bytes, std::function<void()> wake) : max_bytes_(max_bytes), wake_(std::move(wake)) {}
 
-  /// From now on the inbox takes only channels with this prefix, and `open_channel`, a constant. Their next message
-  /// closes it if `is_revoked` is true. Returns false, and changes nothing, if the inbox has the rights of another
-  /// token.
+  /// From now on the inbox takes only authorized messages, channels with this prefix, and `open_channel`, a constant.
+  /// The next such message closes it if `is_revoked` is true. Returns false, and changes nothing, if the inbox has the
+  /// rights of another token.
   bool restrict(std::string prefix, std::shared_ptr<const std::atomic<bool>> is_revoked,
                 std::string_view open_channel = {});
   /// Returns false if the subscriber does not get the message. At the limit all messages are dropped, and the inbox is

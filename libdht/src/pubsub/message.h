@@ -33,6 +33,8 @@ struct Message {
   TopicKind kind = TopicKind::channel;  ///< never `pattern`
   std::string channel{};
   std::string payload{};
+  /// True for a keyspace notification, whose key was checked instead of its channel. Never sent to another node.
+  bool is_authorized = false;
 
   bool operator==(const Message&) const = default;
   /// With the overhead of a place in a queue.

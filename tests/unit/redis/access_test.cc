@@ -31,6 +31,7 @@ std::map<std::string, Role> command_rules() {
        "slowlog slowlog|help client|info "
        "client client|getname client|help client|id client|setinfo client|setname cluster cluster|help "
        "cluster|info cluster|keyslot cluster|myid cluster|nodes cluster|shards cluster|slots command command|count "
+       "config|set "
        "command|getkeys command|help command|info command|list config config|get config|help dbsize discard echo exec "
        "exists expiretime get getrange info keys memory memory|help memory|usage mget multi object object|encoding "
        "object|freq object|help object|idletime object|refcount pexpiretime ping pttl randomkey readonly readwrite "

@@ -201,6 +201,7 @@ TEST_CASE("the Sentinel port serves no data, and every token may subscribe to it
   CHECK(node.ask(kAskMaster).starts_with("-NOAUTH"));
   for (const std::string command : {"GET k", "PUBLISH +switch-master x", "MULTI", "SELECT 1", "FLUSHALL"})
     CHECK(node.ask("AUTH operate\n" + command).starts_with("+OK\r\n-ERR unknown command"));
+  CHECK(node.ask("AUTH operate\nPSUBSCRIBE __key*__:*").starts_with("+OK\r\n-ERR nothing was subscribed"));
   CHECK(node.ask("AUTH shop\nINFO").find("redis_mode:sentinel") != std::string::npos);
   CHECK(node.ask("AUTH shop\nSENTINEL sentinels x").starts_with("+OK\r\n*2\r\n"));
   RedisWire subscriber(node.service, redis::View::sentinel);

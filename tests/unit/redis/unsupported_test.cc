@@ -48,14 +48,5 @@ TEST_CASE("no command of the table is described as missing") {
     CHECK_MESSAGE(advice_without(command.name).empty(), std::string(command.name));
 }
 
-TEST_CASE_FIXTURE(Noted, "a subscription to keyspace notifications is logged once, without its key") {
-  for (const char* topic :
-       {"news", "__keyevent@0__:expired", "__keyevent@1__:del", "__keyspace@0__:secret", "__key*__:*"})
-    log.note_subscription(topic);
-  REQUIRE(lines.size() == 3);
-  CHECK(lines[0].find("no keyspace notifications") != std::string::npos);
-  CHECK(lines[1].find("secret") == std::string::npos);
-}
-
 }  // namespace
 }  // namespace dhtd::redis::unsupported_test

@@ -10,11 +10,22 @@ namespace dhtd::redis {
 namespace {
 
 constexpr std::size_t kTopicsInSlice = 128;
+constexpr const char* kNoMemoryForWatches =
+    "TRYAGAIN nothing was subscribed, because there is no memory for more keyspace notifications (option "
+    "--max-request-memory). Use one pattern for many keys.";
 
 std::deque<Topic> topics_in(TopicKind kind, Arguments names) {
   std::deque<Topic> topics;
   for (const std::string_view name : names)
     topics.push_back({kind, std::string(name)});
+  return topics;
+}
+
+/// A token may get the notifications of its keys, although the broker refuses it their channels.
+std::vector<Topic> topics_for_broker(std::vector<Topic> topics, const access::Account& account) {
+  std::erase_if(topics, [&account](const Topic& topic) {
+    return topic.kind == TopicKind::channel && names_keyspace_channel(topic) && !account.may_use(topic.name);
+  });
   return topics;
 }
 
@@ -44,8 +55,8 @@ void write_message(const dht::pubsub::Delivery& delivery, ReplyQueue& replies, R
 }  // namespace
 
 void Subscriber::subscribe(std::string_view command, TopicKind kind, Arguments names,
-                           std::shared_ptr<dht::pubsub::Broker> broker, std::chrono::milliseconds deadline,
-                           Replier replier) {
+                           std::shared_ptr<dht::pubsub::Broker> broker, access::Account& account,
+                           std::chrono::milliseconds deadline, Replier replier) {
   if (!inbox_) {
     doubtful_messages_ = 0;
     broker_ = broker;
@@ -55,6 +66,7 @@ void Subscriber::subscribe(std::string_view command, TopicKind kind, Arguments n
   }
   PendingReply& pending = pending_.emplace(PendingReply{std::move(replier), command, topics_in(kind, names)});
   pending.broker = std::move(broker);
+  pending.account = &account;
   pending.deadline = deadline;
   pending.earlier_messages = inbox_->size();
   add_slice();
@@ -72,16 +84,34 @@ void Subscriber::add_slice() {
     }
     write_confirmation(topic.kind, topic.name);
   }
-  pending_->broker->subscribe(inbox_, added, pending_->deadline,
-                              [this, host = host_.shared_from_this()](std::error_code error) {
-                                host->post([this, error] { confirm_slice(error); });
-                              });
+  const std::vector<Topic> published = topics_for_broker(added, *pending_->account);
+  auto on_subscribed = [this, host = host_.shared_from_this(),
+                        added = std::move(added)](std::error_code error) mutable {
+    host->post([this, error, added = std::move(added)] {
+      if (error) return confirm_slice(message_error_text(error));
+      watch_slice(added);
+    });
+  };
+  pending_->broker->subscribe(inbox_, published, pending_->deadline, std::move(on_subscribed));
 }
 
-void Subscriber::confirm_slice(std::error_code error) {
+void Subscriber::watch_slice(const std::vector<Topic>& added) {
   if (!pending_) return;
-  if (error) {
-    pending_->error = error;
+  try {
+    for (const Topic& topic : added) {
+      const bool is_watched = notifier_.add(topic, inbox_, *pending_->account);
+      if (is_watched && !host_.memory().try_keep(held_bytes())) throw CommandError(kNoMemoryForWatches);
+    }
+  } catch (const CommandError& error) {
+    return confirm_slice(error.what());
+  }
+  notifier_.confirm([this](std::string error) { confirm_slice(std::move(error)); });
+}
+
+void Subscriber::confirm_slice(std::string error) {
+  if (!pending_) return;
+  if (!error.empty()) {
+    pending_->error = std::move(error);
     pending_->due = std::move(pending_->added);
     return remove_slice();
   }
@@ -103,6 +133,7 @@ void Subscriber::remove_slice() {
   for (; removed.size() < kTopicsInSlice && !pending_->due.empty(); pending_->due.pop_front()) {
     const Topic& topic = removed.emplace_back(std::move(pending_->due.front()));
     if (topics_.erase(topic) != 0) {
+      notifier_.remove(topic);
       topic_bytes_ -= topic.memory_bytes();
       if (topic.kind == TopicKind::shard_channel) --shard_channels_;
     }
@@ -110,16 +141,17 @@ void Subscriber::remove_slice() {
   }
   if (inbox_) broker_->unsubscribe(*inbox_, removed);
   if (!pending_->due.empty()) return host_.post([this] { remove_slice(); });
-  if (pending_->error) {
-    pending_->bytes = error_reply(message_error_text(pending_->error));
+  if (!pending_->error.empty()) {
+    pending_->bytes = error_reply(pending_->error);
     doubtful_messages_ = inbox_ ? inbox_->size() : 0;
   }
-  if (inbox_ && !pending_->error) pending_->earlier_messages = inbox_->size();
+  if (inbox_ && pending_->error.empty()) pending_->earlier_messages = inbox_->size();
   pending_->is_confirmed = true;
   host_.resume_later();
 }
 
 void Subscriber::clear() {
+  notifier_.clear();
   if (inbox_) {
     ended_.push_back({broker_, std::move(inbox_), std::exchange(topics_, {})});
     ended_bytes_ += topic_bytes_;

@@ -4,6 +4,8 @@
 // reply to such a command waits for the messages that have arrived before, and later messages wait for the reply. These
 // commands run alone, and take several turns if they have many topics.
 //
+// The broker confirms a slice of topics first, and then the KeyspaceNotifier. Both fill the same inbox.
+//
 // Thread rule: used from the connection's thread.
 #pragma once
 
@@ -18,6 +20,7 @@
 #include <vector>
 
 #include "pubsub/broker.h"
+#include "redis/notifications/keyspace_notifier.h"
 #include "redis/protocol/arguments.h"
 #include "redis/reply_queue.h"
 
@@ -29,14 +32,15 @@ using dht::pubsub::TopicKind;
 class Subscriber {
  public:
   /// `host` must own this object.
-  explicit Subscriber(listener::SessionHost& host) noexcept : host_(host) {}
+  Subscriber(listener::SessionHost& host, const RedisService& service) noexcept
+      : host_(host), notifier_(host, service) {}
   ~Subscriber();
   Subscriber(const Subscriber&) = delete;
   Subscriber& operator=(const Subscriber&) = delete;
 
   /// `command` is the first word of each confirmation, and must outlive this object.
   void subscribe(std::string_view command, TopicKind kind, Arguments names, std::shared_ptr<dht::pubsub::Broker> broker,
-                 std::chrono::milliseconds deadline, Replier replier);
+                 access::Account& account, std::chrono::milliseconds deadline, Replier replier);
   /// No names mean all topics of this kind.
   void unsubscribe(std::string_view command, TopicKind kind, Arguments names, Replier replier);
   /// Ends all subscriptions, and drops their messages.
@@ -49,7 +53,7 @@ class Subscriber {
   bool is_subscribed() const noexcept { return !topics_.empty(); }
   bool has_messages() const noexcept { return inbox_ && inbox_->memory_bytes() != 0; }
   std::size_t held_bytes() const noexcept {
-    return topic_bytes_ + ended_bytes_ + (pending_ ? pending_->held_bytes() : 0) +
+    return topic_bytes_ + ended_bytes_ + notifier_.held_bytes() + (pending_ ? pending_->held_bytes() : 0) +
            (inbox_ ? inbox_->memory_bytes() : 0);
   }
 
@@ -60,8 +64,9 @@ class Subscriber {
     std::deque<Topic> due{};                        ///< the topics that the command has not dealt with
     std::deque<Topic> added{};                      ///< to take back after an error
     std::shared_ptr<dht::pubsub::Broker> broker{};  ///< that of the present token, which may not be the first one
+    access::Account* account = nullptr;
     std::chrono::milliseconds deadline{};
-    std::error_code error{};
+    std::string error{};
     std::string bytes{};
     std::size_t earlier_messages = 0;
     bool is_confirmed = false;
@@ -77,7 +82,9 @@ class Subscriber {
   };
 
   void add_slice();
-  void confirm_slice(std::error_code error);
+  void watch_slice(const std::vector<Topic>& added);
+  /// `error` is empty for a success.
+  void confirm_slice(std::string error);
   void remove_slice();
   void remove_ended_slice();
   void remove_ended_later();
@@ -85,6 +92,7 @@ class Subscriber {
   void end_pending_reply();
 
   listener::SessionHost& host_;
+  KeyspaceNotifier notifier_;
   std::shared_ptr<dht::pubsub::Broker> broker_;
   std::shared_ptr<dht::pubsub::Inbox> inbox_;  ///< null without topics and a pending reply
   std::set<Topic> topics_;

@@ -134,16 +134,11 @@ void UnsupportedLog::note_script(std::string_view sha1) {
 }
 
 void UnsupportedLog::note_subscription(std::string_view topic) {
-  if (topic == "+replica-reconf-done" || topic == "+slave-reconf-done") {
-    return log_once(
-        logged_commands_, fmt::format("a subscription to {}", topic),
-        "it uses a data port as its Sentinel, where each node names itself. go-redis then applies commands twice when "
-        "any node restarts. Start all nodes with --sentinel-port, and give the client that port: see sentinel.md.");
-  }
-  if (!topic.starts_with("__keyspace") && !topic.starts_with("__keyevent") && !topic.starts_with("__key*")) return;
-  // The rest of the name may be a key.
-  log_once(logged_commands_, fmt::format("a subscription to {}...", topic.substr(0, topic[5] == '*' ? 6 : 10)),
-           "dhtd sends no keyspace notifications, so it gets no message. Use a watch: see watches.md.");
+  if (topic != "+replica-reconf-done" && topic != "+slave-reconf-done") return;
+  log_once(
+      logged_commands_, fmt::format("a subscription to {}", topic),
+      "it uses a data port as its Sentinel, where each node names itself. go-redis then applies commands twice when "
+      "any node restarts. Start all nodes with --sentinel-port, and give the client that port: see sentinel.md.");
 }
 
 void UnsupportedLog::note_error(std::string_view reply, const activity::Client& client) {

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "redis/command_table.h"
+#include "redis/notifications/keyspace_channels.h"
 #include "redis/protocol/error_texts.h"
 #include "redis/topology/sentinel_port.h"
 
@@ -14,6 +15,10 @@ namespace {
 using dht::pubsub::SubscriberCounts;
 
 // Subscribing.
+
+constexpr const char* kNoKeysAtSentinel =
+    "ERR nothing was subscribed, because this port is only a Sentinel, and has no keyspace notifications. Subscribe at "
+    "the master, or at --port of any node.";
 
 SlotUse runs_alone(const CommandCall& /*call*/) { return SlotUse::several(); }
 
@@ -30,13 +35,15 @@ bool subscribe(const CommandCall& call, Replier& replier) {
   const bool is_sentinel = call.client.view == View::sentinel;
   std::size_t bytes = call.subscriber.held_bytes();
   for (const std::string_view name : names) {
-    bytes += Topic{kKind, std::string(name)}.memory_bytes();
+    const Topic topic{kKind, std::string(name)};
+    bytes += topic.memory_bytes();
+    if (is_sentinel && asks_for_notifications(topic)) throw CommandError(kNoKeysAtSentinel);
     if (!is_sentinel) call.service.unsupported.note_subscription(name);
   }
   if (!call.host.memory().try_keep(bytes)) throw CommandError(error_text(dht::Errc::overloaded));
   auto broker =
       is_sentinel ? call.service.sentinel_port->channels().broker(call.account.revocation()) : call.account.broker();
-  call.subscriber.subscribe(call.command.name, kKind, names, std::move(broker), call.service.deadline(),
+  call.subscriber.subscribe(call.command.name, kKind, names, std::move(broker), call.account, call.service.deadline(),
                             std::move(replier));
   return true;
 }

@@ -1,4 +1,4 @@
-// The commands about this node: INFO, CONFIG GET, ROLE, TIME and WAIT.
+// The commands about this node: INFO, CONFIG, ROLE, TIME and WAIT.
 
 #include <algorithm>
 #include <chrono>
@@ -19,6 +19,9 @@ namespace dhtd::redis {
 namespace {
 
 constexpr std::size_t kMostSettingPatterns = 256;
+constexpr std::string_view kNotificationSetting = "notify-keyspace-events";
+/// All notifications are on. A includes the classes after it, but some programs look for their single letters.
+constexpr std::string_view kNotificationClasses = "Ag$xeKE";
 
 std::string_view eviction_policy(const dht::ClusterMap& map) noexcept {
   return map.settings.when_full == dht::WhenFull::evict ? "allkeys-lru" : "noeviction";
@@ -219,6 +222,7 @@ void config_get(const CommandCall& call, ReplyWriter& out) {
       {"maxclients", std::to_string(process.max_clients)},
       {"maxmemory", std::to_string(process.max_memory_bytes)},
       {"maxmemory-policy", std::string(eviction_policy(*call.service.admin.map()))},
+      {kNotificationSetting, std::string(kNotificationClasses)},
       {"proto-max-bulk-len", std::to_string(call.service.limits.max_value_bytes)},
       {"save", ""},
       {"slowlog-log-slower-than",
@@ -235,6 +239,25 @@ void config_get(const CommandCall& call, ReplyWriter& out) {
   out.map(settings.size());
   for (const auto& [name, value] : settings)
     out.bulk(name).bulk(value);
+}
+
+/// Changes nothing, because keyspace notifications need no setting. Programs turn them on before they subscribe.
+void config_set(const CommandCall& call, ReplyWriter& out) {
+  constexpr std::string_view kClassesOfRedis = "Ag$lshzxeKEtmdn";
+  if (call.size() % 2 != 0) throw CommandError(kSyntaxError);
+  for (std::size_t i = 2; i < call.size(); i += 2) {
+    if (!is_word(call[i], kNotificationSetting)) {
+      call.service.unsupported.note_command(call.command.name);
+      throw CommandError(fmt::format(
+          "ERR dhtd has no CONFIG SET for '{}', so nothing was changed. Its settings are flags: see configuration.md.",
+          excerpt_of(call[i])));
+    }
+    if (call[i + 1].find_first_not_of(kClassesOfRedis) == std::string_view::npos) continue;
+    throw CommandError(fmt::format(
+        "ERR CONFIG SET failed (possibly related to argument '{}') - Invalid event class character. Use '{}'.",
+        kNotificationSetting, kClassesOfRedis));
+  }
+  out.ok();
 }
 
 void time_of_day(const CommandCall& call, ReplyWriter& out) { write_time(call.service, out); }
@@ -266,6 +289,7 @@ void wait_for_backups(const CommandCall& call, ReplyWriter& out) {
 constexpr Command kServerCommands[] = {
     {.name = "config", .arity = -2},
     {.name = "config|get", .arity = -3, .answer = config_get},
+    {.name = "config|set", .arity = -4, .answer = config_set},
     {.name = "info", .arity = -1, .answer = info, .run = run_info_keyspace, .slots = slots_of_info},
     {.name = "role", .arity = 1, .answer = role},
     {.name = "time", .arity = 1, .answer = time_of_day},

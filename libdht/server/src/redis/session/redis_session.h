@@ -133,7 +133,7 @@ class RedisSession final : public listener::ProtocolSession {
   CommandReader reader_;
   ReplyQueue replies_;
   ClientState client_;
-  Subscriber subscriber_{host_};
+  Subscriber subscriber_{host_, service_};
   Redirector redirector_;
   SlotBatch slot_batch_;         ///< empty outside of `resume`
   std::string transaction_key_;  ///< the first key after MULTI, for a slow EXEC

@@ -1,0 +1,95 @@
+#include "redis/notifications/keyspace_channels.h"
+
+#include <algorithm>
+#include <optional>
+#include <utility>
+
+#include "base/glob_pattern.h"
+
+namespace dhtd::redis {
+namespace {
+
+constexpr std::string_view kCommonStem = "__key";
+constexpr std::string_view kKeyspaceStem = "__keyspace@";
+constexpr std::string_view kKeyeventStem = "__keyevent@";
+
+constexpr std::string_view kSetEvent = "set";
+constexpr std::string_view kDelEvent = "del";
+constexpr std::string_view kExpiredEvent = "expired";
+constexpr std::string_view kEvictedEvent = "evicted";
+constexpr std::array kEventNames{kSetEvent, kDelEvent, kExpiredEvent, kEvictedEvent};
+
+std::string channel_name(std::string_view stem, unsigned database, std::string_view subject) {
+  return std::string(stem).append(std::to_string(database)).append("__:").append(subject);
+}
+
+std::string_view event_name_of(const dht::WatchEvent& change) noexcept {
+  if (change.kind == dht::WatchEvent::Kind::put) return kSetEvent;
+  if (change.cause == dht::ChangeCause::expiry) return kExpiredEvent;
+  return change.cause == dht::ChangeCause::eviction ? kEvictedEvent : kDelEvent;
+}
+
+/// The channels that a topic gets.
+class ChannelSet {
+ public:
+  explicit ChannelSet(const dht::pubsub::Topic& topic) : name_(topic.name) {
+    if (topic.kind == dht::pubsub::TopicKind::pattern) pattern_.emplace(name_);
+  }
+
+  bool contains(std::string_view channel) const noexcept {
+    return pattern_ ? pattern_->matches(channel) : channel == name_;
+  }
+  /// See GlobPattern.
+  std::optional<std::string> prefix_after(std::string_view beginning) const {
+    if (pattern_) return pattern_->prefix_after(beginning);
+    if (!name_.starts_with(beginning)) return std::nullopt;
+    return std::string(name_.substr(beginning.size()));
+  }
+
+ private:
+  const std::string_view name_;
+  std::optional<dht::base::GlobPattern> pattern_;
+};
+
+/// Nullopt if the channels need no key of this database.
+std::optional<std::string> key_prefix_in(unsigned database, const ChannelSet& channels, std::string_view allowed) {
+  const auto is_wanted = [&](std::string_view event) {
+    return channels.contains(channel_name(kKeyeventStem, database, event));
+  };
+  if (std::ranges::any_of(kEventNames, is_wanted)) return std::string(allowed);
+  const std::optional<std::string> rest = channels.prefix_after(channel_name(kKeyspaceStem, database, allowed));
+  if (!rest) return std::nullopt;
+  return std::string(allowed).append(*rest);
+}
+
+}  // namespace
+
+bool asks_for_notifications(const dht::pubsub::Topic& topic) noexcept {
+  return topic.kind != dht::pubsub::TopicKind::shard_channel && topic.name.starts_with(kCommonStem);
+}
+
+bool names_keyspace_channel(const dht::pubsub::Topic& topic) noexcept {
+  if (!asks_for_notifications(topic)) return false;
+  return topic.name.starts_with(kKeyspaceStem) || topic.name.starts_with(kKeyeventStem);
+}
+
+std::vector<KeyRange> key_ranges_of(const dht::pubsub::Topic& topic, std::string_view allowed_prefix) {
+  if (!asks_for_notifications(topic)) return {};
+  const ChannelSet channels(topic);
+  std::vector<KeyRange> ranges;
+  for (unsigned database = 0; database < access::Database::kCount; ++database) {
+    std::optional<std::string> prefix = key_prefix_in(database, channels, allowed_prefix);
+    if (!prefix) continue;
+    ranges.push_back({database, *std::move(prefix)});
+    if (ranges.back() == KeyRange{}) break;
+  }
+  return ranges;
+}
+
+std::array<dht::pubsub::Message, 2> notifications_of(access::Database database, const dht::WatchEvent& change) {
+  const std::string_view event = event_name_of(change);
+  return {{{.channel = channel_name(kKeyspaceStem, database.number(), change.key), .payload = std::string(event)},
+           {.channel = channel_name(kKeyeventStem, database.number(), event), .payload = change.key}}};
+}
+
+}  // namespace dhtd::redis

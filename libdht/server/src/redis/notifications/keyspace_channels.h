@@ -1,0 +1,40 @@
+// The channels of keyspace notifications: which keys a subscription needs, and which messages a change gives.
+//
+// Thread rule: plain values and pure functions.
+#pragma once
+
+#include <array>
+#include <compare>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include <dht/changes.h>
+
+#include "access/database.h"
+#include "pubsub/message.h"
+
+namespace dhtd::redis {
+
+/// The keys of one database that begin with a prefix. The default range is the whole table, with all databases.
+struct KeyRange {
+  unsigned database = 0;
+  std::string prefix{};
+
+  auto operator<=>(const KeyRange&) const = default;
+};
+
+/// True if the topic begins with "__key". No other one gets notifications, so `PSUBSCRIBE *` does not watch the table.
+bool asks_for_notifications(const dht::pubsub::Topic& topic) noexcept;
+/// True if the topic is meant for nothing but keyspace notifications.
+bool names_keyspace_channel(const dht::pubsub::Topic& topic) noexcept;
+
+/// The narrowest ranges that have all keys with `allowed_prefix` of which the topic gets notifications. They do not
+/// overlap. A pattern must be valid for a GlobPattern.
+std::vector<KeyRange> key_ranges_of(const dht::pubsub::Topic& topic, std::string_view allowed_prefix);
+
+/// The messages on the key's channel and on the event's channel, in the order of Redis. `change` is a put or an erase,
+/// and its key lacks the prefix of the database.
+std::array<dht::pubsub::Message, 2> notifications_of(access::Database database, const dht::WatchEvent& change);
+
+}  // namespace dhtd::redis
