@@ -22,7 +22,7 @@ struct OneService {
 
   unsigned post(std::string_view path, std::string_view email, std::string_view header_lines = {}) {
     unsigned status = 0;
-    service.add_user({.path = path, .query = {}, .body = email, .table = table, .header_lines = header_lines},
+    service.add_user({.path = path, .body = email, .table = table, .header_lines = header_lines},
                      [&status](const dht::HttpResponse& response) { status = response.status; });
     return status;
   }
@@ -60,11 +60,10 @@ TEST_CASE("a user that one member has added is found after the crash of that mem
     return std::exchange(response, std::nullopt).value_or(dht::HttpResponse{.status = 0});
   };
 
-  service.add_user({.path = "/users/7", .query = {}, .body = "anna@example.com", .table = cluster.table(0)}, keep);
+  service.add_user({.path = "/users/7", .body = "anna@example.com", .table = cluster.table(0)}, keep);
   CHECK(await_response().status == 201);
   cluster.crash(0);
-  UserService::find_user({.path = "/emails/anna@example.com", .query = {}, .body = {}, .table = cluster.table(1)},
-                         keep);
+  UserService::find_user({.path = "/emails/anna@example.com", .table = cluster.table(1)}, keep);
   CHECK(await_response().body == "7\n");
 }
 

@@ -21,8 +21,8 @@ namespace dht {
 struct HttpRequest {
   std::string_view path;  ///< percent-decoded
   /// The text after the `?`, still percent-encoded. Each `+` is `%20` here, unless `--query-plus` is `plus`.
-  std::string_view query;
-  std::string_view body;  ///< at most `ServerOptions::max_value_bytes`
+  std::string_view query{};
+  std::string_view body{};  ///< at most `ServerOptions::max_value_bytes`
   /// Like `Server::table`, with the role and the prefix of the client's token. Use it only in
   /// the route's handler and in the handlers of its own operations. Other threads use `Server::table`.
   Table& table;
