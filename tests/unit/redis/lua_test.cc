@@ -215,7 +215,7 @@ TEST_CASE_FIXTURE(WithLua, "a script that needs more than its first limits runs 
 }
 
 TEST_CASE_FIXTURE(WithLua, "the error of a script names a feature that dhtd lacks, and a script can test for it") {
-  CHECK(has(eval("cjson.encode_max_depth(20)"), "'encode_max_depth' (a nil value). Redis has it, but dhtd does not"));
+  CHECK(has(eval("cjson.encode_max_depth(20)"), "'encode_max_depth' (a nil value). The libraries of Redis have"));
   CHECK(has(eval("server.call('ping')"), "'server'. Valkey has it, but dhtd does not"));
   CHECK_FALSE(has(eval("cjson.typo()"), "dhtd"));
   CHECK(eval("return redis.acl_check_cmd == nil") == ":1\r\n");

@@ -63,10 +63,12 @@ HttpFailure describe(llhttp_errno error, std::string_view reason) {
     case HPE_INVALID_CHUNK_SIZE:
     case HPE_STRICT:
       return malformed("The chunked body is malformed.");
-    default:
+    case HPE_INVALID_METHOD:
       return malformed(
           "This is not a well-formed HTTP request. Inline Redis commands, as from telnet or a file of lines in "
           "redis-cli --pipe, work only on --redis-port.");
+    default:
+      return malformed("This is not a well-formed HTTP request.");
   }
 }
 

@@ -35,7 +35,9 @@ inline std::string_view note_on_failed_call(std::string_view error) noexcept {
   std::string_view name = error.substr(at + kBefore.size());
   if (!name.ends_with(kAfter)) return {};
   name.remove_suffix(kAfter.size());
-  return std::ranges::count(kFunctions, name) != 0 ? kOnlyInRedis : std::string_view();
+  if (std::ranges::count(kFunctions, name) == 0) return {};
+  // The field may also be that of the script's own table.
+  return ". The libraries of Redis have a function of this name, but those of dhtd do not; see its scripts.md.";
 }
 
 }  // namespace dhtd::lua

@@ -125,7 +125,7 @@ const Command& find_command(Arguments arguments) {
   const bool fits =
       command.arity > 0 ? std::ssize(arguments) == command.arity : std::ssize(arguments) >= -command.arity;
   if (fits) return command;
-  refuse_missing_option(arguments.back());
+  refuse_surplus_option(arguments[0], arguments.back());
   throw wrong_number_of_arguments(command.name);
 }
 

@@ -109,6 +109,10 @@ void refuse_missing_option(std::string_view word) {
   }
 }
 
+void refuse_surplus_option(std::string_view command, std::string_view last_word) {
+  if (is_word(command, "zrank") || is_word(command, "zrevrank")) refuse_missing_option(last_word);
+}
+
 /// Does not say that nothing was changed, because the script's earlier writes stay.
 std::string unknown_script_command_text(std::string_view command) {
   const std::string_view feature = missing_feature_of(command);

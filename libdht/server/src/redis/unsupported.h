@@ -26,6 +26,8 @@ std::string advice_without(std::string_view command);
 
 /// Call this for a word that a command cannot use. Throws CommandError if Redis or Valkey has such an option.
 void refuse_missing_option(std::string_view word);
+/// The same for a command with a wrong number of arguments. Its last word may be an option only in a few commands.
+void refuse_surplus_option(std::string_view command, std::string_view last_word);
 
 /// The error of a script that calls a command which dhtd lacks.
 std::string unknown_script_command_text(std::string_view command);

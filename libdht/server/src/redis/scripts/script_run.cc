@@ -54,7 +54,7 @@ const Command& find_script_command(RedisService& service, Arguments words) try {
   service.unsupported.note_command(error.name());
   throw CommandError(unknown_script_command_text(error.name()));
 } catch (const CommandError&) {
-  refuse_missing_option(words.back());
+  refuse_surplus_option(words[0], words.back());
   throw CommandError("ERR Wrong number of args calling Redis command from script");
 }
 
