@@ -120,6 +120,11 @@ TEST_CASE_FIXTURE(Notified, "a subscription that can get nothing is refused as a
     const std::string reply = wire.ask("SUBSCRIBE __keyspace@0__:k news " + name);
     CHECK(reply.starts_with("-ERR nothing was subscribed, because dhtd sends no notification to '" + name));
   }
+  CHECK(wire.ask("PSUBSCRIBE __keyevent*:hset").starts_with("-ERR nothing was subscribed"));
+  std::string too_many = "SUBSCRIBE";
+  for (int i = 0; i < 512; ++i)
+    too_many += " __keyspace@0__:" + std::to_string(i);
+  CHECK(has(wire.ask(too_many), "at most 512 keys"));
   table.fail_next(dht::Errc::not_applied);
   CHECK(wire.ask("SUBSCRIBE __keyspace@0__:k __keyspace@0__:other").starts_with("-TRYAGAIN"));
   writer.ask("SET k 1\nSET other 1\nPUBLISH news 1\nSET kept 1");
@@ -217,17 +222,41 @@ std::size_t count_of(std::string_view part, std::string_view text) {
   return count;
 }
 
-TEST_CASE_FIXTURE(NotifiedInCluster, "notifications begin exactly at the confirmation, whichever node writes") {
+TEST_CASE_FIXTURE(NotifiedInCluster, "a subscriber gets the later changes, whichever node writes") {
   RedisWire earlier{service};
   ask(earlier, "SUBSCRIBE __keyevent@0__:del");
   for (int i = 0; i < 100; ++i)
     cluster.table(0).put("old" + std::to_string(i), "1");
+  cluster.run_for(1s);
   CHECK(ask("SUBSCRIBE __keyevent@0__:set") == "*3\r\n$9\r\nsubscribe\r\n$18\r\n__keyevent@0__:set\r\n:1\r\n");
   for (std::size_t i = 0; i < 100; ++i)
     cluster.table(i % 3).put("new" + std::to_string(i), "1");
   const std::string received = receive_for(1s);
   CHECK(count_of("\r\nnew", received) == 100);
   CHECK(count_of("\r\nold", received) == 0);
+}
+
+TEST_CASE("changes that come while the confirmation waits for a slow member follow the confirmation") {
+  NotifiedInCluster served{{.partitions = 16, .replicas = 1}};
+  served.cluster.run_for(10s);
+  served.ask("SUBSCRIBE news");  // a node's first subscription asks all members before a watch begins
+  served.cluster.pause(2);
+  CHECK(served.wire.ask("SUBSCRIBE __keyevent@0__:set").empty());
+  CHECK(served.receive_for(100ms).empty());
+  std::vector<std::string> written;
+  for (int i = 0; i < 30; ++i) {
+    served.cluster.table(1).put(std::to_string(i), "1", [&written, i](std::error_code, const dht::WriteResult&) {
+      written.push_back(std::to_string(i));
+    });
+  }
+  CHECK(served.receive_for(100ms).empty());
+  const std::vector<std::string> early = written;
+  CHECK_FALSE(early.empty());
+  served.cluster.resume(2);
+  const std::string received = served.receive_for(5s);
+  CHECK(received.starts_with("*3\r\n$9\r\nsubscribe"));
+  for (const std::string& key : early)
+    CHECK(count_of(message("__keyevent@0__:set", key), received) == 1);
 }
 
 TEST_CASE_FIXTURE(NotifiedInCluster, "an entry that nobody reads gives `expired`") {

@@ -24,7 +24,7 @@ std::deque<Topic> topics_in(TopicKind kind, Arguments names) {
 /// A token may get the notifications of its keys, although the broker refuses it their channels.
 std::vector<Topic> topics_for_broker(std::vector<Topic> topics, const access::Account& account) {
   std::erase_if(topics, [&account](const Topic& topic) {
-    return topic.kind == TopicKind::channel && names_keyspace_channel(topic) && !account.may_use(topic.name);
+    return topic.kind == TopicKind::channel && is_only_for_notifications(topic) && !account.may_use(topic.name);
   });
   return topics;
 }

@@ -37,7 +37,7 @@ bool subscribe(const CommandCall& call, Replier& replier) {
   for (const std::string_view name : names) {
     const Topic topic{kKind, std::string(name)};
     bytes += topic.memory_bytes();
-    if (is_sentinel && asks_for_notifications(topic)) throw CommandError(kNoKeysAtSentinel);
+    if (is_sentinel && may_get_notifications(topic)) throw CommandError(kNoKeysAtSentinel);
     if (!is_sentinel) call.service.unsupported.note_subscription(name);
   }
   if (!call.host.memory().try_keep(bytes)) throw CommandError(error_text(dht::Errc::overloaded));

@@ -64,17 +64,20 @@ std::optional<std::string> key_prefix_in(unsigned database, const ChannelSet& ch
 
 }  // namespace
 
-bool asks_for_notifications(const dht::pubsub::Topic& topic) noexcept {
+bool may_get_notifications(const dht::pubsub::Topic& topic) noexcept {
   return topic.kind != dht::pubsub::TopicKind::shard_channel && topic.name.starts_with(kCommonStem);
 }
 
-bool names_keyspace_channel(const dht::pubsub::Topic& topic) noexcept {
-  if (!asks_for_notifications(topic)) return false;
-  return topic.name.starts_with(kKeyspaceStem) || topic.name.starts_with(kKeyeventStem);
+bool is_only_for_notifications(const dht::pubsub::Topic& topic) noexcept {
+  if (!may_get_notifications(topic)) return false;
+  // A pattern may have a wildcard in place of the "@".
+  const std::size_t compared = kKeyspaceStem.size() - (topic.kind == dht::pubsub::TopicKind::pattern ? 1 : 0);
+  return topic.name.starts_with(kKeyspaceStem.substr(0, compared)) ||
+         topic.name.starts_with(kKeyeventStem.substr(0, compared));
 }
 
 std::vector<KeyRange> key_ranges_of(const dht::pubsub::Topic& topic, std::string_view allowed_prefix) {
-  if (!asks_for_notifications(topic)) return {};
+  if (!may_get_notifications(topic)) return {};
   const ChannelSet channels(topic);
   std::vector<KeyRange> ranges;
   for (unsigned database = 0; database < access::Database::kCount; ++database) {

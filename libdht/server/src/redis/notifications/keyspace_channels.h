@@ -25,9 +25,9 @@ struct KeyRange {
 };
 
 /// True if the topic begins with "__key". No other one gets notifications, so `PSUBSCRIBE *` does not watch the table.
-bool asks_for_notifications(const dht::pubsub::Topic& topic) noexcept;
+bool may_get_notifications(const dht::pubsub::Topic& topic) noexcept;
 /// True if the topic is meant for nothing but keyspace notifications.
-bool names_keyspace_channel(const dht::pubsub::Topic& topic) noexcept;
+bool is_only_for_notifications(const dht::pubsub::Topic& topic) noexcept;
 
 /// The narrowest ranges that have all keys with `allowed_prefix` of which the topic gets notifications. They do not
 /// overlap. A pattern must be valid for a GlobPattern.

@@ -1,5 +1,6 @@
 #include "redis/notifications/keyspace_notifier.h"
 
+#include <algorithm>
 #include <utility>
 
 #include <fmt/format.h>
@@ -14,6 +15,8 @@ namespace {
 
 /// What a watch takes here and in the node, besides a stamp for each partition.
 constexpr std::size_t kWatchOverheadBytes = 4096;
+/// So that one command cannot use up the node's memory for watched prefixes.
+constexpr std::size_t kMostWatches = 512;
 
 /// The topic is stored here, and in the watch of each range.
 std::size_t bytes_of_topic(const dht::pubsub::Topic& topic, std::size_t ranges) noexcept {
@@ -32,10 +35,17 @@ bool KeyspaceNotifier::add(const dht::pubsub::Topic& topic, const std::shared_pt
                            access::Account& account) {
   const std::vector<KeyRange> ranges = key_ranges_of(topic, account.token().prefix);
   if (ranges.empty()) {
-    refuse_without_ranges(topic);
+    require_ordinary_topic(topic);
     return false;
   }
   if (topic.name.size() > dht::pubsub::kMaxChannelBytes) throw CommandError(message_error_text(dht::Errc::too_large));
+  const auto is_new = [this](const KeyRange& range) { return !watches_.contains(range); };
+  if (std::cmp_greater(std::ssize(watches_) + std::ranges::count_if(ranges, is_new), kMostWatches)) {
+    throw CommandError(
+        fmt::format("ERR nothing was subscribed, because a connection gets the keyspace notifications of at most {} "
+                    "keys or key prefixes. Use one pattern for many keys.",
+                    kMostWatches));
+  }
   inbox_ = inbox;
   topics_.emplace(topic, ranges);
   topic_bytes_ += bytes_of_topic(topic, ranges.size());
@@ -46,14 +56,15 @@ bool KeyspaceNotifier::add(const dht::pubsub::Topic& topic, const std::shared_pt
   return true;
 }
 
-/// Returns only if the topic is an ordinary one.
-void KeyspaceNotifier::refuse_without_ranges(const dht::pubsub::Topic& topic) {
+/// For a topic without ranges. Throws CommandError if it is meant for notifications.
+void KeyspaceNotifier::require_ordinary_topic(const dht::pubsub::Topic& topic) {
   if (!key_ranges_of(topic, {}).empty()) {
     host_.login().log_refusal(access::RefusalReason::prefix, "a subscription to keyspace notifications");
     throw CommandError(fmt::format("NOPERM nothing was subscribed: the keys of '{}' are outside the token's prefix.",
                                    excerpt_of(topic.name)));
   }
-  if (!names_keyspace_channel(topic)) return;
+  if (!is_only_for_notifications(topic)) return;
+  host_.log_refusal("a subscription to keyspace notifications that dhtd does not send; see pubsub.md");
   throw CommandError(fmt::format(
       "ERR nothing was subscribed, because dhtd sends no notification to '{}'. It has the channels __keyspace@N__:KEY "
       "and __keyevent@N__:EVENT, for the databases 0 to 15 and the events set, del, expired and evicted. Every write "

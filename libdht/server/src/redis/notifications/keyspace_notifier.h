@@ -44,7 +44,7 @@ class KeyspaceNotifier {
 
  private:
   KeyspaceWatch& watch_of(const KeyRange& range, access::Account& account);
-  void refuse_without_ranges(const dht::pubsub::Topic& topic);
+  void require_ordinary_topic(const dht::pubsub::Topic& topic);
   void on_synced(const KeyRange& range);
   void on_end(const KeyRange& range, const dht::Status& status);
   void answer(std::string error);

@@ -45,8 +45,8 @@ void KeyspaceWatch::on_page(std::error_code error, dht::ChangePage page) {
   dht::pubsub::Effects effects;
   for (dht::WatchEvent& event : events) {
     if (event.kind == Kind::synced) is_synced_ = true;
-    // The changes before `synced` are older than the subscription.
-    if (is_synced_ && (event.kind == Kind::put || event.kind == Kind::erase)) notify(std::move(event), effects);
+    // Also the changes before `synced`: some clients read their keys without waiting for the confirmation.
+    if (event.kind == Kind::put || event.kind == Kind::erase) notify(std::move(event), effects);
   }
   read();
   if (is_synced_ && !was_synced) handlers_.on_synced();
