@@ -61,10 +61,12 @@ bool PageReader::attach(PrefixBuffer& buffer) {
   partitions_ = buffer.range().partitions;
   if (std::exchange(is_new_, false)) {
     const PartitionId skipped = skips_listing_ ? partitions_ : 0;
+    // No listing covers what the first partitions have sent while a slow one was opening.
+    const bool takes_all = skips_listing_ && has_seen_opening_;
     cursor_ = {.lineage = buffer.lineage(),
                .listed = skipped,
                .reader = buffer.id(),
-               .next_item = buffer.end(),
+               .next_item = takes_all ? buffer.begin() : buffer.end(),
                .followed = skipped};
   }
   if (cursor_.lineage != buffer.lineage()) return false;

@@ -111,9 +111,12 @@ void WatchService::advance(Call& call) {
     return finish(call, too_many("watched prefixes of this length in one partition",
                                  replica::kMostFeedBytes / replica::bytes_of_feed(text)));
   }
-  // The buffer was replaced while polls of this page were in flight.
-  if (buffer.state() == PrefixBuffer::State::opening && call.is_polling) return finish(call);
-  if (buffer.state() == PrefixBuffer::State::opening) return wait(call, *prefix, call.fail_at);
+  if (buffer.state() == PrefixBuffer::State::opening) {
+    // The buffer was replaced while polls of this page were in flight.
+    if (call.is_polling) return finish(call);
+    call.page.note_opening();
+    return wait(call, *prefix, call.fail_at);
+  }
   switch (call.page.advance(buffer, now_ms())) {
     case PageReader::Need::nothing:
       return finish(call);
