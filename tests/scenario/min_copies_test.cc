@@ -71,7 +71,7 @@ TEST_CASE("only the stop that ends the majority says so") {
     };
     return nullptr;
   };
-  Cluster cluster(options);
+  Cluster cluster(std::move(options));
   cluster.run_for(10s);
   for (const std::size_t node : {2U, 1U}) {
     CHECK(warnings.empty());
