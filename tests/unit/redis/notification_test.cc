@@ -1,5 +1,6 @@
 // Keyspace notifications: their channels, tokens and limits on a fake table, and faults in a cluster on virtual time.
 #include <chrono>
+#include <memory>
 #include <string>
 #include <utility>
 #include <vector>
@@ -121,6 +122,7 @@ TEST_CASE_FIXTURE(Notified, "a subscription that can get nothing is refused as a
     CHECK(reply.starts_with("-ERR nothing was subscribed, because dhtd sends no notification to '" + name));
   }
   CHECK(wire.ask("PSUBSCRIBE __keyevent*:hset").starts_with("-ERR nothing was subscribed"));
+  CHECK(wire.ask("PSUBSCRIBE __keyspaces:*").starts_with("*3"));  // an ordinary pattern
   std::string too_many = "SUBSCRIBE";
   for (int i = 0; i < 512; ++i)
     too_many += " __keyspace@0__:" + std::to_string(i);
@@ -241,22 +243,31 @@ TEST_CASE("changes that come while the confirmation waits for a slow member foll
   served.cluster.run_for(10s);
   served.ask("SUBSCRIBE news");  // a node's first subscription asks all members before a watch begins
   served.cluster.pause(2);
+  RedisWire earlier{served.service};
+  CHECK(earlier.ask("SUBSCRIBE __keyevent@0__:set").empty());
+  served.cluster.run_for(100ms);
+  const auto put_at_running_members = [&served](std::string_view prefix) {
+    const auto written = std::make_shared<std::vector<std::string>>();
+    for (int i = 0; i < 30; ++i) {
+      const std::string key = std::string(prefix) + std::to_string(i);
+      served.cluster.table(1).put(
+          key, "1", [written, key](std::error_code, const dht::WriteResult&) { written->push_back(key); });
+    }
+    CHECK(served.receive_for(100ms).empty());
+    CHECK_FALSE(written->empty());
+    return *written;
+  };
+  const std::vector<std::string> before_request = put_at_running_members("old");
   CHECK(served.wire.ask("SUBSCRIBE __keyevent@0__:set").empty());
   CHECK(served.receive_for(100ms).empty());
-  std::vector<std::string> written;
-  for (int i = 0; i < 30; ++i) {
-    served.cluster.table(1).put(std::to_string(i), "1", [&written, i](std::error_code, const dht::WriteResult&) {
-      written.push_back(std::to_string(i));
-    });
-  }
-  CHECK(served.receive_for(100ms).empty());
-  const std::vector<std::string> early = written;
-  CHECK_FALSE(early.empty());
+  const std::vector<std::string> early = put_at_running_members("new");
   served.cluster.resume(2);
   const std::string received = served.receive_for(5s);
   CHECK(received.starts_with("*3\r\n$9\r\nsubscribe"));
   for (const std::string& key : early)
     CHECK(count_of(message("__keyevent@0__:set", key), received) == 1);
+  for (const std::string& key : before_request)
+    CHECK(count_of(message("__keyevent@0__:set", key), received) == 0);
 }
 
 TEST_CASE_FIXTURE(NotifiedInCluster, "an entry that nobody reads gives `expired`") {

@@ -27,6 +27,13 @@ PageReader::PageReader(const ChangeQuery& query, std::optional<wire::WatchCursor
   if (query.catches_up) cursor_.is_synced = false;
 }
 
+/// Without a listing, nothing else covers what the first partitions send while a slow one is opening.
+void PageReader::note_opening(const PrefixBuffer& buffer) noexcept {
+  if (!skips_listing_ || !is_new_ || cursor_.reader == buffer.id()) return;
+  cursor_.reader = buffer.id();
+  cursor_.next_item = buffer.end();
+}
+
 PageReader::Need PageReader::advance(PrefixBuffer& buffer, std::uint64_t now_ms) {
   // Attaching anew repeats changes, which must not be in one page.
   if ((has_advanced() || window_) && !is_attached_to(buffer)) return Need::nothing;
@@ -61,12 +68,11 @@ bool PageReader::attach(PrefixBuffer& buffer) {
   partitions_ = buffer.range().partitions;
   if (std::exchange(is_new_, false)) {
     const PartitionId skipped = skips_listing_ ? partitions_ : 0;
-    // No listing covers what the first partitions have sent while a slow one was opening.
-    const bool takes_all = skips_listing_ && has_seen_opening_;
+    const bool has_waited = cursor_.reader == buffer.id();
     cursor_ = {.lineage = buffer.lineage(),
                .listed = skipped,
                .reader = buffer.id(),
-               .next_item = takes_all ? buffer.begin() : buffer.end(),
+               .next_item = has_waited ? std::max(cursor_.next_item, buffer.begin()) : buffer.end(),
                .followed = skipped};
   }
   if (cursor_.lineage != buffer.lineage()) return false;

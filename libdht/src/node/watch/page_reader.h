@@ -38,7 +38,7 @@ class PageReader {
 
   const std::string& prefix() const noexcept { return prefix_; }
   /// Call this while the page waits for its buffer to open.
-  void note_opening() noexcept { has_seen_opening_ = true; }
+  void note_opening(const PrefixBuffer& buffer) noexcept;
   /// `buffer` must be following. `now_ms` is the cluster time, for the TTLs.
   Need advance(PrefixBuffer& buffer, std::uint64_t now_ms);
   struct Question {
@@ -69,7 +69,6 @@ class PageReader {
   const bool with_values_;
   const bool skips_listing_;
   bool is_new_;
-  bool has_seen_opening_ = false;
   wire::WatchCursor cursor_;
   PartitionId first_partition_ = 0;
   PartitionId partitions_ = 0;

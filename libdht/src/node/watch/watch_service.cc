@@ -114,7 +114,7 @@ void WatchService::advance(Call& call) {
   if (buffer.state() == PrefixBuffer::State::opening) {
     // The buffer was replaced while polls of this page were in flight.
     if (call.is_polling) return finish(call);
-    call.page.note_opening();
+    call.page.note_opening(buffer);
     return wait(call, *prefix, call.fail_at);
   }
   switch (call.page.advance(buffer, now_ms())) {

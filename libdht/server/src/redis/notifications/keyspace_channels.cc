@@ -70,10 +70,11 @@ bool may_get_notifications(const dht::pubsub::Topic& topic) noexcept {
 
 bool is_only_for_notifications(const dht::pubsub::Topic& topic) noexcept {
   if (!may_get_notifications(topic)) return false;
-  // A pattern may have a wildcard in place of the "@".
-  const std::size_t compared = kKeyspaceStem.size() - (topic.kind == dht::pubsub::TopicKind::pattern ? 1 : 0);
-  return topic.name.starts_with(kKeyspaceStem.substr(0, compared)) ||
-         topic.name.starts_with(kKeyeventStem.substr(0, compared));
+  // A pattern may have a wildcard in place of the "@" that ends the stem.
+  const std::string_view stem_ends = topic.kind == dht::pubsub::TopicKind::pattern ? "@*?[\\" : "@";
+  const std::string_view word = std::string_view(topic.name).substr(0, topic.name.find_first_of(stem_ends));
+  const auto is_word_of = [word](std::string_view stem) { return word == stem.substr(0, stem.size() - 1); };
+  return word.size() < topic.name.size() && (is_word_of(kKeyspaceStem) || is_word_of(kKeyeventStem));
 }
 
 std::vector<KeyRange> key_ranges_of(const dht::pubsub::Topic& topic, std::string_view allowed_prefix) {
