@@ -64,7 +64,8 @@ TEST_CASE("malformed requests are 400") {
 }
 
 TEST_CASE("an inline Redis command is told the port that takes it") {
-  for (const char* line : {"SET k v\r\n", "HSET \"book:1\" title x\n", "DEL k\n", "PING\r\n", "FLUSHALL\n"})
+  for (const char* line :
+       {"SET k v\r\n", "HSET \"book:1\" title x\n", "DEL k\n", "GET k\r\n", "PING\r\n", "FLUSHALL\n"})
     CHECK_MESSAGE(contains(ServerDouble().exchange(line), "--redis-port"), std::string(line));
 }
 

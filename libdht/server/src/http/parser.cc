@@ -46,7 +46,9 @@ HttpFailure describe(llhttp_errno error, std::string_view reason) {
     case HPE_PAUSED_H2_UPGRADE:
       return {505, "version_not_supported", "This server supports only HTTP/1.1 and HTTP/1.0."};
     case HPE_INVALID_URL:
-      return malformed("The URL is malformed: bytes other than printable ASCII must be percent-encoded.");
+      return malformed(
+          "The URL is malformed: bytes other than printable ASCII must be percent-encoded. An inline GET of Redis "
+          "works only on --redis-port.");
     case HPE_INVALID_CONTENT_LENGTH:
       if (reason.find("overflow") != std::string_view::npos) {
         return {413, "too_large", "The Content-Length is too large."};
