@@ -3,6 +3,7 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <set>
 #include <string>
 #include <utility>
@@ -10,6 +11,7 @@
 #include <doctest/doctest.h>
 
 #include <dht/testing/cluster.h>
+#include <dht/testing/faulty_storage.h>
 
 #include "support/cluster_checks.h"
 #include "support/durable_cluster.h"
@@ -217,17 +219,21 @@ TEST_CASE("a damaged last copy serves what it can read, until its other holder r
   CHECK(value_of(cluster, 0, key) == "right");
 }
 
+/// `holder` must be down, and node 0 must run.
+void falsify_on(Cluster& cluster, std::size_t holder, const std::string& key) {
+  const auto storage = cluster.disk(holder).open(cluster.scheduler(0), {});
+  const auto partition =
+      storage->open(place_of(cluster, key), {.scan_seed = cluster.node(0).map()->settings.scan_seed});
+  const StorageChange wrong{.key = key, .value = "wrong", .version = 1};
+  REQUIRE(partition->apply({&wrong, 1}, partition->state(), nullptr));
+}
+
 TEST_CASE("copies that differ are reported, also after a restart, and neither is overwritten") {
   Cluster cluster(durable(3));
   const std::string key = put_key_on(cluster, 0, 1);
   const StoredPartitionId place = place_of(cluster, key);
   cluster.crash(1);
-  {
-    const auto storage = cluster.disk(1).open(cluster.scheduler(0), {});
-    const auto partition = storage->open(place, {.scan_seed = cluster.node(0).map()->settings.scan_seed});
-    const StorageChange wrong{.key = key, .value = "wrong", .version = 1};
-    REQUIRE(partition->apply({&wrong, 1}, partition->state(), nullptr));
-  }
+  falsify_on(cluster, 1, key);
   cluster.restart(1);
   cluster.run_for(10s);
   cluster.node(2).verify();
@@ -242,6 +248,45 @@ TEST_CASE("copies that differ are reported, also after a restart, and neither is
   }
   CHECK(cluster.disk(0).entries()[{place.cluster, place.partition}][key].value.view() == "right");
   CHECK(cluster.disk(1).entries()[{place.cluster, place.partition}][key].value.view() == "wrong");
+}
+
+TEST_CASE("a wrong copy that has moved away stays listed until it is dropped, because a crash would bring it back") {
+  constexpr std::size_t kPartitions = 8;
+  FaultyStorage* faulty = nullptr;
+  ClusterOptions options = durable(3);
+  options.node.partitions = kPartitions;
+  options.on_new_process = [&faulty](const NewProcess& process) -> std::shared_ptr<void> {
+    if (process.node != 1) return nullptr;
+    const auto storage =
+        std::make_shared<FaultyStorage>(process.scheduler, std::make_unique<StorageDecorator>(process.parts.storage));
+    process.parts.storage = faulty = storage.get();
+    return storage;
+  };
+  Cluster cluster(std::move(options));
+  const auto listed_after_scrub = [&] {
+    cluster.run_for(10s);
+    cluster.node(0).verify();
+    cluster.run_for(10s);
+    std::set<PartitionId> listed;
+    for (const CopyFault& fault : cluster.node(0).status().copy_faults)
+      listed.insert(fault.partitions.begin(), fault.partitions.end());
+    return listed.size();
+  };
+  for (int i = 0; i < 50; ++i)
+    cluster.table(0).put(std::to_string(i), "right");
+  cluster.crash(1);
+  for (int i = 0; i < 50; ++i)
+    falsify_on(cluster, 1, std::to_string(i));
+  cluster.restart(1);
+  REQUIRE(listed_after_scrub() == kPartitions);
+
+  faulty->hold(FaultyStorage::Call::drop);
+  REQUIRE_FALSE(cluster.join_and_wait(cluster.add_node(), 0));
+  CHECK(listed_after_scrub() == kPartitions);
+  const std::size_t moved = faulty->held();
+  REQUIRE(moved != 0);
+  faulty->release(FaultyStorage::Call::drop);
+  CHECK(listed_after_scrub() == kPartitions - moved);
 }
 
 TEST_CASE("the status names a member whose wall clock is more than a minute off, even the leader of two") {
