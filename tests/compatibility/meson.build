@@ -1,14 +1,20 @@
 # Tests that read the stored data of each release, and the messages and programs of the last one. contributing.md says
 # how to record a release.
-recorded_releases = ['0.2.0', '0.3.0', '0.4.0', '0.5.0', '0.6.0', '0.7.0']
-last_release = recorded_releases[-1]
+recorded_releases = ['0.2.0', '0.3.0', '0.4.0', '0.5.0', '0.6.0', '0.7.0', '0.8.0']
+# The release that this version must run beside. It and any later one have their messages and interfaces checked.
+last_release = '0.7.0'
+checked_releases = []
+foreach release : recorded_releases
+  checked_releases += release.version_compare('>=' + last_release) ? release : []
+endforeach
 # The folders with data directories and an export. Each has the least protocol version and the copies of its cluster.
 recorded_clusters = {'0.2.0': ['2', '2'],
                      '0.3.0': ['2', '2'], '0.3.0/raised': ['3', '2'],
                      '0.4.0': ['2', '2'], '0.4.0/raised': ['4', '3'],
                      '0.5.0': ['2', '2'], '0.5.0/raised': ['4', '3'],
                      '0.6.0': ['2', '2'], '0.6.0/raised': ['4', '3'],
-                     '0.7.0': ['2', '2'], '0.7.0/raised': ['4', '3']}
+                     '0.7.0': ['2', '2'], '0.7.0/raised': ['4', '3'],
+                     '0.8.0': ['4', '2'], '0.8.0/raised': ['6', '3']}
 
 if builds_apps and not many_threads_only
   compatibility_exe = executable('compatibility',
@@ -17,8 +23,10 @@ if builds_apps and not many_threads_only
     dependencies: [doctest_main_dep, dht_server_dep, dht_gnutls_dep, fmt_dep], override_options: in_units)
   test('next_version', compatibility_exe, args: '--source-file=*/next_version_test.cc', suite: 'compatibility')
 
-  test('wire_' + last_release, compatibility_exe, args: '--source-file=*/wire_test.cc',
-       env: {'DHT_WIRE_FILE': meson.current_source_dir() / last_release / 'wire.txt'}, suite: 'compatibility')
+  foreach release : checked_releases
+    test('wire_' + release, compatibility_exe, args: '--source-file=*/wire_test.cc',
+         env: {'DHT_WIRE_FILE': meson.current_source_dir() / release / 'wire.txt'}, suite: 'compatibility')
+  endforeach
   foreach folder, settings : recorded_clusters
     recorded = meson.current_source_dir() / folder
     name = folder.replace('/', '_')
@@ -119,7 +127,10 @@ foreach name : frozen_files
 endforeach
 
 # These files only have to compile.
-compiled_sources = [last_release / 'interfaces.cc']
+compiled_sources = []
+foreach release : checked_releases
+  compiled_sources += release / 'interfaces.cc'
+endforeach
 if 'coroutine_service.cc' in edited_files or 'coroutine_service.h' in edited_files
   compiled_sources += frozen_examples / 'coroutine_service.cc'
 endif

@@ -14,7 +14,7 @@ import tarfile
 import time
 import urllib.parse
 
-from harness import require
+from harness import require, resp
 from harness.nodes import Servers
 from recorded_cluster import NAMES, call_in_database, request, start_durable_cluster
 
@@ -22,6 +22,14 @@ from recorded_cluster import NAMES, call_in_database, request, start_durable_clu
 RECORDED_HOST = "127.0.99.1"
 NINETY_YEARS = 90 * 365 * 24 * 3600
 DATABASE = 3
+# Disk format 7 logs a small change of so large a value as a patch.
+LARGE_VALUE = b"0123456789" * 1700
+# Each group is written by transactions over several partitions.
+GROUPS = [[f"group/{group}/{key}" for key in range(4)] for group in range(16)]
+
+
+def mset_of(keys, value):
+    return ["MSET", *(word for key in keys for word in (key, value))]
 
 
 class Recorder:
@@ -61,6 +69,11 @@ class Recorder:
         require(request(node, "DELETE", key).status == 204, f"the delete of {key} failed")
         self.entries[key] = {"key": key}
 
+    def put_group(self, node, keys):
+        """Notes only that the keys have one value, because later transactions have no known outcome."""
+        call_in_database(node, 0, mset_of(keys, 0))
+        self.entries[keys[0]] = {"key": keys[0], "same_value": keys}
+
     def put_each_kind(self, node, prefix):
         for number in range(8):
             self.put(node, prefix + b"%d" % number, b"value-%d" % number)
@@ -68,6 +81,8 @@ class Recorder:
         self.put(node, prefix + "{tag}ä".encode(), '"€"\\\n'.encode())
         self.put(node, prefix + b"empty", b"")
         self.put(node, prefix + b"compressible", b"abc" * 100)
+        for end in (b"", b"a", b"ab"):
+            self.put(node, prefix + b"patched", LARGE_VALUE + end)
         self.put(node, prefix + b"ends-late", b"alive", ttl=NINETY_YEARS)
         self.put_element(node, prefix + b"hash", "?field=name", b"Anna")
         self.put_element(node, prefix + b"hash", "?field=%FF", b"long" * 50)
@@ -89,6 +104,15 @@ def archived(member):
     return None if pathlib.Path(member.name).name.startswith(("reserve.", "LOG")) else member
 
 
+def begin_transactions(servers, node):
+    """Keeps transactions in flight, so that a crash leaves intents and decisions on the disks."""
+    connections = [servers.enter_context(node.redis()) for _ in GROUPS]
+    for connection, keys in zip(connections, GROUPS, strict=True):
+        connection.send(b"".join(resp.encode(*mset_of(keys, value)) for value in range(200)))
+    for connection in connections:
+        require(connection.read() == "OK", "a transaction failed")
+
+
 def record_cluster(servers, dht, folder, raises_protocol):
     recorder = Recorder()
     options = [] if raises_protocol else ["--keep-protocol", "--replicas=2"]
@@ -106,8 +130,12 @@ def record_cluster(servers, dht, folder, raises_protocol):
     recorder.put_each_kind(b, b"log/")
     recorder.put(b, b"table/0", b"overwritten")
     recorder.delete(b, b"table/1")
+    for keys in GROUPS if raises_protocol else []:
+        recorder.put_group(b, keys)
     recorder.put(b, b"ends-soon", b"ended", ttl=5)
     subprocess.run([dht, "export", folder / "export.jsonl", "--server", f"{b.host}:{b.port}"], check=True)
+    if raises_protocol:
+        begin_transactions(servers, b)
     b.kill()
     c.kill()
     lines = [json.dumps(entry) + "\n" for entry in recorder.entries.values()]

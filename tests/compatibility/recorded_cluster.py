@@ -40,11 +40,21 @@ def call_in_database(node, database, command):
 
 
 def read_entries(release):
-    """Keys and values are percent-encoded. `end` is in seconds since 1970. A deleted entry has only its key."""
+    """Keys and values are percent-encoded. `end` is in seconds since 1970. A deleted entry has only its key.
+
+    `same_value` names keys that have always been written together.
+    """
     return [json.loads(line) for line in (release / "entries.jsonl").read_text(encoding="ascii").splitlines()]
 
 
+def have_same_value(node, keys):
+    responses = [request(node, "GET", key) for key in keys]
+    return {(response.status, response.body) for response in responses} == {(200, responses[0].body)}
+
+
 def is_served(node, entry, compares_version):
+    if keys := entry.get("same_value"):
+        return have_same_value(node, keys)
     response = request(node, "GET", entry["key"])
     left = entry["end"] - time.time() if "end" in entry else None
     if "value" not in entry or (left is not None and left <= 0):
