@@ -10,6 +10,7 @@
 
 #include <doctest/doctest.h>
 
+#include <dht/storage_decorator.h>
 #include <dht/testing/cluster.h>
 #include <dht/testing/faulty_storage.h>
 
@@ -257,8 +258,8 @@ TEST_CASE("a wrong copy that has moved away stays listed until it is dropped, be
   options.node.partitions = kPartitions;
   options.on_new_process = [&faulty](const NewProcess& process) -> std::shared_ptr<void> {
     if (process.node != 1) return nullptr;
-    const auto storage =
-        std::make_shared<FaultyStorage>(process.scheduler, std::make_unique<StorageDecorator>(process.parts.storage));
+    const auto storage = std::make_shared<FaultyStorage>(
+        process.scheduler, std::make_unique<StorageDecorator>(process.parts.storage.get()));
     process.parts.storage = faulty = storage.get();
     return storage;
   };
