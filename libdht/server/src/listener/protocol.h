@@ -66,7 +66,7 @@ class SessionHost : public std::enable_shared_from_this<SessionHost> {
   virtual access::Login& login() noexcept = 0;
   virtual activity::Client& client() noexcept = 0;
   virtual MemoryShare& memory() noexcept = 0;
-  /// Logs that the input was malformed or over a limit.
+  /// Logs why the input was refused, or why the connection is closed.
   virtual void log_refusal(std::string_view reason) = 0;
 };
 

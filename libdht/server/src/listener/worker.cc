@@ -331,7 +331,7 @@ void Worker::upgraded(tcp::socket socket, std::string_view leftover, std::unique
 void Worker::refused(std::string_view client, std::string_view reason) {
   access().audit().count_refusal(access::RefusalReason::malformed);
   log(service_.refusals, dht::LogLevel::warning,
-      fmt::format("refusing requests that are malformed or over a limit; the first came from {}: {}", client, reason));
+      fmt::format("refusing requests or closing connections; the first came from {}: {}", client, reason));
 }
 
 /// Until this call, the pulse itself tells all operations of a stall.

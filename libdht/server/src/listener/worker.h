@@ -149,7 +149,7 @@ class Worker {
   /// Marks the connection as recently used, so that connections that are idle for longer are closed first.
   void note_active(Connection& connection);
   void upgraded(asio::ip::tcp::socket socket, std::string_view leftover, std::unique_ptr<dht::TlsSession> tls);
-  /// Logs that a request was malformed or over a limit.
+  /// Logs why a request was refused, or why a connection is closed.
   void refused(std::string_view client, std::string_view reason);
 
  private:
