@@ -223,6 +223,12 @@ void print_counts(const ImportCounts& counts, bool is_dry_run, bool only_if_abse
     print_notice(fmt::format("Left out {}: {} (--if always overwrites).", counts.skipped,
                              only_if_absent ? "the key exists" : "the cluster has the same or a later version"));
   }
+  if (counts.skipped > counts.different && !is_dry_run) {
+    print_notice(
+        fmt::format("The file's value is there for {} of them. If a node has failed meanwhile, this import may "
+                    "have written these itself.",
+                    counts.skipped - counts.different));
+  }
   if (counts.different > 0) {
     print_notice(fmt::format(
         "{} from the file: {}{}", counted(counts.different, "key still differs", "keys still differ"),

@@ -203,6 +203,7 @@ class Export(ToolTest):
         self.assertLess(written, 300)
         self.dht(larger, "import", self.file, says=f"Imported {300 - written} of 300")
         self.assertEqual(self.entries(larger), self.entries(self.a))
+        self.dht(larger, "import", self.file, says="The file's value is there for 300 of them.")
 
     def test_the_export_of_another_cluster_is_replaced_only_by_force(self):
         self.dht(self.a, "export", self.file)
