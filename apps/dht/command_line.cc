@@ -352,7 +352,8 @@ void ToolParser::add_cluster_commands() {
   const std::string summary =
       "Finish an upgrade: raise the protocol version to " + std::to_string(dht::kNewestProtocol);
   command("raise-protocol", run_raise_protocol, summary.c_str(),
-          "From then on no member can go back to release 0.7.0. All members must be up, and run this release without "
+          "From then on no member can go back to the previous release. All members must be up, and run this release "
+          "without "
           "--keep-protocol. Without this command the leader raises the version one day after the last member was "
           "upgraded. 'dht status' shows when.");
 
