@@ -318,6 +318,22 @@ TEST_CASE("a failover loses and repeats no notification") {
   }
 }
 
+TEST_CASE("a subscription outlasts a short outage, however long the polls had waited before it") {
+  for (dht::Duration calm = 0s; calm < 5s; calm += 250ms) {
+    CAPTURE(calm.count());
+    NotifiedInCluster served{{.partitions = 16, .lease = 3s}};
+    served.ask("SUBSCRIBE __keyevent@0__:set");
+    served.receive_for(calm);
+    served.cluster.pause(0);
+    served.cluster.pause(2);
+    served.receive_for(7s);
+    served.cluster.resume(0);
+    served.cluster.resume(2);
+    served.receive_for(15s);
+    CHECK_FALSE(is_closed(served.wire));
+  }
+}
+
 TEST_CASE("a subscriber that falls behind the history of changes is disconnected") {
   NotifiedInCluster served{{.partitions = 16, .watch_history_bytes = 1 << 20}};
   served.ask("SUBSCRIBE __keyevent@0__:set");

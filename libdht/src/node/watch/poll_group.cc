@@ -80,7 +80,9 @@ void PollGroup::advance(PartitionId at) {
     defer(at);
     if (slot.must_reset || slot.digest == 0) return;
   }
-  const bool waits = !slot.is_behind && slot.refreshes == begun_refreshes_;
+  // After an outage a waiting poll would leave the partition unconfirmed for longer, and watches would time out.
+  const bool is_overdue = parts_.strand.now() - slot.confirmed_at >= kPollDeadline;
+  const bool waits = !slot.is_behind && !is_overdue && slot.refreshes == begun_refreshes_;
   if (!waits || (!slot.is_waiting && slot.digest != 0)) send({.slot = at, .waits = waits}, {});
 }
 
