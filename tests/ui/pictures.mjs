@@ -9,7 +9,8 @@ const FOLDER = 'libdht/doc/reference';
 const OPTIONS = { partitions: 1024, lease: 3000, 'max-memory': '64M' };
 const FILLER_KEYS = 20_000;
 const BATCH_LINES = 500;
-const CHART_MS = 60_000;
+// Longer than the charts, so that the peak of the filling has left them.
+const CHART_MS = 65_000;
 
 async function fillShop(node) {
   for (let first = 0; first < FILLER_KEYS; first += BATCH_LINES) {
