@@ -2,8 +2,7 @@ project('libdht', 'cpp', 'c',
   version: '0.8.0',
   license: 'Apache-2.0',
   meson_version: '>=1.0.0',
-  default_options: ['cpp_std=c++20', 'c_std=c11', 'warning_level=3', 'buildtype=release', 'b_ndebug=false',
-                    'default_library=static'])
+  default_options: ['warning_level=3', 'buildtype=release', 'b_ndebug=false', 'default_library=static'])
 
 is_linux = host_machine.system() == 'linux'
 if not is_linux and host_machine.system() != 'darwin'
@@ -12,24 +11,26 @@ if not is_linux and host_machine.system() != 'darwin'
 endif
 
 cpp = meson.get_compiler('cpp')
-oldest_compiler = {'gcc': '12', 'clang': '14'}.get(cpp.get_id(), '0')
+oldest_compiler = {'gcc': '16', 'clang': '20'}.get(cpp.get_id(), '0')
 if cpp.version().version_compare('<' + oldest_compiler)
-  error('libdht needs g++ 12 or clang 14, or newer, but the compiler is @0@ @1@.'.format(cpp.get_id(), cpp.version()),
-        'Install a newer compiler, and name it in CXX.')
+  error('libdht needs g++ 16 or clang 20, or newer, but the compiler is @0@ @1@.'.format(cpp.get_id(), cpp.version()),
+        'Name a newer compiler in CC and CXX. libdht/doc/reference/install.md says how to get one.')
 endif
-if not cpp.has_type('std::stop_token', prefix: '#include <stop_token>', args: '-std=c++20')
-  error('libdht needs std::stop_token, which this standard library lacks. Use libstdc++ 12 or libc++ 20, or newer.')
+if not cpp.compiles('''#include <version>
+                       #if _GLIBCXX_RELEASE < 16 && _LIBCPP_VERSION < 200000
+                       #error
+                       #endif''', name: 'a recent standard library')
+  error('libdht needs libstdc++ 16 or libc++ 20, or newer, but the compiler uses an older standard library.')
 endif
+# The options cpp_std and c_std of Debian 12's Meson do not know these standards.
+add_project_arguments('-std=c++23', language: 'cpp')
+add_project_arguments('-std=c23', language: 'c')
+# For examples: the public headers must not ask more of a program.
+program_args = '-std=c++20'
 add_project_arguments(cpp.get_supported_arguments('-Wshadow', '-Wconversion', '-Wthread-safety'), language: 'cpp')
 if cpp.get_id() == 'gcc'
-  # GCC 12 takes temporaries in aggregate initializers for uninitialized when it optimizes.
-  # GCC 14 does the same with an empty std::optional that is moved.
+  # GCC takes an empty std::optional that is moved for uninitialized when it optimizes.
   add_project_arguments('-Wno-maybe-uninitialized', language: 'cpp')
-endif
-if cpp.get_id() == 'gcc' and cpp.version().version_compare('<13') and get_option('optimization') == '3'
-  add_project_arguments('-Wno-restrict', language: 'cpp')  # wrong about "literal" + string: GCC bug 105651
-endif
-if cpp.get_id() == 'gcc'
   # Libraries are position-independent. Without this option g++ inlines none of their functions that have a public name.
   add_project_arguments('-fno-semantic-interposition', language: 'cpp')
   # It takes files that are compiled together for headers; no header of ours has an anonymous namespace.
@@ -123,17 +124,9 @@ barely_optimized = rarely_run == ['optimization=1'] ? ['optimization=g'] : rarel
 # on which the simulator and the scenarios spend little time. The fuzz targets need its speed.
 is_address_sanitized = get_option('b_sanitize').contains('address')
 rarely_simulated = is_address_sanitized and not get_option('fuzz') ? ['optimization=0'] : []
-if builds_tests and is_address_sanitized and cpp.get_id() == 'clang' and cpp.version().version_compare('<15')
-  # This version compiles the check into each function, but does not run it by default.
-  add_project_arguments('-fsanitize-address-use-after-return=never', language: 'cpp')
-endif
 
 # For code that parses input. The fuzz targets link the same objects as the tests.
 fuzzed = get_option('fuzz') ? ['-fsanitize=fuzzer-no-link'] : []
-if get_option('fuzz') and cpp.version().version_compare('<15')
-  # The fuzzer gives each function a section, and this version then cannot compile the check into a coroutine.
-  fuzzed += '-fno-sanitize=function'
-endif
 
 # Only for the example of a storage, and the tests that use it. No library or program needs SQLite.
 sqlite_dep = dependency(builds_tests ? 'sqlite3' : '', required: false)

@@ -9,28 +9,33 @@ endif
 foreach path : examples
   name = fs.name(path)
   example_dep = name == 'on_disk' ? dht_rocksdb_dep : dht_dep
-  test(name, executable('example_' + name, path + '.cc', dependencies: example_dep, override_options: 'optimization=0'),
+  test(name, executable('example_' + name, path + '.cc', dependencies: example_dep,
+                        cpp_args: program_args, override_options: 'optimization=0'),
        suite: 'examples', timeout: 60)
 endforeach
 
 # These programs need a cluster. tests/tool has their tests.
 coroutine_service_exe = executable('example_coroutine_service', 'patterns/coroutine_service.cc',
-                                   dependencies: dht_client_dep, override_options: 'optimization=0')
+                                   dependencies: dht_client_dep,
+                                   cpp_args: program_args, override_options: 'optimization=0')
 client_example_exe = executable('example_client', 'basics/client.cc', dependencies: dht_client_dep,
-                                override_options: 'optimization=0')
+                                cpp_args: program_args, override_options: 'optimization=0')
 scaling_worker_exe = executable('example_scaling_worker', 'embedding/scaling_worker.cc', dependencies: dht_dep,
-                                override_options: 'optimization=0')
+                                cpp_args: program_args, override_options: 'optimization=0')
 
 if dht_server_dep.found()
   test('small_server', executable('example_small_server', 'embedding/small_server.cc', dependencies: dht_server_dep,
+                                  cpp_args: program_args,
                                   override_options: 'optimization=0'), suite: 'examples', timeout: 60)
   # This program runs until it gets a signal. tests/tool has its test.
   embedded_server_exe = executable('example_embedded_server', 'embedding/embedded_server.cc',
-                                   dependencies: dht_server_dep, override_options: 'optimization=0')
+                                   dependencies: dht_server_dep,
+                                   cpp_args: program_args, override_options: 'optimization=0')
 endif
 if dht_server_dep.found() and dht_rocksdb_dep.found()
   user_service_exe = executable('example_user_service', 'embedding/user_service.cc',
-                                dependencies: [dht_server_dep, dht_rocksdb_dep], override_options: 'optimization=0')
+                                dependencies: [dht_server_dep, dht_rocksdb_dep],
+                                cpp_args: program_args, override_options: 'optimization=0')
 endif
 
 if not builds_tests
@@ -47,17 +52,19 @@ foreach name : class_names
 endforeach
 # One unit compiles in a fraction of the time. There cannot be two, because each file defines doctest's `main`.
 class_tests = executable('example_tests', class_sources, dependencies: [dht_testing_dep, doctest_header_dep, sqlite_dep],
-                         override_options: ['optimization=0', 'unity=on', 'unity_size=100'])
+                         cpp_args: program_args, override_options: ['optimization=0', 'unity=on', 'unity_size=100'])
 foreach name : class_names
   test(fs.name(name), class_tests, args: '--source-file=*/' + name + '_test.cc', suite: 'examples', timeout: 60)
 endforeach
 # A program of its own, because job_queue.h has a `Job`, too.
 test('sharded_worker', executable('example_sharded_worker_test', 'embedding/sharded_worker_test.cc',
-                                  dependencies: [dht_testing_dep, doctest_header_dep], override_options: 'optimization=0'),
+                                  dependencies: [dht_testing_dep, doctest_header_dep],
+                                  cpp_args: program_args, override_options: 'optimization=0'),
      suite: 'examples', timeout: 60)
 if dht_server_dep.found()
   test('user_service', executable('example_user_service_test', 'embedding/user_service_test.cc',
                                   dependencies: [dht_server_dep, dht_testing_dep, doctest_header_dep],
+                                  cpp_args: program_args,
                                   override_options: 'optimization=0'), suite: 'examples', timeout: 60)
 endif
 

@@ -19,9 +19,9 @@ esac
 
 packages_to_build="g++ meson ninja-build pkg-config libasio-dev libfmt-dev libspdlog-dev $llhttp_package libcli11-dev nlohmann-json3-dev libjemalloc-dev librocksdb-dev libgnutls28-dev libcurl4-gnutls-dev libsimdjson-dev liblua5.1-0-dev"
 packages_to_test='doctest-dev libbenchmark-dev libhiredis-dev libsqlite3-dev bzip2 curl git iproute2 python3 valgrind xz-utils zstd'
-packages_for_clang='clang libclang-rt-dev lld llvm'
+packages_for_clang='clang-22 libclang-rt-22-dev lld-22 llvm-22'
 packages_for_docs='curl doxygen python3 python3-requests redis-tools'
-packages_to_lint='clang-format clang-tidy mypy shellcheck'
+packages_to_lint='clang-format clang-tidy-22 mypy shellcheck'
 packages_to_load='wrk redis-server redis-tools etcd-server'
 packages_to_deploy='curl docker-compose haproxy iproute2 nginx-light openssl python3-redis python3-yaml redis-tools systemd'
 packages_to_monitor='prometheus prometheus-redis-exporter'
@@ -29,8 +29,8 @@ packages_for_redis='redis-server redis-tools python3-redis python3-django-redis 
 packages_for_security='curl iproute2 openssl python3 redis-tools'
 packages_for_ui='chromium fonts-inter'
 packages_to_break='gcc iproute2 libc6-dev nftables python3'
-packages_to_package='build-essential debhelper curl redis-tools wrk'
-packages_to_consume='cmake git locales'
+packages_to_package='build-essential debhelper patchelf curl redis-tools wrk'
+packages_to_consume='git locales'
 packages_to_boot='iproute2 mmdebstrap systemd-container'
 packages_to_bootstrap='debian-archive-keyring iproute2 mmdebstrap'
 packages_to_emulate='qemu-user'
@@ -93,8 +93,8 @@ outdated_tools() {
   # shellcheck disable=SC2046,SC2086  # CXX may have arguments
   set -- $(echo __clang_major__ __GNUC__ | ${CXX:-c++} -E -P -x c++ - 2>/dev/null)
   case ${1:-} in
-    __clang_major__) [ "$2" -ge 12 ] || echo "  g++ 12 or newer; ${CXX:-c++} is version $2" ;;
-    [0-9]*) [ "$1" -ge 14 ] || echo "  clang 14 or newer; ${CXX:-c++} is version $1" ;;
+    __clang_major__) [ "$2" -ge 16 ] || echo "  g++ 16 or newer; ${CXX:-c++} is version $2" ;;
+    [0-9]*) [ "$1" -ge 20 ] || echo "  clang 20 or newer; ${CXX:-c++} is version $1" ;;
   esac
   set -- "$(meson --version 2>/dev/null)"
   case $1 in 0.*) echo "  Meson 1.0 or newer; meson is version $1" ;; esac
@@ -114,15 +114,21 @@ install_for_build() {
     lacking=$(outdated_tools && absent_tools)
   fi
   [ -n "$lacking" ] || return 0
-  printf 'Nothing was built, because libdht needs:\n%s\nInstall these tools, or use Debian 12 or 13.\n' "$lacking" >&2
+  printf 'Nothing was built, because libdht needs:\n%s\n' "$lacking" >&2
+  echo 'Install these tools. "Supported systems" in libdht/doc/reference/install.md says how.' >&2
+  return 1
+}
+
+# Debian's own Node.js is too old, so none is installed.
+require_node() {
+  node -e 'process.exit(Number(parseInt(process.versions.node) < 26))' 2>/dev/null && return
+  echo 'These checks need Node.js 26 or newer, with npm. Put it into the PATH.' >&2
   return 1
 }
 
 # install_npm_packages SOURCE DIRECTORY: installs the packages of SOURCE/package-lock.json in DIRECTORY/node_modules.
 install_npm_packages() {
-  # Debian's packages conflict with a Node.js from another source.
-  command -v node >/dev/null || install_packages nodejs || return
-  command -v npm >/dev/null || install_packages npm ca-certificates || return
+  require_node || return
   cmp -s "$1/package-lock.json" "$2/node_modules/installed.json" && return
   echo "Installing with npm into $2: the packages of $1/package.json"
   mkdir -p "$2" && cp "$1/package.json" "$1/package-lock.json" "$2" &&

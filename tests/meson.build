@@ -16,8 +16,6 @@ if get_option('optimization') != '0' and get_option('default_library') == 'stati
     optimized_objects += part.extract_all_objects(recursive: false)
   endforeach
 endif
-# For tests with co_await: dht/asio.h says why.
-coroutine_test_args = cpp.get_id() == 'clang' ? ['-fno-sanitize=function'] : []
 
 # Nearly every test program is one unit. Meson 1.0 cannot extract the objects of a target, as planted bugs do, if its
 # number of files is a multiple of the size.

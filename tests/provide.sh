@@ -32,11 +32,6 @@ provide_ruff() {
   echo "Using $(ruff --version). CI uses $ruff_version, whose findings may differ."
 }
 
-# This version skips the system's headers, and so needs half the time. Not every system has it.
-provide_fast_clang_tidy() {
-  install_packages clang-tidy-22 || echo 'Using clang-tidy. CI uses clang-tidy-22, whose findings may differ.'
-}
-
 # For tests/consumer/host. Debian's versions are those of the build.
 provide_newest_libraries() {
   [ ! -f "$root/build/newest/include/asio.hpp" ] || return 0
@@ -127,14 +122,13 @@ done
 failed=0
 [ -z "$packages" ] || install_packages $packages || failed=1
 
-# The versions of the npm packages must run on the Node.js 18 of Debian 12.
 for step in "$@"; do
   case $step in
     compare) provide_peers ;;
     deploy | deploy_long) unpack_packages "$root/build/unpacked" $packages_to_monitor ;;
     kubernetes) provide_kubernetes ;;
-    lint) provide_fast_clang_tidy && install_npm_packages tests/lint build/lint && provide_ruff ;;
-    manual) command -v node >/dev/null || install_packages nodejs ;;
+    lint) install_npm_packages tests/lint build/lint && provide_ruff ;;
+    manual) require_node ;;
     newest) provide_newest_packages ;;
     package) provide_newest_libraries ;;
     redis_long) install_npm_packages tests/redis/clients build/redis && provide_traefik ;;

@@ -97,7 +97,7 @@ int main(int argc, char** argv) {
   std::fputs(parsed.err.c_str(), stderr);
   if (!parsed.options) return parsed.exit_code;
 #if defined(__SANITIZE_THREAD__)
-  // The sanitizer of g++ 12 can lose a signal during a thread's first blocking call, so make this call now.
+  // The sanitizer can lose a signal during a thread's first blocking call, so make this call now.
   usleep(1);
 #endif
   dhtd::ignore_signals();

@@ -18,7 +18,7 @@ def prepared(nodes):
     with tempfile.TemporaryDirectory() as directory:
         library = f"{directory}/slow_sync.so"
         source = pathlib.Path(__file__).with_name("slow_sync.c")
-        subprocess.run(["gcc", "-shared", "-fPIC", "-o", library, source], check=True)
+        subprocess.run(["gcc", "-std=c23", "-shared", "-fPIC", "-o", library, source], check=True)
         for node in nodes:
             node.variables |= {"LD_PRELOAD": library, "SYNC_DELAY_FILE": str(_delay_file(node))}
         yield

@@ -98,7 +98,7 @@ foreach name, libraries : frozen_programs
   endforeach
   if has_libraries and name + '.cc' in edited_files
     frozen_exe = executable(name + frozen_suffix, frozen_examples / name + '.cc', dependencies: libraries,
-                            override_options: frozen_options)
+                            cpp_args: program_args, override_options: frozen_options)
     # The present example uses the same relative path, so the copy runs in the folder of its object files.
     test(name + '_' + last_release, frozen_exe, workdir: frozen_exe.full_path() + '.p', suite: 'compatibility',
          timeout: 60)
@@ -117,7 +117,7 @@ foreach program, names : frozen_classes
   if frozen_sources.length() > 0
     frozen_exe = executable(program + frozen_suffix, frozen_sources,
                             dependencies: [dht_testing_dep, doctest_header_dep],
-                            override_options: frozen_options + ['unity=on', 'unity_size=100'])
+                            cpp_args: program_args, override_options: frozen_options + ['unity=on', 'unity_size=100'])
     test(program + '_' + last_release, frozen_exe, suite: 'compatibility', timeout: 60)
   endif
 endforeach
@@ -137,7 +137,7 @@ endif
 frozen_objects = static_library('interfaces' + frozen_suffix, compiled_sources,
   include_directories: include_directories('../../libdht/gnutls/include', '../../libdht/rocksdb/include',
                                            '../../libdht/server/include'),
-  dependencies: dht_testing_dep, override_options: frozen_options + ['unity=off'])
+  dependencies: dht_testing_dep, cpp_args: program_args, override_options: frozen_options + ['unity=off'])
 test('interfaces_' + last_release, sh, args: ['-c', 'test -s "$0"', frozen_objects.full_path()],
      depends: frozen_objects, suite: 'compatibility')
 
@@ -148,23 +148,23 @@ endforeach
 if sqlite_dep.found() and is_sqlite_edited
   frozen_exe = executable('sqlite_storage' + frozen_suffix, frozen_examples / 'sqlite_storage_test.cc',
                           dependencies: [dht_testing_dep, doctest_header_dep, sqlite_dep],
-                          override_options: frozen_options)
+                          cpp_args: program_args, override_options: frozen_options)
   test('sqlite_storage_' + last_release, frozen_exe, env: {'TMPDIR': '/dev/shm'}, suite: 'compatibility', timeout: 180)
 endif
 
 # This example runs until it gets a signal, so it only prints its usage.
 if 'scaling_worker.cc' in edited_files
   frozen_exe = executable('scaling_worker' + frozen_suffix, frozen_examples / 'scaling_worker.cc',
-                          dependencies: dht_dep, override_options: frozen_options)
+                          dependencies: dht_dep, cpp_args: program_args, override_options: frozen_options)
   test('scaling_worker_' + last_release, sh, args: ['-c', '"$0" 2>&1 | grep -i usage', frozen_exe],
        suite: 'compatibility')
 endif
 
 if dht_server_dep.found() and ('embedded_server.cc' in edited_files or 'client.cc' in edited_files)
   frozen_server = executable('embedded_server' + frozen_suffix, frozen_examples / 'embedded_server.cc',
-                             dependencies: dht_server_dep, override_options: frozen_options)
+                             dependencies: dht_server_dep, cpp_args: program_args, override_options: frozen_options)
   frozen_client = executable('client' + frozen_suffix, frozen_examples / 'client.cc',
-                             dependencies: dht_dep, override_options: frozen_options)
+                             dependencies: dht_dep, cpp_args: program_args, override_options: frozen_options)
   test('server_and_client_' + last_release, python,
        args: ['-B', files('server_and_client_test.py'), frozen_server, frozen_client],
        env: harness_env, suite: 'compatibility', timeout: 120)

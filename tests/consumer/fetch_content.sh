@@ -11,7 +11,7 @@ url=$(sh "$here/repository.sh" repository)
 cp "$here/program/program.cc" "$here/../../examples/patterns/coroutine_service.cc" \
   "$here/../../examples/patterns/coroutine_service.h" .
 {
-  printf 'cmake_minimum_required(VERSION 3.18)\nproject(consumer CXX)\nadd_executable(program program.cc)\n'
+  printf 'cmake_minimum_required(VERSION 4.4)\nproject(consumer CXX)\nadd_executable(program program.cc)\n'
   printf 'set(DHT_MESON_OPTIONS -Dbuildtype=plain)\n'
   sed -n "/^    include(FetchContent)/,/^\$/{s/^    //; s|GIT_REPOSITORY URL|GIT_REPOSITORY $url|; p}" \
     "$here/../../libdht/doc/reference/linking.md"

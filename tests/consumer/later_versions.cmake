@@ -1,7 +1,7 @@
 # Checks that later releases will accept find_package(dht 0.7), by filling their versions into the version file.
 #
 #   cmake -DWORK=DIRECTORY -P tests/consumer/later_versions.cmake
-cmake_minimum_required(VERSION 3.16)
+cmake_minimum_required(VERSION 4.4)
 
 function(expect version request is_accepted)
   set(pointer_bytes 8)

@@ -1,5 +1,5 @@
 # libFuzzer targets. They link the libraries, whose parsers have the arguments `fuzzed`:
-#   CC=clang CXX=clang++ meson setup build-fuzz -Dfuzz=true -Db_sanitize=address,undefined -Db_lundef=false
+#   CC=clang-22 CXX=clang++-22 meson setup build-fuzz -Dfuzz=true -Db_sanitize=address,undefined -Db_lundef=false
 #   meson test -C build-fuzz --suite fuzz
 if get_option('fuzz')
   if cpp.get_id() != 'clang' or get_option('b_sanitize') != 'address,undefined'

@@ -8,14 +8,13 @@ import json
 import os
 import re
 import shlex
-import shutil
 import subprocess
 import tempfile
 from collections.abc import Iterator
 from pathlib import Path
 
 # tests/provide.sh says why.
-PROGRAM = shutil.which("clang-tidy-22") or "clang-tidy"
+PROGRAM = "clang-tidy-22"
 UNITY_FILE = re.compile(r"-unity\d+\.cpp$")
 UNITY_INCLUDE = re.compile(r"^#include ?<(.+)>$", re.MULTILINE)
 DIAGNOSTIC_START = re.compile(r"^(?=(?:.+:\d+:\d+: )?(?:warning|error): )", re.MULTILINE)

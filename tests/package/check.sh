@@ -15,12 +15,12 @@ cd "$root"
 work=$root/build/package/${1:-}${build:+-prebuilt}
 
 check_subproject() {
-  CC=clang CXX=clang++ sh tests/consumer/subproject.sh "$work"
-  CXX=clang++ sh tests/consumer/run.sh "$work/build" cmake
+  CC=clang-22 CXX=clang++-22 sh tests/consumer/subproject.sh "$work"
+  CXX=clang++-22 sh tests/consumer/run.sh "$work/build" cmake
   CXX=g++ sh tests/consumer/run.sh "$work/build" pkg-config
 }
 
-check_fetch_content() { CC=clang CXX=clang++ sh tests/consumer/fetch_content.sh "$work"; }
+check_fetch_content() { CC=clang-22 CXX=clang++-22 sh tests/consumer/fetch_content.sh "$work"; }
 
 # Makes a system with only apt, the packages $2 and the package's declared dependencies: the machines have no internet.
 # It has this machine's release, because the package depends on the libraries of that release.

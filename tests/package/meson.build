@@ -4,7 +4,7 @@ consumer_script = files('../consumer/run.sh')
 test('cmake_static_gcc', sh, args: [consumer_script, meson.project_build_root(), 'cmake'], env: {'CXX': 'g++'},
      depends: installed, suite: 'package', timeout: 600)
 test('pkg_config_static_clang', sh, args: [consumer_script, meson.project_build_root(), 'pkg-config'],
-     env: {'CXX': 'clang++'}, depends: installed, suite: 'package', timeout: 600)
+     env: {'CXX': 'clang++-22'}, depends: installed, suite: 'package', timeout: 600)
 
 foreach way : ['subproject', 'fetch_content']
   test(way, sh, args: [files('check.sh'), way], suite: 'subproject', timeout: 3600, priority: 10)

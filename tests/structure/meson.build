@@ -10,7 +10,6 @@ if get_option('b_sanitize') == 'none'
        suite: ['structure', 'headers'], timeout: 300)
   test('include_arrows', python, args: [files('check_includes.py'), meson.project_source_root()], suite: 'structure')
   test('decorators', python, args: [files('check_decorators.py'), meson.project_source_root()], suite: 'structure')
-  test('awaits', python, args: [files('check_awaits.py'), meson.project_source_root()], suite: 'structure')
   test('statics', python, args: [files('check_statics.py'), meson.project_source_root()], suite: 'structure')
 endif
 

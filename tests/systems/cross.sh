@@ -105,7 +105,7 @@ check_arm64() {
   "$tools/bin/meson" compile -C "$build" -j "$jobs" dht-server
   # Only this file uses spdlog. It shows that the versions of the wraps fit together.
   ln -sf "$tools/include/spdlog" "$sysroot/include"
-  "$tools/bin/zig" c++ -target "$target" -std=c++20 -g0 -DSPDLOG_FMT_EXTERNAL -isystem "$sysroot/include" \
+  "$tools/bin/zig" c++ -target "$target" -std=c++23 -g0 -DSPDLOG_FMT_EXTERNAL -isystem "$sysroot/include" \
     -Ilibdht/include -Ilibdht/server/include -c apps/dhtd/log.cc -o "$build/log.o"
 
   slow_files=$(grep '\.cc$' tests/systems/slow_cases.txt | paste -sd,)

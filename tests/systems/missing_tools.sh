@@ -24,7 +24,7 @@ reset_system() {
   rm -rf bin && mkdir bin
   for program in cat dirname grep rm sh uname; do ln -s "$(command -v "$program")" bin; done
   for program in ninja pkg-config; do fake "$program" true; done
-  for program in c++ g++; do fake "$program" 'echo __clang_major__ 12'; done
+  for program in c++ g++; do fake "$program" 'echo __clang_major__ 16'; done
   fake python3 "exec '$python' \"\$@\""
   fake meson 'echo 1.0.1'
   fake id 'echo 0'
@@ -59,11 +59,11 @@ fake sudo 'exit 1'
 expect 'Run as root' 'apt-get install libfmt-dev libsimdjson-dev'
 
 reset_system
-for program in c++ g++; do fake "$program" 'echo __clang_major__ 10'; done
+for program in c++ g++; do fake "$program" 'echo __clang_major__ 15'; done
 fake meson 'echo 0.56.2'
-expect 'g++ 12 or newer' 'is version 10' 'Meson 1.0 or newer; meson is version 0.56.2'
+expect 'g++ 16 or newer' 'is version 15' 'Meson 1.0 or newer; meson is version 0.56.2'
 fake python3 'exit 1'
-expect 'g++ 12 or newer' 'Meson 1.0 or newer'
+expect 'g++ 16 or newer' 'Meson 1.0 or newer'
 grep -q 'Python 3.10' output || fail 'tests/run.sh did not name the version of Python'
 
 reset_system

@@ -18,7 +18,7 @@ compile_as_one() {
   object=$1
   shift
   printf '#include "%s"\n' "$@" >"$object.cc"
-  c++ -std=c++20 -Wall -Wextra -Werror -Wno-subobject-linkage -DDOCTEST_CONFIG_SUPER_FAST_ASSERTS -I. -Ilibdht/include \
+  c++ -std=c++23 -Wall -Wextra -Werror -Wno-subobject-linkage -DDOCTEST_CONFIG_SUPER_FAST_ASSERTS -I. -Ilibdht/include \
     -Ilibdht/src -Ilibdht/rocksdb/include -Ilibdht/rocksdb/src -Ilibdht/testing/include -isystem "$prefix/include" \
     -c "$object.cc" -o "$object"
 }

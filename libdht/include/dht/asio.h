@@ -8,8 +8,7 @@
 //
 // With clang, `co_await` needs -DASIO_HAS_CO_AWAIT: Asio 1.22 (Debian 12) looks only for <experimental/coroutine>,
 // which libstdc++ does not have. pkg-config, CMake and Meson pass this option. This header cannot define the macro,
-// because a program may include Asio first. With -fsanitize=undefined add -fno-sanitize=function: clang 14 cannot
-// compile this check in coroutines.
+// because a program may include Asio first.
 //
 // Thread rule: as in dht/scheduler.h and dht/transport.h. Any number of threads may run an io_context. The io_contexts
 // must outlive a TcpTransport; a scheduler or a client's transport stops with its io_context. When these are destroyed,

@@ -1,5 +1,5 @@
 # A separate project that finds libdht as users of CMake do.
-cmake_minimum_required(VERSION 3.16)
+cmake_minimum_required(VERSION 4.4)
 project(consumer CXX)
 enable_testing()
 

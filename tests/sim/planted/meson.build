@@ -50,7 +50,7 @@ endif
 
 # Most of the time for a bug goes into headers, so the common ones are precompiled. Meson would do that for each target.
 # clang can precompile their templates, too. It need not be installed before the bugs are built.
-compile_bug = ['env', 'LD_PRELOAD=libjemalloc.so.2', 'clang++', '-std=c++20', '-O0', '-fPIC', '-pthread',
+compile_bug = ['env', 'LD_PRELOAD=libjemalloc.so.2', 'clang++-22', '-std=c++23', '-O0', '-fPIC', '-pthread',
                '-fvisibility-inlines-hidden', '-D_FILE_OFFSET_BITS=64', asio_args, dht_node_args]
 foreach folder : ['include', 'src', 'rocksdb/include', 'rocksdb/src', 'server/include', 'server/src']
   compile_bug += '-I' + meson.project_source_root() / 'libdht' / folder

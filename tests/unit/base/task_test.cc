@@ -49,13 +49,12 @@ Task<int> hold(Questions* questions, Holder holder) {
 
 Holder holder_of(const std::shared_ptr<int>& owned) { return {owned}; }
 
-/// Has each form that check_awaits.py allows.
 Task<int> hold_in_each_form(Questions* questions, std::shared_ptr<int> owned) {
   const Holder named{owned};
   co_await hold(questions, named);
   int result = co_await hold(questions, holder_of(owned));
   if (result != 0) result = co_await hold(questions, holder_of(owned));
-  if (result != 0) co_await hold(questions, named);
+  result = result == 0 ? 0 : co_await hold(questions, {owned});
   if (result != 0) co_return co_await hold(questions, holder_of(owned));
   co_return 0;
 }

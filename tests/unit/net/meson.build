@@ -12,7 +12,7 @@ unit_net = executable('unit_net',
     'transport_contract_test.cc',
     'wrong_transports_test.cc',
   ),
-  cpp_args: [light_test_args, coroutine_test_args],
+  cpp_args: light_test_args,
   include_directories: [dht_include, dht_src, dht_testing_include],
   dependencies: [doctest_main_dep, dht_testing_dep, dht_gnutls_dep, fmt_dep, asio_dep], objects: optimized_objects,
   override_options: in_units)

@@ -128,7 +128,7 @@ void run(asio::awaitable<void> coroutine) {
   end.get();
 }
 
-// GCC 12 misses that Asio's own `operator new` has allocated the coroutine.
+// GCC misses that Asio's own `operator new` has allocated the coroutine.
 #pragma GCC diagnostic push
 #pragma GCC diagnostic ignored "-Wmismatched-new-delete"
 asio::awaitable<void> use_every_operation(FakeTable& table) {
