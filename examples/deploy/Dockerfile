@@ -4,8 +4,10 @@
 
 FROM debian:bookworm-slim AS build
 WORKDIR /src
-COPY tests/install.sh tests/
-RUN . tests/install.sh && install_packages $packages_to_build
+COPY --from=mambaorg/micromamba:2 /bin/micromamba /usr/local/bin/
+COPY tests/install.sh tests/install_gcc.sh tests/
+RUN . tests/install.sh && install_packages $packages_to_build ca-certificates && sh tests/install_gcc.sh /opt/gcc
+ENV PATH=/opt/gcc/bin:$PATH
 COPY meson.build meson_options.txt ./
 COPY subprojects subprojects
 COPY libdht libdht
@@ -21,6 +23,7 @@ RUN apt-get update && \
     apt-get install -y --no-install-recommends curl libfmt9 libjemalloc2 librocksdb7.8 libspdlog1.10 libgnutls30 \
       libcurl3-gnutls liblua5.1-0 libsimdjson14 && \
     rm -rf /var/lib/apt/lists/*
+COPY --from=build /opt/gcc/conda/lib/libstdc++.so.6 /opt/gcc/conda/lib/libgcc_s.so.1 /opt/gcc/conda/lib/
 COPY --from=build /src/build/apps/dhtd/dhtd /src/build/apps/dht/dht /usr/local/bin/
 # A new volume gets the owner and the mode of its directory.
 # /etc/dhtd is for the credentials, which never belong into the image.
