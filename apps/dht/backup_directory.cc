@@ -128,7 +128,7 @@ fs::path BackupDirectory::new_path(const std::string& cluster) const {
   for (std::int64_t time_ms = wall_ms();; ++time_ms) {
     fs::path path = path_ / (name_up_to_cluster(time_ms) + cluster + ".jsonl");
     std::error_code ignored;
-    if (!has_name(path, "") || cluster.find('/') != std::string::npos) throw to_command_error(200, "");
+    if (!has_name(path, "") || cluster.contains('/')) throw to_command_error(200, "");
     if (!fs::exists(fs::symlink_status(path, ignored))) return path;
   }
 }

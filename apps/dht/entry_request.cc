@@ -13,7 +13,7 @@ constexpr std::string_view kEntryPath = "/kv/";
 
 /// True if a proxy that normalizes paths could turn the key into another one.
 bool is_fragile_in_path(const std::string& key) {
-  const auto has = [path = '/' + key + '/'](const char* part) { return path.find(part) != std::string::npos; };
+  const auto has = [path = '/' + key + '/'](const char* part) { return path.contains(part); };
   return std::ranges::any_of(std::array{"//", "/./", "/../", "\\", ";", "%", "?", "#"}, has);
 }
 

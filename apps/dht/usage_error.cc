@@ -100,7 +100,7 @@ const CLI::App& refuse_ambiguous_arguments(const CLI::App& program, std::span<co
     if (argument == "--force=" || argument == "--no-checksum=") throw missing_value(argument);
     if (option != nullptr && option->get_expected_max() > 0) {
       if (argument.find('=') == argument.size() - 1) throw missing_value(argument);
-      if (argument.find('=') == std::string::npos) awaits_value = argument;
+      if (!argument.contains('=')) awaits_value = argument;
     }
     for (const CLI::App* subcommand : command->get_subcommands({})) {
       if (subcommand->check_name(argument)) command = subcommand;

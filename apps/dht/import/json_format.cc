@@ -144,7 +144,7 @@ class JsonFormat final : public EntryFormat {
 
   /// redis-rdb-tools writes such an array, too. Its names are keys of Redis, which often have a colon.
   [[noreturn]] void refuse_array_of_records(JsonObject first) const {
-    const auto has_colon = [](std::string_view name) { return name.find(':') != std::string_view::npos; };
+    const auto has_colon = [](std::string_view name) { return name.contains(':'); };
     if (std::ranges::none_of(names_in(first), has_colon)) refuse_records(first, "");
     refuse_records(first, fmt::format(". Is it a dump of Redis, with an object for each database? {}", kRedisDumpCure));
   }

@@ -37,8 +37,7 @@ void JsonSplitter::take_between_objects(char c) {
     has_array_ = is_array_open_ = true;
   } else if (c == ']' && is_array_open_) {
     is_array_open_ = false;
-  } else if (kByteOrderMark.find(c) == std::string_view::npos && c != ' ' && c != '\t' && c != '\r' &&
-             (c != ',' || !is_array_open_)) {
+  } else if (!kByteOrderMark.contains(c) && c != ' ' && c != '\t' && c != '\r' && (c != ',' || !is_array_open_)) {
     refuse_file(
         "line {} is damaged, or is no entry: a JSON object or the end of the file must follow. A file has at most one "
         "array",

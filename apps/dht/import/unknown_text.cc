@@ -52,7 +52,7 @@ constexpr std::string_view kDumpedCommands[] = {"SELECT", "DEL",   "SET",     "S
 /// Text may have a signature by chance, but no zero byte.
 bool is_binary(std::string_view beginning) noexcept {
   if (beginning.starts_with(kExportBegin)) return false;
-  return beginning.find('\0') != std::string_view::npos || beginning.starts_with("BZh");
+  return beginning.contains('\0') || beginning.starts_with("BZh");
 }
 
 std::string_view first_word(std::string_view text) noexcept { return text.substr(0, text.find_first_of(" \r\n")); }
@@ -70,7 +70,7 @@ bool has_redis_command_lines(std::string_view text) noexcept {
 }
 
 void refuse_redis_commands(std::string_view text, const RecordOptions& options) {
-  if (text.starts_with('*') && text.substr(0, 10).find("\n$") != std::string_view::npos)
+  if (text.starts_with('*') && text.substr(0, 10).contains("\n$"))
     refuse_file("it has commands of Redis. {}", kRedisDumpCure);
   if (!has_redis_command_lines(text)) return;
   refuse_file(

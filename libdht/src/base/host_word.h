@@ -19,7 +19,7 @@
 
 namespace dht::base {
 
-inline bool is_ipv6_host(std::string_view host) noexcept { return host.find(':') != std::string_view::npos; }
+inline bool is_ipv6_host(std::string_view host) noexcept { return host.contains(':'); }
 
 /// Returns one spelling for each host, so that a repeated host is noticed. Nullopt if the host is malformed.
 inline std::optional<std::string> canonical_host(const std::string& host) {

@@ -8,8 +8,6 @@ namespace dht::base {
 
 inline constexpr std::string_view kEntriesWereLost = "Entries were lost";
 
-inline bool reports_certain_loss(std::string_view notice) noexcept {
-  return notice.find(kEntriesWereLost) != std::string_view::npos;
-}
+inline bool reports_certain_loss(std::string_view notice) noexcept { return notice.contains(kEntriesWereLost); }
 
 }  // namespace dht::base

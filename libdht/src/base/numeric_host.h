@@ -8,7 +8,7 @@
 namespace dht::base {
 
 inline bool is_numeric_host(std::string_view host) noexcept {
-  return host.find(':') != std::string_view::npos || host.find_first_not_of("0123456789.") == std::string_view::npos;
+  return host.contains(':') || host.find_first_not_of("0123456789.") == std::string_view::npos;
 }
 
 }  // namespace dht::base

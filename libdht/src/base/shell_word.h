@@ -13,9 +13,7 @@ namespace dht::base {
 
 /// Adds quotes only where a shell needs them.
 inline std::string shell_word(const std::string& text) {
-  const auto is_plain = [](char c) {
-    return is_alphanumeric(c) || std::string_view("-_./:,@").find(c) != std::string_view::npos;
-  };
+  const auto is_plain = [](char c) { return is_alphanumeric(c) || std::string_view("-_./:,@").contains(c); };
   if (std::ranges::all_of(text, is_plain)) return text;
   std::string quoted = "'";
   for (const char c : text)

@@ -10,13 +10,9 @@
 namespace dht::base {
 
 /// True if the address, or any address of the list, has the scheme "https://" in any letter case.
-inline bool has_https_scheme(std::string_view addresses) {
-  return to_lower(addresses).find("https://") != std::string::npos;
-}
+inline bool has_https_scheme(std::string_view addresses) { return to_lower(addresses).contains("https://"); }
 
 /// The same for "http://", by which a user chooses plain text.
-inline bool has_http_scheme(std::string_view addresses) {
-  return to_lower(addresses).find("http://") != std::string::npos;
-}
+inline bool has_http_scheme(std::string_view addresses) { return to_lower(addresses).contains("http://"); }
 
 }  // namespace dht::base

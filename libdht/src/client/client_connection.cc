@@ -150,7 +150,7 @@ bool ClientConnection::decrypt(std::string_view ciphertext) {
   tls_->decrypt(ciphertext, plaintext);
   if (tls_->state() == TlsSession::State::failed) {
     const std::string reason = tls_->failure();
-    const char* const advice = reason.find("certificate") != std::string::npos
+    const char* const advice = reason.contains("certificate")
                                    ? "Check its certificate, and the authority in ClientOptions::tls"
                                    : "It must offer TLS 1.3, or TLS 1.2 with ECDHE and AES-GCM or ChaCha20";
     end({Errc::access_denied, "has failed in TLS: " + reason + ". " + advice});

@@ -16,7 +16,7 @@ constexpr std::size_t kLongestResponse = std::size_t{16} * 1024;
 constexpr std::string_view kHttpVersion = "HTTP/1.";
 constexpr std::string_view kEndOfHead = "\r\n\r\n";
 
-bool has(std::string_view text, std::string_view part) { return text.find(part) != std::string_view::npos; }
+bool has(std::string_view text, std::string_view part) { return text.contains(part); }
 
 /// Tells the errors of a server by their names in its JSON body, which are a stable part of the HTTP interface.
 Status refusal_in(std::string_view status, std::string_view head, std::string_view body) {

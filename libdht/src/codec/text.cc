@@ -67,7 +67,7 @@ std::string escape(std::string_view text, std::string_view also, bool escapes_st
   while (!text.empty()) {
     const auto [code, bytes] = take_character(text);
     const bool is_stray = escapes_stray_bytes && bytes.size() == 1 && code >= 0x80;
-    if (!is_stray && !controls_terminal(code) && also.find(bytes) == std::string_view::npos) {
+    if (!is_stray && !controls_terminal(code) && !also.contains(bytes)) {
       escaped.append(bytes);
       continue;
     }

@@ -25,7 +25,7 @@ struct Topic {
   /// About what a subscription to it costs. A compiled pattern has 32 bytes for each byte that it names.
   std::size_t memory_bytes() const noexcept {
     if (kind != TopicKind::pattern) return 3 * name.size() + 300;
-    return 3 * name.size() + 1200 + 32 * (name.find('[') == std::string::npos ? name.size() : 256);
+    return 3 * name.size() + 1200 + 32 * (name.contains('[') ? 256 : name.size());
   }
 };
 

@@ -9,7 +9,7 @@ namespace {
 std::string as_pattern(std::string_view text) {
   std::string pattern;
   for (const char byte : text) {
-    if (std::string_view("*?[]\\").find(byte) != std::string_view::npos) pattern += '\\';
+    if (std::string_view("*?[]\\").contains(byte)) pattern += '\\';
     pattern += byte;
   }
   return pattern;

@@ -37,8 +37,7 @@ rocksdb::IOStatus DescriptorFileSystem::NewWritableFile(const std::string& path,
                                                         rocksdb::IODebugContext* debug) {
   const auto open = [&] { return target()->NewWritableFile(path, options, made, debug); };
   // All writes wait while RocksDB creates one of these files.
-  if (path.ends_with(".log") || (path.ends_with(".dbtmp") && path.find("/OPTIONS-") != std::string::npos))
-    return open_with_spare(open);
+  if (path.ends_with(".log") || (path.ends_with(".dbtmp") && path.contains("/OPTIONS-"))) return open_with_spare(open);
   return open_waiting([&] {
     refill_spares();
     return open();

@@ -45,7 +45,7 @@ std::string describe_damage(std::string cause, std::uint64_t file_number) {
   cause = cause.substr(0, cause.find(" The file ")).substr(0, cause.find(" in file MANIFEST"));
   const std::string name = file_number == 0 ? "a table file" : fmt::format("{:06}.sst", file_number);
   const std::size_t offset = cause.rfind(" offset ");
-  if (cause.find("block checksum mismatch") != std::string::npos && offset != std::string::npos)
+  if (cause.contains("block checksum mismatch") && offset != std::string::npos)
     cause = "block checksum mismatch at" + cause.substr(offset, cause.find(" size", offset) - offset);
   erase_each(cause, name + ": ");
   return name + ": " + cause;

@@ -212,7 +212,7 @@ void append_connections(std::string& out, const Question& question, const Activi
     const Identity& identity = facts.identity;
     const std::string text =
         address_of(identity.host, facts.port) + ' ' + identity.account->token().name + ' ' + identity.name;
-    return text.find(question.match) == std::string::npos;
+    return !text.contains(question.match);
   });
   out += fmt::format(R"(,"connections":{})", all.size());
   append_largest(

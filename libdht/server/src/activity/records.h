@@ -88,7 +88,7 @@ struct Identity {
 
 /// Such as "10.0.0.7:4711" or "[::1]:4711".
 inline std::string address_of(const std::string& host, std::uint16_t port) {
-  return (host.find(':') == std::string::npos ? host : '[' + host + ']') + ':' + std::to_string(port);
+  return (host.contains(':') ? '[' + host + ']' : host) + ':' + std::to_string(port);
 }
 
 struct ConnectionFacts {

@@ -105,7 +105,7 @@ std::vector<ConfigLine> parse_config_file(std::string_view file) {
     const std::string_view visible = without_blanks(line);
     if (visible.empty() || visible.front() == '#' || visible.front() == ';') continue;
     const std::size_t equals = line.find('=');
-    if (equals == std::string_view::npos || line.find('\0') != std::string_view::npos)
+    if (equals == std::string_view::npos || line.contains('\0'))
       throw std::invalid_argument(fmt::format("line {}: the line is not of the form name = value", number));
     lines.push_back(
         to_config_line(number, without_blanks(line.substr(0, equals)), http::trim(line.substr(equals + 1))));

@@ -83,7 +83,7 @@ void check_wildcard_host(const dht::ServerOptions& options, const OptionSources&
 void warn_of_blank_in_prefix(const std::string& option, const std::vector<std::string>& prefixes,
                              std::vector<std::string>& warnings) {
   const auto found = std::ranges::find_if(prefixes, [](const std::string& prefix) {
-    return prefix.find_first_of(" \t") != std::string::npos || prefix.find("\u00a0") != std::string::npos;
+    return prefix.find_first_of(" \t") != std::string::npos || prefix.contains("\u00a0");
   });
   if (found == prefixes.end()) return;
   warnings.push_back(

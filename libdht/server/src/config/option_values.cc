@@ -57,7 +57,7 @@ std::string OptionValues::normalize(std::string_view option, std::string_view va
   if (value_name == "SECONDS") return normalize_duration(text, std::chrono::seconds(1));
   if (value_name == "MICROS") return normalize_duration(text, std::chrono::microseconds(1));
   if (value_name == "HOST:PORT") {
-    const auto address = text.find('/') == std::string::npos ? std::nullopt : dht::parse_address(text);
+    const auto address = text.contains('/') ? dht::parse_address(text) : std::nullopt;
     if (address && dht::base::has_https_scheme(text)) https_options_.emplace_back(option);
     if (address) text = to_string(*address);
   } else if (value_name != "NAME" && value_name != "HOST" && value_name != "LIST") {

@@ -28,7 +28,7 @@ constexpr std::uint64_t eight_digits(std::uint64_t number) noexcept {
   constexpr std::uint64_t kGroup = 100'000'000;
   const auto write = [&at](std::uint64_t digits, int skipped) {
     std::uint64_t text = (digits | 0x3030'3030'3030'3030) >> (8 * skipped);
-    if constexpr (std::endian::native == std::endian::big) text = __builtin_bswap64(text);
+    if constexpr (std::endian::native == std::endian::big) text = std::byteswap(text);
     std::memcpy(at, &text, sizeof text);
     at += 8 - skipped;
   };

@@ -50,7 +50,7 @@ void push_bit_library(lua_State* lua) {
   lua_newtable(lua);
   set_function(lua, "tobit", [](lua_State* l) { return push_bits(l, bits_argument(l, 1)); });
   set_function(lua, "bnot", [](lua_State* l) { return push_bits(l, ~bits_argument(l, 1)); });
-  set_function(lua, "bswap", [](lua_State* l) { return push_bits(l, __builtin_bswap32(bits_argument(l, 1))); });
+  set_function(lua, "bswap", [](lua_State* l) { return push_bits(l, std::byteswap(bits_argument(l, 1))); });
   set_function(lua, "band", combine_bits<std::bit_and<Bits>>);
   set_function(lua, "bor", combine_bits<std::bit_or<Bits>>);
   set_function(lua, "bxor", combine_bits<std::bit_xor<Bits>>);

@@ -49,8 +49,7 @@ const char* read_source(lua_State* lua, void* unread, std::size_t* size) {
 int describe_error(lua_State* lua) {
   constexpr int kLevelsOfOverflow = LUAI_MAXCCALLS - 10;
   lua_Debug frame{};
-  if (text_at(lua, 1).find("stack overflow") != std::string_view::npos &&
-      lua_getstack(lua, kLevelsOfOverflow, &frame) != 0)
+  if (text_at(lua, 1).contains("stack overflow") && lua_getstack(lua, kLevelsOfOverflow, &frame) != 0)
     Budget::of(lua).stop(ScriptEnd::too_deep);
   lua_createtable(lua, 2, 0);
   if (lua_istable(lua, 1)) {

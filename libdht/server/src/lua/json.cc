@@ -170,7 +170,7 @@ class JsonDecoder {
     token_begin_ = at_ += std::strspn(at_, " \t\r\n");
     const char first = *at_;
     if (first == '\0') return first;
-    if (std::string_view("{}[]:,").find(first) != std::string_view::npos) return *at_++;
+    if (std::string_view("{}[]:,").contains(first)) return *at_++;
     if (first == '"') return read_string(expected);
     if (take("true") || take("false")) {
       lua_pushboolean(lua_, first == 't' ? 1 : 0);

@@ -71,8 +71,7 @@ PatternMatcher::End PatternMatcher::match(std::size_t at, std::string_view rest,
       next = match_capture_again(at, rest);
     } else {
       const std::string_view set = take_set(rest);
-      if (!rest.empty() && std::string_view("*+-?").find(rest[0]) != std::string_view::npos)
-        return match_repeated(at, set, rest, depth + 1);
+      if (!rest.empty() && std::string_view("*+-?").contains(rest[0])) return match_repeated(at, set, rest, depth + 1);
       if (is_in_set_at(at, set)) next = at + 1;
     }
     if (!next) return std::nullopt;

@@ -76,7 +76,7 @@ constexpr MissingOption kMissingOptions[] = {
 bool looks_like_name(std::string_view word) noexcept {
   const std::string_view subcommand = word.starts_with("client|") ? word.substr(word.find('|') + 1) : word;
   return subcommand.size() <= kLongestLoggedName && std::ranges::all_of(word, [](char c) {
-           return (c >= 'a' && c <= 'z') || std::string_view("._-|").find(c) != std::string_view::npos;
+           return (c >= 'a' && c <= 'z') || std::string_view("._-|").contains(c);
          });
 }
 
@@ -85,7 +85,7 @@ std::string_view missing_feature_of(std::string_view command) {
   const std::string name = to_lower(excerpt_of(command));
   if (!looks_like_name(name)) return {};
   for (const CommandFamily& family : kMissingFamilies) {
-    if (family.commands.find(' ' + name + ' ') != std::string_view::npos) return family.feature;
+    if (family.commands.contains(' ' + name + ' ')) return family.feature;
   }
   return {};
 }

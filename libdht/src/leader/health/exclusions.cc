@@ -36,7 +36,7 @@ std::size_t most_excluded(const LeaderContext& at) {
 /// True if the member has asked to leave, and holds no partition. Only a member that is not down can leave.
 bool is_ready_to_leave(NodeId node, const LeaderContext& at) {
   const std::vector<NodeId> asking = at.waiting.nodes(wire::CallKind::leave);
-  return std::ranges::find(asking, node) != asking.end() && !holds_any_partition(*at.map, node);
+  return std::ranges::contains(asking, node) && !holds_any_partition(*at.map, node);
 }
 
 }  // namespace

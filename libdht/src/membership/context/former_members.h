@@ -29,7 +29,7 @@ class FormerMembers {
   }
 
   /// Also true for a node that has come back.
-  bool contains(NodeId node) const { return std::ranges::find(newest_last_, node) != newest_last_.end(); }
+  bool contains(NodeId node) const { return std::ranges::contains(newest_last_, node); }
 
  private:
   std::deque<NodeId> newest_last_;

@@ -15,7 +15,7 @@ void LinkProbes::on_tick(Duration elapsed, const std::vector<NodeId>& unresponsi
                          bool is_accused) {
   const ClusterMapPtr map = member_.map();
   const Instant now = member_.scheduler().now();
-  const auto is_unresponsive = [&](NodeId peer) { return std::ranges::find(unresponsive, peer) != unresponsive.end(); };
+  const auto is_unresponsive = [&](NodeId peer) { return std::ranges::contains(unresponsive, peer); };
   if (is_returning_) survey();
   std::erase_if(links_, [&](const auto& item) {
     const auto& [peer, link] = item;

@@ -36,7 +36,7 @@ std::optional<StaticRecord> decode_static_record(std::string_view bytes) {
 
 void refuse_static_entries(Storage& storage) {
   const std::vector<StoredPartitionId> stored = storage.stored();
-  if (std::ranges::find(stored, kStaticRecord) == stored.end()) return;
+  if (!std::ranges::contains(stored, kStaticRecord)) return;
   const auto record = decode_static_record(storage.open(kStaticRecord, {})->state());
   const auto has_entries = [&](const StoredPartitionId& place) {
     return record && place.cluster == record->cluster && storage.open(place, {})->statistics().entries != 0;

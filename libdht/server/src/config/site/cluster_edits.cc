@@ -90,7 +90,7 @@ Hosts hosts_in(const ClusterRecipe& recipe, const std::string& added = {}) {
 
 void certify(ClusterRecipe& recipe, const ClusterHost& host, std::set<std::string> names) {
   const std::string& authority = recipe.folders.at(std::string(kOperatorFolder))["authority-key.pem"];
-  if (authority.find("PRIVATE KEY") == std::string::npos)
+  if (!authority.contains("PRIVATE KEY"))
     throw std::invalid_argument("operator/authority-key.pem is missing or has no key, and only it can sign");
   const std::set<std::string> usual{host.address.host, "localhost", "127.0.0.1", "::1"};
   for (const std::string& name : names) {
@@ -136,7 +136,7 @@ void update_seeds(ClusterRecipe& recipe, const Hosts& hosts, const dht::Address&
   Folder& of_operator = recipe.folders.at(std::string(kOperatorFolder));
   if (!of_operator.contains("env")) return;
   std::string& environment = of_operator.at("env");
-  if (environment.find(kServers) == std::string::npos) return;
+  if (!environment.contains(kServers)) return;
   const std::size_t begin = environment.find(kServers) + kServers.size();
   std::string list = environment.substr(begin, environment.find_first_of(" \r\n", begin) - begin);
   const std::size_t quotes = std::erase(list, '\'') + std::erase(list, '"');

@@ -28,7 +28,7 @@ inline std::optional<std::string> why_no_command(std::string_view word) {
   if (std::ranges::count(kCommands, word) != 0 || word == "make-service-config") return std::nullopt;
   const std::string typed = dht::base::to_lower(word);
   const auto distance_to = [&typed](std::string_view command) -> std::size_t {
-    const bool is_part = typed.size() >= 4 && command.find(typed) != std::string_view::npos;
+    const bool is_part = typed.size() >= 4 && command.contains(typed);
     const bool has_same_noun = typed.ends_with(command.substr(command.rfind('-') + 1));
     return is_part || has_same_noun ? 0 : dht::base::edit_distance(typed, command);
   };

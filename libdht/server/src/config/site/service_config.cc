@@ -56,7 +56,7 @@ std::optional<std::string> service_path_for(const ConfigLine& line, const Servic
 /// Nullopt if quotes cannot keep the name.
 std::optional<std::string> name_as_written(const std::string& name) {
   const auto is_plain = [](char c) { return c > ' ' && c <= '~' && c != '#' && c != ';' && c != '\''; };
-  if (name.find('"') != std::string::npos) return std::nullopt;
+  if (name.contains('"')) return std::nullopt;
   return std::ranges::all_of(name, is_plain) ? name : '"' + name + '"';
 }
 

@@ -23,7 +23,7 @@ bool is_in_state(const dht::NodeRecord* node, dht::NodeState state) noexcept {
 
 void add_announced_name(AnnouncedNames& names, std::string_view name, std::size_t listed) {
   // Blanks separate the parts of an announcement.
-  if (name.size() > kLongestAnnouncedName || name.find(' ') != std::string_view::npos) return;
+  if (name.size() > kLongestAnnouncedName || name.contains(' ')) return;
   if (names.size() < listed + kMostAnnouncedNames) names.emplace(name);
 }
 

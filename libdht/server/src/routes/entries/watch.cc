@@ -38,7 +38,7 @@ void append_event_json(std::string& out, dht::WatchEvent event, bool with_value)
 }
 
 bool accepts_event_stream(const http::Request& request) {
-  return http::to_lower(request.field(http::Field::accept).value_or("")).find("text/event-stream") != std::string::npos;
+  return http::to_lower(request.field(http::Field::accept).value_or("")).contains("text/event-stream");
 }
 
 class WatchSource final : public http::BodySource {
