@@ -3,23 +3,26 @@
 #
 #   sh tests/install_gcc.sh DIRECTORY && PATH=DIRECTORY/bin:$PATH
 #
-# The compiler uses Debian's headers and libraries. Programs find its C++ library in DIRECTORY/conda/lib.
+# The compiler uses Debian's headers and libraries. Programs find its C++ library in DIRECTORY/lib.
 set -eu
 [ $# -eq 1 ] || { echo 'usage: sh tests/install_gcc.sh DIRECTORY' >&2 && exit 2; }
 command -v micromamba >/dev/null ||
   { echo 'Nothing was installed, because micromamba is missing. See https://mamba.readthedocs.io' >&2 && exit 1; }
-mkdir -p "$1/bin"
+mkdir -p "$1/bin" "$1/lib"
 prefix=$(realpath -- "$1")
 machine=$(uname -m)
 debian=$machine-linux-gnu
 
 micromamba create --quiet --yes --prefix "$prefix/conda" --override-channels --channel conda-forge gxx=16 </dev/null
-# With conda's own C library in its search path, the compiler would not link Debian's libraries.
-rm -r "${prefix:?}/conda/$machine-conda-linux-gnu/sysroot"
+# Otherwise programs would get conda's C library and zlib in place of Debian's.
+rm -r "${prefix:?}/conda/$machine-conda-linux-gnu/sysroot" "$prefix"/conda/lib/gcc/*/*/*specs
+ln -sf "$prefix"/conda/lib/libstdc++.so.6 "$prefix"/conda/lib/libgcc_s.so.1 "$prefix"/conda/lib/lib*san.so.? "$prefix/lib"
+printf '*link:\n+ -rpath %s\n' "$prefix/lib" >"$prefix/specs"
 for program in cc gcc c++ g++; do
   cat >"$prefix/bin/$program" <<END
 #!/bin/sh
-exec '$prefix/conda/bin/$program' --sysroot=/ -idirafter /usr/include/$debian -B/usr/lib/$debian "\$@"
+export LIBRARY_PATH="\${LIBRARY_PATH:+\$LIBRARY_PATH:}/usr/lib/$debian"
+exec '$prefix/conda/bin/$program' --sysroot=/ -idirafter /usr/include/$debian -specs='$prefix/specs' "\$@"
 END
   chmod +x "$prefix/bin/$program"
 done

@@ -23,7 +23,7 @@ RUN apt-get update && \
     apt-get install -y --no-install-recommends curl libfmt9 libjemalloc2 librocksdb7.8 libspdlog1.10 libgnutls30 \
       libcurl3-gnutls liblua5.1-0 libsimdjson14 && \
     rm -rf /var/lib/apt/lists/*
-COPY --from=build /opt/gcc/conda/lib/libstdc++.so.6 /opt/gcc/conda/lib/libgcc_s.so.1 /opt/gcc/conda/lib/
+COPY --from=build /opt/gcc/lib/libstdc++.so.6 /opt/gcc/lib/libgcc_s.so.1 /opt/gcc/lib/
 COPY --from=build /src/build/apps/dhtd/dhtd /src/build/apps/dht/dht /usr/local/bin/
 # A new volume gets the owner and the mode of its directory.
 # /etc/dhtd is for the credentials, which never belong into the image.

@@ -58,7 +58,7 @@ RULES = (
     Rule(("disks",), ("libdht/rocksdb", *below(CORE, "leader", "membership"), "tests/disks")),
     Rule(("files", "subproject", "macos"), ("meson.build", "meson_options.txt", "libdht/**meson.build")),
     Rule(("subproject",), ("libdht/cmake", "libdht/exports.map", "subprojects", "tests/consumer")),
-    Rule(("debian13",), ("apps/quickstart.sh", "tests/install.sh")),
+    Rule(("debian13",), ("apps/quickstart.sh", "tests/install.sh", "tests/install_gcc.sh")),
     Rule(("debian13", "macos", "arm64", "rocksdb", "newest"), ("tests/systems",)),
     Rule(("pgo", "first_year", "subproject"), ("tests/package",)),
     Rule(("files", "headers"), ("tests/structure",)),

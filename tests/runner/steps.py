@@ -88,7 +88,7 @@ BEFORE_A_RELEASE = (
     Step("subproject", "libdht as a Meson subproject and by FetchContent, built by clang; the shared libraries"),
     Step("pgo", "the profile-guided Debian package; as root, a cluster from it"),
     Step("first_year", "as root, an operator's first year and its slips, on hosts with systemd and ssh"),
-    Step("debian13", "as root, the quickstart in a bare Debian 13"),
+    Step("debian13", "as root, the quickstart in a bare Debian 13; needs micromamba"),
     Step("macos", "client, node and fakes compile and link for macOS; needs micromamba"),
     Step("arm64", "their unit tests under qemu, with musl and libc++; the server compiles; needs micromamba"),
     Step("rocksdb", "the durable storage with other versions of RocksDB; needs micromamba"),

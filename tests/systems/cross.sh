@@ -30,7 +30,7 @@ wrap_version() { sed -n 's/^directory = .*-//p' "subprojects/$1.wrap"; }
 # fmt and spdlog have the versions of their wraps. Debian 12's Meson does not know the linker of zig.
 provide_tools() {
   sh tests/provide.sh "$step"
-  set -- zig=0.15.2 meson=1.10.2 asio=1.36.0 doctest=2.5.1 "fmt=$(wrap_version fmt)" "spdlog=$(wrap_version spdlog)"
+  set -- zig=0.15.2 meson=1.12.0 asio=1.36.0 doctest=2.5.2 "fmt=$(wrap_version fmt)" "spdlog=$(wrap_version spdlog)"
   [ "$(cat "$tools/packages" 2>/dev/null)" != "$*" ] || return 0
   rm -rf "$work"
   micromamba create --quiet --yes --prefix "$tools" --override-channels --channel conda-forge "$@" </dev/null

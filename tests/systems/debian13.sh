@@ -1,10 +1,12 @@
 #!/bin/sh
-# Runs apps/quickstart.sh in a bare Debian 13: it installs its packages, builds, starts three nodes and stops them.
+# Runs apps/quickstart.sh in a bare Debian 13 with GCC 16: it installs its packages, builds, starts three nodes and
+# stops them.
 #
 #   sh tests/systems/debian13.sh
 #
 # CXXFLAGS is passed to the build.
-# Without root the check is skipped (exit code 77). The system is in build/debian13, and is removed when the check has passed.
+# Without root or micromamba the check is skipped (exit code 77). The system is in build/debian13, and is removed when
+# the check has passed.
 set -eu
 root=$(CDPATH='' cd -- "$(dirname -- "$0")/../.." && pwd)
 cd "$root"
@@ -12,6 +14,7 @@ cd "$root"
 . tests/install.sh
 work=$root/build/debian13
 system=$work/system
+gcc=$work/gcc
 
 fail() {
   echo "debian13: FAILED: $*" >&2
@@ -49,14 +52,18 @@ in_system() {
     mount --rbind /dev "$2/dev"
     shift
     exec chroot "$@"' sh "$own_network" "$system" \
-    env -i --chdir=/src HOME=/root PATH=/usr/sbin:/usr/bin CXXFLAGS="${CXXFLAGS:-}" \
+    env -i --chdir=/src HOME=/root PATH="$gcc/bin:/usr/sbin:/usr/bin" CXXFLAGS="${CXXFLAGS:-}" \
     ${http_proxy:+"http_proxy=$http_proxy"} ${https_proxy:+"https_proxy=$https_proxy"} sh -ec "$2" </dev/null
 }
 
 # Only this part needs the network: the quickstart installs its packages.
 set_up() {
   make_bare_system
-  mkdir "$system/src"
+  # The compiler must have the same path in the system.
+  rm -rf "$gcc"
+  sh tests/install_gcc.sh "$gcc"
+  mkdir -p "$system/src" "$system$work"
+  mv "$gcc" "$system$gcc"
   tar -xf "$work/checkout.tar" -C "$system/src"
   in_system host 'sh apps/quickstart.sh setup' || fail 'the quickstart could not set up its build'
 }
@@ -76,6 +83,10 @@ if [ "$(id -u)" -ne 0 ] || ! unshare --mount --net true 2>/dev/null; then
   echo 'SKIPPED: a bare system needs root, with the right to make namespaces.'
   exit 77
 fi
+command -v micromamba >/dev/null || {
+  echo 'SKIPPED: micromamba is missing. Install it from https://mamba.readthedocs.io'
+  exit 77
+}
 # shellcheck disable=SC2086,SC2154  # a list from tests/install.sh
 install_packages $packages_to_bootstrap
 mkdir -p "$work"
