@@ -427,7 +427,9 @@ class Node final : public Table {
   void do_expect(std::span<const std::string_view> keys) override;
   std::string do_explain(std::error_code error) const override;
   Scheduler* do_time_source() override;
-  bool do_is_private_copy() const override { return has_left(); }
+  // No override may be inline. g++ guesses the target of a virtual call, and a program with only dht-client would then
+  // refer to the node.
+  bool do_is_private_copy() const override;
   bool runs_on_this_thread() const noexcept override;
 
   std::unique_ptr<Impl> impl_;

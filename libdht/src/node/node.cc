@@ -231,6 +231,8 @@ std::string Node::do_explain(std::error_code error) const {
   return node::why_not_ready(status()) + " Call wait_until_ready() before the first operation";
 }
 
+bool Node::do_is_private_copy() const { return has_left(); }
+
 Scheduler* Node::do_time_source() { return &impl_->scheduler(); }
 
 bool Node::runs_on_this_thread() const noexcept { return impl_->runs_on_this_thread(); }
