@@ -124,6 +124,10 @@ barely_optimized = rarely_run == ['optimization=1'] ? ['optimization=g'] : rarel
 # on which the simulator and the scenarios spend little time. The fuzz targets need its speed.
 is_address_sanitized = get_option('b_sanitize').contains('address')
 rarely_simulated = is_address_sanitized and not get_option('fuzz') ? ['optimization=0'] : []
+if builds_tests and is_address_sanitized and cpp.get_id() == 'clang'
+  # This check takes too long for each change. The step asan_gcc has it.
+  add_project_arguments('-fsanitize-address-use-after-return=never', language: 'cpp')
+endif
 
 # For code that parses input. The fuzz targets link the same objects as the tests.
 fuzzed = get_option('fuzz') ? ['-fsanitize=fuzzer-no-link'] : []

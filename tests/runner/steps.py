@@ -24,10 +24,8 @@ RELEASE = Build("release", (*COMMON, "--native-file=tests/gcc.ini", "--buildtype
                             "-Dexamples=true", "-Dall_checks=true"), 2)
 # Built by clang, so that both compilers see every file. Undefined behaviour must end the program, or the test would
 # pass. The check vptr opens pipes, and so reports false errors in the test that runs out of file descriptors.
-# The check for a use after return takes too long for each change; the step asan_gcc has it.
 ASAN = Build("asan", (*SANITIZED, "--native-file=tests/clang.ini", "-Db_sanitize=address,undefined", "-Db_lundef=false",
-                      "-Dcpp_args=-g1 -fno-sanitize=vptr -fno-sanitize-recover=all "
-                      "-fsanitize-address-use-after-return=never"), 8)
+                      "-Dcpp_args=-g1 -fno-sanitize=vptr -fno-sanitize-recover=all"), 8)
 # A build of its own, because the fuzzer's instrumentation slows all other tests down.
 FUZZ = Build("fuzz", (*ASAN.options, "-Dfuzz=true"), 8)
 TSAN = Build("tsan", (*SANITIZED, "--native-file=tests/gcc.ini", "-Db_sanitize=thread", "-Dcpp_args=-g1"), 8)
