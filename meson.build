@@ -106,6 +106,10 @@ if builds_tests
   if not doctest_header_dep.found()
     doctest_header_dep = cpp.has_header('doctest/doctest.h') ? declare_dependency() : dependency('doctest')
   endif
+  if cpp.get_id() == 'clang'
+    # doctest uses __COUNTER__, and Debian's version includes <ciso646>.
+    add_project_arguments(cpp.get_supported_arguments('-Wno-c2y-extensions', '-Wno-#warnings'), language: 'cpp')
+  endif
 endif
 
 # Most of the time of a compilation goes into headers, so most targets are compiled several files at a time. libdht
