@@ -46,8 +46,11 @@ struct RunningDeletion : HeldDouble {
   }
 
   std::string end_erases(std::error_code error = {}) {
-    for (dht::TransactionHandler& handler : std::exchange(table.transactions, {}))
-      handler(error, error ? dht::TransactionResult{} : dht::TransactionResult{.steps = {{.existed = true}}});
+    for (dht::TransactionHandler& handler : std::exchange(table.transactions, {})) {
+      dht::TransactionResult result;
+      if (!error) result.steps.push_back({.existed = true});
+      handler(error, std::move(result));
+    }
     return wire.receive();
   }
 };
