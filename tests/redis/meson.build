@@ -19,7 +19,7 @@ test('redis_sentinel_clients', system_python, args: ['-B', files('sentinel_clien
 # Its many interpreters need the whole machine.
 if hiredis_dep.found()
   use_hiredis = executable('use_hiredis', 'clients/use_hiredis.c', dependencies: hiredis_dep,
-                           override_options: ['c_std=gnu11', 'unity=off'])
+                           override_options: 'unity=off')
   test('redis_run_clients', system_python, args: ['-B', files('run_clients.py'), dhtd_exe], depends: use_hiredis,
        is_parallel: false, kwargs: long_redis_test)
 else

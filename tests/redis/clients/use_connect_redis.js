@@ -1,6 +1,7 @@
 // Sessions of Express in connect-redis. A key is the id of a session.
 const { equal } = require('node:assert/strict');
-const { RedisStore } = require('connect-redis');
+// The package exports only for `import`, which does not look in NODE_PATH.
+const { RedisStore } = require(`${process.env.NODE_PATH}/connect-redis/dist/connect-redis.js`);
 const express = require('express');
 const session = require('express-session');
 const { createClient } = require('redis');

@@ -1,4 +1,4 @@
-// node-redis over RESP 3. The libraries on top of node-redis use RESP 2.
+// node-redis over RESP 3.
 const { deepEqual, rejects } = require('node:assert/strict');
 const { createClient, WatchError } = require('redis');
 const { serve, url } = require('./serve');

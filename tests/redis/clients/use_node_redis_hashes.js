@@ -3,7 +3,7 @@ const { deepEqual } = require('node:assert/strict');
 const { createClient } = require('redis');
 const { serve, url } = require('./serve');
 
-const client = createClient({ url });
+const client = createClient({ url, RESP: 2 });
 
 async function check() {
   await client.connect();
