@@ -11,7 +11,8 @@ if not is_linux and host_machine.system() != 'darwin'
 endif
 
 cpp = meson.get_compiler('cpp')
-oldest_compiler = {'gcc': '16', 'clang': '20'}.get(cpp.get_id(), '0')
+# Apple's clang has version numbers of its own, so there the standard library decides.
+oldest_compiler = {'gcc': '16', 'clang': is_linux ? '20' : '0'}.get(cpp.get_id(), '0')
 if cpp.version().version_compare('<' + oldest_compiler)
   error('libdht needs g++ 16 or clang 20, or newer, but the compiler is @0@ @1@.'.format(cpp.get_id(), cpp.version()),
         'Name a newer compiler in CC and CXX. libdht/doc/reference/install.md says how to get one.')

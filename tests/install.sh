@@ -119,10 +119,16 @@ install_for_build() {
   return 1
 }
 
-# Debian's own Node.js is too old, so none is installed.
+# Debian's own Node.js and CMake are too old, so they are not installed.
 require_node() {
   node -e 'process.exit(Number(parseInt(process.versions.node) < 26))' 2>/dev/null && return
   echo 'These checks need Node.js 26 or newer, with npm. Put it into the PATH.' >&2
+  return 1
+}
+
+require_cmake() {
+  echo 'cmake_minimum_required(VERSION 4.4)' | cmake -P /dev/stdin 2>/dev/null && return
+  echo 'These checks need CMake 4.4 or newer. Put it into the PATH.' >&2
   return 1
 }
 

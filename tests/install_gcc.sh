@@ -18,11 +18,21 @@ micromamba create --quiet --yes --prefix "$prefix/conda" --override-channels --c
 rm -r "${prefix:?}/conda/$machine-conda-linux-gnu/sysroot" "$prefix"/conda/lib/gcc/*/*/*specs
 ln -sf "$prefix"/conda/lib/libstdc++.so.6 "$prefix"/conda/lib/libgcc_s.so.1 "$prefix"/conda/lib/lib*san.so.? "$prefix/lib"
 printf '*link:\n+ -rpath %s\n' "$prefix/lib" >"$prefix/specs"
+ln -sf "$prefix"/conda/bin/gcc-ar "$prefix"/conda/bin/gcc-nm "$prefix"/conda/bin/gcc-ranlib "$prefix/bin"
+
+# wrap NAME COMMAND
+wrap() {
+  printf '#!/bin/sh\nexec %s "$@"\n' "$2" >"$prefix/bin/$1"
+  chmod +x "$prefix/bin/$1"
+}
+
 for program in cc gcc c++ g++; do
-  cat >"$prefix/bin/$program" <<END
-#!/bin/sh
-export LIBRARY_PATH="\${LIBRARY_PATH:+\$LIBRARY_PATH:}/usr/lib/$debian"
-exec '$prefix/conda/bin/$program' --sysroot=/ -idirafter /usr/include/$debian -specs='$prefix/specs' "\$@"
-END
-  chmod +x "$prefix/bin/$program"
+  wrap "$program" "env LIBRARY_PATH=\"\${LIBRARY_PATH:+\$LIBRARY_PATH:}/usr/lib/$debian\" '$prefix/conda/bin/$program' \
+--sysroot=/ -idirafter /usr/include/$debian -specs='$prefix/specs'"
 done
+
+# The clang of the tests must use the same C++ library.
+library=--gcc-install-dir=$(dirname -- "$("$prefix/bin/gcc" -print-libgcc-file-name)")
+printf '"%s"\n' "$library" "-Wl,-rpath,$prefix/lib" >"$prefix/clang.cfg"
+for program in clang-22 clang++-22; do wrap "$program" "/usr/bin/$program --config='$prefix/clang.cfg'"; done
+wrap clang-tidy-22 "/usr/bin/clang-tidy-22 --extra-arg='$library'"

@@ -130,8 +130,9 @@ for step in "$@"; do
     lint) install_npm_packages tests/lint build/lint && provide_ruff ;;
     manual) require_node ;;
     newest) provide_newest_packages ;;
-    package) provide_newest_libraries ;;
+    package) require_cmake && provide_newest_libraries ;;
     redis_long) install_npm_packages tests/redis/clients build/redis && provide_traefik ;;
+    subproject) require_cmake ;;
     ui | ui_long) install_npm_packages tests/ui build/ui ;;
   esac || failed=1
 done

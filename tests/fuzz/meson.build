@@ -3,7 +3,7 @@
 #   meson test -C build-fuzz --suite fuzz
 if get_option('fuzz')
   if cpp.get_id() != 'clang' or get_option('b_sanitize') != 'address,undefined'
-    error('The fuzz targets need clang (libFuzzer) and its sanitizers: set CC=clang, CXX=clang++ and',
+    error('The fuzz targets need clang (libFuzzer) and its sanitizers: set CC=clang-22, CXX=clang++-22 and',
           '-Db_sanitize=address,undefined')
   endif
 

@@ -14,7 +14,7 @@ tree=$output/dhtd-scratch
 cd "$root"
 . tests/install.sh
 # shellcheck disable=SC2086
-install_packages $packages_to_build $packages_to_package
+install_for_build $packages_to_package
 
 version=$(sed -n "s/^  version: '\(.*\)',$/\1/p" meson.build)
 changed=${SOURCE_DATE_EPOCH:-$(git log -1 --format=%ct 2>/dev/null || date +%s)}
