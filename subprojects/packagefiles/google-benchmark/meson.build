@@ -8,6 +8,6 @@ foreach name : ['benchmark', 'benchmark_api_internal', 'benchmark_name', 'benchm
 endforeach
 headers_dep = declare_dependency(include_directories: include_directories('include', is_system: true),
                                  compile_args: '-DBENCHMARK_STATIC_DEFINE', dependencies: dependency('threads'))
-benchmark_lib = static_library('benchmark', sources, dependencies: headers_dep,
+benchmark_lib = static_library('google_benchmark', sources, dependencies: headers_dep,
                                override_options: ['warning_level=0', 'werror=false', 'unity=off'])
 google_benchmark_dep = declare_dependency(link_with: benchmark_lib, dependencies: headers_dep)
