@@ -174,7 +174,7 @@ TEST_CASE("batches: a power cut at any byte of a batch keeps the synced writes, 
   };
   const auto synced = write_round("old");
   const auto written = write_round("new");
-  const std::string log = trial.largest(".log").filename();
+  const std::string log = trial.newest_log().filename();
   trial.crash();
   std::string state;
   for (std::size_t lost = written.at(log).size() - synced.at(log).size() + 1; lost-- > 0;) {

@@ -74,7 +74,7 @@ TEST_CASE("an incomplete end of the log that was never synced is left out") {
   Trial trial;
   trial.options.sync_answers = false;  // so that writes reach the file without a sync
   fill_log(trial);
-  const std::uint64_t synced = std::filesystem::file_size(trial.largest(".log"));
+  const std::uint64_t synced = std::filesystem::file_size(trial.newest_log());
   std::filesystem::remove_all(trial.path());
   trial.open();
   {

@@ -42,9 +42,9 @@ struct LargeEntry {
     }
   }
   std::uint64_t logged_bytes_of(int edits) {
-    const std::uint64_t before = std::filesystem::file_size(trial.largest(".log"));
+    const std::uint64_t before = std::filesystem::file_size(trial.newest_log());
     edit(edits);
-    return std::filesystem::file_size(trial.largest(".log")) - before;
+    return std::filesystem::file_size(trial.newest_log()) - before;
   }
   void reopen() {
     partition.reset();

@@ -32,7 +32,7 @@ TEST_CASE("sync number: the loss of the last synced batch is noticed, and the lo
   for (const SyncNumber last : {SyncNumber::omit, SyncNumber::append}) {
     Trial trial;
     trial.options.sync_answers = false;  // so that writes reach the file without a sync
-    const auto log_bytes = [&] { return files_in(trial.path()).at(trial.largest(".log").filename()); };
+    const auto log_bytes = [&] { return files_in(trial.path()).at(trial.newest_log().filename()); };
     std::string before_last;
     std::string synced;
     {

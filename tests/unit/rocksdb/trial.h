@@ -154,6 +154,15 @@ class Trial {
     REQUIRE_FALSE(found.empty());
     return found;
   }
+
+  /// The log that an open storage writes. An older one may be larger, until it is deleted in the background.
+  std::filesystem::path newest_log() const {
+    std::filesystem::path found;
+    for (const auto& entry : std::filesystem::directory_iterator(path()))
+      if (entry.path().extension() == ".log" && entry.path() > found) found = entry.path();
+    REQUIRE_FALSE(found.empty());
+    return found;
+  }
 };
 
 }  // namespace dht::testing
