@@ -27,7 +27,7 @@ class LintTest(unittest.TestCase):
         for config in (".clang-tidy", ".mypy.ini", ".ruff.toml", ".shellcheckrc"):
             shutil.copy(ROOT / config, self.root)
         unity = {"directory": str(self.root / "build"), "file": "a.p/a-unity0.cpp", "output": "a.p/a.o",
-                 "command": "c++ -I../libdht/include -DFROM_BUILD -std=c++23 -Werror -Wno-subobject-linkage -c a-unity0.cpp"}
+                 "command": "c++ -I../libdht/include -DFROM_BUILD -std=c++23 -Werror -Wno-restrict -c a-unity0.cpp"}
         self.write({exemptions.LIST: "\n".join(originals) + "\n", "build/compile_commands.json": json.dumps([unity]),
                     "build/a.p/a-unity0.cpp": f"#include<{self.root}/new/a.cc>\n"})
 

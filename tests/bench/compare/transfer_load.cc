@@ -23,13 +23,13 @@
 #include "banks.h"
 #include "mixed_load/options.h"
 #include "mixed_load/sockets.h"
+#include "turn_clock.h"
 
 namespace {
 
 using banks::Bank;
-using Clock = std::chrono::steady_clock;
-
-double seconds_since(Clock::time_point begin) { return std::chrono::duration<double>(Clock::now() - begin).count(); }
+using turn_clock::Clock;
+using turn_clock::seconds_since;
 
 class TransferLoad {
  public:

@@ -21,12 +21,12 @@
 #include "mixed_load/options.h"
 #include "mixed_load/sockets.h"
 #include "tls_clients.h"
+#include "turn_clock.h"
 
 namespace {
 
-using Clock = std::chrono::steady_clock;
-
-double seconds_since(Clock::time_point begin) { return std::chrono::duration<double>(Clock::now() - begin).count(); }
+using turn_clock::Clock;
+using turn_clock::seconds_since;
 
 class ZipfLoad {
  public:
