@@ -16,19 +16,17 @@ constexpr std::size_t kLongestResponse = std::size_t{16} * 1024;
 constexpr std::string_view kHttpVersion = "HTTP/1.";
 constexpr std::string_view kEndOfHead = "\r\n\r\n";
 
-bool has(std::string_view text, std::string_view part) { return text.contains(part); }
-
 /// Tells the errors of a server by their names in its JSON body, which are a stable part of the HTTP interface.
 Status refusal_in(std::string_view status, std::string_view head, std::string_view body) {
-  if (has(body, "\"unauthorized\"")) {
-    return {Errc::access_denied, has(body, "requires a token")
+  if (body.contains("\"unauthorized\"")) {
+    return {Errc::access_denied, body.contains("requires a token")
                                      ? "requires a token. Set ClientOptions::token"
                                      : "does not know the token. Ask the operator for a valid one"};
   }
-  if (has(body, "\"tls_required\"")) return {Errc::access_denied, "requires TLS. Set ClientOptions::tls"};
-  if (has(body, "\"protected\""))
+  if (body.contains("\"tls_required\"")) return {Errc::access_denied, "requires TLS. Set ClientOptions::tls"};
+  if (body.contains("\"protected\""))
     return {Errc::access_denied, "serves only clients on its own machine. Start it with --tokens, or with --insecure"};
-  if (has(body, "\"overloaded\"")) return {Errc::overloaded, "has too many connections (option --max-connections)"};
+  if (body.contains("\"overloaded\"")) return {Errc::overloaded, "has too many connections (option --max-connections)"};
   const std::string line = net::printable_start(head);
   if (status.starts_with('5')) return {Errc::unreachable, fmt::format("is not available: it answered \"{}\"", line)};
   if (status == "426")
@@ -64,8 +62,8 @@ std::optional<UpgradeResult> read_upgrade_response(std::string_view bytes, bool 
   const std::string_view head = bytes.substr(0, end);
   const std::string_view body = bytes.substr(end + kEndOfHead.size());
   const std::string_view status = head.substr(std::min(head.size(), kHttpVersion.size() + 2), 3);
-  if (status == "101" && has(head, wire::kClientUpgrade)) return UpgradeResult{{}, end + kEndOfHead.size()};
-  if (has(head, "application/json") && !has(body, "}") && !is_final) return std::nullopt;
+  if (status == "101" && head.contains(wire::kClientUpgrade)) return UpgradeResult{{}, end + kEndOfHead.size()};
+  if (head.contains("application/json") && !body.contains("}") && !is_final) return std::nullopt;
   return UpgradeResult{refusal_in(status, head, body)};
 }
 
