@@ -13,7 +13,6 @@ import tempfile
 from collections.abc import Iterator
 from pathlib import Path
 
-# tests/provide.sh says why.
 PROGRAM = "clang-tidy-22"
 UNITY_FILE = re.compile(r"-unity\d+\.cpp$")
 UNITY_INCLUDE = re.compile(r"^#include ?<(.+)>$", re.MULTILINE)
