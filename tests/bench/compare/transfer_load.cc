@@ -20,16 +20,16 @@
 
 #include <fmt/format.h>
 
+#include "../../integration/support/deadline.h"
 #include "banks.h"
 #include "mixed_load/options.h"
 #include "mixed_load/sockets.h"
-#include "turn_clock.h"
 
 namespace {
 
 using banks::Bank;
-using turn_clock::Clock;
-using turn_clock::seconds_since;
+using Clock = std::chrono::steady_clock;
+using dht::integration::seconds_since;
 
 class TransferLoad {
  public:

@@ -18,15 +18,15 @@
 
 #include <fmt/format.h>
 
+#include "../../integration/support/deadline.h"
 #include "mixed_load/options.h"
 #include "mixed_load/sockets.h"
 #include "tls_clients.h"
-#include "turn_clock.h"
 
 namespace {
 
-using turn_clock::Clock;
-using turn_clock::seconds_since;
+using Clock = std::chrono::steady_clock;
+using dht::integration::seconds_since;
 
 class ZipfLoad {
  public:
