@@ -19,8 +19,6 @@
 
 namespace dht::base {
 
-inline bool is_ipv6_host(std::string_view host) noexcept { return host.contains(':'); }
-
 /// Returns one spelling for each host, so that a repeated host is noticed. Nullopt if the host is malformed.
 inline std::optional<std::string> canonical_host(const std::string& host) {
   if (!is_numeric_host(host)) return is_alphanumeric(host.front()) ? std::optional(to_lower(host)) : std::nullopt;

@@ -10,6 +10,8 @@
 #include <string>
 #include <string_view>
 
+#include <dht/types.h>
+
 #include "access/account.h"
 #include "access/shown_text.h"
 #include "base/accounting/delays.h"
@@ -88,7 +90,7 @@ struct Identity {
 
 /// Such as "10.0.0.7:4711" or "[::1]:4711".
 inline std::string address_of(const std::string& host, std::uint16_t port) {
-  return (host.contains(':') ? '[' + host + ']' : host) + ':' + std::to_string(port);
+  return dht::to_string(dht::Address{host, port});
 }
 
 struct ConnectionFacts {

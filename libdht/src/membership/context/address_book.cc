@@ -4,10 +4,12 @@
 #include <cstddef>
 #include <iterator>
 
+#include "base/numeric_host.h"
+
 namespace dht::cluster {
 
 bool are_several_nodes(const std::vector<Address>& resolved) {
-  const auto is_ipv6 = [](const Address& address) { return address.host.contains(':'); };
+  const auto is_ipv6 = [](const Address& address) { return base::is_ipv6_host(address.host); };
   const std::ptrdiff_t ipv6 = std::ranges::count_if(resolved, is_ipv6);
   return ipv6 > 1 || std::ssize(resolved) - ipv6 > 1;
 }
