@@ -30,11 +30,15 @@ wrap_version() { sed -n 's/^directory = .*-//p' "subprojects/$1.wrap"; }
 # fmt and spdlog have the versions of their wraps. Debian 12's Meson does not know the linker of zig.
 provide_tools() {
   sh tests/provide.sh "$step"
-  set -- zig=0.15.2 meson=1.12.0 asio=1.36.0 doctest=2.5.2 "fmt=$(wrap_version fmt)" "spdlog=$(wrap_version spdlog)"
-  [ "$(cat "$tools/packages" 2>/dev/null)" != "$*" ] || return 0
+  set -- zig=0.15.2 meson=1.12.0 asio=1.36.0 doctest=2.5.2 "fmt=$(wrap_version fmt)"
+  spdlog=spdlog=$(wrap_version spdlog)
+  [ "$(cat "$tools/packages" 2>/dev/null)" != "$* $spdlog" ] || return 0
   rm -rf "$work"
   micromamba create --quiet --yes --prefix "$tools" --override-channels --channel conda-forge "$@" </dev/null
-  echo "$*" >"$tools/packages"
+  # The package asks for the fmt of its binary, but only its headers are used.
+  micromamba create --quiet --yes --prefix "$work/spdlog" --override-channels --channel conda-forge --no-deps \
+    "$spdlog" </dev/null
+  echo "$* $spdlog" >"$tools/packages"
 }
 
 # add_package NAME VERSION CFLAGS HEADER...: lets the cross build find these headers, without those of glibc.
@@ -104,7 +108,7 @@ check_arm64() {
     -Dcpp_link_args=-Wl,-z,stack-size=131072
   "$tools/bin/meson" compile -C "$build" -j "$jobs" dht-server
   # Only this file uses spdlog. It shows that the versions of the wraps fit together.
-  ln -sf "$tools/include/spdlog" "$sysroot/include"
+  ln -sf "$work/spdlog/include/spdlog" "$sysroot/include"
   "$tools/bin/zig" c++ -target "$target" -std=c++23 -g0 -DSPDLOG_FMT_EXTERNAL -isystem "$sysroot/include" \
     -Ilibdht/include -Ilibdht/server/include -c apps/dhtd/log.cc -o "$build/log.o"
 
