@@ -91,8 +91,20 @@ END
 }
 
 check_macos() {
+  # macOS has this library, but zig lacks its description.
+  mkdir -p "$sysroot/lib"
+  cat >"$sysroot/lib/libiconv.tbd" <<END
+--- !tapi-tbd
+tbd-version: 4
+targets: [ arm64-macos ]
+install-name: '/usr/lib/libiconv.2.dylib'
+exports:
+  - targets: [ arm64-macos ]
+    symbols: [ _iconv, _iconv_close, _iconv_open ]
+...
+END
   # The shared libraries show that no symbol is missing, even if no example uses it.
-  set_up -Ddefault_library=shared -Dexamples=true
+  set_up -Ddefault_library=shared -Dexamples=true -Dcpp_link_args="-L$sysroot/lib"
   "$tools/bin/meson" compile -C "$build" -j "$jobs" dht-testing example_client example_own_loop example_three_lines
 }
 
