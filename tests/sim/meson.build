@@ -30,6 +30,8 @@ if not is_sanitized
   test('sim_seed_return', sim, args: ['--first', '109003396', '--runs', '1'], suite: 'sim')
   # This found a copy to a full disk that was repeated for ever.
   test('sim_seed_room', sim, args: ['--kind', 'room', '--first', '1363178113640', '--runs', '1'], suite: 'sim')
+  # A damaged last copy below the minimum is served when the operator has followed the status.
+  test('sim_seed_damage', sim, args: ['--kind', 'damage', '--first', '1056628703460', '--runs', '1'], suite: 'sim')
   # These found an election that passed over the only voter with the chosen map.
   foreach seed : ['1363178101353', '1363178103899']
     test('sim_seed_disks_' + seed, sim, args: ['--kind', 'disks', '--first', seed, '--runs', '1'], suite: 'sim')

@@ -12,6 +12,7 @@
 
 #include "difference_run.h"
 #include "log_watch.h"
+#include "map/copy_rules.h"
 #include "network_faults.h"
 #include "observer.h"
 #include "patch_run.h"
@@ -138,11 +139,19 @@ class DamageRun {
         return check_no_flip_is_left();
       const auto is_last = [](const CopyFault& fault) { return fault.stage == CopyFault::Stage::last_copy; };
       last_copy_leases = std::ranges::any_of(status.copy_faults, is_last) ? last_copy_leases + 1 : 0;
-      if (may_have_last_copy && last_copy_leases == kLastCopyLeases) return;
+      if (may_have_last_copy && last_copy_leases == kLastCopyLeases) return lower_minimum();
       if (std::ranges::any_of(status.copy_faults, [this](const CopyFault& fault) { return follow(fault); }))
         world_.cluster().run_for(plan_.lease());
     }
     findings_.add({Ending::stall, "damage is repaired", obstacle, {}});
+  }
+
+  /// A partition below the minimum is not served, so the status asks for this before a salvage.
+  void lower_minimum() {
+    if (cluster::count_short_partitions(*world_.newest_map()) == 0) return;
+    trace_.line("the operator lowers the minimum of copies to 1");
+    const PendingStatus lowered = world_.cluster().set_copies(any_member(), {.min_copies = 1});
+    world_.cluster().run_until([&] { return lowered.is_done(); }, plan_.lease() * kMostLeases);
   }
 
   std::vector<NodeStatus> statuses() {
