@@ -22,6 +22,8 @@ if not is_sanitized
   foreach seed : ['7003182', '743044902612', '743044902942']
     test('sim_seed_skews_' + seed, sim, args: ['--kind', 'skews', '--first', seed, '--runs', '1'], suite: 'sim')
   endforeach
+  # The rest of a join, which was put off at a full disk, is no exchange.
+  test('sim_seed_skews_join', sim, args: ['--kind', 'skews', '--first', '1056628702653', '--runs', '1'], suite: 'sim')
   test('sim_failovers', sim, args: ['--kind', 'failovers', '--runs', '200'], suite: 'sim', timeout: 300)
   test('sim_rollouts', sim, args: ['--kind', 'rollouts', '--runs', '60'], suite: 'sim', timeout: 300)
   test('sim_reads', sim, args: ['--kind', 'reads', '--runs', '100'], suite: 'sim', timeout: 300)

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <chrono>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -272,13 +273,32 @@ class RoomRun {
     return findings_.empty();
   }
 
-  /// Members in memory get their shares only when a disk is full. That is a join, so the watch begins anew after it.
+  /// True if a member takes up a copy that was given up before the watch, which the leader puts off for many leases.
+  bool resumes_copies(const ClusterMap& map) {
+    bool resumes = false;
+    for (const NodeRecord& node : map.nodes) {
+      bool learns = false;
+      bool has_given_up = false;
+      for (PartitionId p = 0; p < map.partitions.size(); ++p) {
+        learns |= map.partitions[p].has_learner(node.id);
+        has_given_up |= last_map_->partitions[p].has_learner(node.id) && !map.partitions[p].is_held_by(node.id);
+      }
+      if (learns) resumes |= put_off_.erase(node.id) != 0;
+      if (!learns && has_given_up && !exchange_watch_) put_off_.insert(node.id);
+    }
+    return resumes;
+  }
+
+  /// Members in memory get their shares only when a disk is full, and a member that was full gets its share late.
+  /// Both are joins, so the watch begins anew after them.
   void watch_exchanges(const ClusterMapPtr& map) {
     const auto has_role = [&](NodeId node) { return cluster::holds_or_learns_any_partition(*map, node); };
     const bool join_begins = std::erase_if(idle_in_memory_, has_role) != 0;
-    const bool has_rested = !had_learners_ && now() - last_map_at_ >= kRestBeforeExchange;
-    is_join_in_flight_ = join_begins || (is_join_in_flight_ && !has_rested);
-    had_learners_ = cluster::has_learners(*map);
+    if (!last_map_) last_map_ = map;
+    const bool join_resumes = resumes_copies(*map);
+    const bool has_rested = !cluster::has_learners(*last_map_) && now() - last_map_at_ >= kRestBeforeExchange;
+    is_join_in_flight_ = join_begins || join_resumes || (is_join_in_flight_ && !has_rested);
+    last_map_ = map;
     if (!exchange_watch_) return;
     if (is_join_in_flight_) exchange_watch_.emplace(map, plan_, clients_.ballast(), findings_);
     exchange_watch_->on_new_map(map);
@@ -361,8 +381,9 @@ class RoomRun {
   FaultCounts counts_;
   std::optional<ExchangeWatch> exchange_watch_;
   std::vector<NodeId> idle_in_memory_;
+  std::set<NodeId> put_off_;  ///< members whose last copy before the watch was given up
   bool is_join_in_flight_ = false;
-  bool had_learners_ = false;  ///< in the last map
+  ClusterMapPtr last_map_;
   Instant last_map_at_{};
   std::size_t chunks_ = 0;
   Address last_receiver_{};
