@@ -1,5 +1,6 @@
 """Connections that tell a refusal from an unknown outcome. They never repeat a request, and reconnect when needed."""
 import contextlib
+import json
 
 from harness import resp
 
@@ -66,6 +67,21 @@ class HttpClient(ReconnectingClient):
     def increment(self, key):
         return int(self.request("POST", f"/kv/{key}?add=1")[2])
 
+    def get_all(self, keys):
+        return self._transact(keys, op="get")
+
+    def put_all(self, keys, value):
+        self._transact(keys, op="put", value=value)
+
+    def increment_all(self, keys):
+        return self._transact(keys, op="add", add=1)
+
+    def _transact(self, keys, **step):
+        """Applies the step to each key, and returns the values."""
+        body = "".join(json.dumps({"key": key, **step}) + "\n" for key in keys)
+        _, _, text = self.request("POST", "/batch?atomic", body)
+        return [json.loads(line).get("value") for line in text.splitlines()]
+
 
 class RedisClient(ReconnectingClient):
 
@@ -77,9 +93,7 @@ class RedisClient(ReconnectingClient):
 
     def call(self, *command):
         reply, = self.exchange(resp.encode(*command), 1)
-        if isinstance(reply, resp.Error):
-            error_types = {"TRYAGAIN": RefusedError, "OUTCOMEUNKNOWN": OutcomeUnknownError}
-            raise error_types.get(reply.code, UnexpectedAnswerError)(f"{command[0]} {command[1]}: {reply.text}")
+        self._raise_error(f"{command[0]} {command[1]}", reply)
         return reply
 
     def get(self, key):
@@ -91,3 +105,26 @@ class RedisClient(ReconnectingClient):
 
     def increment(self, key):
         return self.call("INCR", key)
+
+    def get_all(self, keys):
+        return [None if value is None else value.decode() for value in self.call("MGET", *keys)]
+
+    def put_all(self, keys, value):
+        self.call("MSET", *(word for key in keys for word in (key, value)))
+
+    def increment_all(self, keys):
+        commands = [["MULTI"], *(["INCR", key] for key in keys), ["EXEC"]]
+        *_, replies = self.exchange(b"".join(resp.encode(*command) for command in commands), len(commands))
+        self._raise_error(f"EXEC {keys[0]}", replies)
+        # An EXEC that fails as a whole gives each command the same error.
+        if len(set(replies)) == 1:
+            self._raise_error(f"EXEC {keys[0]}", replies[0])
+        if any(map(resp.error_code, replies)):
+            raise UnexpectedAnswerError(f"EXEC {keys[0]}: {replies}")
+        return replies
+
+    @staticmethod
+    def _raise_error(request, reply):
+        if isinstance(reply, resp.Error):
+            error_types = {"TRYAGAIN": RefusedError, "OUTCOMEUNKNOWN": OutcomeUnknownError}
+            raise error_types.get(reply.code, UnexpectedAnswerError)(f"{request}: {reply.text}")

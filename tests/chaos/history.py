@@ -84,3 +84,13 @@ def check_counter(operations):
         if end_s != UNKNOWN and not is_write <= value <= sent:
             errors.append(f"the sum is {value} at {end_s:.3f} s, after {sent} increments")
     return errors
+
+
+def check_group(check, operations):
+    """Checks keys that each transaction changes alike: they must act as one key that passes `check`.
+
+    So the transactions are strictly serializable. A value is the set of the values that the operation's keys had.
+    """
+    torn = [f"the keys had the values {sorted(map(str, value))} at {end_s:.3f} s"
+            for _, end_s, _, value in operations if end_s != UNKNOWN and len(value) != 1]
+    return torn or check([operation._replace(value=next(iter(operation.value), None)) for operation in operations])

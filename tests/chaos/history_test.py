@@ -3,7 +3,8 @@ import itertools
 import random
 import unittest
 
-from history import UNKNOWN, Operation, check_counter, check_growth, check_register, check_succession, until
+from history import (UNKNOWN, Operation, check_counter, check_group, check_growth, check_register, check_succession,
+                     until)
 from probe import Round, is_steady, longest_wait_s
 
 
@@ -71,6 +72,29 @@ class CounterTest(unittest.TestCase):
 
     def test_concurrent_increments_get_one_sum(self):
         self.assertTrue(check_counter([write(0, 2, 1), write(1, 3, 1)]))
+
+
+class GroupTest(unittest.TestCase):
+
+    def test_read_sees_half_a_transaction(self):
+        writes = [write(0, 1, {"a"}), write(2, UNKNOWN, {"b"})]
+        self.assertFalse(check_group(check_register, [*writes, read(3, 4, {"b"})]))
+        self.assertTrue(check_group(check_register, [*writes, read(3, 4, {"a", "b"})]))
+
+    def test_one_key_lags_behind_another(self):
+        history = [write(0, 9, {"a"}), read(1, 2, {"a"}), read(3, 4, {None})]
+        self.assertTrue(check_group(check_register, history))
+
+    def test_unknown_transaction_counts_once_for_all_keys(self):
+        history = [write(0, 1, {1}), write(2, UNKNOWN, set())]
+        self.assertFalse(check_group(check_counter, [*history, write(3, 4, {3})]))
+        self.assertTrue(check_group(check_counter, [*history, write(3, 4, {2, 3})]))
+        self.assertTrue(check_group(check_counter, [*history, write(3, 4, {4})]))
+
+    def test_declared_loss_may_leave_half_a_transaction(self):
+        history = [write(0, 1, {1}), write(2, 6, {1, 2})]
+        self.assertFalse(check_group(check_counter, until(history, 5)))
+        self.assertTrue(check_group(check_counter, until(history, 7)))
 
 
 class TokenTest(unittest.TestCase):

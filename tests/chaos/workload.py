@@ -1,6 +1,7 @@
-"""Clients that use registers, counters and locks through every node, over HTTP and Redis, and record the answers."""
+"""Clients that use registers, counters, locks and transactions through every node, and record the answers."""
 import collections
 import contextlib
+import functools
 import itertools
 import random
 import threading
@@ -17,12 +18,17 @@ FIRST_ENTRIES = 100
 REGISTERS = 12
 COUNTERS = 12
 LOCKS = 4
+# Of each kind. A transaction changes all keys of one group alike. Groups are few, so that transactions conflict.
+GROUPS = 3
+KEYS_IN_GROUP = 3
 LOCK_TTL_S = 3
 LAST_READ_PATIENCE_S = 30
 # More than one packet.
 LARGE_VALUE_BYTES = 4000
 CHECKS = {"entry": history.check_register, "register": history.check_register, "counter": history.check_counter,
           "lock": history.check_growth}
+GROUP_CHECKS = {"registers": functools.partial(history.check_group, history.check_register),
+                "counters": functools.partial(history.check_group, history.check_counter)}
 
 
 class Key(collections.namedtuple("Key", "kind generation number")):
@@ -30,11 +36,20 @@ class Key(collections.namedtuple("Key", "kind generation number")):
     def __str__(self):
         return f"{self.kind}-{self.generation}-{self.number}"
 
+    def members(self):
+        """The keys of a group. They have no hash tag, so they are normally in different partitions."""
+        return [f"{self}-{index}" for index in range(KEYS_IN_GROUP)]
+
+    def parse(self, text):
+        return int(text or 0) if self.kind in ("counter", "counters") else text and text.rstrip()
+
 
 class Workload:
 
-    def __init__(self, nodes, seed, pause_s):
+    def __init__(self, nodes, seed, pause_s, uses_transactions):
         self._nodes = nodes
+        self._uses_transactions = uses_transactions
+        self._checks = CHECKS | GROUP_CHECKS if uses_transactions else CHECKS
         self._seed = seed
         self._pause_s = pause_s
         self._workers = Workers()
@@ -43,7 +58,7 @@ class Workload:
         self._loss_times_s = []
         self._mutex = threading.Lock()  # guards the members below
         self._histories = collections.defaultdict(list)
-        self._outcomes = collections.Counter()
+        self._outcomes = collections.defaultdict(collections.Counter)
         self._errors = []
 
     def start(self):
@@ -54,6 +69,10 @@ class Workload:
                 rng = random.Random(f"{self._seed} {node} {type(client).__name__}")
                 steps += [self._add_entry, *[self._use_register, self._use_counter] * 3]
                 self._workers.repeat(self._pause_s, self._step, steps, client, rng)
+            # Transactions wait for more nodes than other requests, and must not slow these down.
+            for client in (HttpClient(node), RedisClient(node)) if self._uses_transactions else ():
+                rng = random.Random(f"{self._seed} {node} {type(client).__name__} groups")
+                self._workers.repeat(self._pause_s, self._use_group, client, rng)
 
     def accept_loss(self, time_s):
         """Goes on with new keys. The answers for the present keys count only until `time_s`."""
@@ -67,9 +86,10 @@ class Workload:
         for key, operations in self._histories.items():
             if key.generation < len(self._loss_times_s):
                 operations = history.until(operations, self._loss_times_s[key.generation])
-            errors += [f"wrong answer for {key}: {error}" for error in CHECKS[key.kind](operations)[:1]]
-        say("requests: " + ", ".join(f"{count} {outcome}" for outcome, count in sorted(self._outcomes.items())))
-        return errors + [f"no {kind} was written" for kind in CHECKS if not self._was_written(kind)]
+            errors += [f"wrong answer for {key}: {error}" for error in self._checks[key.kind](operations)[:1]]
+        for what, outcomes in self._outcomes.items():
+            say(f"{what}: " + ", ".join(f"{count} {outcome}" for outcome, count in sorted(outcomes.items())))
+        return errors + [f"no {kind} was written" for kind in self._checks if not self._was_written(kind)]
 
     def _read_all_keys(self):
         clients = itertools.cycle([RedisClient(node) for node in self._nodes])
@@ -128,12 +148,33 @@ class Workload:
 
         self._record(key, True, acquire_and_release)
 
-    def _read(self, client, key):
-        def read():
-            text = client.get(key)
-            return int(text or 0) if key.kind == "counter" else text and text.rstrip()
+    def _use_group(self, client, rng):
+        key = self._key(rng.choice(list(GROUP_CHECKS)), rng.randrange(GROUPS))
+        # The first key chooses the partition that decides, and other orders provoke deadlocks.
+        members = rng.sample(key.members(), KEYS_IN_GROUP)
+        drawn = rng.random()
+        if drawn < 0.25:
+            self._read(client, key)
+        elif drawn < 0.5:
+            self._record(key, False, lambda: {key.parse(client.get(members[0]))})
+        elif key.kind == "counters":
+            self._record(key, True, lambda: set(map(int, client.increment_all(members))), set())
+        else:
+            self._write_group(client, key, members, rng.choice([0, 0, LARGE_VALUE_BYTES]))
 
-        return self._record(key, False, read)
+    def _read(self, client, key):
+        if key.kind in GROUP_CHECKS:
+            return self._record(key, False, lambda: set(map(key.parse, client.get_all(key.members()))))
+        return self._record(key, False, lambda: key.parse(client.get(key)))
+
+    def _write_group(self, client, key, members, size_bytes):
+        value = f"value-{next(self._numbers)}"
+
+        def write():
+            client.put_all(members, value.ljust(size_bytes))
+            return {value}
+
+        self._record(key, True, write, {value})
 
     def _write(self, client, key, size_bytes):
         value = f"value-{next(self._numbers)}"
@@ -158,7 +199,9 @@ class Workload:
             with self._mutex:
                 self._errors.append(f"unexpected answer at {now_s():.3f} s: {error}")
         with self._mutex:
-            self._outcomes[outcome] += 1
+            self._outcomes["requests"][outcome] += 1
+            if is_write and key.kind in GROUP_CHECKS:
+                self._outcomes["transactions that write"][outcome] += 1
             if outcome == "answered" or (outcome == "unknown" and is_write):
                 self._histories[key].append(Operation(begin_s, end_s, is_write, value))
         return outcome == "answered"

@@ -131,7 +131,8 @@ class Cluster:
     @contextlib.contextmanager
     def under_load(self, refused_command=None):
         """Fails in the end if a client got a wrong answer, or if a node could not read a message or a file."""
-        workload = Workload(self.nodes, seed=1, pause_s=CLIENT_PAUSE_S)
+        # Before the raise, a transaction takes only keys of one slot.
+        workload = Workload(self.nodes, seed=1, pause_s=CLIENT_PAUSE_S, uses_transactions=False)
         workload.start()
         yield
         errors = workload.finish()
