@@ -80,6 +80,12 @@ provide_kubernetes() {
     kubernetes-server=1.34 kubernetes-client=1.34 etcd </dev/null
 }
 
+# For tests/redis/programs.py.
+provide_redis_clients() {
+  mkdir -p build/redis && ln -sfn ../../tests/redis/clients build/redis/clients &&
+    install_npm_packages tests/redis/clients build/redis
+}
+
 # For tests/redis/traefik_routes.py. Debian 12 has no Traefik.
 provide_traefik() {
   [ ! -x "$root/build/traefik/bin/traefik" ] || return 0
@@ -131,7 +137,7 @@ for step in "$@"; do
     manual) require_node ;;
     newest) provide_newest_packages ;;
     package) require_cmake && provide_newest_libraries ;;
-    redis_long) install_npm_packages tests/redis/clients build/redis && provide_traefik ;;
+    redis_long) provide_redis_clients && provide_traefik ;;
     subproject) require_cmake ;;
     ui | ui_long) install_npm_packages tests/ui build/ui ;;
   esac || failed=1

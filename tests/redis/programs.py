@@ -16,9 +16,11 @@ import sys
 
 from workloads import Batches, Benchmark, Counters, Locks, Messages, OwnNode, Semaphores, SymfonyLocks, Values
 
-SOURCES = pathlib.Path(__file__).resolve().parent / "clients"
-BUILD = SOURCES.parents[2] / "build"
-INTERPRETERS = {".py": [sys.executable, "-B"], ".js": ["node"], ".rb": ["ruby"], ".php": ["php"]}
+BUILD = pathlib.Path(__file__).resolve().parents[2] / "build"
+# A link to clients/ beside node_modules, so that Node.js finds the packages as in any project.
+SOURCES = BUILD / "redis/clients"
+INTERPRETERS = {".py": [sys.executable, "-B"], ".js": ["node", "--preserve-symlinks", "--preserve-symlinks-main"],
+                ".rb": ["ruby"], ".php": ["php"]}
 
 
 @dataclasses.dataclass
@@ -46,8 +48,7 @@ class Program:
         # nice: many busy interpreters must not cost a node its lease.
         return subprocess.Popen(["nice", "-n5", *command, str(getattr(node, self.port)), *arguments], text=True,
                                 stdin=subprocess.PIPE, stdout=subprocess.PIPE,
-                                env={**os.environ, "NODE_PATH": str(BUILD / "redis/node_modules"),
-                                     "OTHER_PORT": str(getattr(other_node, self.port))})
+                                env={**os.environ, "OTHER_PORT": str(getattr(other_node, self.port))})
 
 
 PROGRAMS = [

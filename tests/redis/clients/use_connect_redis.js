@@ -1,16 +1,17 @@
 // Sessions of Express in connect-redis. A key is the id of a session.
 const { equal } = require('node:assert/strict');
-// The package exports only for `import`, which does not look in NODE_PATH.
-const { RedisStore } = require(`${process.env.NODE_PATH}/connect-redis/dist/connect-redis.js`);
 const express = require('express');
 const session = require('express-session');
 const { createClient } = require('redis');
 const { listen, serve, url } = require('./serve');
 
 const client = createClient({ url });
-const store = new RedisStore({ client });
+let store;
 
 async function check() {
+  // The package exports only for `import`.
+  const { RedisStore } = await import('connect-redis');
+  store = new RedisStore({ client });
   await client.connect();
   const app = express().use(session({ store, secret: 'test', resave: false, saveUninitialized: false }));
   app.get('/login', (request, response) => response.send((request.session.user = 'anna')));
