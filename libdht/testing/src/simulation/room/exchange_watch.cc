@@ -5,6 +5,8 @@
 
 #include <fmt/format.h>
 
+#include "deferred_copies.h"
+
 namespace dht::testing::simulation {
 namespace {
 
@@ -33,8 +35,7 @@ void ExchangeWatch::on_new_map(const ClusterMapPtr& map) {
     const auto p = static_cast<PartitionId>(changed);
     for (const NodeRecord& node : map->nodes) {
       const bool holds = map->partitions[p].is_held_by(node.id);
-      if (!holds && last_->partitions[p].has_learner(node.id) && !map->partitions[p].has_learner(node.id))
-        failed_bytes_[node.id] = bytes_[p];
+      if (has_failed_to_copy(node.id, last_->partitions[p], map->partitions[p])) failed_bytes_[node.id] = bytes_[p];
       if (holds == last_->partitions[p].is_held_by(node.id)) continue;
       if (holds) moved_bytes_ += bytes_[p];
       if (!holds) given_.emplace(p, node.id);

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <chrono>
 #include <optional>
-#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -14,6 +13,7 @@
 #include "../properties/rest.h"
 #include "../transactions/step_trap.h"
 #include "../verdict.h"
+#include "deferred_copies.h"
 #include "exchange_watch.h"
 #include "map/node_roles.h"
 #include "room_members.h"
@@ -41,6 +41,7 @@ class RoomRun {
     is_watching_ = true;
     observer_.on_new_map([this](const ClusterMapPtr& map) {
       watch_.on_new_map(map);
+      deferred_copies_.on_new_map(map, now());
       watch_exchanges(map);
       last_map_at_ = now();
     });
@@ -273,32 +274,21 @@ class RoomRun {
     return findings_.empty();
   }
 
-  /// True if a member takes up a copy that was given up before the watch, which the leader puts off for many leases.
-  bool resumes_copies(const ClusterMap& map) {
-    bool resumes = false;
-    for (const NodeRecord& node : map.nodes) {
-      bool learns = false;
-      bool has_given_up = false;
-      for (PartitionId p = 0; p < map.partitions.size(); ++p) {
-        learns |= map.partitions[p].has_learner(node.id);
-        has_given_up |= last_map_->partitions[p].has_learner(node.id) && !map.partitions[p].is_held_by(node.id);
-      }
-      if (learns) resumes |= put_off_.erase(node.id) != 0;
-      if (!learns && has_given_up && !exchange_watch_) put_off_.insert(node.id);
-    }
-    return resumes;
+  /// Copies that were deferred for lack of room may be the rest of a join, which is no exchange.
+  bool await_deferred_copies() {
+    const std::optional<Instant> retried_by = deferred_copies_.retried_by(plan_.lease());
+    if (!plan_.has_limits || !retried_by || *retried_by <= now()) return true;
+    run_for(*retried_by - now());
+    return await_rest();
   }
 
-  /// Members in memory get their shares only when a disk is full, and a member that was full gets its share late.
-  /// Both are joins, so the watch begins anew after them.
+  /// Members in memory get their shares only when a disk is full. That is a join, so the watch begins anew after it.
   void watch_exchanges(const ClusterMapPtr& map) {
     const auto has_role = [&](NodeId node) { return cluster::holds_or_learns_any_partition(*map, node); };
     const bool join_begins = std::erase_if(idle_in_memory_, has_role) != 0;
-    if (!last_map_) last_map_ = map;
-    const bool join_resumes = resumes_copies(*map);
-    const bool has_rested = !cluster::has_learners(*last_map_) && now() - last_map_at_ >= kRestBeforeExchange;
-    is_join_in_flight_ = join_begins || join_resumes || (is_join_in_flight_ && !has_rested);
-    last_map_ = map;
+    const bool has_rested = !had_learners_ && now() - last_map_at_ >= kRestBeforeExchange;
+    is_join_in_flight_ = join_begins || (is_join_in_flight_ && !has_rested);
+    had_learners_ = cluster::has_learners(*map);
     if (!exchange_watch_) return;
     if (is_join_in_flight_) exchange_watch_.emplace(map, plan_, clients_.ballast(), findings_);
     exchange_watch_->on_new_map(map);
@@ -307,7 +297,7 @@ class RoomRun {
   bool check_exchanges() {
     plan_.break_percent = 0;  // an exclusion would move copies, too
     clients_.stop();
-    if (!await_rest() || !await("progress", [this] { return lack_of_health(); })) return false;
+    if (!await_rest() || !await_deferred_copies() || !await("progress", [this] { return lack_of_health(); })) return false;
     const ClusterMapPtr map = world_.newest_map();
     for (const NodeRecord& node : map->nodes) {
       if (!node.is_durable && !cluster::holds_or_learns_any_partition(*map, node.id))
@@ -379,11 +369,11 @@ class RoomRun {
   StepTrap trap_;
   std::optional<std::size_t> trapped_;  ///< the victim that `trap_` has named
   FaultCounts counts_;
+  DeferredCopies deferred_copies_;
   std::optional<ExchangeWatch> exchange_watch_;
   std::vector<NodeId> idle_in_memory_;
-  std::set<NodeId> put_off_;  ///< members whose last copy before the watch was given up
   bool is_join_in_flight_ = false;
-  ClusterMapPtr last_map_;
+  bool had_learners_ = false;  ///< in the last map
   Instant last_map_at_{};
   std::size_t chunks_ = 0;
   Address last_receiver_{};
