@@ -27,7 +27,8 @@ class DamageTest(ToolTest):
         values = {f"key-{number}": self.random.randbytes(1000) for number in range(400)}
         with Connection(node.port) as redis:
             redis.call("SELECT", database)
-            self.assertEqual(set(redis.pipeline(("SET", *entry) for entry in values.items())), {"OK"})
+            # A pipeline would be a transaction. A file could then have a value only in an intent, which a start ends.
+            self.assertEqual({redis.call("SET", *entry) for entry in values.items()}, {"OK"})
         self.values[database] = values
 
     def read_all(self, node, database=0):
