@@ -11,6 +11,7 @@
 
 namespace dht::testing::simulation {
 
+/// For any cause, such as a lack of room, a crash, or a new plan.
 inline bool has_failed_to_copy(NodeId node, const PartitionRecord& before, const PartitionRecord& after) {
   return before.has_learner(node) && !after.has_learner(node) && !after.is_held_by(node);
 }
@@ -26,7 +27,8 @@ class DeferredCopies {
   }
 
   /// When the leader has planned the deferred copies again, at the latest. Its pause begins at 30 leases and doubles
-  /// (leader/room_doubt.h), so it is at most 30 leases longer than all earlier pauses together.
+  /// (leader/room_doubt.cc), so it is at most 30 leases longer than all earlier pauses together. These lie between the
+  /// first and the last failure.
   std::optional<Instant> retried_by(Duration lease) const {
     constexpr int kFirstPauseLeases = 30;
     if (!first_failure_) return std::nullopt;

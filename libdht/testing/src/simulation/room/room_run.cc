@@ -274,12 +274,17 @@ class RoomRun {
     return findings_.empty();
   }
 
-  /// Copies that were deferred for lack of room may be the rest of a join, which is no exchange.
+  /// Copies that were deferred for lack of room may be the rest of a join, which is no exchange. The rounds are
+  /// limited, because a full member may fail for ever.
   bool await_deferred_copies() {
-    const std::optional<Instant> retried_by = deferred_copies_.retried_by(plan_.lease());
-    if (!plan_.has_limits || !retried_by || *retried_by <= now()) return true;
-    run_for(*retried_by - now());
-    return await_rest();
+    constexpr int kMostRounds = 3;
+    for (int round = 0; plan_.has_limits && round < kMostRounds; ++round) {
+      const std::optional<Instant> retried_by = deferred_copies_.retried_by(plan_.lease());
+      if (!retried_by || *retried_by <= now()) break;
+      run_for(*retried_by - now());
+      if (!await_rest()) return false;
+    }
+    return true;
   }
 
   /// Members in memory get their shares only when a disk is full. That is a join, so the watch begins anew after it.
@@ -297,7 +302,8 @@ class RoomRun {
   bool check_exchanges() {
     plan_.break_percent = 0;  // an exclusion would move copies, too
     clients_.stop();
-    if (!await_rest() || !await_deferred_copies() || !await("progress", [this] { return lack_of_health(); })) return false;
+    if (!await_rest() || !await_deferred_copies()) return false;
+    if (!await("progress", [this] { return lack_of_health(); })) return false;
     const ClusterMapPtr map = world_.newest_map();
     for (const NodeRecord& node : map->nodes) {
       if (!node.is_durable && !cluster::holds_or_learns_any_partition(*map, node.id))
