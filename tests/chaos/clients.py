@@ -80,7 +80,11 @@ class HttpClient(ReconnectingClient):
         """Applies the step to each key, and returns the values."""
         body = "".join(json.dumps({"key": key, **step}) + "\n" for key in keys)
         _, _, text = self.request("POST", "/batch?atomic", body)
-        return [json.loads(line).get("value") for line in text.splitlines()]
+        lines = [json.loads(line) for line in text.splitlines()]
+        expected = (200, 404) if step["op"] == "get" else (200, 201)
+        if len(lines) != len(keys) or any(line["status"] not in expected for line in lines):
+            raise UnexpectedAnswerError(f"atomic {step['op']} of {keys}: {text}")
+        return [line.get("value") for line in lines]
 
 
 class RedisClient(ReconnectingClient):
@@ -93,7 +97,7 @@ class RedisClient(ReconnectingClient):
 
     def call(self, *command):
         reply, = self.exchange(resp.encode(*command), 1)
-        self._raise_error(f"{command[0]} {command[1]}", reply)
+        self._raise_if_error(f"{command[0]} {command[1]}", reply)
         return reply
 
     def get(self, key):
@@ -107,7 +111,10 @@ class RedisClient(ReconnectingClient):
         return self.call("INCR", key)
 
     def get_all(self, keys):
-        return [None if value is None else value.decode() for value in self.call("MGET", *keys)]
+        values = self.call("MGET", *keys)
+        if len(values) != len(keys):
+            raise UnexpectedAnswerError(f"MGET {keys}: {values}")
+        return [None if value is None else value.decode() for value in values]
 
     def put_all(self, keys, value):
         self.call("MSET", *(word for key in keys for word in (key, value)))
@@ -115,16 +122,16 @@ class RedisClient(ReconnectingClient):
     def increment_all(self, keys):
         commands = [["MULTI"], *(["INCR", key] for key in keys), ["EXEC"]]
         *_, replies = self.exchange(b"".join(resp.encode(*command) for command in commands), len(commands))
-        self._raise_error(f"EXEC {keys[0]}", replies)
+        self._raise_if_error(f"EXEC {keys[0]}", replies)
         # An EXEC that fails as a whole gives each command the same error.
         if len(set(replies)) == 1:
-            self._raise_error(f"EXEC {keys[0]}", replies[0])
-        if any(map(resp.error_code, replies)):
+            self._raise_if_error(f"EXEC {keys[0]}", replies[0])
+        if len(replies) != len(keys) or any(map(resp.error_code, replies)):
             raise UnexpectedAnswerError(f"EXEC {keys[0]}: {replies}")
         return replies
 
     @staticmethod
-    def _raise_error(request, reply):
+    def _raise_if_error(request, reply):
         if isinstance(reply, resp.Error):
             error_types = {"TRYAGAIN": RefusedError, "OUTCOMEUNKNOWN": OutcomeUnknownError}
             raise error_types.get(reply.code, UnexpectedAnswerError)(f"{request}: {reply.text}")

@@ -18,7 +18,7 @@ FIRST_ENTRIES = 100
 REGISTERS = 12
 COUNTERS = 12
 LOCKS = 4
-# Of each kind. A transaction changes all keys of one group alike. Groups are few, so that transactions conflict.
+# A transaction changes all keys of one group alike. Each kind has few groups, so that transactions conflict.
 GROUPS = 3
 KEYS_IN_GROUP = 3
 LOCK_TTL_S = 3
@@ -27,8 +27,8 @@ LAST_READ_PATIENCE_S = 30
 LARGE_VALUE_BYTES = 4000
 CHECKS = {"entry": history.check_register, "register": history.check_register, "counter": history.check_counter,
           "lock": history.check_growth}
-GROUP_CHECKS = {"registers": functools.partial(history.check_group, history.check_register),
-                "counters": functools.partial(history.check_group, history.check_counter)}
+GROUP_CHECKS = {"register-group": functools.partial(history.check_group, history.check_register),
+                "counter-group": functools.partial(history.check_group, history.check_counter)}
 
 
 class Key(collections.namedtuple("Key", "kind generation number")):
@@ -41,7 +41,7 @@ class Key(collections.namedtuple("Key", "kind generation number")):
         return [f"{self}-{index}" for index in range(KEYS_IN_GROUP)]
 
     def parse(self, text):
-        return int(text or 0) if self.kind in ("counter", "counters") else text and text.rstrip()
+        return int(text or 0) if self.kind in ("counter", "counter-group") else text and text.rstrip()
 
 
 class Workload:
@@ -95,11 +95,17 @@ class Workload:
         clients = itertools.cycle([RedisClient(node) for node in self._nodes])
         for key in [key for key in self._histories if key.kind != "lock" and key.generation == len(self._loss_times_s)]:
             give_up_s = now_s() + LAST_READ_PATIENCE_S
-            while not self._read(next(clients), key):
+            while not self._use_last(next(clients), key):
                 if now_s() > give_up_s:
-                    return [f"{key} cannot be read in the end"]
+                    return [f"{key} is not served in the end"]
                 time.sleep(self._pause_s)
         return []
+
+    def _use_last(self, client, key):
+        """A group must also take a transaction, which a forgotten intent would block."""
+        if key.kind not in GROUP_CHECKS:
+            return self._read(client, key)
+        return self._read_group(client, key, key.members()) and self._write_group(client, key, key.members(), 0)
 
     def _was_written(self, kind):
         return any(operation.is_write and operation.end_s != UNKNOWN
@@ -150,31 +156,32 @@ class Workload:
 
     def _use_group(self, client, rng):
         key = self._key(rng.choice(list(GROUP_CHECKS)), rng.randrange(GROUPS))
-        # The first key chooses the partition that decides, and other orders provoke deadlocks.
+        # The first key's partition is the transaction's home. Random orders exercise wound-wait.
         members = rng.sample(key.members(), KEYS_IN_GROUP)
         drawn = rng.random()
         if drawn < 0.25:
-            self._read(client, key)
+            self._read_group(client, key, members)
         elif drawn < 0.5:
             self._record(key, False, lambda: {key.parse(client.get(members[0]))})
-        elif key.kind == "counters":
-            self._record(key, True, lambda: set(map(int, client.increment_all(members))), set())
         else:
             self._write_group(client, key, members, rng.choice([0, 0, LARGE_VALUE_BYTES]))
 
-    def _read(self, client, key):
-        if key.kind in GROUP_CHECKS:
-            return self._record(key, False, lambda: set(map(key.parse, client.get_all(key.members()))))
-        return self._record(key, False, lambda: key.parse(client.get(key)))
+    def _read_group(self, client, key, members):
+        return self._record(key, False, lambda: set(map(key.parse, client.get_all(members))))
 
     def _write_group(self, client, key, members, size_bytes):
+        if key.kind == "counter-group":
+            return self._record(key, True, lambda: set(map(int, client.increment_all(members))), set())
         value = f"value-{next(self._numbers)}"
 
         def write():
             client.put_all(members, value.ljust(size_bytes))
             return {value}
 
-        self._record(key, True, write, {value})
+        return self._record(key, True, write, {value})
+
+    def _read(self, client, key):
+        return self._record(key, False, lambda: key.parse(client.get(key)))
 
     def _write(self, client, key, size_bytes):
         value = f"value-{next(self._numbers)}"
