@@ -82,7 +82,7 @@ provide_kubernetes() {
 
 # For tests/redis/programs.py.
 provide_redis_clients() {
-  mkdir -p build/redis && ln -sfn ../../tests/redis/clients build/redis/clients &&
+  mkdir -p build/redis && ln -sfn "$root/tests/redis/clients" build/redis/clients &&
     install_npm_packages tests/redis/clients build/redis
 }
 

@@ -16,9 +16,10 @@ import sys
 
 from workloads import Batches, Benchmark, Counters, Locks, Messages, OwnNode, Semaphores, SymfonyLocks, Values
 
-BUILD = pathlib.Path(__file__).resolve().parents[2] / "build"
-# A link to clients/ beside node_modules, so that Node.js finds the packages as in any project.
-SOURCES = BUILD / "redis/clients"
+SOURCES = pathlib.Path(__file__).resolve().parent / "clients"
+BUILD = SOURCES.parents[2] / "build"
+# A link to SOURCES beside node_modules, so that Node.js finds the packages as in any project.
+NODE_SOURCES = BUILD / "redis/clients"
 INTERPRETERS = {".py": [sys.executable, "-B"], ".js": ["node", "--preserve-symlinks", "--preserve-symlinks-main"],
                 ".rb": ["ruby"], ".php": ["php"]}
 
@@ -42,7 +43,7 @@ class Program:
         if self.swaps_nodes:
             node, other_node = other_node, node
         file, *arguments = self.command.split()
-        source = SOURCES / file
+        source = (NODE_SOURCES if file.endswith(".js") else SOURCES) / file
         compiled = BUILD / "release/tests/redis" / source.stem
         command = [compiled] if source.suffix == ".c" else [*INTERPRETERS[source.suffix], source]
         # nice: many busy interpreters must not cost a node its lease.

@@ -27,7 +27,7 @@ class DamageTest(ToolTest):
         values = {f"key-{number}": self.random.randbytes(1000) for number in range(400)}
         with Connection(node.port) as redis:
             redis.call("SELECT", database)
-            # A pipeline would be a transaction. A file could then have a value only in an intent, which a start ends.
+            # A pipeline would be a transaction, so a bit could flip in an intent that the restarted node never reads.
             self.assertEqual({redis.call("SET", *entry) for entry in values.items()}, {"OK"})
         self.values[database] = values
 
