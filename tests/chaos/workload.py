@@ -80,9 +80,9 @@ class Workload:
         self._write_first_entries()
 
     def finish(self):
-        """Stops the clients, reads all keys once more, and returns the error messages."""
+        """Stops the clients, uses all keys once more, and returns the error messages."""
         self._workers.stop()
-        errors = self._read_all_keys() + self._workers.errors + self._errors
+        errors = self._check_service() + self._workers.errors + self._errors
         for key, operations in self._histories.items():
             if key.generation < len(self._loss_times_s):
                 operations = history.until(operations, self._loss_times_s[key.generation])
@@ -91,18 +91,18 @@ class Workload:
             say(f"{what}: " + ", ".join(f"{count} {outcome}" for outcome, count in sorted(outcomes.items())))
         return errors + [f"no {kind} was written" for kind in self._checks if not self._was_written(kind)]
 
-    def _read_all_keys(self):
+    def _check_service(self):
         clients = itertools.cycle([RedisClient(node) for node in self._nodes])
         for key in [key for key in self._histories if key.kind != "lock" and key.generation == len(self._loss_times_s)]:
             give_up_s = now_s() + LAST_READ_PATIENCE_S
-            while not self._use_last(next(clients), key):
+            while not self._is_served(next(clients), key):
                 if now_s() > give_up_s:
                     return [f"{key} is not served in the end"]
                 time.sleep(self._pause_s)
         return []
 
-    def _use_last(self, client, key):
-        """A group must also take a transaction, which a forgotten intent would block."""
+    def _is_served(self, client, key):
+        """A group must also take a transaction, which an unresolved intent would block."""
         if key.kind not in GROUP_CHECKS:
             return self._read(client, key)
         return self._read_group(client, key, key.members()) and self._write_group(client, key, key.members(), 0)
