@@ -24,6 +24,10 @@ if not is_sanitized
   endforeach
   # The rest of a join, which was put off at a full disk, is no exchange.
   test('sim_seed_skews_join', sim, args: ['--kind', 'skews', '--first', '1056628702653', '--runs', '1'], suite: 'sim')
+  # A burst of puts passes the reserve of a backup within one heartbeat, unless its disk slows down.
+  foreach seed : ['2027010801503', '2027010802456', '2027010802515']
+    test('sim_seed_skews_' + seed, sim, args: ['--kind', 'skews', '--first', seed, '--runs', '1'], suite: 'sim')
+  endforeach
   test('sim_failovers', sim, args: ['--kind', 'failovers', '--runs', '200'], suite: 'sim', timeout: 300)
   test('sim_rollouts', sim, args: ['--kind', 'rollouts', '--runs', '60'], suite: 'sim', timeout: 300)
   test('sim_reads', sim, args: ['--kind', 'reads', '--runs', '100'], suite: 'sim', timeout: 300)

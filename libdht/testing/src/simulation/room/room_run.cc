@@ -75,6 +75,8 @@ class RoomRun {
   static constexpr Duration kBeyondWindow = std::chrono::seconds(150);
   /// Even a full member gives a copy away only after the map has not changed for this long.
   static constexpr Duration kRestBeforeExchange = std::chrono::seconds(2);
+  /// A heartbeat takes a quarter of a lease, and the reserve holds 48 values.
+  static constexpr int kThrottledSyncsPerLease = 64;
 
   ProcessHook hook(const SimulationOptions& options) {
     return [this, of_user = options.on_new_process](const NewProcess& process) {
@@ -84,7 +86,9 @@ class RoomRun {
       if (plan_.setting.durable && !plan_.stores[place].is_disk()) process.parts.storage = make_memory_storage();
       auto kept = of_user ? of_user(process) : nullptr;
       const auto on_growth = [this, place](const auto&... arguments) {
-        if (is_watching_) watch_.on_growth(place, arguments...);
+        if (!is_watching_) return;
+        watch_.on_growth(place, arguments...);
+        throttle(place);
       };
       const auto on_drop = [this, place](const auto&... arguments) {
         if (is_watching_) watch_.on_drop(place, arguments...);
@@ -98,12 +102,23 @@ class RoomRun {
 
   Instant now() { return world_.timeline().now(); }
 
+  /// Like the real storage, a disk slows down in its reserve. So the reserve lasts until the next heartbeat tells the
+  /// primaries that the disk is full.
+  void throttle(std::size_t place) {
+    const FiniteStore& store = plan_.stores[place];
+    if (!store.is_disk()) return;
+    SimulatedDisk& disk = world_.cluster().disk(place);
+    store.is_in_reserve() ? disk.slow_down(plan_.lease() / kThrottledSyncsPerLease) : disk.resume();
+  }
+
   /// Runs for `duration`, but only until there is a finding or `ends_early` holds.
   void run_for(Duration duration, const auto& ends_early) {
     const auto ends = [&] { return !findings_.empty() || ends_early(); };
     for (const Instant end = now() + duration; now() < end && !ends();) {
       members_.advance();
       watch_.note_exclusions();
+      for (const std::size_t place : world_.running())
+        throttle(place);
       world_.cluster().run_until(ends, std::min(plan_.lease() / 2, end - now()));
     }
   }
