@@ -11,15 +11,16 @@ test('tool_incident', python, args: ['-B', files('incident_test.py')],
      timeout: 300)
 foreach name : ['advice', 'backup', 'cluster', 'command_line', 'copies', 'databases', 'doctor', 'entries', 'export',
                 'payment', 'prefixes', 'protocol', 'proxy', 'query', 'restart', 'restore', 'room', 'servers',
-                'surroundings', 'symptoms', 'watch', 'input', 'interrupt', 'leave', 'lock_processes', 'plan_names',
-                'records']
+                'surroundings', 'symptoms', 'watch', 'input', 'interrupt', 'leave', 'lock_processes', 'options',
+                'plan_names', 'records']
   test('tool_' + name, python, args: ['-B', files(name + '_test.py')], env: tool_env,
        depends: [dht_exe, dhtd_exe], suite: 'tool', timeout: 300)
 endforeach
-# A sanitizer reserves more memory than the limit of ProcessLimitTest.
-options_cases = get_option('b_sanitize') == 'none' ? [] : ['OptionsTest']
-test('tool_options', python, args: ['-B', files('options_test.py'), options_cases], env: tool_env,
-     depends: [dht_exe, dhtd_exe], suite: 'tool', timeout: 300)
+# A sanitizer reserves more memory than the limit that this test sets.
+if get_option('b_sanitize') == 'none'
+  test('tool_memory_limit', python, args: ['-B', files('memory_limit_test.py')], env: tool_env,
+       depends: [dht_exe, dhtd_exe], suite: 'tool', timeout: 300)
+endif
 tenant_server_exe = executable('tenant_server', 'tenant_server.cc', cpp_args: light_test_args,
                                dependencies: dht_server_dep)
 foreach name : ['databases', 'export', 'partitioner', 'prefixes']

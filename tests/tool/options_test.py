@@ -1,25 +1,11 @@
 """Options with which dhtd would be less safe than its user believes."""
 import os
-import re
 import subprocess
 import unittest
 
 from harness import HOST, PATIENCE, free_port
 from harness.resp import error_code
 from tool_case import BAD_USAGE, DHTD, ToolTest
-
-
-def memory_limit_of(servers, node):
-    servers.wait_for_log(node, "only in memory")
-    return re.search(r"only in memory \(option --data-dir\)(?:, up to (\S+ \S+))?", node.log())[1]
-
-
-class ProcessLimitTest(ToolTest):
-
-    def test_the_default_limit_follows_that_of_the_process(self):
-        size, unit = memory_limit_of(self.servers, self.node(wrapper=("prlimit", f"--data={1 << 30}"))).split()
-        self.assertEqual(unit, "MiB")
-        self.assertTrue(128 <= float(size) < 1024, size)
 
 
 class OptionsTest(ToolTest):
@@ -65,10 +51,6 @@ class OptionsTest(ToolTest):
         self.assertEqual(os.listdir(second), ["dhtd.conf"])
         again = self.node("--config=first/dhtd.conf", port=node.port, wrapper=("env", f"--chdir={self.directory}"))
         self.assertEqual(self.dht(again, "get", "key"), b"value")
-
-    def test_a_node_in_memory_has_a_limit_unless_that_is_turned_off(self):
-        self.assertIsNotNone(memory_limit_of(self.servers, self.node()))
-        self.assertIsNone(memory_limit_of(self.servers, self.node("--max-memory=0")))
 
     def test_a_full_collection_answers_oom(self):
         for options, code in (([], "OOM"), (["--full-collection-error=err"], "ERR")):
