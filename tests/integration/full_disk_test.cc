@@ -197,6 +197,21 @@ TEST_CASE("puts are refused through every member while the disk of a backup is f
   CHECK(await_put(cluster[0], 200));
 }
 
+TEST_CASE("a backup keeps all puts that arrive before the primary knows that its disk is full") {
+  const SmallDisk disk;
+  if (!disk.is_there()) return;
+  // The long lease delays the news, and the weight makes the first node the primary of all partitions.
+  DurableCluster cluster(
+      {.nodes = 2,
+       .arguments = {"--partitions", "64", "--lease", "30000"},
+       .adjust = [&](std::size_t i, NodeSetup& setup) {
+         if (i == 0) setup.arguments.insert(setup.arguments.end(), {"--weight", "10000"});
+         if (i == 1) setup.arguments.insert(setup.arguments.end(), {"--weight", "1", "--data-dir", disk.data()});
+       }});
+  const Entries entries = put_until_refused(cluster[0], "key");
+  CHECK(difference(cluster[1], entries) == "");
+}
+
 TEST_CASE("a node without a reserve does not start on a full disk, says so, and starts when there is space") {
   const SmallDisk disk;
   if (!disk.is_there()) return;

@@ -1,4 +1,5 @@
-// The figures of Storage::disk_usage. Disks that are really full: tests/integration/full_disk_test.cc.
+// The figures of Storage::disk_usage, and the limit of the log on a nearly full disk. Disks that are really full:
+// tests/integration/full_disk_test.cc.
 #include <chrono>
 #include <cstdint>
 #include <filesystem>
@@ -28,6 +29,23 @@ TEST_CASE("the used bytes count each applied write at once, and are right after 
   check_used(storage, 2'000'000);
   trial.close();
   check_used(trial.open(), 2'000'000);
+}
+
+TEST_CASE("a write that exceeds the limit of the log must wait, until the limit is lifted") {
+  Trial trial;
+  rocks::Database database(trial.options, trial.tuning);
+  const auto is_a_write_put_off = [&] {
+    for (int i = 0; i < 100; ++i) {
+      rocksdb::WriteBatch batch;
+      batch.Put("key", std::string(100, 'v'));
+      if (database.write(batch, rocks::SyncNumber::omit).IsIncomplete()) return true;
+    }
+    return false;
+  };
+  database.limit_writes(1);
+  CHECK(is_a_write_put_off());
+  database.limit_writes(0);
+  CHECK_FALSE(is_a_write_put_off());
 }
 
 }  // namespace
