@@ -29,7 +29,7 @@ struct FiniteStore {
   std::uint64_t used_bytes() const noexcept { return footprint * cost_percent / 100; }
   /// The level for last copies.
   std::uint64_t most_bytes() const noexcept { return limit_bytes + limit_bytes / (is_disk() ? 4 : 2); }
-  bool is_in_reserve() const noexcept { return is_disk() && used_bytes() > most_bytes(); }
+  bool is_above_rescue_level() const noexcept { return is_disk() && used_bytes() > most_bytes(); }
   bool is_overfilled() const noexcept { return is_disk() && used_bytes() > most_bytes() + reserve_bytes; }
 };
 

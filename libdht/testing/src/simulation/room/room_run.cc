@@ -75,7 +75,7 @@ class RoomRun {
   static constexpr Duration kBeyondWindow = std::chrono::seconds(150);
   /// Even a full member gives a copy away only after the map has not changed for this long.
   static constexpr Duration kRestBeforeExchange = std::chrono::seconds(2);
-  /// A heartbeat takes a quarter of a lease, and the reserve holds 48 values.
+  /// Ballast is put one value at a time. So 16 values arrive between two heartbeats, a third of a disk's reserve.
   static constexpr int kThrottledSyncsPerLease = 64;
 
   ProcessHook hook(const SimulationOptions& options) {
@@ -102,13 +102,17 @@ class RoomRun {
 
   Instant now() { return world_.timeline().now(); }
 
-  /// Like the real storage, a disk slows down in its reserve. So the reserve lasts until the next heartbeat tells the
-  /// primaries that the disk is full.
+  /// A full storage must take every change until a heartbeat tells the primaries. Like the real one, it slows down to
+  /// make its room last. These runs have no other fault of a disk, which `resume` would end.
   void throttle(std::size_t place) {
     const FiniteStore& store = plan_.stores[place];
     if (!store.is_disk()) return;
     SimulatedDisk& disk = world_.cluster().disk(place);
-    store.is_in_reserve() ? disk.slow_down(plan_.lease() / kThrottledSyncsPerLease) : disk.resume();
+    if (store.is_above_rescue_level()) {
+      disk.slow_down(plan_.lease() / kThrottledSyncsPerLease);
+    } else {
+      disk.resume();
+    }
   }
 
   /// Runs for `duration`, but only until there is a finding or `ends_early` holds.
@@ -118,7 +122,7 @@ class RoomRun {
       members_.advance();
       watch_.note_exclusions();
       for (const std::size_t place : world_.running())
-        throttle(place);
+        throttle(place);  // erases, drops and new limits change the level, too
       world_.cluster().run_until(ends, std::min(plan_.lease() / 2, end - now()));
     }
   }
