@@ -36,8 +36,7 @@ TEST_CASE("a write that exceeds the limit of the log must wait, until the limit 
   rocks::Database database(trial.options, trial.tuning);
   const auto is_a_write_put_off = [&] {
     for (int i = 0; i < 100; ++i) {
-      rocksdb::WriteBatch batch;
-      batch.Put("key", std::string(100, 'v'));
+      rocksdb::WriteBatch batch = batch_with_value(100);
       if (database.write(batch, rocks::SyncNumber::omit).IsIncomplete()) return true;
     }
     return false;

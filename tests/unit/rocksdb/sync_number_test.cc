@@ -6,12 +6,6 @@ namespace {
 
 using rocks::SyncNumber;
 
-rocksdb::WriteBatch batch_with_value(std::size_t bytes) {
-  rocksdb::WriteBatch batch;
-  batch.Put("key", std::string(bytes, 'v'));
-  return batch;
-}
-
 bool write_one_batch(rocks::Database& database, SyncNumber number, std::size_t bytes = 1) {
   rocksdb::WriteBatch batch = batch_with_value(bytes);
   return database.write(batch, number).ok();

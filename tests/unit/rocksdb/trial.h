@@ -27,6 +27,12 @@
 
 namespace dht::testing {
 
+inline rocksdb::WriteBatch batch_with_value(std::size_t bytes) {
+  rocksdb::WriteBatch batch;
+  batch.Put("key", std::string(bytes, 'v'));
+  return batch;
+}
+
 /// Makes a call and waits for its result.
 template <typename Result, typename Call>
 Result await(Call call) {
