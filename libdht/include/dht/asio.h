@@ -142,6 +142,11 @@ class TcpTransport : public Transport {
   virtual void adopt(asio::ip::tcp::socket socket, std::string_view leftover, std::unique_ptr<TlsSession> tls = {}) = 0;
   /// Returns `options.listen` with the port that is really used, or nullopt if the transport does not listen.
   virtual std::optional<Address> listening() const = 0;
+  /// True if `options.listen` has port 0.
+  bool is_on_random_port() const noexcept { return is_on_random_port_; }
+
+ protected:
+  bool is_on_random_port_ = false;
 };
 
 /// Makes a TCP transport. Binds to its address immediately, and throws std::system_error with a sentence if this fails.

@@ -335,6 +335,8 @@ struct MembershipView {
   std::optional<Duration> protocol_raise_in{};
   /// True if this node belongs into another cluster than its present one. It serves no client then; see `outage`.
   bool is_misplaced = false;
+  /// With `is_misplaced`: the node expects to serve soon. If it has not served yet, requests wait for that.
+  bool holds_requests = false;
 };
 
 /// What a membership has when its node is made. Unless it `is_static`, a restarted node serves a stored partition only
@@ -349,6 +351,8 @@ struct MembershipOrigin {
   bool keeps_table = false;  ///< with `has_left`: a server has left by `GET /dht/leave`
   /// True for a new node without seed addresses. It may be a restarted member, which its cluster is about to greet.
   bool may_be_greeted = false;
+  /// True if the node serves no client until a view says otherwise. With `may_be_greeted`, requests wait for that.
+  bool is_misplaced = false;
 };
 
 /// The argument of `Node::set_copies`. An empty field keeps the cluster's value.

@@ -45,6 +45,7 @@ namespace dht {
 class RequestMemory;
 
 namespace detail {
+class MemberFile;
 struct NodeHooks;
 class OwnTable;
 class PlacementService;
@@ -54,6 +55,7 @@ struct ServerParts {
   std::shared_ptr<RequestMemory> request_memory{};  ///< replaces `NodeOptions::max_request_bytes`
   PlacementService* placement = nullptr;            ///< outlives the server's nodes
   NodeMetrics* metrics = nullptr;                   ///< outlives the server's nodes
+  std::shared_ptr<MemberFile> member_file{};        ///< replaces `NodeOptions::member_file`
 };
 }  // namespace detail
 
@@ -82,11 +84,12 @@ struct NodeOptions {
   std::string metadata{};
   /// Where a new node looks for other nodes: a list as for `parse_peer_list`, in which a host name may have several
   /// addresses. The node joins the cluster of these nodes. If none of them has a cluster, they found one together.
-  /// Until then the node's operations fail with Errc::no_cluster. With an empty list the node immediately founds a
-  /// cluster of its own.
+  /// Until then the node's operations fail with Errc::no_cluster. With an empty list the node founds a
+  /// cluster of its own, unless its `member_file` names one that may still exist.
   std::string join{};
   /// The smallest number of nodes that may found a cluster together. In any case nodes behind more than half of the
-  /// names in `join`, and at more than half of their addresses, must take part. Zero adds no further condition. But if
+  /// names in `join`, and at more than half of their addresses, must take part. With zero, each other address must
+  /// prove that it has no table: a node in memory accepts a refused connection, and a node with a disk does not. If
   /// `join` has only one name and this number is zero, the node never founds a cluster: it only joins one.
   std::uint32_t expect = 0;
   /// `partitions`, `replicas`, `when_full` and `lease` are set when a cluster is founded. A joining node takes the
@@ -187,6 +190,10 @@ struct NodeOptions {
   /// For a new node without `join`, unless its port is 0: how long its first operations wait. If the node is a
   /// restarted member, its cluster greets it in this time, and it joins before it serves.
   std::chrono::milliseconds greeting_wait = kDefaultGreetingWait;
+  /// The file in which a member remembers the other members. A later node with the same name and address joins them,
+  /// and begins no empty table while they may have one. "none" turns that off. Empty: a file in $XDG_STATE_HOME/dhtd or
+  /// ~/.local/state/dhtd, if the node has a TcpTransport whose port is not 0. Keep it outside of the data directory.
+  std::string member_file{};
 };
 
 /// The storage that a program passes to a node. A smart pointer makes the node the owner. With a plain pointer the
@@ -349,8 +356,8 @@ class Node final : public Table {
   /// Makes this node the only voter. Use this only if an operator knows that a majority of the voters will never
   /// return. The cluster gets a new id. The other members enter the recovered cluster by themselves, with their copies,
   /// even if they return later. A node that has left, or waits for its former cluster, then serves as a cluster of its
-  /// own. Errors: conflict (this node or another member holds a lease, which proves that a
-  /// majority is alive; or a join or leave is under way), stopped.
+  /// own. A node that refuses clients for the sake of a larger cluster serves again. Errors: conflict (this node or
+  /// another member holds a lease, which proves that a majority is alive; or a join or leave is under way), stopped.
   void recover(StatusHandler handler);
   /// Makes an upgraded cluster use kNewestProtocol. From then on no member can go back to release 0.7.0. The leader
   /// does this by itself a day after the last member was upgraded. Errors: incompatible (the message names the members

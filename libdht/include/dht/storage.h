@@ -335,6 +335,9 @@ struct ReplacementStatus {
   DataOrigin origin{};          ///< of the present files
   DataOrigin old_origin{};      ///< of the files that were last set aside
   std::uint64_t old_bytes = 0;  ///< the size of all files that were set aside
+  /// The absolute path of the files, valid as long as the storage. With it a member file tells a directory that has
+  /// lost its contents from another one. Any durable storage may set it.
+  std::string_view directory{};
 };
 
 namespace detail {

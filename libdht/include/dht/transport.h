@@ -111,6 +111,10 @@ class TransportReceiver {
   /// - Errc::incompatible: the peer refused the connection because of its version, cluster or node. No frame was
   ///   delivered.
   /// - Errc::access_denied: the two nodes do not trust each other (dht/security.h). No frame was delivered.
+  /// - std::errc::connection_refused, std::errc::protocol_error: optional, in place of Errc::unreachable, and only for
+  /// a
+  ///   guest on the control lane. The machine has answered that nothing listens there, or another program has answered.
+  ///   A node without a cluster takes this as proof that no table is there, so never report it for silence.
   /// - Errc::outcome_unknown: all other cases, and whenever in doubt. After another reason the node takes a write as
   ///   not applied, so a wrong reason breaks linearizability.
   virtual void on_broken(const Peer& peer, Lane lane, ConnectionId connection, std::error_code reason) = 0;

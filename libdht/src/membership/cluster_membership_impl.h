@@ -16,7 +16,6 @@
 #include <dht/membership.h>
 
 #include "membership/bootstrap/cluster_search.h"
-#include "membership/bootstrap/homecoming.h"
 #include "membership/bootstrap/restart_greeter.h"
 #include "membership/drivers/change_requests.h"
 #include "membership/drivers/heartbeats.h"
@@ -55,7 +54,8 @@ class ClusterMembership final : public Membership {
             .is_restored = member_.has_past(),
             .has_left = past && past->has_left,
             .keeps_table = past && past->has_left && past->keeps_table,
-            .may_be_greeted = Homecoming::is_possible(member_.options())};
+            .may_be_greeted = !past && member_.options().join.empty(),
+            .is_misplaced = starts_misplaced_};
   }
   MembershipView view() const override {
     MembershipView view = member_.view();
@@ -181,8 +181,10 @@ class ClusterMembership final : public Membership {
   void on_forgotten();
   void go_alone(const std::string& reason);
   void join_by_itself(const Address& peer, ClusterId table, StatusHandler done);
-  /// Makes a node that is alone, and refuses its clients, a cluster of its own.
+  /// Makes a node that refuses its clients serve the table that it has.
   void settle_alone(StatusHandler done);
+  /// Ends a leave on request from the cluster of `left`: no member file must lead this node back.
+  void forget_cluster(const ClusterMap& left, Function<void()> then);
 
   /// Like `request`, for a request of the user.
   void take(Request asked, StatusHandler handler) {
@@ -223,7 +225,7 @@ class ClusterMembership final : public Membership {
   DirectoryCheck check_;
   RejoinProcedure rejoin_{parts()};
   ClusterSearch search_;
-  Homecoming homecoming_{parts(), std::bind_front(&ClusterMembership::join_by_itself, this)};
+  const bool starts_misplaced_ = search_.is_waiting() || member_.store().refused_for();
   RestartGreeter greeter_{parts()};
   RollCall roll_call_;
   PossibleLoss possible_loss_{member_};

@@ -44,8 +44,9 @@ void ClusterMembership::answer_call(const LinkInfo& from, wire::Call call, Leade
     if (call.hello.wants_call_back && !rejected) return call_back(from, std::move(call), std::move(answer));
     if (call.hello.seeds_digest != 0 && !rejected) search_.on_member_calls(call);
     if (!rejected) check_.on_hello(call.node);
-    if (!call.hello.missed_name.empty() && !rejected) homecoming_.on_greeted(call);
-    if (call.hello.replacement_obstacle && !rejected && leader_.holds_lease() && !search_.is_seeking() &&
+    if (!call.hello.missed_name.empty() && !rejected) search_.on_missed(call);
+    if (call.hello.has_left && !rejected) member_.remembered().note_leave(call.node.address);
+    if (call.hello.replacement_obstacle && !rejected && leader_.holds_lease() && search_.has_cluster() &&
         !member_.store().has_left())
       return leader_.on_call(std::move(call), std::move(answer));
     // Use the caller's address only while there is no leader. Later the map's address counts, because the caller may be
@@ -68,8 +69,9 @@ void ClusterMembership::answer_call(const LinkInfo& from, wire::Call call, Leade
     return answer(refusal(Errc::invalid_argument, "the call names another node than its connection"));
   }
   const bool is_founding = call.voter && !call.voter->cluster;
+  if (search_.is_waiting()) return answer(refusal_for_now(Errc::no_cluster, "the node looks for its former cluster"));
   if (search_.is_seeking()) {
-    if ((is_founding || call.kind == push_map) && !call.map_update && member_.may_bootstrap())
+    if ((is_founding || call.kind == push_map) && !call.map_update && search_.may_bootstrap())
       return search_.bootstrap().on_call(call, std::move(answer));
     return answer(refusal_for_now(Errc::no_cluster, "the node has no cluster yet"));
   }
@@ -95,6 +97,12 @@ void ClusterMembership::answer_call(const LinkInfo& from, wire::Call call, Leade
       voter_.on_call(call, leader_.holds_lease(), std::move(answer));
       if (from.node == member_.map()->leader) heartbeats_.keep_pace();
       return;
+    case activate:
+      // A new member's cluster must be in the leader's member file first.
+      return leader_.on_call(std::move(call), [this, answer = std::move(answer)](wire::Answer given) mutable {
+        member_.remembered().when_written(
+            [answer = std::move(answer), given = std::move(given)]() mutable { answer(std::move(given)); });
+      });
     default:
       return leader_.on_call(std::move(call), std::move(answer));
   }
@@ -141,11 +149,11 @@ wire::Answer ClusterMembership::greet(const wire::Call& call) {
     greeting.try_later = member_.loops().is_behind();  // see LinkProbes
     return greeting;
   }
-  if (search_.is_seeking()) {
-    if (!member_.may_bootstrap())
+  if (!search_.has_cluster()) {
+    if (!search_.may_bootstrap())
       return refusal_for_now(Errc::no_cluster,
                              "the node has a damaged or empty data directory, and waits for its cluster");
-    search_.bootstrap().add_to(greeting);
+    search_.add_to(greeting);
     return greeting;
   }
   greeting.map = member_.map();
@@ -155,10 +163,13 @@ wire::Answer ClusterMembership::greet(const wire::Call& call) {
   greeting.remembered = member_.identity().rollbacks.remembered(call.node.id);
   greeting.hello.recovers = lifecycle_.is_in(MemberState::recovering) || roll_call_.announces_recovery();
   greeting.try_later = lifecycle_.is_in(MemberState::joining);
-  // No node should join a cluster of one that is about to end.
-  const bool is_passing = member_.is_misplaced() && is_alone(*greeting.map, member_.id());
-  greeting.hello.holds_lease = heartbeats_.holds_lease() && !is_passing;
-  greeting.hello.age = age_of(member_.origin(), member_.scheduler().now(), search_.seeds_digest());
+  greeting.hello.is_refusing = static_cast<bool>(member_.store().refused_for());
+  // No other cluster should stop for a refusing one, and no node should join it unasked.
+  const bool hides_lease = greeting.hello.is_refusing && greeting.map->find(call.node.id) == nullptr;
+  greeting.hello.holds_lease = heartbeats_.holds_lease() && !hides_lease;
+  greeting.hello.seeds_digest = search_.seeds_digest();
+  if (!heartbeats_.holds_lease() && member_.remembered().is_enabled())
+    greeting.hello.referral = member_.remembered().referral();
   greeting.hello.has_left = member_.store().has_left();
   if (!greeting.hello.has_left) {
     greeting.hello.has_entries = heartbeats_.cluster_has_entries();

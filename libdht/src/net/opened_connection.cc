@@ -48,6 +48,13 @@ std::string why_unreachable(std::error_code error) {
   return fmt::format("cannot be reached: {}", error.message());
 }
 
+/// False for the errors with which a dhtd, or a proxy before it, may answer. dhtd never answers a peer with 404.
+bool is_from_other_program(std::string_view answer) {
+  constexpr char kTlsAlert = 0x15;
+  if (answer.starts_with("HTTP/1.1 404")) return true;
+  return !answer.starts_with("HTTP/1.1 4") && !answer.starts_with("HTTP/1.1 5") && !answer.starts_with(kTlsAlert);
+}
+
 }  // namespace
 
 OpenedConnection::OpenedConnection(std::shared_ptr<TransportContext> context, const asio::any_io_executor& executor,
@@ -156,6 +163,8 @@ void OpenedConnection::repeat_attempt() {
 void OpenedConnection::on_attempt_ended(std::error_code error) {
   ++attempt_;
   if (!error) return shake_hands();
+  if (error == asio::error::connection_refused) was_refused_ = true;
+  if (error == asio::error::host_unreachable || error == asio::error::timed_out) was_unanswered_ = true;
   if (failed_addresses_ + 1 < addresses_.size()) return connect(failed_addresses_ + 1);
   fail_unless_source_connects(error);
 }
@@ -173,7 +182,7 @@ void OpenedConnection::connect_to_source() {
 void OpenedConnection::on_source_connected(std::error_code error) {
   if (error) {
     net::close_socket(source_socket_);
-    if (name_error_) fail(Errc::unreachable, why_unreachable(name_error_));
+    if (name_error_) fail_to_connect();
     return;
   }
   close_socket();
@@ -185,7 +194,17 @@ void OpenedConnection::on_source_connected(std::error_code error) {
 void OpenedConnection::fail_unless_source_connects(std::error_code error) {
   connect_to_source();
   name_error_ = error;
-  if (!source_socket_.is_open()) fail(Errc::unreachable, why_unreachable(error));
+  if (!source_socket_.is_open()) fail_to_connect();
+}
+
+void OpenedConnection::fail_to_connect() {
+  const bool is_vacant = was_refused_ && !was_unanswered_;
+  fail(is_vacant ? for_guest(std::errc::connection_refused) : Errc::unreachable, why_unreachable(name_error_));
+}
+
+std::error_code OpenedConnection::for_guest(std::errc reason) const {
+  const bool may_tell = target_.peer.is_guest() && target_.lane == Lane::control;
+  return may_tell ? std::make_error_code(reason) : Errc::unreachable;
 }
 
 void OpenedConnection::shake_hands() {
@@ -226,7 +245,7 @@ void OpenedConnection::take_greeting() {
     case wire::PrefixMatch::incomplete:
       return;
     case wire::PrefixMatch::differs:
-      return fail(Errc::unreachable,
+      return fail(is_from_other_program(input().bytes()) ? for_guest(std::errc::protocol_error) : Errc::unreachable,
                   fmt::format("is no dht node: it answered \"{}\"", printable_start(input().bytes())));
     case wire::PrefixMatch::matches:
       input().consume(kPeerResponse.size());

@@ -77,6 +77,9 @@ class OpenedConnection final : public PeerConnection {
   void on_source_connected(std::error_code error);
   /// The addresses of the name have failed.
   void fail_unless_source_connects(std::error_code error);
+  void fail_to_connect();
+  /// Returns `reason` if `TransportReceiver::on_broken` allows it for this connection, or else Errc::unreachable.
+  std::error_code for_guest(std::errc reason) const;
   template <typename Handler>
   void begin_connect(asio::ip::tcp::socket& socket, const asio::ip::address& address, Handler handler);
   void shake_hands();
@@ -96,6 +99,8 @@ class OpenedConnection final : public PeerConnection {
   std::optional<SourceAddresses::Source> source_;  ///< set from its trial until the right node answers
   asio::ip::tcp::socket source_socket_;            ///< open while it connects
   std::error_code name_error_;                     ///< set when the addresses of the name have failed
+  bool was_refused_ = false;                       ///< by one of the addresses
+  bool was_unanswered_ = false;                    ///< the same
   asio::ip::tcp::socket repeating_socket_;         ///< open while it connects
   std::size_t failed_addresses_ = 0;
   std::uint64_t attempt_ = 0;     ///< changes when an attempt begins or ends, so that only one of its sockets counts

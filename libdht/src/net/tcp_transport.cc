@@ -37,6 +37,7 @@ class TcpTransportImpl final : public TcpTransport, public base::KeptAfterFork<T
     if (asio::io_context* const control_loop = context_->options().control_loop) loops_.emplace_back(*control_loop);
     const auto& listen = context_->options().listen;
     if (listen) listener_ = std::make_shared<PeerListener>(context_, loops, *listen);
+    is_on_random_port_ = listen && listen->port == 0;
   }
   ~TcpTransportImpl() override { TcpTransportImpl::stop(); }
   TcpTransportImpl(const TcpTransportImpl&) = delete;

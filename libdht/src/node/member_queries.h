@@ -87,7 +87,6 @@ struct dht::detail::Inspection {
   node::MemberQueries queries;
   base::LargeValues large_values{};
   std::atomic<std::chrono::milliseconds> lease{};  ///< of the cluster; cheaper to read than the map
-  std::atomic<bool> was_member = false;            ///< forbids a bootstrap; the server sets it before its loops run
   std::atomic<bool> keeps_table = false;           ///< see OwnTable
   std::atomic<bool> has_storage_failed = false;    ///< tells this cause of `NodeOptions::on_failure` from the others
   /// The sum of the long pauses in which the node's clock stood still. Shared, because a listener outlives its node.

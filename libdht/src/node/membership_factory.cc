@@ -49,8 +49,9 @@ MembershipWithId make_cluster_membership(const NodeOptions& options, const NodeP
   const NodeId id = past ? past->id : base::random_id<NodeId>(*parts.scheduler);
   OwnStrand own{std::make_unique<base::ClosableScheduler>(*parts.scheduler),
                 std::make_unique<node::DiscoveringTransport>(*parts.transport, *parts.scheduler, options)};
-  auto inner = cluster::make_cluster_membership(
-      node::member_options(checked, id, address, *parts.storage, partitioner, past), *own.strand, *own.transport);
+  cluster::MemberOptions member = node::member_options(checked, id, address, *parts.storage, partitioner, past);
+  member.member_file = defaults.open_member_file(options, parts);
+  auto inner = cluster::make_cluster_membership(std::move(member), *own.strand, *own.transport);
   return {id, std::make_unique<ScheduledMembership>(std::move(inner), std::move(own))};
 }
 

@@ -13,6 +13,7 @@ dht_node_sources = files(
   'node_status.cc',
   'own_table.cc',
   'runtime/departure.cc',
+  'runtime/disk_member_file.cc',
   'runtime/memory_limit.cc',
   'parts/checked_storage.cc',
   'parts/discovering_transport.cc',

@@ -118,7 +118,10 @@ Node::Impl::Impl(NodeOptions options, NodeParts given)
     throw;
   }
   inspection_.keeps_table = membership_->origin().keeps_table;
-  if (membership_->origin().may_be_greeted && has_known_address(options_)) begin_listening();
+  const MembershipOrigin origin = membership_->origin();
+  const bool awaits_greeting =
+      has_known_address(options_) && options_.greeting_wait > std::chrono::milliseconds::zero();
+  if (origin.may_be_greeted && (awaits_greeting || origin.is_misplaced)) begin_listening();
   update_broker();
   parts_.transport->start({id_, map->cluster, address_}, *this);
   membership_->start(*this);
@@ -132,7 +135,6 @@ Node::Impl::Impl(NodeOptions options, NodeParts given)
 }
 
 void Node::Impl::begin_listening() {
-  if (options_.greeting_wait <= std::chrono::milliseconds::zero()) return;
   standing_.set_listening(true);
   current()->table().pause();
   strand_.post([this] {
@@ -196,6 +198,7 @@ std::unique_ptr<Membership> Node::Impl::make_membership() {
   }
   cluster::MemberOptions options =
       node::member_options(options_, id_, address_, *parts_.storage, *parts_.partitioner, past_);
+  options.member_file = own_.open_member_file(options_, parts_);
   options.data_lanes = &data_lanes_;
   options.keeps_table = &inspection_.keeps_table;
   if (own_control_) {
@@ -203,7 +206,6 @@ std::unique_ptr<Membership> Node::Impl::make_membership() {
     options.watched_loops = parts_.watched_loops;
     options.watched_loops.insert(options.watched_loops.begin(), parts_.scheduler);
     options.loop_delays = &metrics_.loop_delay;
-    options.was_member = &inspection_.was_member;
   }
   return cluster::make_cluster_membership(std::move(options), control_,
                                           control_lane_.emplace(*parts_.transport, *parts_.scheduler, options_));

@@ -211,6 +211,7 @@ void Node::Impl::on_view(const MembershipView& view) {
     if (symptom.kind == Symptom::Kind::excluded) view_.excluded.insert(symptom.node);
   }
   is_excluded_ = view_.excluded.contains(id_);
+  if (view.is_misplaced) standing_.set_holding(view.holds_requests);
   if (view.is_misplaced != standing_.is_misplaced()) {
     standing_.set_misplaced(view.is_misplaced);
     end_listening_if_due();

@@ -74,8 +74,12 @@ static void visit_fields(FieldVisitor visit, StaticList& list) {
       {{1, list.digest, kAlways}, {2, list.has_served, kAlways}, {3, list.has_entries, kAlways}, {4, list.is_raised}});
 }
 
-static void visit_fields(FieldVisitor visit, ClusterAge& age) {
-  visit({{1, age.least_ms, kAlways}, {2, age.is_exact}, {3, age.seeds_digest}});
+static void visit_fields(FieldVisitor visit, KnownMember& member) {
+  visit({{1, member.address, kAlways}, {2, member.has_disk}});
+}
+
+static void visit_fields(FieldVisitor visit, Referral& referral) {
+  visit({{1, referral.table, kAlways}, {2, referral.members}});
 }
 
 static void visit_fields(FieldVisitor visit, Call& call) {
@@ -122,11 +126,12 @@ static void visit_fields(FieldVisitor visit, Call& call) {
       {40, call.hello.missed_name},
       {41, call.hello.table},
       {42, call.hello.missed},
+      {43, call.hello.has_left},
   });
 }
 
 static void visit_fields(FieldVisitor visit, Answer& answer) {
-  // Never use 7, 8 and 34 again.
+  // Never use 7, 8, 34 and 53 again.
   visit({
       {1, answer.id, kAlways},
       {2, answer.error, NonZeroErrc{}},
@@ -177,11 +182,13 @@ static void visit_fields(FieldVisitor visit, Answer& answer) {
       {50, answer.heartbeat.confirmed_copies},
       {51, answer.hello.may_replace},
       {52, answer.hello.knows_map},
-      {53, answer.hello.age},
       {54, answer.hello.has_seeds},
       {55, answer.hello.is_stopping},
       {56, answer.heartbeat.protocol_raise_in_s},
       {57, answer.hello.allowed_protocol},
+      {58, answer.hello.referral},
+      {59, answer.hello.seeds_digest},
+      {64, answer.hello.is_refusing},
   });
 }
 

@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include <dht/cluster_map.h>
 #include <dht/types.h>
@@ -18,11 +19,15 @@ namespace dht::wire {
 /// More than any usual MTU, so that a padded message needs packets of the full size.
 inline constexpr std::size_t kPaddingBytes = std::size_t{16} * 1024;
 
-/// See ClusterOrigin.
-struct ClusterAge {
-  std::uint64_t least_ms = 0;
-  bool is_exact = false;
-  std::uint64_t seeds_digest = 0;  ///< zero unless the node's seed addresses have led it into this cluster
+struct KnownMember {
+  Address address{};
+  bool has_disk = false;
+};
+
+/// Where a node's member file says that a table may be.
+struct Referral {
+  ClusterId table{};
+  std::vector<KnownMember> members{};
 };
 
 struct HelloCall {
@@ -38,8 +43,9 @@ struct HelloCall {
   std::uint64_t seeds_digest = 0;
   /// The caller's cluster had a member with this name at the called address, whose process has ended.
   std::string missed_name{};
-  ClusterId table{};  ///< with `missed_name`: `ClusterMap::table` of the caller's cluster
-  NodeId missed{};    ///< with `missed_name`: that member's id
+  ClusterId table{};      ///< with `missed_name`: `ClusterMap::table` of the caller's cluster
+  NodeId missed{};        ///< with `missed_name`: that member's id
+  bool has_left = false;  ///< the caller has just left this node's cluster on request, so it does not return
 };
 
 /// Describes the answering node.
@@ -57,10 +63,13 @@ struct HelloAnswer {
   bool serves_old_copy = false;             ///< replaces `has_entries` if the node has left
   std::optional<bool> may_replace{};        ///< see `HelloCall::replacement_obstacle`
   bool knows_map = false;                   ///< the process has had the caller's map, or only later ones
-  std::optional<ClusterAge> age{};
-  bool has_seeds = false;              ///< after a restart, the node finds its cluster by itself
-  bool is_stopping = false;            ///< the process is about to end
+  bool has_seeds = false;                   ///< after a restart, the node finds its cluster by itself
+  bool is_stopping = false;                 ///< the process is about to end
   std::uint16_t allowed_protocol = 0;  ///< with `seeker`: the highest `least_protocol` of a first map; zero means 4
+  std::optional<Referral> referral{};  ///< from a node without a cluster, or without a lease
+  std::uint64_t seeds_digest = 0;      ///< see HelloCall; zero if the node has no seeds
+  /// The node refuses clients for the sake of another cluster. It then tells strangers that it holds no lease.
+  bool is_refusing = false;
 };
 
 }  // namespace dht::wire

@@ -124,7 +124,11 @@ void finish_setting_aside(const std::string& directory) try {
                                             directory, error.what()));
 }
 
-SetAside::SetAside(const RocksdbOptions& options) : options_(options) { check(); }
+SetAside::SetAside(const RocksdbOptions& options)
+    : options_(options),
+      full_path_((std::filesystem::absolute(options.directory) / "").lexically_normal().parent_path()) {
+  check();
+}
 
 ReplacementStatus SetAside::status() const noexcept {
   const std::lock_guard lock(mutex_);
@@ -135,7 +139,8 @@ ReplacementStatus SetAside::status() const noexcept {
           .keeps_origin = true,
           .origin = origin_,
           .old_origin = old_origin_,
-          .old_bytes = old_bytes_};
+          .old_bytes = old_bytes_,
+          .directory = full_path_};
 }
 
 void SetAside::note_origin(const DataOrigin& origin) noexcept {

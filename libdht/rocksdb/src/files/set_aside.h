@@ -41,6 +41,7 @@ class SetAside {
   void update_origins();
 
   const RocksdbOptions options_;
+  const std::string full_path_;
   std::atomic<bool> must_remove_ = false;
   std::atomic<bool> has_old_files_ = false;
   std::atomic<std::uint64_t> last_wall_ms_ = 0;

@@ -105,7 +105,7 @@ struct ServerOptions {
   bool replace_damaged = false;
   std::uint64_t max_disk_bytes = 0;      ///< zero: the whole disk
   std::uint64_t write_buffer_bytes = 0;  ///< zero: 32 MiB
-  std::string member_file{};             ///< empty: a node with an empty directory may always bootstrap
+  std::string member_file{};             ///< see NodeOptions::member_file
   bool stop_waits_for_members = false;
   bool balance_bytes = true;    ///< false: --balance partitions
   bool read_at_backups = true;  ///< false: --read-at primary

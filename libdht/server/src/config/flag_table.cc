@@ -144,14 +144,17 @@ void FlagTable::add_cluster() {
   add("--join", options_.join, "LIST",
       "Seed addresses: HOST:PORT, separated by commas. A name may have several\n"
       "addresses. Give all nodes the same list. A node refuses clients until it\n"
-      "has joined or bootstrapped a cluster (default: bootstrap alone, at once)")
+      "has joined or bootstrapped a cluster (default: bootstrap alone)")
       ->check(check_peers)
       ->join(',');
   add("--expect", options_.expect, "N",
       "With --join: the least number of nodes that bootstrap a cluster. Needed\n"
       "if --join has only one name. Set it to the number of all nodes\n"
-      "(default: more than half of the seed addresses)")
+      "(default: most seeds, if the others prove that they have no table)")
       ->check(in_range(1u, 10'000));
+  add("--member-file", options_.member_file, "FILE",
+      "Where a member remembers the others, so that it serves no empty table after\n"
+      "a restart; or none (default: a file in ~/.local/state/dhtd)");
   add("--partitions", options_.partitions, "N",
       "Number of partitions: a power of two up to 16384, fixed at bootstrap\n"
       "(default: {}, or the setting of the joined cluster)",
@@ -320,9 +323,6 @@ void FlagTable::add_storage() {
   app_.add_flag("--replace-damaged", options_.replace_damaged,
                 "With --data-dir and --join: set damaged files aside and join again when\n"
                 "the other copies are verified, at most once a week");
-  add("--member-file", options_.member_file, "FILE",
-      "With --data-dir and --join: a member writes this file, on another disk.\n"
-      "If it exists, a node with an empty directory joins, but never bootstraps");
   add_seconds("--return-patience", options_.return_patience,
               "With --data-dir: how long a member may be down before other members\n"
               "take over its copies and its vote (default: {})",

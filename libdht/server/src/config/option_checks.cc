@@ -1,13 +1,10 @@
 #include "config/option_checks.h"
 
 #include <algorithm>
-#include <cerrno>
 #include <filesystem>
 #include <stdexcept>
 
-#include <fcntl.h>
 #include <fmt/format.h>
-#include <unistd.h>
 
 #include <dht/node.h>
 
@@ -15,6 +12,7 @@
 #include "base/url_scheme.h"
 #include "config/container_limits.h"
 #include "http/allowed_hosts.h"
+#include "node/runtime/disk_member_file.h"
 #include "node/runtime/option_rules.h"
 
 namespace dhtd {
@@ -104,12 +102,11 @@ void check_timeout(std::string_view option, std::chrono::milliseconds time) {
 }
 
 void check_member_file(const dht::ServerOptions& options, const std::string& option) {
-  if (options.data_dir.empty() || options.join.empty())
-    throw std::invalid_argument(option + " needs --data-dir and --join");
+  if (options.member_file == dht::node::kNoMemberFile) return;
   const auto full = [](const std::string& path) {
     return std::filesystem::absolute(path + '/').lexically_normal().string();
   };
-  if (full(options.member_file).starts_with(full(options.data_dir)))
+  if (!options.data_dir.empty() && full(options.member_file).starts_with(full(options.data_dir)))
     throw std::invalid_argument(option + " must be outside of --data-dir, because it must outlast that disk");
   if (std::error_code unknown; std::filesystem::is_directory(options.member_file, unknown))
     throw std::invalid_argument(option + " names a directory, so it would protect nothing. Name a file in it");
@@ -175,21 +172,6 @@ std::string source_of(const std::string& option, const OptionSources& sources) {
 
 dht::TlsMode tls_mode_of(const dht::ServerOptions& options) noexcept {
   return options.tls.value_or(options.tls_certificate_file.empty() ? dht::TlsMode::off : dht::TlsMode::required);
-}
-
-std::string member_file_fault(const dht::ServerOptions& options) {
-  namespace fs = std::filesystem;
-  std::error_code unknown;
-  if (options.member_file.empty() || fs::is_regular_file(options.member_file, unknown)) return {};
-  std::string reason = "it is no regular file";
-  if (!fs::exists(options.member_file, unknown)) {
-    const fs::path directory = fs::path(options.member_file).parent_path() / ".";
-    if (::faccessat(AT_FDCWD, directory.c_str(), W_OK | X_OK, AT_EACCESS) == 0) return {};
-    reason = std::generic_category().message(errno);
-  }
-  return fmt::format(
-      "--member-file {} cannot be written ({}), so the node does not start. Choose a directory that the node may write",
-      options.member_file, reason);
 }
 
 std::string warning_for_https(std::string_view subject, dht::TlsMode tls) {

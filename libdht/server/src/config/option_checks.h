@@ -37,9 +37,6 @@ std::string source_of(const std::string& option, const OptionSources& sources);
 /// `options.tls`, or its default.
 dht::TlsMode tls_mode_of(const dht::ServerOptions& options) noexcept;
 
-/// Says why this process cannot create the file of --member-file. Empty if it can, or need not.
-std::string member_file_fault(const dht::ServerOptions& options);
-
 /// The warning for an address with "https://" in `subject`. Empty if TLS is required, as the scheme suggests.
 std::string warning_for_https(std::string_view subject, dht::TlsMode tls);
 

@@ -15,6 +15,7 @@
 #include "base/read_file.h"
 #include "config/config_file.h"
 #include "http/text.h"
+#include "node/runtime/disk_member_file.h"
 
 namespace dhtd {
 namespace {
@@ -121,6 +122,7 @@ std::string value_name_of(const CLI::Option& option) {
 
 /// Throws if the line is ambiguous for this kind of value.
 std::string value_in(const ConfigLine& line, std::string_view value_name, const std::string& path) try {
+  if (line.name == "member-file" && line.value == dht::node::kNoMemberFile) return line.value;
   if (is_path(value_name)) return line.as_path(std::filesystem::path(path).parent_path());
   return value_name == "NAME" ? line.as_name() : line.value;
 } catch (const std::invalid_argument& error) {

@@ -23,6 +23,7 @@
 #include "config/option_sources.h"
 #include "config/site/command_names.h"
 #include "config/start_check.h"
+#include "node/runtime/disk_member_file.h"
 
 namespace dhtd {
 namespace {
@@ -141,7 +142,8 @@ void CommandLineParser::check_combination(const dht::ServerOptions& options) {
 }
 
 dht::ParsedCommandLine CommandLineParser::result_of_check(const dht::ServerOptions& options) {
-  if (std::string fault = member_file_fault(options); !fault.empty() && !is_member_file_of_service(options.member_file))
+  if (std::string fault = dht::node::member_file_fault(options.member_file);
+      !fault.empty() && !is_member_file_of_service(options.member_file))
     values_.warn(std::move(fault));
   check_start(options, [this](dht::LogLevel level, std::string_view line) {
     if (level >= dht::LogLevel::warning) values_.warn(std::string(line));
@@ -153,7 +155,8 @@ dht::ParsedCommandLine CommandLineParser::result_of_check(const dht::ServerOptio
 }
 
 dht::ParsedCommandLine CommandLineParser::result_for_start(dht::ServerOptions options) {
-  if (const std::string fault = member_file_fault(options); !fault.empty()) throw std::invalid_argument(fault);
+  if (const std::string fault = dht::node::member_file_fault(options.member_file); !fault.empty())
+    throw std::invalid_argument(fault);
   const bool needs_limit = options.data_dir.empty() && !is_given("--max-memory");
   const std::uint64_t fitting = needs_limit ? fitting_memory_bytes(completed(options), usable_memory_bytes()) : 0;
   return {.options = std::move(options),

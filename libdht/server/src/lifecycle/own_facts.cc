@@ -60,7 +60,7 @@ doctor::Expiries own_expiries(const CredentialFiles& credentials) {
 }
 
 doctor::MemberFacts own_facts(const dht::ServerOptions& options, const CredentialFiles& credentials,
-                              const MemberFile& member_file, const dht::Storage& storage,
+                              const dht::node::DiskMemberFile* member_file, const dht::Storage& storage,
                               const dht::NodeStatus& status) {
   return {.id = status.id,
           .expiries = own_expiries(credentials),
@@ -74,7 +74,7 @@ doctor::MemberFacts own_facts(const dht::ServerOptions& options, const Credentia
           .options = shared_options(options),
           .lacks_seeds = options.join.empty() && status.members.size() > 1,
           .lacks_memory = !warning_for_memory_limit(options, read_container_limits()).empty(),
-          .lacks_member_file = member_file.is_unwritable(),
+          .lacks_member_file = member_file != nullptr && member_file->has_failed(),
           .other_cluster = status.other_cluster};
 }
 

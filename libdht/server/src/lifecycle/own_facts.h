@@ -8,7 +8,7 @@
 
 #include "access/credential_files.h"
 #include "doctor/member_facts.h"
-#include "lifecycle/member_file.h"
+#include "node/runtime/disk_member_file.h"
 
 namespace dhtd {
 
@@ -16,7 +16,7 @@ doctor::Expiries own_expiries(const CredentialFiles& credentials);
 
 /// `options` must be `completed`.
 doctor::MemberFacts own_facts(const dht::ServerOptions& options, const CredentialFiles& credentials,
-                              const MemberFile& member_file, const dht::Storage& storage,
+                              const dht::node::DiskMemberFile* member_file, const dht::Storage& storage,
                               const dht::NodeStatus& status);
 
 }  // namespace dhtd

@@ -25,6 +25,7 @@
 #include "lifecycle/service.h"
 #include "lifecycle/stable_table.h"
 #include "lifecycle/stop_watchdog.h"
+#include "node/runtime/disk_member_file.h"
 #include "node/runtime/readiness.h"
 #include "table/await_status.h"
 #include "table/time_budget.h"
@@ -58,7 +59,8 @@ class Server::Impl {
   Impl(ServerOptions options, ServerParts parts)
       : options_(dhtd::completed(std::move(options))), parts_(std::move(parts)) {
     check_storage(options_, parts_);
-    if (const std::string fault = dhtd::member_file_fault(options_); !fault.empty()) throw std::invalid_argument(fault);
+    if (const std::string fault = node::member_file_fault(options_.member_file); !fault.empty())
+      throw std::invalid_argument(fault);
     dhtd::check_program_routes(parts_.routes);
     lasting_.placement.set_hidden(true);
     lasting_.defers_routes = parts_.defers_routes;

@@ -94,7 +94,10 @@ Service::Service(const dht::ServerOptions& options, const dht::ServerParts& part
   std::vector<dht::Scheduler*> other_loops;
   for (auto loop = std::next(serving_.begin()); loop != serving_.end(); ++loop)
     other_loops.push_back(&other_schedulers_.emplace_back(*loop));
-  const dht::detail::ServerParts shared{request_memory_, &lasting.placement, &lasting.metrics};
+  const std::optional<dht::Address> lasting_address = dht::parse_address(to_node_options(options_).advertise);
+  member_file_ =
+      dht::node::DiskMemberFile::open(options.member_file, has_random_port_ ? std::nullopt : lasting_address);
+  const dht::detail::ServerParts shared{request_memory_, &lasting.placement, &lasting.metrics, member_file_};
   node_ = std::make_unique<dht::Node>(node_options(), dht::NodeParts{.scheduler = &*scheduler_,
                                                                      .transport = transport_.get(),
                                                                      .storage = storage_,
@@ -102,7 +105,6 @@ Service::Service(const dht::ServerOptions& options, const dht::ServerParts& part
                                                                      .control_scheduler = &membership_scheduler_,
                                                                      .watched_loops = std::move(other_loops),
                                                                      .server = shared});
-  inspection().was_member = member_file_.exists();
   auto admin = std::make_unique<NodeClusterAdmin>(*node_, why_no_join(options, bound),
                                                   std::bind_front(check_join_scheme, std::cref(options_)));
   admin->read_lease_from(inspection().lease);
@@ -299,7 +301,8 @@ void Service::open_reports() {
       .admin = *admin_,
       .members = inspection().queries,
       .scheduler = *report_scheduler_,
-      .own_facts = [this] { return own_facts(options_, credentials_, member_file_, *storage_, admin_->status()); },
+      .own_facts =
+          [this] { return own_facts(options_, credentials_, member_file_.get(), *storage_, admin_->status()); },
       .wall_clock = [] { return std::chrono::floor<std::chrono::seconds>(std::chrono::system_clock::now()); },
       .log = log_,
       .tls = {credentials_.peer_security().tls, options_.join, options_.expect}});
@@ -383,6 +386,7 @@ dht::NodeStorage Service::open_storage(const dht::ServerParts& parts) {
 dht::NodeOptions Service::node_options() {
   dht::NodeOptions node = to_node_options(options_);
   if (has_random_port_) node.greeting_wait = {};
+  node.member_file = dht::node::kNoMemberFile;  // the service opens it
   // The node's last warning is about NodeOptions, and the stop sequence has said more exactly what is left behind.
   node.log = [this](dht::LogLevel level, std::string_view line) {
     if (!is_ending_) log_(level, line);
@@ -415,7 +419,6 @@ std::optional<dht::Status> Service::run() {
     doctor_->tick(admin_->status(), {.expiries = own_expiries(credentials_),
                                      .has_refused_file = credentials_.has_refused_file(),
                                      .has_new_certificate = credentials_.take_certificate_change()});
-    if (node_->has_cluster()) member_file_.write();
   });
   repeat(kLargeValuesPeriod, [this] { inspection().large_values.begin_period(); });
   repeat(kCollectionFillInterval,

@@ -34,7 +34,6 @@
 #include "doctor/doctor.h"
 #include "lifecycle/closable_table.h"
 #include "lifecycle/lasting_parts.h"
-#include "lifecycle/member_file.h"
 #include "lifecycle/stop_sequence.h"
 #include "listener/listener.h"
 #include "lua/script_threads.h"
@@ -42,6 +41,7 @@
 #include "net/own_loop.h"
 #include "net/own_threads.h"
 #include "node/own_table.h"
+#include "node/runtime/disk_member_file.h"
 #include "redis/scripts/script_router.h"
 #include "redis/service.h"
 #include "redis/topology/sentinel_port.h"
@@ -110,7 +110,7 @@ class Service {
   // The order matters: members are destroyed from the last to the first, and each member may call the members above it.
   std::optional<lua::ScriptThreads> script_threads_;
   CredentialFiles credentials_;
-  MemberFile member_file_{options_.member_file, log_};
+  std::shared_ptr<dht::node::DiskMemberFile> member_file_;  ///< may be null
   access::AuditLog audit_;
   std::optional<access::AccessControl> access_;
   metrics::RequestMetrics http_requests_;

@@ -20,7 +20,7 @@ namespace dht::cluster {
 inline constexpr Duration kSearchInterval = std::chrono::seconds(1);
 /// How long to wait for an answer. Connecting and asking take three network round trips.
 inline constexpr Duration kAnswerTime = std::chrono::seconds(3);
-/// How long seekers wait for silent addresses before the founding goes on without these.
+/// How long seekers wait for missing nodes before the founding goes on without these, if it may.
 inline constexpr Duration kFoundersPatience = std::chrono::seconds(10);
 /// A seeker founds no cluster until no member has greeted it for this long. An attempt to connect to a silent address
 /// pauses for up to two seconds.
@@ -28,7 +28,8 @@ inline constexpr Duration kListeningTime = std::chrono::milliseconds(2500);
 
 class Bootstrap {
  public:
-  Bootstrap(MembershipParts parts, FoundPeers& peers, Function<void()> on_entered);
+  /// This node neither proposes nor votes unless `has_proof` says that no table exists.
+  Bootstrap(MembershipParts parts, FoundPeers& peers, Function<bool()> has_proof, Function<void()> on_entered);
 
   void start();
   /// True while this node proposes a first map, or enters a cluster.
@@ -76,6 +77,7 @@ class Bootstrap {
   MembershipParts parts_;
   LocalMember& member_;
   FoundPeers& peers_;
+  Function<bool()> has_proof_;
   Function<void()> on_entered_;
   agreement::FoundingVoter voter_;
   Survey survey_{member_};

@@ -16,16 +16,9 @@ namespace {
 
 using wire::CallKind;
 
-constexpr Duration kLogInterval = std::chrono::seconds(30);
 /// The time between two questions to one address, while this node is a member and holds a lease.
 constexpr Duration kMemberInterval = std::chrono::seconds(10);
 constexpr const char* kJustStarted = "This node has just started, and looks for its cluster.";
-constexpr const char* kWasDamaged =
-    "Waiting for its cluster. This node does not bootstrap one, because it has replaced a damaged data directory.";
-constexpr const char* kWasMember =
-    "Waiting for its cluster. This node has been a member (--member-file), but its data directory is empty. Mount the "
-    "data disk, and restart the node. If all disks are lost for good, see \"Recover from a total loss\" in "
-    "recovery.md.";
 
 }  // namespace
 
@@ -34,10 +27,15 @@ ClusterSearch::ClusterSearch(MembershipParts parts, Join join)
       member_(parts.member),
       join_(std::move(join)),
       peers_(member_.make_call(CallKind::hello).node, member_.options().join, member_.options().expect),
+      table_search_(member_, [this] { consider(); }),
       watch_(parts),
-      bootstrap_(parts, peers_, [this] { publish({}, {}); }),
+      bootstrap_(
+          parts, peers_, [this] { return has_proof(); }, [this] { publish({}, {}); }),
       looked_in_(member_.map()->cluster) {
   if (is_seeking()) view_ = SearchView{.summary = kJustStarted};
+  const FileClaim claim = member_.remembered().claim();
+  if (!member_.has_past() && claim != FileClaim::none)
+    former_ = {.awaited_in = looked_in_, .referral = member_.remembered().referral(), .claim = claim};
 }
 
 void ClusterSearch::add_to(MembershipView& view) const {
@@ -46,13 +44,73 @@ void ClusterSearch::add_to(MembershipView& view) const {
   view.search = view_;
 }
 
+void ClusterSearch::add_to(wire::Answer& greeting) const {
+  bootstrap_.add_to(greeting);
+  if (awaits_former() && former_->claim == FileClaim::in_memory) greeting.hello.referral = former_->referral;
+}
+
+bool ClusterSearch::may_bootstrap() const {
+  const ReplacementStatus replacement = member_.replacement();
+  if (replacement.is_unreadable || replacement.has_old_files) return false;
+  return !awaits_former() || former_->claim != FileClaim::same_directory;
+}
+
 void ClusterSearch::start() {
-  logged_at_ = member_.scheduler().now() - kLogInterval;
+  if (is_waiting()) {
+    tell_former();
+    return watch();
+  }
+  if (!is_seeking()) return;
+  logged_at_ = member_.scheduler().now() - kSearchLogInterval;
   bootstrap_.start();
   publish(kJustStarted, {});
   watch();
   member_.later(kListeningTime, [this] {
     if (is_seeking()) consider();
+  });
+}
+
+void ClusterSearch::on_missed(const wire::Call& call) {
+  const ClusterMapPtr own = member_.map();
+  const MembershipStore& store = member_.store();
+  const ClusterId table = call.hello.table;
+  if (!member_.options().join.empty() || call.hello.missed_name != member_.options().name) return;
+  if (call.hello.missed == member_.id()) return;  // this process was a member for a moment, in a join that has failed
+  if (is_stopped_ || !is_alone(*own, member_.id()) || store.has_left() || store.refused_for()) return;
+  if (!table || table == own->table() || table == store.tolerated()) return;
+  if (!is_waiting()) {
+    table_search_.reset();
+    refused_join_.clear();
+    const bool is_stranger = member_.remembered().claim() == FileClaim::stranger;
+    former_ = {.awaited_in = own->cluster,
+               .referral = {.table = table},
+               .claim = is_stranger ? FileClaim::stranger : FileClaim::in_memory};
+    tell_former();
+  }
+  if (former_->referral.table != table) return;
+  former_->missed = call.hello.missed;
+  std::vector<wire::KnownMember>& members = former_->referral.members;
+  if (!std::ranges::contains(members, call.node.address, &wire::KnownMember::address))
+    members.insert(members.begin(), {.address = call.node.address, .has_disk = call.node.is_durable});
+  // Greetings repeat often, so the node joins soon after its cluster has elected a leader.
+  if (former_->claim != FileClaim::stranger) ask_for_table();
+  watch();
+}
+
+void ClusterSearch::serve_alone(Function<void()> then) {
+  const ClusterId other = is_waiting() ? former_->referral.table : member_.store().refused_for();
+  if (other) member_.store().tolerate(other);
+  end_wait(std::move(then));
+}
+
+void ClusterSearch::end_wait(Function<void()> then) {
+  former_.reset();
+  table_search_.reset();
+  member_.store().end_seeking();
+  member_.store().when_durable([this, then = std::move(then)]() mutable {
+    member_.remember_members();
+    if (!is_waiting()) member_.set_misplaced({});
+    then();
   });
 }
 
@@ -71,7 +129,7 @@ void ClusterSearch::on_broken(const Peer& peer) {
 
 void ClusterSearch::watch() {
   is_stopped_ = false;
-  if (!member_.options().join.empty() && !std::exchange(is_looking_, true)) look();
+  if (!std::exchange(is_looking_, true)) look();
 }
 
 void ClusterSearch::stop() {
@@ -87,11 +145,14 @@ bool ClusterSearch::forget_former_cluster() {
 }
 
 void ClusterSearch::look() {
-  if (is_stopped_) {
+  const bool has_seeds = !member_.options().join.empty();
+  if (is_stopped_ || (!has_seeds && !is_waiting())) {
     is_looking_ = false;
     return;
   }
   member_.later(kSearchInterval, [this] { look(); });
+  ask_for_table();
+  if (!has_seeds) return;
   const Instant now = member_.scheduler().now();
   const bool is_served = !is_seeking() && parts_.heartbeats.holds_lease();
   // DirectoryReplacement needs recent answers.
@@ -102,12 +163,37 @@ void ClusterSearch::look() {
   peers_.forget_old_callers(member_.map()->cluster, now);
   next_member_look_ = is_served ? now + kMemberInterval : now;
   // Decide now, without waiting for silent addresses.
-  if (!forget_former_cluster() && !peers_.addresses().empty()) consider();
+  if (!forget_former_cluster() && !peers_.addresses().empty()) consider(/*are_answers_fresh=*/false);
   greets_all_ = is_served ? watch_.sees_others_move() : !peers_.addresses().empty() && needs_all_answers();
   for (const Address& name : peers_.names())
     resolve(name);
   const std::set<Address> addresses = peers_.addresses();
   greet_sample({addresses.begin(), addresses.end()});
+}
+
+/// An explicit `expect` replaces the proof of the seeds.
+std::vector<SearchedAddress> ClusterSearch::seeds_to_prove() const {
+  const bool needs_proof = is_seeking() && member_.options().expect == 0 && peers_.may_found() && may_bootstrap();
+  return needs_proof && peers_.members().empty() ? peers_.counted_seeds() : std::vector<SearchedAddress>();
+}
+
+void ClusterSearch::ask_for_table() {
+  if (has_cluster() || is_joining_) return;
+  TableSearch::Question question{.seeds = seeds_to_prove(), .rules = {.has_disk = member_.is_durable()}};
+  if (awaits_former()) {
+    question.former = former_->referral;
+    question.rules.trusts_refusals =
+        former_->claim == FileClaim::other_directory || former_->claim == FileClaim::stranger;
+  }
+  if (question.former || !question.seeds.empty()) table_search_.ask(std::move(question));
+}
+
+bool ClusterSearch::has_proof() const {
+  if (!may_bootstrap() || table_search_.member()) return false;
+  const bool had_disks =
+      awaits_former() && std::ranges::any_of(former_->referral.members, &wire::KnownMember::has_disk);
+  if (is_seeking() && member_.options().expect != 0 && !had_disks) return true;
+  return table_search_.has_proof(seeds_to_prove());
 }
 
 /// For a node without a lease: true if the answers of a sample are not enough.
@@ -194,10 +280,6 @@ void ClusterSearch::resolve(const Address& name) {
 void ClusterSearch::on_greeted(const Greeting& greeting) {
   const Address& address = greeting.address;
   std::optional<FoundPeer> peer = greeting.error ? std::nullopt : to_found_peer(greeting.answer, greeting.asked_at);
-  if (const std::optional<wire::ClusterAge>& age = greeting.answer.hello.age; peer && age) {
-    peer->origin = origin_from(age, greeting.answered_at);
-    peer->origin.is_from_seeds = age->seeds_digest == peers_.digest();
-  }
   if (!peer) {
     peers_.on_silence(address, greeting.fault());
   } else if (peer->has_left && is_seeking()) {
@@ -218,10 +300,12 @@ void ClusterSearch::greet_where_advertised(const Address& found_at, const FoundP
   survey_.check_address(*seeker.seeker, kAnswerTime, on_checked, found_at);
 }
 
-void ClusterSearch::consider() {
-  if (is_stopped_ || is_joining_ || bootstrap_.is_running() || parts_.lifecycle.runs_request()) return;
+void ClusterSearch::consider(bool are_answers_fresh) {
+  if (is_stopped_ || is_joining_) return;
+  if (is_waiting()) return consider_former();
+  if (bootstrap_.is_running() || parts_.lifecycle.runs_request()) return;
   if (!is_seeking()) {
-    const std::optional<FoundMember> other = watch_.consider(peers_);
+    const std::optional<FoundMember> other = watch_.consider(peers_, are_answers_fresh);
     if (other && member_.scheduler().now() >= next_join_) join(*other);
     return;
   }
@@ -230,20 +314,52 @@ void ClusterSearch::consider() {
   const auto names_this_node =
       std::ranges::find_if(members, [this](const auto& item) { return has_joined(*item.second->map, member_.id()); });
   if (names_this_node != members.end()) return bootstrap_.enter(names_this_node->second->map, [] {});
-  if (const std::optional<FoundMember> host = peers_.host()) {
+  std::optional<FoundMember> host = peers_.host();
+  if (const auto& former = table_search_.member(); !host && former && former->peer.holds_lease)
+    host.emplace(former->address, &former->peer);
+  if (host) {
     if (member_.scheduler().now() >= next_join_) join(*host);
     return;
   }
-  if (members.empty() && member_.may_bootstrap()) bootstrap_.found_if_due();
+  if (members.empty()) bootstrap_.found_if_due();
   tell_wait();
+}
+
+void ClusterSearch::consider_former() {
+  // Another node may have joined this one before a greeting came.
+  if (!is_alone(*member_.map(), member_.id())) return end_wait([] {});
+  if (has_proof()) {
+    member_.log(LogLevel::info, "no member of the former cluster runs, so this node serves a table of its own");
+    return end_wait([] {});
+  }
+  if (parts_.lifecycle.runs_request()) return;
+  const std::optional<TableSearch::Member> found = table_search_.member();
+  if (!found) {
+    refused_join_.clear();
+    return tell_former();
+  }
+  const NodeRecord* const missed = found->peer.map->find(former_->missed);
+  if (missed != nullptr && missed->is_durable && !member_.is_durable()) former_->claim = FileClaim::stranger;
+  if (former_->claim == FileClaim::stranger) return tell_former();
+  if (parts_.heartbeats.table_use() == TableUse::used) {
+    former_.reset();
+    table_search_.reset();
+    return watch_.refuse_for(found->peer.map->table(), found->address);
+  }
+  tell_former();
+  if (found->peer.holds_lease && member_.scheduler().now() >= next_join_) join({found->address, &found->peer});
 }
 
 void ClusterSearch::join(const FoundMember& host) {
   is_joining_ = true;
   join_(host.first, host.second->map->table(), [this](const Status& status) {
     is_joining_ = false;
-    watch_.note_join(status);
+    table_search_.reset();
     if (!status) return;
+    if (is_waiting()) {
+      refused_join_ = status.message;
+      tell_former();
+    }
     const bool has_cluster = !is_seeking();
     if (!has_cluster) publish(fmt::format("The cluster refused the join: {}", status.message), {});
     // A copy that does not fit would keep the other cluster full.
@@ -251,72 +367,10 @@ void ClusterSearch::join(const FoundMember& host) {
     // After a final refusal, try again only rarely: an operator must first correct the settings or a clock.
     const bool is_final = status.code == Errc::incompatible || status.code == Errc::invalid_argument || is_full;
     const bool is_busy = status.code == Errc::conflict && !has_cluster;
-    next_join_ = member_.scheduler().now() + (is_final ? kLogInterval : is_busy ? 5 * kSearchInterval : Duration{});
+    next_join_ = member_.scheduler().now() + (is_final  ? kSearchLogInterval
+                                              : is_busy ? 5 * kSearchInterval
+                                                        : Duration{});
   });
-}
-
-void ClusterSearch::set_view(const std::string& summary) {
-  std::optional<SearchView> view;
-  if (is_seeking()) {
-    view = peers_.view();
-    view->summary = summary;
-  }
-  std::lock_guard lock(mutex_);
-  view_ = std::move(view);
-}
-
-void ClusterSearch::publish(const std::string& state, const std::string& details) {
-  set_view(state + details);
-  if (state.empty()) return;
-  const Instant now = member_.scheduler().now();
-  if (logged_ == state && now - logged_at_ < kLogInterval) return;
-  member_.log(state == kWasMember ? LogLevel::warning : LogLevel::info, state + details);
-  logged_ = state;
-  logged_at_ = now;
-}
-
-void ClusterSearch::tell_wait() {
-  for (const auto& [address, peer] : peers_.members()) {
-    const NodeRecord* node = peer->map->find(peer->node);
-    return publish(fmt::format("This node waits for cluster {} at {}, which has no majority of its voters.",
-                               to_string(peer->map->cluster), node == nullptr ? to_string(address) : node->name),
-                   " Start the missing members. If they are lost for good, recover the cluster there ('dht recover', "
-                   "or POST /dht/recover?force=true).");
-  }
-  const SearchView found = peers_.view();
-  std::string silent;
-  for (const SearchedAddress& searched : found.addresses) {
-    if (!searched.fault.empty())
-      silent += fmt::format("{}{} ({})", silent.empty() ? "" : ", ", to_string(searched.address), searched.fault);
-  }
-  if (!silent.empty()) silent = " Unreachable: " + silent + ".";
-  if (!member_.may_bootstrap()) return publish(member_.replacement().has_old_files ? kWasDamaged : kWasMember, silent);
-  if (bootstrap_.is_called()) {
-    return publish("This node does not bootstrap a cluster, because a running cluster has its address as a seed.",
-                   fmt::format(" To join that cluster, give this node the same seed addresses (--join), and make sure "
-                               "that it reaches {}. Otherwise remove its address from the seeds of that cluster.",
-                               to_string(last_caller_)));
-  }
-  if (!peers_.may_found()) {
-    return publish(
-        "Waiting for a cluster to join. This node does not bootstrap one, because it has only one seed address and no "
-        "expected number of nodes (--expect).",
-        silent);
-  }
-  if (!bootstrap_.last_refusal().empty()) {
-    return publish(fmt::format("Cannot bootstrap a cluster: {}.", bootstrap_.last_refusal()), silent);
-  }
-  if (bootstrap_.is_listening() && found.found >= found.needed && silent.empty())
-    return publish("Ready to bootstrap, but first listening for a running cluster.", {});
-  if (found.found < found.needed) {
-    return publish(fmt::format("Waiting to bootstrap: {} of {} required nodes reachable.", found.found, found.needed),
-                   silent);
-  }
-  if (silent.empty() || !bootstrap_.waits_for_silent())
-    return publish("Waiting to bootstrap: the reachable nodes have not yet agreed on a new cluster.", silent);
-  publish(fmt::format("Ready to bootstrap, but waiting {} seconds for unreachable seed addresses.",
-                      std::chrono::duration_cast<std::chrono::seconds>(kFoundersPatience).count()),
-          silent);
 }
 
 }  // namespace dht::cluster

@@ -1,6 +1,6 @@
 #include "membership/bootstrap/cluster_verdict.h"
 
-#include <algorithm>
+#include <cstddef>
 
 #include "map/node_roles.h"
 #include "membership/join/peer_search.h"
@@ -8,46 +8,36 @@
 namespace dht::cluster {
 namespace {
 
-/// The `join` list tells to which cluster a restarted node belongs. So if the node is alone, it joins that cluster even
-/// if both have entries.
-bool is_restarted_alone(const OwnCluster& own) {
-  const ClusterMapPtr& stored = own.restarted_with;
-  return stored && (stored->cluster != own.map->cluster || is_alone(*stored, own.self)) && is_alone(*own.map, own.self);
-}
-
-bool yields_to(const FoundPeer& peer, const OwnCluster& own) {
-  // Nobody follows a node that has left, so such a node must finish its move, whatever the sizes are.
-  if (own.has_left) return own.is_moving;
+bool may_join_unasked(const FoundPeer& peer, const OwnCluster& own) {
+  // Nobody follows a node that has left, so the sizes do not count.
+  if (own.has_left) return own.may_return;
   return own.use == TableUse::unused && (peer.use == TableUse::used || is_preferred(*peer.map, *own.map));
 }
 
-/// An unused cluster does not count as the older one, because it joins the other.
-bool is_younger(const OwnCluster& own, const FoundPeer& peer) {
-  if (peer.has_left) return false;
-  if (own.older_table == peer.map->table()) return true;
-  const bool are_comparable = own.origin.is_exact && own.origin.is_from_seeds && peer.origin.is_from_seeds;
-  return are_comparable && peer.use != TableUse::unused && peer.origin.founded_by < own.origin.founded_by;
-}
-
-/// With a minimum of copies, the last members could not leave.
-bool can_dissolve(const ClusterMap& map) {
-  return map.copies.wanted_minimum == 1 && std::ranges::none_of(map.nodes, &NodeRecord::is_durable);
+/// A refusal lasts, so it needs a cluster that is surely in use: an unused one joins this one instead.
+bool must_stop_for(const FoundPeer& peer, const OwnCluster& own) {
+  if (own.has_left || own.use == TableUse::unused || peer.use != TableUse::used) return false;
+  if (own.tolerated == peer.map->table()) return false;
+  const std::size_t running = count_members(*own.map);
+  const std::size_t running_there = count_members(*peer.map);
+  if (peer.seeds_digest != own.seeds_digest) return is_alone(*own.map, own.self) && running_there > 1;
+  return running != running_there ? running < running_there : peer.map->cluster < own.map->cluster;
 }
 
 }  // namespace
 
 ClusterVerdict judge_cluster(const OwnCluster& own, const FoundPeer& peer, const FormerMembers& former) {
-  if (!peer.holds_lease || peer.map->cluster == own.map->cluster) return ClusterVerdict::ignore;
+  if (peer.map->cluster == own.map->cluster) return ClusterVerdict::ignore;
+  if (!peer.holds_lease) return peer.is_refusing ? ClusterVerdict::report : ClusterVerdict::ignore;
   if (peer.map->table() == own.map->table()) return ClusterVerdict::split_brain;
   const bool is_former = former.contains(peer.node);
-  const bool may_follow = !is_recovered(*own.map, own.self) && !is_former && !peer.has_left;
-  if (may_follow && yields_to(peer, own)) return ClusterVerdict::join;
-  if (may_follow && is_restarted_alone(own)) return ClusterVerdict::yield;
-  if (!is_recovered(*own.map, own.self) && is_younger(own, peer))
-    return can_dissolve(*own.map) ? ClusterVerdict::yield : ClusterVerdict::stop;
-  // A node that has left is a second cluster only if it serves entries. Directories of 0.5.0 record no leave.
   const bool is_lone = is_alone(*peer.map, peer.node);
   const bool has_left = peer.has_left || (is_former && is_lone);
+  if (!is_recovered(*own.map, own.self) && !has_left) {
+    if (!is_former && may_join_unasked(peer, own)) return ClusterVerdict::join;
+    if (must_stop_for(peer, own)) return ClusterVerdict::stop;
+  }
+  // A node that has left is a second cluster only if it serves entries. Directories of 0.5.0 record no leave.
   const bool may_have_left = is_lone && peer.use == TableUse::unknown && own.use == TableUse::used;
   if ((has_left || may_have_left) && !peer.has_entries) return ClusterVerdict::ignore;
   if (has_left) return own.has_left ? ClusterVerdict::report : ClusterVerdict::report_leaver;

@@ -3,8 +3,9 @@
 // Thread rule: pure functions.
 #pragma once
 
+#include <cstdint>
+
 #include "membership/bootstrap/found_peers.h"
-#include "membership/context/cluster_origin.h"
 #include "membership/context/former_members.h"
 
 namespace dht::cluster {
@@ -15,17 +16,19 @@ struct OwnCluster {
   ClusterMapPtr map{};
   TableUse use = TableUse::unknown;
   bool has_left = false;
-  bool is_moving = false;          ///< it has decided to join another cluster, and may have left its own for that
-  ClusterMapPtr restarted_with{};  ///< the stored map, during the first minute after a restart; or null
-  ClusterOrigin origin{};
-  ClusterId older_table{};  ///< see StoredMembership
+  /// With `has_left`: it has left in order to join another cluster, or a user has started it again with its seeds.
+  bool may_return = false;
+  std::uint64_t seeds_digest = 0;
+  ClusterId tolerated{};  ///< see StoredMembership
+};                        ///< the stored map, during the first minute after a restart; or null
+ClusterOrigin origin{};
+ClusterId older_table{};  ///< see StoredMembership
 };
 
 enum class ClusterVerdict {
   ignore,
   split_brain,    ///< the peer serves another cluster of the same origin
   join,           ///< this node joins the peer's cluster
-  yield,          ///< the same, and it refuses clients meanwhile, because its entries may differ
   stop,           ///< this node refuses clients, and an operator must choose one of the two clusters
   report,         ///< an operator must choose one of the two clusters
   report_leaver,  ///< the peer has left a cluster, and serves an old copy

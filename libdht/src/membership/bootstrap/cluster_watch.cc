@@ -11,8 +11,6 @@
 namespace dht::cluster {
 namespace {
 
-/// For this long after a restart, a durable node that is alone joins another cluster with its entries.
-constexpr Duration kBringingTime = std::chrono::minutes(1);
 /// How long another cluster must exist before the user is told: it may be about to join this one.
 constexpr Duration kMergePatience = std::chrono::seconds(15);
 constexpr const char* kKeepRecovered =
@@ -21,19 +19,26 @@ constexpr const char* kKeepRecovered =
 }  // namespace
 
 ClusterWatch::ClusterWatch(MembershipParts parts)
-    : parts_(parts), member_(parts.member), brings_entries_until_(member_.scheduler().now() + kBringingTime) {}
+    : parts_(parts), member_(parts.member), may_return_(member_.has_past()) {}
 
-std::optional<FoundMember> ClusterWatch::consider(const FoundPeers& peers) {
+std::optional<FoundMember> ClusterWatch::consider(const FoundPeers& peers, bool are_fresh) {
   const bool holds_lease = parts_.heartbeats.holds_lease();
   look_for_split_brain(peers, holds_lease);
-  return holds_lease && !suspects_split_brain() ? look_for_other_origin(peers) : std::nullopt;
+  return holds_lease && !suspects_split_brain() ? look_for_other_origin(peers, are_fresh) : std::nullopt;
 }
 
 void ClusterWatch::reset() {
   end_split_brain();
   warn_of_other_origin({}, {});
-  // `stop` also calls this for a node without seeds, whose Homecoming decides.
-  if (!member_.options().join.empty()) member_.set_misplaced({});
+}
+
+void ClusterWatch::refuse_for(ClusterId table, const std::optional<Address>& address) {
+  member_.store().keep_refusal(table);
+  member_.set_misplaced(fmt::format(
+      "This node refuses requests, because it belongs into the cluster with the table {}{}, but has taken writes in "
+      "another table. All entries are kept. To merge them into that cluster, run 'dht join' at each node that says "
+      "this. To serve them here again, run 'dht recover --force' instead.",
+      to_string(table), address ? " at " + to_string(*address) : ""));
 }
 
 void ClusterWatch::add_to(MembershipView& view) const {
@@ -45,7 +50,7 @@ void ClusterWatch::add_to(MembershipView& view) const {
 void ClusterWatch::look_for_split_brain(const FoundPeers& peers, bool holds_lease) {
   const ClusterMapPtr own = member_.map();
   auto rivals = peers.members();
-  std::erase_if(rivals, [&](const auto& item) { return judge(*item.second) != ClusterVerdict::split_brain; });
+  std::erase_if(rivals, [&](const auto& item) { return judge(*item.second, peers) != ClusterVerdict::split_brain; });
   if (rivals.empty()) return end_split_brain();
   if (refuses_requests()) return;
   if (!holds_lease) return split_seen_at_.reset();
@@ -78,55 +83,36 @@ void ClusterWatch::end_split_brain() {
   member_.data().notify([](MembershipCallbacks& node) { node.on_lease(); });
 }
 
-ClusterVerdict ClusterWatch::judge(const FoundPeer& peer) const {
-  const bool is_restarted = member_.has_past() && member_.scheduler().now() < brings_entries_until_;
+ClusterVerdict ClusterWatch::judge(const FoundPeer& peer, const FoundPeers& peers) const {
   const OwnCluster own{.self = member_.id(),
                        .map = member_.map(),
                        .use = parts_.heartbeats.table_use(),
                        .has_left = member_.store().has_left(),
-                       .is_moving = is_moving_,
-                       .restarted_with = is_restarted ? member_.options().past->map : nullptr,
-                       .origin = member_.origin(),
-                       .older_table = member_.store().older_table()};
+                       .may_return = may_return_,
+                       .seeds_digest = peers.digest(),
+                       .tolerated = member_.store().tolerated()};
   return judge_cluster(own, peer, member_.former_members());
 }
 
-std::optional<FoundMember> ClusterWatch::look_for_other_origin(const FoundPeers& peers) {
+std::optional<FoundMember> ClusterWatch::look_for_other_origin(const FoundPeers& peers, bool are_fresh) {
   sees_others_move_ = false;
   std::string warning;
-  std::string misplaced;
   Instant seen_at{};
   for (const FoundMember& other : peers.members()) {
-    const ClusterVerdict verdict = judge(*other.second);
+    const ClusterVerdict verdict = judge(*other.second, peers);
     if (verdict == ClusterVerdict::ignore || verdict == ClusterVerdict::split_brain) continue;
-    if (verdict == ClusterVerdict::yield) member_.set_misplaced(describe_older(other, /*is_joining=*/true));
-    if (verdict == ClusterVerdict::join || verdict == ClusterVerdict::yield) {
-      is_moving_ = true;
+    if (verdict == ClusterVerdict::join) {
+      may_return_ = true;  // the join may end between its leave and its entry
       return other;
     }
-    if (verdict == ClusterVerdict::stop && misplaced.empty()) {
-      misplaced = describe_older(other, /*is_joining=*/false);
-      member_.store().keep_older_table(other.second->map->table());
-    }
+    if (verdict == ClusterVerdict::stop && are_fresh && !member_.store().refused_for())
+      refuse_for(other.second->map->table(), other.first);
     if (verdict == ClusterVerdict::ask_others) sees_others_move_ = true;
     warning = describe_other_origin(other, verdict == ClusterVerdict::report_leaver);
     seen_at = other.second->asked_at;
   }
-  member_.set_misplaced(std::move(misplaced));
   warn_of_other_origin(warning, seen_at);
   return std::nullopt;
-}
-
-std::string ClusterWatch::describe_older(const FoundMember& older, bool is_joining) const {
-  const auto& [address, peer] = older;
-  std::string next =
-      "All entries are kept. Either stop all nodes of that cluster, or let each node of this one join it ('dht join').";
-  if (is_joining) {
-    next = join_failure_.empty() ? "It joins that cluster now. Where both have a key, the older cluster's value stays."
-                                 : fmt::format("It tries to join that cluster, which has failed: {}", join_failure_);
-  }
-  return fmt::format("This node refuses requests, because its seed addresses belong to the older cluster {} at {}. {}",
-                     to_string(peer->map->cluster), to_string(address), next);
 }
 
 std::string ClusterWatch::describe_other_origin(const FoundMember& other, bool is_leaver) const {

@@ -4,11 +4,10 @@
 //   neither knows which one is right. This node refuses requests while it sees the other cluster. It keeps its lease,
 //   so that the other side sees the split brain, too.
 // - If the origins differ and this node's cluster was never used (see KnownUse), the node joins the other one.
-// - If the same seed addresses have led nodes into both clusters, the younger one stops serving. In memory its nodes
-//   join the older one, whose values stay. With data directories an operator decides, because the younger cluster may
-//   have been restored from a backup file on purpose. So too with a minimum of copies.
-// - In all other cases an operator decides, because a join keeps only one of two values of a key, and brings deleted
-//   keys back. That includes a durable node after a forced recovery, and a node that has left.
+// - If both are in use and have the same seeds, the one with fewer running members refuses clients, and keeps its
+//   entries. So does a lone node beside a larger cluster. The refusal is stored, and only a user ends it.
+// - No table that was used joins another one unasked, because a join keeps only one of two values of a key, and brings
+//   deleted keys back. The exception is a node that has left and has only marked copies, which replace nothing.
 // - A node never follows a node that has left, or a former member that a user has moved into another cluster.
 //
 // Thread rule: the membership's strand; `refuses_requests`, `resumed_at` and `add_to` from any thread.
@@ -31,16 +30,14 @@ class ClusterWatch {
  public:
   explicit ClusterWatch(MembershipParts parts);
 
-  /// Takes the latest answers. Returns a member of a cluster that this node should join, if there is one.
-  std::optional<FoundMember> consider(const FoundPeers& peers);
+  /// Takes the latest answers. Returns a member of a cluster that this node should join, if there is one. A refusal
+  /// begins only if the answers `are_fresh`, because the other cluster may have begun one since.
+  std::optional<FoundMember> consider(const FoundPeers& peers, bool are_fresh);
   /// Call this when a join, a leave or a removal has decided where this process belongs. If the node is alone from then
   /// on, neither its restart nor an earlier move makes it join a cluster.
-  void forbid_automatic_join() noexcept {
-    is_moving_ = false;
-    brings_entries_until_ = {Duration::min()};
-  }
-  /// Takes the result of a join that `consider` has asked for.
-  void note_join(const Status& status) { join_failure_ = status ? status.message : ""; }
+  void forbid_automatic_join() noexcept { may_return_ = false; }
+  /// Refuses clients for the sake of the cluster with `table`, also after a restart. `address` may be unknown.
+  void refuse_for(ClusterId table, const std::optional<Address>& address);
   /// Drops all findings, because this node is in another cluster now.
   void reset();
 
@@ -57,20 +54,17 @@ class ClusterWatch {
  private:
   void look_for_split_brain(const FoundPeers& peers, bool holds_lease);
   void end_split_brain();
-  std::optional<FoundMember> look_for_other_origin(const FoundPeers& peers);
-  ClusterVerdict judge(const FoundPeer& peer) const;
-  std::string describe_older(const FoundMember& older, bool is_joining) const;
+  std::optional<FoundMember> look_for_other_origin(const FoundPeers& peers, bool are_fresh);
+  ClusterVerdict judge(const FoundPeer& peer, const FoundPeers& peers) const;
   std::string describe_other_origin(const FoundMember& other, bool is_leaver) const;
   void warn_of_other_origin(const std::string& warning, Instant seen_at);
 
   MembershipParts parts_;
   LocalMember& member_;
-  Instant brings_entries_until_;  ///< see `OwnCluster::restarted_with`
   std::optional<Instant> split_seen_at_;
   std::optional<Instant> other_seen_at_;  ///< when a cluster of another origin was first seen
-  bool is_moving_ = false;                ///< see OwnCluster
+  bool may_return_;                       ///< see OwnCluster
   bool sees_others_move_ = false;
-  std::string join_failure_;
   std::atomic<bool> refuses_requests_{false};
   std::atomic<std::int64_t> resumed_at_ns_{Duration::min().count()};  ///< written before `refuses_requests_`
   mutable std::mutex mutex_;                                          ///< guards the next two fields

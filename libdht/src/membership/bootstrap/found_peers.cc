@@ -26,7 +26,9 @@ std::optional<FoundPeer> to_found_peer(const wire::Answer& answer, Instant asked
                    .has_left = answer.hello.has_left,
                    .use = answer.hello.has_entries ? TableUse::used : answer.use.value_or(TableUse::unknown),
                    .asked_at = asked_at,
-                   .allowed_protocol = std::max(answer.hello.allowed_protocol, kCopiesProtocol)};
+                   .allowed_protocol = std::max(answer.hello.allowed_protocol, kCopiesProtocol),
+                   .seeds_digest = answer.hello.seeds_digest,
+                   .is_refusing = answer.hello.is_refusing};
 }
 
 FoundPeers::FoundPeers(const NodeRecord& self, const std::vector<NamedAddress>& list, std::uint32_t expected)
@@ -129,7 +131,7 @@ std::vector<Address> FoundPeers::names_without_member(const ClusterMap& map) con
   return names;
 }
 
-std::size_t FoundPeers::remove_twins(std::set<Address>& reached) const {
+std::set<Address> FoundPeers::twins(const std::set<Address>& reached) const {
   std::set<Address> twins;
   for (const auto& [name, known] : names_) {
     std::set<Address> families[2];
@@ -144,8 +146,13 @@ std::size_t FoundPeers::remove_twins(std::set<Address>& reached) const {
         answering[0] == answering[1] ? families[1].size() < families[0].size() : answering[1] > answering[0];
     twins.merge(families[keeps_ipv6 ? 0 : 1]);
   }
-  std::erase_if(reached, [&](const Address& address) { return twins.contains(address); });
-  return places_.size() - twins.size();
+  return twins;
+}
+
+std::size_t FoundPeers::remove_twins(std::set<Address>& reached) const {
+  const std::set<Address> uncounted = twins(reached);
+  std::erase_if(reached, [&](const Address& address) { return uncounted.contains(address); });
+  return places_.size() - uncounted.size();
 }
 
 std::set<Address> FoundPeers::answering() const {
@@ -185,6 +192,18 @@ bool FoundPeers::is_complete() const {
   const std::size_t addresses = remove_twins(reached);
   return reached.size() == addresses &&
          std::ranges::none_of(names_, [](const auto& item) { return item.second.addresses.empty(); });
+}
+
+std::vector<SearchedAddress> FoundPeers::counted_seeds() const {
+  std::vector<SearchedAddress> seeds;
+  for (const auto& [name, known] : names_) {
+    if (known.addresses.empty()) seeds.push_back({.address = name, .fault = "the name does not resolve"});
+  }
+  const std::set<Address> uncounted = twins(answering());
+  for (const auto& [address, place] : places_) {
+    if (!uncounted.contains(address)) seeds.push_back({.address = address});
+  }
+  return seeds;
 }
 
 FoundPeers::Seekers FoundPeers::seekers() const {

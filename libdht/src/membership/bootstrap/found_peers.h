@@ -28,7 +28,6 @@
 #include <dht/scheduler.h>
 #include <dht/types.h>
 
-#include "membership/context/cluster_origin.h"
 #include "wire/control.h"
 
 namespace dht::cluster {
@@ -46,8 +45,9 @@ struct FoundPeer {
   bool has_left = false;               ///< true if the peer is alone, because it has left its cluster
   TableUse use = TableUse::unknown;
   Instant asked_at{};
-  ClusterOrigin origin{};  ///< `is_from_seeds` only if the peer has the same seeds as this node
   std::uint16_t allowed_protocol = kCopiesProtocol;  ///< of a seeker
+  std::uint64_t seeds_digest = 0;                    ///< see `FoundPeers::digest`; zero if it is unknown
+  bool is_refusing = false;  ///< true if the peer refuses clients for the sake of another cluster
 };
 
 /// A node that has a cluster, and the address at which it answers. Valid until the next answer.
@@ -99,6 +99,8 @@ class FoundPeers {
   bool is_quorum(const std::set<NodeId>& nodes) const;
   /// True if every name resolves and a node answers at every address.
   bool is_complete() const;
+  /// The addresses that count for a quorum, and the names that do not resolve. Only those names have a fault.
+  std::vector<SearchedAddress> counted_seeds() const;
   /// The answering nodes that have no cluster yet.
   Seekers seekers() const;
   /// True if `node` is this node, or a seeker that has ever answered behind the list.
@@ -121,6 +123,8 @@ class FoundPeers {
   bool is_here(NodeId node, const ClusterMap& map) const;
   /// The addresses at which a node answers.
   std::set<Address> answering() const;
+  /// The addresses of the kind, IPv4 or IPv6, that is not counted for their name.
+  std::set<Address> twins(const std::set<Address>& reached) const;
   /// Removes the addresses that are not counted from `reached`. Returns how many addresses of the list are counted.
   std::size_t remove_twins(std::set<Address>& reached) const;
 

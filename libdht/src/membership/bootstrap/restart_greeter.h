@@ -1,5 +1,5 @@
 // RestartGreeter: greets the address of a member whose process has ended, so that a new process there joins this
-// cluster instead of serving an empty table (homecoming.h).
+// cluster instead of serving an empty table, even if it has no member file (cluster_search.h).
 //
 // Only members without seed addresses need that, so each new member is asked once whether it has some. The greetings
 // begin when a connection to the member breaks, or the map shows that it is down or leaving. They end when a new

@@ -20,6 +20,7 @@
 #include <dht/storage.h>
 
 #include "base/task.h"
+#include "membership/store/member_file.h"
 #include "membership/store/membership_store.h"
 #include "wire/control.h"
 
@@ -60,12 +61,12 @@ struct MemberOptions {
   bool balances_bytes = true;
   /// The node's strand, if it is not that of the membership.
   Scheduler* data_strand = nullptr;
-  std::vector<Scheduler*> watched_loops{};         ///< see LoopWatchdog
-  DurationHistogram* loop_delays = nullptr;        ///< see NodeMetrics::loop_delay
-  FencedTransport* data_lanes = nullptr;           ///< see Confinement
-  bool discovers_seeds = false;                    ///< the names of `join` can be resolved, but not connected to
-  const std::atomic<bool>* was_member = nullptr;   ///< true if the node has had a cluster, whatever its storage says
-  const std::atomic<bool>* keeps_table = nullptr;  ///< see detail::OwnTable
+  std::vector<Scheduler*> watched_loops{};            ///< see LoopWatchdog
+  DurationHistogram* loop_delays = nullptr;           ///< see NodeMetrics::loop_delay
+  FencedTransport* data_lanes = nullptr;              ///< see Confinement
+  bool discovers_seeds = false;                       ///< the names of `join` can be resolved, but not connected to
+  const std::atomic<bool>* keeps_table = nullptr;     ///< see detail::OwnTable
+  std::shared_ptr<detail::MemberFile> member_file{};  ///< may be null
 
   /// The highest `least_protocol` of a cluster that this node bootstraps.
   std::uint16_t allowed_protocol() const noexcept { return keeps_protocol ? kCopiesProtocol : kNewestProtocol; }
@@ -88,11 +89,6 @@ class MemberContext {
   bool skips_syncs() const noexcept { return is_durable() && !options_.storage->syncs_answers(); }
   ReplacementStatus replacement() const noexcept {
     return options_.storage != nullptr ? options_.storage->replacement() : ReplacementStatus{};
-  }
-  /// False for a node that has had a cluster, although it knows nothing of it.
-  bool may_bootstrap() const noexcept {
-    return !replacement().is_unreadable && !replacement().has_old_files &&
-           !(options_.was_member && *options_.was_member);
   }
   /// True if an earlier process of the node has stored a membership.
   bool has_past() const noexcept { return options_.past.has_value(); }

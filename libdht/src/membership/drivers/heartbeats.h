@@ -129,7 +129,8 @@ class Heartbeats {
   Survey survey_{member_};
   KnownConditions conditions_;
   SymptomMonitor symptoms_{member_, [this] { send_soon(); }};
-  KnownUse use_{member_.has_past() ? member_.map()->table() : ClusterId{}};
+  /// A node that is alone has all replicas, so it needs no knowledge of an earlier process.
+  KnownUse use_{member_.has_past() && member_.map()->nodes.size() > 1 ? member_.map()->table() : ClusterId{}};
   bool has_own_entries_ = false;
   bool has_told_symptoms_ = false;  ///< the last view for the node had symptoms
   bool is_running_ = false;

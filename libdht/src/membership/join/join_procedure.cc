@@ -105,8 +105,7 @@ Task<JoinProcedure::Outcome> JoinProcedure::attempt(FoundCluster found) {
                fmt::format("the cluster did not make this node a full member ({})", activated.message)};
     co_return co_await roll_back(failure);
   }
-  found.origin.is_from_seeds = static_cast<bool>(running_->only_table);
-  co_await become_member(activated.map, found.origin);
+  co_await become_member(activated.map);
 
   const wire::Answer settled = co_await ask_leader(member_.map(), wire::CallKind::settle);
   if (settled.error) {
@@ -249,7 +248,7 @@ Task<wire::Answer> JoinProcedure::ask_leader(ClusterMapPtr map, wire::CallKind k
   return parts_.leader_calls.ask(std::move(map), member_.make_call(kind), member_.options().step_timeout);
 }
 
-Task<> JoinProcedure::become_member(ClusterMapPtr map, ClusterOrigin origin) {
+Task<> JoinProcedure::become_member(ClusterMapPtr map) {
   leader_.stop_leading();
   // `switch_to` drops the node's own table, so the new membership must be on disk first.
   const StoredMembership as{member_.id(), map, agreement::newcomer_to(*map)};
@@ -258,7 +257,6 @@ Task<> JoinProcedure::become_member(ClusterMapPtr map, ClusterOrigin origin) {
   enter_cluster(parts_, map, as.voter);
   member_.set_target(nullptr);  // only now, because the clock continues from that of the target
   member_.data().apply([map](MembershipCallbacks& node) { node.switch_to(map); });
-  member_.set_origin(origin);
   member_.set_misplaced({});
   co_await member_.data().applied();
 }

@@ -35,7 +35,6 @@ FoundCluster find_cluster(const std::vector<Greeting>& greetings, const ClusterM
       result.cluster = map;
       result.peer = greeting.answer.hello.who;
       result.is_busy = greeting.answer.try_later;
-      result.origin = origin_from(greeting.answer.hello.age, greeting.answered_at);
     }
   }
   return result;

@@ -24,7 +24,6 @@ struct FoundCluster {
   ClusterMapPtr cluster{};
   NodeId peer{};         ///< the peer that answered from that cluster
   bool is_busy = false;  ///< `peer` is itself joining a cluster
-  ClusterOrigin origin{};
   /// The newest map of this node's own cluster that the peers know; null if no peer is in that cluster.
   ClusterMapPtr home{};
   std::string unreached{};  ///< for people: which peers did not answer, and why

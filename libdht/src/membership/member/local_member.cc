@@ -60,6 +60,7 @@ void LocalMember::adopt(const ClusterMapPtr& map) {
   RestartRecord& record = identity_.restart_record;
   if (follow_eligible_copies(*before, *map, record.content().eligible_copies)) record.note_change();
   store_.keep_map(map);
+  remember_members();
   identity_.rollbacks.keep_only(*map);
   identity_.filter.on_map();
   if (options().log) {
@@ -91,8 +92,16 @@ void LocalMember::become(const ClusterMapPtr& map) {
 Task<> LocalMember::keep(StoredMembership membership) {
   Task<> stored;
   store_.keep(std::move(membership));
-  store_.when_durable(stored.handler());
+  // In this order, because a node with a file but without its stored membership would never bootstrap.
+  store_.when_durable([this, done = stored.handler()]() mutable {
+    remember_members();
+    remembered_.when_written(std::move(done));
+  });
   return stored;
+}
+
+void LocalMember::remember_members() {
+  if (store_.map() && !store_.is_seeking() && !store_.has_left()) remembered_.follow(*store_.map());
 }
 
 void LocalMember::hand_over(std::vector<wire::HandOverOrder> orders) {
@@ -137,6 +146,7 @@ MembershipView LocalMember::view() const {
 
 void LocalMember::set_view(MembershipView view, bool is_awaited) {
   view.is_misplaced = is_misplaced();
+  view.holds_requests = holds_requests_;
   view.outage = misplaced_;
   auto tell = [view](MembershipCallbacks& node) { node.on_view(view); };
   is_awaited ? data_.apply(std::move(tell)) : data_.notify(std::move(tell));
@@ -144,16 +154,18 @@ void LocalMember::set_view(MembershipView view, bool is_awaited) {
   view_ = std::move(view);
 }
 
-void LocalMember::set_misplaced(std::string reason) {
-  if (reason == misplaced_) return;
+void LocalMember::set_misplaced(std::string reason, bool holds_requests) {
+  if (reason == misplaced_ && holds_requests == holds_requests_) return;
   misplaced_ = std::move(reason);
-  if (is_misplaced()) log(LogLevel::warning, misplaced_);
+  holds_requests_ = holds_requests;
+  if (is_misplaced()) log(holds_requests ? LogLevel::info : LogLevel::warning, misplaced_);
   set_view(view());
 }
 
 void LocalMember::stop() {
   calls_.stop();
   store_.stop();
+  remembered_.stop();
   identity_.rollbacks.stop();
   identity_.restart_record.stop();
   data_.fall_silent();

@@ -11,7 +11,6 @@
 #include <vector>
 
 #include "membership/context/address_book.h"
-#include "membership/context/cluster_origin.h"
 #include "membership/context/former_members.h"
 #include "membership/context/member_clock.h"
 #include "membership/context/member_context.h"
@@ -19,6 +18,7 @@
 #include "membership/data_plane/loop_watchdog.h"
 #include "membership/member/control_client.h"
 #include "membership/member/member_identity.h"
+#include "membership/member/remembered_members.h"
 
 namespace dht::cluster {
 
@@ -30,6 +30,7 @@ class LocalMember : public MemberContext {
   ControlClient& calls() noexcept { return calls_; }
   AddressBook& addresses() noexcept { return addresses_; }
   MembershipStore& store() noexcept { return store_; }
+  RememberedMembers& remembered() noexcept { return remembered_; }
   MemberIdentity& identity() noexcept { return identity_; }
   const MemberIdentity& identity() const noexcept { return identity_; }
   MemberClock& clock() noexcept { return clock_; }
@@ -52,8 +53,10 @@ class LocalMember : public MemberContext {
   /// Moves this node into the cluster of `map`. The caller must tell the client.
   void become(const ClusterMapPtr& map);
 
-  /// Ends when `membership` is on disk.
+  /// Ends when `membership` is on disk, and in the member file.
   Task<> keep(StoredMembership membership);
+  /// Lets the member file follow the stored map, unless the node has no cluster or has left.
+  void remember_members();
 
   /// Passes the leader's orders to the client.
   void hand_over(std::vector<wire::HandOverOrder> orders);
@@ -78,11 +81,9 @@ class LocalMember : public MemberContext {
   /// Passes the view to the client, too. See `DataPlane::apply` for `is_awaited`.
   void set_view(MembershipView view, bool is_awaited = false);
   /// Makes the node refuse its clients, because it belongs into another cluster. An empty `reason` ends that.
-  void set_misplaced(std::string reason);
+  /// See `MembershipView::holds_requests`.
+  void set_misplaced(std::string reason, bool holds_requests = false);
   bool is_misplaced() const noexcept { return !misplaced_.empty(); }
-
-  const ClusterOrigin& origin() const noexcept { return origin_; }
-  void set_origin(const ClusterOrigin& origin) noexcept { origin_ = origin; }
 
   /// Notes that the leader of `cluster` has just answered. This node is in that cluster, or is joining it.
   void note_leader_heard(ClusterId cluster) { heard_[cluster] = scheduler().now(); }
@@ -104,6 +105,7 @@ class LocalMember : public MemberContext {
   std::optional<MapHistory> target_history_;  ///< ends with `target_`
   AddressBook addresses_{*this};
   MembershipStore store_{options().storage, scheduler()};
+  RememberedMembers remembered_{*this};
   MemberIdentity identity_{*this};
   MemberClock clock_{*this, target_, store_, identity_.restart_record};
   ControlClient calls_{scheduler(), transport_, identity_.filter, addresses_,
@@ -116,10 +118,8 @@ class LocalMember : public MemberContext {
   std::uint16_t least_protocol_ = kBaseProtocol;
   FormerMembers former_members_;
   std::map<ClusterId, Instant> heard_;
-  ClusterOrigin origin_{.founded_by = scheduler().now(),
-                        .is_exact = !has_past(),
-                        .is_from_seeds = has_past() && !options().past->has_left};
   std::string misplaced_;
+  bool holds_requests_ = false;
 
   mutable std::mutex mutex_;
   MembershipView view_;

@@ -8,7 +8,8 @@ namespace dht::cluster {
 
 std::string Greeting::fault() const {
   if (!error) return answer.hello.seeker ? "the node has no cluster yet" : answer.message;
-  if (error == Errc::unreachable) return "no dht node answers there";
+  if (error == Errc::unreachable || error == std::errc::connection_refused) return "no dht node answers there";
+  if (error == std::errc::protocol_error) return "another program answers there";
   if (error == Errc::outcome_unknown) return "it has not answered in time";
   if (error == Errc::incompatible) return "the node uses another version of the protocol";
   if (error == Errc::access_denied) return "the cluster secret or TLS does not fit, as this node's log explains";
@@ -73,7 +74,7 @@ void Survey::send(const Address& address, const Address& counted_as, wire::Call 
                     handler = std::move(handler)](std::error_code error, wire::Answer answer) mutable {
     if (round != round_ || error == Errc::stopped) return;
     greeted_.erase(entry);
-    handler({address, asked_at, error, std::move(answer), member_.scheduler().now()});
+    handler({address, asked_at, error, std::move(answer)});
     finish_if_done();
   };
   member_.calls().call(Peer{.address = address}, std::move(call), timeout, std::move(on_answer));

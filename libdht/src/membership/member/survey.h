@@ -26,7 +26,6 @@ struct Greeting {
   Instant asked_at{};
   std::error_code error{};
   wire::Answer answer{};
-  Instant answered_at{};
 
   /// The map of the answering node, or null.
   ClusterMapPtr map() const { return error || answer.error ? nullptr : answer.map; }

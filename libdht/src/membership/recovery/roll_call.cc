@@ -28,7 +28,7 @@ std::string RollCall::outage() const {
 }
 
 void RollCall::on_tick() {
-  if (member_.is_durable() || member_.options().join.empty()) return;
+  if (member_.is_durable() || (member_.options().join.empty() && !member_.remembered().is_enabled())) return;
   if (!is_needed()) {
     first_.reset();
     passes_yielded_ = 0;
@@ -47,6 +47,8 @@ void RollCall::begin_pass() {
   const MemberOptions& options = member_.options();
   seeds_.emplace(member_.make_call(wire::CallKind::hello).node, options.join, options.expect);
   answers_ = {};
+  remembered_ = AddressPass(options.address);
+  remembered_.add(member_.remembered().referral());
   for (const Address& name : seeds_->names()) {
     survey_.resolve(name, [this, name](std::error_code, const std::vector<Address>& addresses) {
       seeds_->on_resolved(name, addresses, "the name does not resolve");
@@ -72,19 +74,46 @@ void RollCall::greet_unlisted_members() {
     const bool is_asked = own->is_voter(node.id) || is_member(&node);
     if (is_asked && node.id != member_.id() && !is_accounted_for(node, answers_)) greet(node.address);
   }
-  survey_.when_done([this] { end_pass(); });
+  survey_.when_done([this] { greet_remembered(); });
+}
+
+/// The cluster may have moved on to former members. Their addresses need only prove that it is not there.
+void RollCall::greet_remembered() {
+  bool has_asked = false;
+  while (const std::optional<Address> address = remembered_.take_next()) {
+    has_asked = true;
+    survey_.greet(*address, kRollCallTimeout, [this](const Greeting& greeting) {
+      const std::optional<FoundPeer> peer = note_sighting(greeting);
+      if (peer && peer->map && peer->map->table() == member_.map()->table()) note_answer(greeting, *peer);
+    });
+  }
+  if (has_asked) return survey_.when_done([this] { greet_remembered(); });
+  // An explicit `expect` replaces this proof.
+  if (member_.options().expect == 0 && member_.remembered().is_enabled()) answers_.silent = remembered_.gaps({});
+  end_pass();
 }
 
 void RollCall::greet(const Address& address) {
   survey_.greet(address, kRollCallTimeout, [this, address](const Greeting& greeting) {
+    const std::optional<FoundPeer> peer = note_sighting(greeting);
     if (greeting.error) return seeds_->on_silence(address, greeting.fault());
-    const std::optional<FoundPeer> peer = to_found_peer(greeting.answer, greeting.asked_at);
     if (!peer) return seeds_->on_silence(address, "it refuses the greeting: " + greeting.fault());
     seeds_->on_answer(address, *peer);
-    answers_.answering.insert(address);
-    answers_.nodes[peer->node] = *peer;
-    if (peer->map && may_run()) learn_(peer->map);
+    note_answer(greeting, *peer);
   });
+}
+
+std::optional<FoundPeer> RollCall::note_sighting(const Greeting& greeting) {
+  remembered_.note(greeting.address, to_sighting(greeting.error, greeting.answer, greeting.fault()));
+  const std::optional<wire::Referral>& referral = greeting.answer.hello.referral;
+  if (referral && referral->table == member_.map()->table()) remembered_.add(*referral);
+  return greeting.error ? std::nullopt : to_found_peer(greeting.answer, greeting.asked_at);
+}
+
+void RollCall::note_answer(const Greeting& greeting, const FoundPeer& peer) {
+  answers_.answering.insert(greeting.address);
+  answers_.nodes[peer.node] = peer;
+  if (peer.map && may_run()) learn_(peer.map);
 }
 
 void RollCall::end_pass() {

@@ -1,13 +1,13 @@
 // RollCall: lets a member without durable storage recover its cluster when a majority of the voters has been restarted.
 //
 // A member that has had no leader for three leases makes a *pass*: it resolves its `join` list anew, and greets every
-// address and every member that the list lacks. If the answers show that the majority is lost (roll_call_verdict.h),
-// the member announces its recovery in its own greetings and makes a second pass a lease later. It recovers only if
-// nothing has changed. The pause outlasts old leases. Of two members that announce a recovery, at least one sees the
-// other's announcement in its second pass.
+// address, every member that the list lacks, and the addresses in the member files. If the answers show that the
+// majority is lost (roll_call_verdict.h), the member announces its recovery in its own greetings and makes a second
+// pass a lease later. It recovers only if nothing has changed. The pause outlasts old leases. Of two members that
+// announce a recovery, at least one sees the other's announcement in its second pass.
 //
-// This is safe if every member has a seed address, and if a process whose name or address another one has taken has
-// really ended.
+// This is safe if every member has a seed address or is in one of these files, and if a process whose name or address
+// another one has taken has really ended.
 //
 // Thread rule: the membership's strand; `outage` from any thread.
 #pragma once
@@ -19,6 +19,7 @@
 
 #include <dht/function.h>
 
+#include "membership/bootstrap/address_pass.h"
 #include "membership/bootstrap/found_peers.h"
 #include "membership/drivers/membership_parts.h"
 #include "membership/recovery/roll_call_verdict.h"
@@ -46,7 +47,11 @@ class RollCall {
   void begin_pass();
   void greet_seeds();
   void greet_unlisted_members();
+  void greet_remembered();
   void greet(const Address& address);
+  /// Returns the node that has answered, if one has.
+  std::optional<FoundPeer> note_sighting(const Greeting& greeting);
+  void note_answer(const Greeting& greeting, const FoundPeer& peer);
   void end_pass();
   void set_outage(std::string outage);
 
@@ -60,6 +65,7 @@ class RollCall {
   std::optional<RollCallAnswers> first_;
 
   std::optional<FoundPeers> seeds_;  ///< set during a pass
+  AddressPass remembered_{member_.options().address};
   RollCallAnswers answers_;
   Survey survey_{member_};
 

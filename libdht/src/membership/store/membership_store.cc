@@ -12,7 +12,7 @@
 #include "membership/store/static_record.h"
 #include "wire/control_fields.h"
 
-// These tags are stored on disk, so a tag must never change its meaning.
+// These tags are stored on disk, so a tag must never change its meaning. Never use 13 again.
 
 namespace dht::wire {
 
@@ -54,7 +54,8 @@ void visit_membership(wire::FieldVisitor visit, StoredMembership& all, EncodedMa
       {10, all.time_ahead_of_wall, wire::kAlways},
       {11, all.has_left},
       {12, all.keeps_table},
-      {13, all.older_table},
+      {14, all.refused_for},
+      {15, all.tolerated},
   });
   if (visit.is_reading() && accepted_is_map) all.voter.map = all.map;
 }
@@ -120,6 +121,10 @@ void MembershipStore::note_change() {
 void MembershipStore::keep(StoredMembership all) {
   DHT_ASSERT(all.id && all.map && all.voter.cluster == all.map->cluster);
   if (all_.map) all.time_ahead_of_wall = all_.time_ahead_of_wall;
+  if (all_.map && (all.has_left || all.map->table() == all_.map->table())) {
+    all.refused_for = all_.refused_for;
+    all.tolerated = all_.tolerated;
+  }
   all_ = std::move(all);
   note_change();
 }
@@ -135,8 +140,18 @@ void MembershipStore::forget_leave() {
   if (std::exchange(all_.has_left, false)) note_change();
 }
 
-void MembershipStore::keep_older_table(ClusterId table) {
-  if (std::exchange(all_.older_table, table) != table) note_change();
+void MembershipStore::end_seeking() {
+  if (std::exchange(all_.founding, std::nullopt)) note_change();
+}
+
+void MembershipStore::keep_refusal(ClusterId table) {
+  if (std::exchange(all_.refused_for, table) != table) note_change();
+}
+
+void MembershipStore::tolerate(ClusterId table) {
+  all_.refused_for = {};
+  all_.tolerated = table;
+  note_change();
 }
 
 void MembershipStore::keep_time(std::chrono::milliseconds ahead_of_wall) {

@@ -37,7 +37,8 @@ struct StoredMembership {
   std::chrono::milliseconds time_ahead_of_wall{0};
   bool has_left = false;     ///< see `MembershipOrigin::has_left`
   bool keeps_table = false;  ///< the same
-  ClusterId older_table{};   ///< of an older cluster at the same seeds; after a restart the ages cannot be compared
+  ClusterId refused_for{};   ///< the table of another cluster, for whose sake this node refuses clients
+  ClusterId tolerated{};     ///< the table of another cluster, beside which a user has told this node to serve
 };
 
 /// The highest `least_protocol` of the stored maps, of which one may not be chosen yet.
@@ -77,12 +78,17 @@ class MembershipStore {
 
   bool is_durable() const noexcept { return record_.is_durable(); }
   /// Replaces the whole record by `all`, for a node that founds or enters a cluster. Keeps `time_ahead_of_wall`.
+  /// Keeps `refused_for` and `tolerated`, unless the node enters another table.
   void keep(StoredMembership all);
   /// Stores a newer map of the cluster. Ignores maps of other clusters.
   void keep_map(const ClusterMapPtr& map);
   /// Makes the cluster of a node that has left an ordinary one.
   void forget_leave();
-  void keep_older_table(ClusterId table);
+  /// Makes the cluster of one of a node without a cluster an ordinary one.
+  void end_seeking();
+  void keep_refusal(ClusterId table);
+  /// Ends a refusal, and forbids a new one for `table`.
+  void tolerate(ClusterId table);
   void keep_voter(const agreement::AcceptorState& voter);
   /// Stores the difference, if it differs from the stored one by more than a second.
   void keep_time(std::chrono::milliseconds ahead_of_wall);
@@ -94,7 +100,10 @@ class MembershipStore {
   bool has_left() const noexcept { return all_.has_left; }
   bool is_seeking() const noexcept { return all_.founding.has_value(); }
   bool keeps_table() const noexcept { return all_.has_left && all_.keeps_table; }
-  ClusterId older_table() const noexcept { return all_.older_table; }
+  ClusterId refused_for() const noexcept { return all_.refused_for; }
+  ClusterId tolerated() const noexcept { return all_.tolerated; }
+  /// Null until the first `keep`.
+  const ClusterMapPtr& map() const noexcept { return all_.map; }
 
  private:
   void note_change();

@@ -7,6 +7,7 @@
 #include <fmt/format.h>
 
 #include "base/url_scheme.h"
+#include "node/runtime/disk_member_file.h"
 
 namespace dht::node {
 
@@ -98,6 +99,16 @@ Status DefaultParts::check_scheme(std::string_view subject, std::string_view add
           fmt::format("{} has an address with https://, but this node has no TLS; nothing was sent. Set "
                       "NodeOptions::security.tls, or remove https://",
                       subject)};
+}
+
+std::shared_ptr<detail::MemberFile> DefaultParts::open_member_file(const NodeOptions& options,
+                                                                   const NodeParts& given) const {
+  if (given.server.member_file) return given.server.member_file;
+  // Other transports may have addresses that mean nothing to the next process, and report no refused connection.
+  const auto* const tcp = transport_ ? transport_.get() : dynamic_cast<const TcpTransport*>(given.transport);
+  const bool has_lasting_address = tcp != nullptr && !tcp->is_on_random_port();
+  return DiskMemberFile::open(options.member_file,
+                              has_lasting_address ? std::optional(advertised(options)) : std::nullopt);
 }
 
 void DefaultParts::start() {

@@ -28,6 +28,9 @@ class DefaultParts {
   /// the addresses in the message.
   Status check_scheme(std::string_view subject, std::string_view addresses) const;
 
+  /// Returns null if the node keeps no member file. Throws std::invalid_argument if the option names a wrong one.
+  std::shared_ptr<detail::MemberFile> open_member_file(const NodeOptions& options, const NodeParts& given) const;
+
   void start();
   void stop();
 

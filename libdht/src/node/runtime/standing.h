@@ -27,6 +27,7 @@ class Standing {
       : refuses_after_leave_(refuses_after_leave) {
     if (origin.has_left) place_ = refuses_after_leave ? Place::left : Place::apart;
     if (!origin.has_cluster) place_ = Place::no_cluster;
+    is_misplaced_ = origin.is_misplaced;
   }
 
   void on_entered() noexcept {
@@ -44,6 +45,8 @@ class Standing {
   }
   /// See `MembershipView::is_misplaced`.
   void set_misplaced(bool is_misplaced) noexcept { is_misplaced_ = is_misplaced; }
+  /// See `MembershipView::holds_requests`.
+  void set_holding(bool holds_requests) noexcept { holds_requests_ = holds_requests; }
   /// True while the table is paused, because a cluster may greet this node; see `NodeOptions::greeting_wait`.
   void set_listening(bool is_listening) noexcept { is_listening_ = is_listening; }
   void on_end(End end) noexcept {
@@ -55,11 +58,11 @@ class Standing {
   bool has_left() const noexcept { return place_ == Place::left; }
   bool is_misplaced() const noexcept { return is_misplaced_; }
   bool is_listening() const noexcept { return is_listening_; }
-  /// False if new operations are refused. Those of a listening node wait instead.
+  /// False if new operations are refused. Those of a listening node may wait instead.
   bool takes_clients() const noexcept {
     const Place place = place_;
     if (place == Place::no_cluster || (place == Place::left && refuses_after_leave_)) return false;
-    return !is_misplaced_ || is_listening_;
+    return !is_misplaced_ || (is_listening_ && holds_requests_);
   }
   bool may_own_partitions() const noexcept {
     return place_ == Place::member && !has_failed() && !is_misplaced_ && !is_listening_;
@@ -75,6 +78,7 @@ class Standing {
   const bool refuses_after_leave_;
   std::atomic<bool> is_misplaced_ = false;
   std::atomic<bool> is_listening_ = false;
+  std::atomic<bool> holds_requests_ = true;
   std::atomic<Place> place_ = Place::member;
   std::atomic<End> end_ = End::none;
 };

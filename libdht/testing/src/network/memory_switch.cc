@@ -110,7 +110,9 @@ void MemorySwitch::arrive(LinkId id) {
   }
   const auto listener = listeners_.find(to);
   if (listener == listeners_.end()) {
-    break_up(connection, Errc::unreachable);
+    const bool is_known = !resolve(connection.at(Side::opener).address, connection.peer.address).empty();
+    const bool may_tell = connection.peer.is_guest() && connection.info.lane == Lane::control && is_known;
+    break_up(connection, may_tell ? std::make_error_code(std::errc::connection_refused) : Errc::unreachable);
     return;
   }
   if (listener->second->is_paused()) {

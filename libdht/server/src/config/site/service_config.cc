@@ -14,6 +14,7 @@
 
 #include "config/config_file.h"
 #include "config/option_values.h"
+#include "node/runtime/disk_member_file.h"
 
 namespace dhtd::site {
 namespace {
@@ -32,6 +33,7 @@ std::set<std::string> names_of_path_options() {
 std::optional<std::string> service_path_for(const ConfigLine& line, const ServicePaths& paths,
                                             std::vector<std::string>& warnings) {
   const std::filesystem::path path = std::filesystem::path(line.value).lexically_normal();
+  if (line.name == "member-file" && line.value == dht::node::kNoMemberFile) return std::nullopt;
   if (line.name == "data-dir" || line.name == "member-file") {
     const bool is_data = line.name == "data-dir";
     const std::filesystem::path& own = is_data ? paths.data_dir : paths.member_file;
