@@ -2,7 +2,7 @@
 # how to record a release.
 recorded_releases = ['0.2.0', '0.3.0', '0.4.0', '0.5.0', '0.6.0', '0.7.0', '0.8.0']
 # The release that this version must run beside. It and any later one have their messages and interfaces checked.
-last_release = '0.7.0'
+last_release = '0.8.0'
 checked_releases = []
 foreach release : recorded_releases
   checked_releases += release.version_compare('>=' + last_release) ? release : []
@@ -83,11 +83,11 @@ frozen_programs = {
 frozen_classes = {
   'classes': ['manual_testing', 'sharded_worker'],
   'patterns': ['session_store', 'rate_limiter', 'leader_election', 'job_queue', 'live_config', 'service_registry',
-               'coroutine_service', 'payment', 'metered_transport', 'map_storage'],
+               'coroutine_service', 'payment', 'user_directory', 'metered_transport', 'map_storage'],
 }
 # Each of these has its own test at the end of this file.
 listed_files = ['sqlite_storage_test.cc', 'scaling_worker.cc', 'coroutine_service.cc', 'embedded_server.cc',
-                'client.cc']
+                'client.cc', 'user_service.cc', 'user_service_test.cc']
 
 # Each of these has a `main`, so they cannot share a unity file.
 foreach name, libraries : frozen_programs
@@ -134,6 +134,9 @@ endforeach
 if 'coroutine_service.cc' in edited_files or 'coroutine_service.h' in edited_files
   compiled_sources += frozen_examples / 'coroutine_service.cc'
 endif
+if 'user_service.cc' in edited_files or 'user_service.h' in edited_files
+  compiled_sources += frozen_examples / 'user_service.cc'
+endif
 frozen_objects = static_library('interfaces' + frozen_suffix, compiled_sources,
   include_directories: include_directories('../../libdht/gnutls/include', '../../libdht/rocksdb/include',
                                            '../../libdht/server/include'),
@@ -150,6 +153,13 @@ if sqlite_dep.found() and is_sqlite_edited
                           dependencies: [dht_testing_dep, doctest_header_dep, sqlite_dep],
                           cpp_args: program_args, override_options: frozen_options)
   test('sqlite_storage_' + last_release, frozen_exe, env: {'TMPDIR': '/dev/shm'}, suite: 'compatibility', timeout: 180)
+endif
+
+if dht_server_dep.found() and ('user_service_test.cc' in edited_files or 'user_service.h' in edited_files)
+  frozen_exe = executable('user_service_test' + frozen_suffix, frozen_examples / 'user_service_test.cc',
+                          dependencies: [dht_server_dep, dht_testing_dep, doctest_header_dep],
+                          cpp_args: program_args, override_options: frozen_options)
+  test('user_service_' + last_release, frozen_exe, suite: 'compatibility', timeout: 60)
 endif
 
 # This example runs until it gets a signal, so it only prints its usage.

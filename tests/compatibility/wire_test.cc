@@ -32,12 +32,6 @@ std::string from_hex(const std::string& hex) {
   return bytes;
 }
 
-/// Routes without terms, which a server of release 0.7.0 can encode, but does not send.
-constexpr std::string_view kNeverSentSample = "client.routes_reply";
-/// True if the sample has a field that release 0.7.0 wrote for older ones. This version skips it, and does not write
-/// it.
-bool has_dropped_field(std::string_view sample) { return sample == "answer.health" || sample == "query.doctor"; }
-
 struct RecordedWire {
   std::uint16_t protocol = 0;
   std::map<std::string, std::string> hex_by_name{};
@@ -65,10 +59,9 @@ TEST_CASE("this version writes the same bytes as the release, and reads each fie
   const WireSamples samples = all_samples();
   for (const auto& line : read_recorded().hex_by_name) {
     INFO("sample ", line.first);
-    if (line.first == kNeverSentSample) continue;
     REQUIRE(samples.contains(line.first));
     const WireSample& sample = samples.at(line.first);
-    if (!has_dropped_field(line.first)) CHECK(to_hex(sample.bytes) == line.second);
+    CHECK(to_hex(sample.bytes) == line.second);
     if (sample.check_decoding) sample.check_decoding(from_hex(line.second));
   }
 }
