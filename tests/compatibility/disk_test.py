@@ -15,8 +15,8 @@ from harness.nodes import Servers
 from recorded_cluster import check_entries, read_entries, request, start_durable_cluster
 
 # A leader raises a lower version to the first of these by itself.
-KEPT_PROTOCOL, NEWEST_PROTOCOL = 4, 6
-DISK_FORMATS = {KEPT_PROTOCOL: 6, NEWEST_PROTOCOL: 7}
+KEPT_PROTOCOL, TRANSACTIONS_PROTOCOL, NEWEST_PROTOCOL = 4, 6, 7
+DISK_FORMATS = {KEPT_PROTOCOL: 6, TRANSACTIONS_PROTOCOL: 7, NEWEST_PROTOCOL: 8}
 
 
 def copy_without_sync_file(servers, name):
@@ -50,6 +50,7 @@ def check_versions(servers, nodes, protocol, copies):
         written = (node.data_directory / "format").read_text().splitlines()[0]
         require(written == f"dht-rocksdb {DISK_FORMATS[protocol]}", f"{node} has the format '{written}'")
         require(node.status()["replicas"] == copies, "the cluster has not kept its number of copies")
+        require(not node.status()["min_copies_automatic"], "the cluster has not kept its fixed minimum")
 
 
 def raise_protocol(servers, node):

@@ -453,6 +453,10 @@ void add_maps(WireSamples& all) {
   ClusterMap raised = before;
   raised.least_protocol = kWatchProtocol;
   all["map.least_protocol"] = sample_of(decode_cluster_map, raised);
+  ClusterMap automatic = before;
+  automatic.least_protocol = kAutomaticMinimumProtocol;
+  automatic.copies = {.replicas = 3, .minimum = 2, .wanted_minimum = 2, .former_minimums = 2, .is_automatic = true};
+  all["map.automatic_minimum"] = sample_of(decode_cluster_map, automatic);
   const ClusterMap with_copies = sample_map_with_copies();
   all["map.copies"] = sample_of(decode_cluster_map, with_copies);
   all["map.copies.digest"] = numbers({cluster::digest_of(with_copies)});

@@ -8,7 +8,8 @@ scenario_names = ['catch_up', 'churn', 'client', 'clock', 'crash', 'deployment',
                   'client_transactions', 'transactions', 'hot_keys', 'snapshot_read', 'patches', 'small_reads',
                   'scrub', 'bad_disk', 'twins', 'restart_clock', 'static_membership', 'placement', 'discovery', 'wrong_parts',
                   'orderly_stop', 'sick_disk', 'empty_table', 'collection_cache', 'eligible_copies', 'private_copy',
-                  'move_progress', 'rollout', 'even_bytes', 'backup_reads', 'homecoming', 'two_tables']
+                  'move_progress', 'rollout', 'even_bytes', 'backup_reads', 'homecoming', 'two_tables',
+                  'automatic_minimum']
 scenario_sources = files('support/cluster_checks.cc', 'support/workload.cc')
 foreach name : scenario_names
   scenario_sources += files(name + '_test.cc')

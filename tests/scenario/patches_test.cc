@@ -136,7 +136,7 @@ TEST_CASE_FIXTURE(LargeValue, "a stalled backup gets whole values before the pat
 struct BesideOldNode : dht::TransportDecorator {
   using TransportDecorator::TransportDecorator;
   std::uint16_t protocol_of(const dht::Peer& peer, dht::Lane lane) override {
-    return peer.address.host == "node0" ? dht::kNewestProtocol - 1 : inner().protocol_of(peer, lane);
+    return peer.address.host == "node0" ? dht::kTransactionsProtocol - 1 : inner().protocol_of(peer, lane);
   }
 };
 

@@ -69,7 +69,7 @@ class ObserveTest(NodeTest):
         self.dht(node, "raise-protocol", code=REFUSED)
         self.assertEqual(node.status()["protocol"], 4)
         self.dht(node, "raise-protocol", token=self.tokens.admin)
-        self.assertEqual(node.status()["protocol"], 6)
+        self.assertEqual(node.status()["protocol"], 7)
 
     def test_an_observer_changes_nothing(self):
         observer = self.tokens.add("auditor", "observe")

@@ -14,6 +14,16 @@ class CopiesTest(ToolTest):
         cache = self.node("--when-full=evict", "--max-memory=64M")
         self.assertEqual([node.status()["replicas"] for node in (cache, self.node(join=cache))], [2, 2])
 
+    def test_the_default_minimum_follows_the_members_until_it_is_set(self):
+        a, b, c = self.cluster(3)
+        self.servers.wait_for("the minimum rises", lambda: "at least 2 (automatic)" in self.status_text(a))
+        self.dht(a, "put", "key", "value")
+        self.dht(a, "leave", b.name, c.name)
+        self.assertIn("at least 1 (automatic)", self.status_text(a))
+        self.assertEqual(self.dht(a, "get", "key"), b"value")
+        self.assertEqual(self.dht(a, "set-copies", "--min", "1"), b"The cluster keeps up to 3 copies, at least 1.\n")
+        self.assertFalse(a.status()["min_copies_automatic"])
+
     def test_the_copies_go_up_and_down(self):
         a = self.unraised_node("--replicas=2")
         b, c = self.node(join=a), self.node(join=a)

@@ -28,12 +28,14 @@ class Protocol(EditedStatusTest):
             self.status["protocol_raise"] = {"to": 6, "in_s": seconds}
             self.assertEqual(self.report().splitlines()[-2:], ["The cluster uses protocol version 4.", line])
             self.assertRegex(self.report(), r"^Healthy\.\n")
+        self.status["protocol_raise"] = {"to": 7, "in_s": 0}
+        self.assertIn("The leader raises it to 7 once all are up, ending the way back to 0.8.0.", self.report())
 
     def test_a_raise_says_whether_it_has_ended_the_way_back(self):
-        self.dht(self.server, "raise-protocol", code=REFUSED, says="version 4. For version 6, upgrade all members")
-        self.status["protocol"] = 6
+        self.dht(self.server, "raise-protocol", code=REFUSED, says="version 4. For version 7, upgrade all members")
+        self.status["protocol"] = 7
         self.assertEqual(self.dht(self.server, "raise-protocol"),
-                         b"The cluster uses protocol version 6. No member can go back to release 0.7.0.\n")
+                         b"The cluster uses protocol version 7. No member can go back to release 0.8.0.\n")
         self.assertEqual(self.dht(self.server, "--quiet", "raise-protocol"), b"")
         self.assertEqual(self.posts, ["/dht/raise-protocol"] * 3)
 
@@ -60,7 +62,7 @@ class Gate(ToolTest):
 
     def test_a_new_cluster_needs_no_raise(self):
         node = self.node()
-        self.assertEqual(node.status()["protocol"], 6)
+        self.assertEqual(node.status()["protocol"], 7)
         self.assertNotIn("raise", self.status_text(node))
 
     def test_each_member_must_agree_to_the_raise(self):
@@ -79,10 +81,10 @@ class Gate(ToolTest):
         c.launch([word for word in c.process.args if word != "--keep-protocol"] + [f"--join={address(a)}"])
         self.servers.wait_until_safe([a, b, c])
         self.servers.wait_for("the day is counted", lambda: "The leader raises it to 6 in" in self.status_text(b))
-        raised = "uses protocol version 6"
+        raised = "uses protocol version 7"
         self.assertIn(f"{raised}. No member can go back".encode(), self.dht(b, "raise-protocol"))
-        self.servers.wait_for("all nodes have protocol 6",
-                              lambda: all(node.status()["protocol"] == 6 for node in (a, b, c)))
+        self.servers.wait_for("all nodes have protocol 7",
+                              lambda: all(node.status()["protocol"] == 7 for node in (a, b, c)))
         self.assertIn(raised, self.status_text(c))
         self.assertNotIn("raise", self.status_text(c))
         self.assertNotIn("atomic", self.status_text(c))

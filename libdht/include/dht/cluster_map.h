@@ -119,9 +119,11 @@ inline constexpr std::uint16_t kWatchProtocol = 3;
 /// The `least_protocol` of a cluster that can still go back to release 0.7.0. A leader sets a lower one to this.
 inline constexpr std::uint16_t kCopiesProtocol = 4;
 /// The `least_protocol` after `Node::raise_protocol`, and of a new cluster unless a founder prevents that.
-inline constexpr std::uint16_t kNewestProtocol = 6;
+inline constexpr std::uint16_t kNewestProtocol = 7;
 /// The `least_protocol` that transactions over several partitions need. Release 0.7.0 would ignore their intents.
 inline constexpr std::uint16_t kTransactionsProtocol = 6;
+/// The `least_protocol` that an automatic minimum of copies needs. A leader of release 0.8.0 would never lower it.
+inline constexpr std::uint16_t kAutomaticMinimumProtocol = 7;
 
 /// The settings that `Node::set_copies` changes. Other values than the defaults need kCopiesProtocol.
 struct CopySettings {
@@ -135,6 +137,8 @@ struct CopySettings {
   // configuration.
   std::uint32_t former_replicas = 0;
   std::uint32_t former_minimums = 0;
+  /// True if nobody has chosen a minimum. The leader then sets both minimums to 1 or 2, depending on the members.
+  bool is_automatic = false;
 
   bool operator==(const CopySettings&) const = default;
 };
@@ -174,6 +178,11 @@ struct ClusterMap {
   /// True if the node is in the map and has durable storage.
   bool is_durable(NodeId id) const noexcept;
   bool has_cross_partition_transactions() const noexcept { return least_protocol >= kTransactionsProtocol; }
+  /// The version to which the leader raises `least_protocol` when nobody asks for a raise. It skips no step, because a
+  /// leader of an older release counts its day towards the lower one, and the next leader goes on with that count.
+  std::uint16_t next_protocol() const noexcept {
+    return has_cross_partition_transactions() ? kNewestProtocol : kTransactionsProtocol;
+  }
   /// Returns the cluster's first id. Nodes store entries under this id, because a forced recovery does not change it.
   ClusterId table() const noexcept { return former.empty() ? cluster : former.front(); }
   /// True if `id` is the cluster's present id or an earlier one.

@@ -190,8 +190,11 @@ void RocksdbStorage::divide_cache() {
 
 std::error_code RocksdbStorage::raise_format_for(std::uint16_t protocol) {
   try {
-    const std::uint32_t format = raise_format_of(directory_, protocol >= kNewestProtocol ? kNewestFormat : kFormat);
-    if (format >= kNewestFormat) database_.allow_patches();
+    std::uint32_t needed = kFormat;
+    if (protocol >= kTransactionsProtocol) needed = kPatchesFormat;
+    if (protocol >= kAutomaticMinimumProtocol) needed = kNewestFormat;
+    const std::uint32_t format = raise_format_of(directory_, needed);
+    if (format >= kPatchesFormat) database_.allow_patches();
   } catch (const OpenError& error) {
     return error.code();
   }

@@ -12,6 +12,7 @@
 #include "leader/moves/failover.h"
 #include "leader/refusal.h"
 #include "leader/requests/admission.h"
+#include "leader/requests/automatic_minimum.h"
 #include "leader/requests/step_aside.h"
 #include "map/voters.h"
 
@@ -399,6 +400,7 @@ void Leader::change_all(const LeaderContext& at, MapChange& change) {
   joins_.admit(at, change);
   moves_.begin(*map_, inputs, change);
   CopyChanges::note_progress(at, change);
+  fit_automatic_minimum(at, change);
   joins_.count_moves(change.map(), moves_.moves_left());
   replacements_.choose(at, moves_.holds_back() || !moves_.moves_left().empty(), change);
 }

@@ -64,7 +64,8 @@ void Leader::take_report(const wire::Call& call, TrackedMember& member, Instant 
   const NodeRecord& listed = *map_->find(call.node.id);
   member.protocol = call.protocol;
   member.keeps_protocol = call.keeps_protocol;
-  member.skips_syncs = call.skips_syncs;
+  const bool has_changed_syncs = std::exchange(member.skips_syncs, call.skips_syncs) != call.skips_syncs;
+  if (has_changed_syncs) note_news();
   if (call.heartbeat.lease_ask) member.is_returning = call.heartbeat.is_returning;
   // Ignore a joining node's report: it is about the node's own cluster.
   if (is_member(&listed)) {

@@ -2,6 +2,7 @@ dht_leader_sources = files(
   'moves/absence.cc',
   'refusal.cc',
   'requests/admission.cc',
+  'requests/automatic_minimum.cc',
   'health/broken_links.cc',
   'moves/byte_balancer.cc',
   'health/condition_list.cc',

@@ -82,6 +82,8 @@ class MapChecker {
     const CopySettings& copies = map_.copies;
     if (copies == CopySettings{}) return std::nullopt;
     if (map_.least_protocol < kCopiesProtocol) return "the settings of the copies need a newer protocol version";
+    if (copies.is_automatic && map_.least_protocol < kAutomaticMinimumProtocol)
+      return "an automatic minimum of copies needs a newer protocol version";
     if (copies.minimum == 0 || copies.minimum > copies.wanted_minimum)
       return "the minimum of copies is zero, or above the requested one";
     return cluster::why_impossible(map_.replicas(), copies.wanted_minimum);

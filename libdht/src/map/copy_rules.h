@@ -13,6 +13,10 @@
 
 namespace dht::cluster {
 
+/// The higher value of an automatic minimum, and the copies that it needs so that one member can restart.
+inline constexpr std::uint32_t kAutomaticMinimum = 2;
+inline constexpr std::uint32_t kCopiesForMinimum = kAutomaticMinimum + 1;
+
 /// Nullopt if a cluster can have these numbers.
 inline std::optional<std::string> why_impossible(std::uint32_t replicas, std::uint32_t minimum) {
   if (replicas == 0 || replicas > kMostReplicas) {
@@ -46,8 +50,23 @@ inline bool has_had_minimum(const ClusterMap& map) noexcept {
   return map.copies.minimum > 1 || map.copies.former_minimums >= bit_of_count(2);
 }
 
-/// Gives the first map of a cluster its minimum.
-inline void set_first_minimum(ClusterMap& map, std::uint32_t minimum) noexcept {
+/// The minimum that somebody has chosen, or else 1. Only this one may refuse a leave, or a node that does not sync.
+inline std::uint32_t fixed_minimum(const ClusterMap& map) noexcept {
+  return map.copies.is_automatic ? 1 : map.copies.wanted_minimum;
+}
+
+/// Does nothing if the minimum is fixed.
+inline void set_automatic_minimum(CopySettings& copies, std::uint32_t minimum) noexcept {
+  if (!copies.is_automatic || copies.minimum == minimum) return;
+  copies.former_minimums |= bit_of_count(copies.minimum);
+  copies.minimum = minimum;
+  copies.wanted_minimum = minimum;
+}
+
+/// Gives the first map of a cluster its minimum. The map must have its `least_protocol`.
+inline void set_first_minimum(ClusterMap& map, std::optional<std::uint32_t> requested) noexcept {
+  map.copies.is_automatic = !requested && map.least_protocol >= kAutomaticMinimumProtocol;
+  const std::uint32_t minimum = requested.value_or(1);
   if (minimum == 1) return;
   map.copies = {.minimum = minimum, .wanted_minimum = minimum};
   map.least_protocol = std::max(map.least_protocol, kCopiesProtocol);

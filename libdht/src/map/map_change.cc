@@ -120,13 +120,28 @@ void MapChange::raise_protocol(std::uint16_t version) {
 
 void MapChange::set_copies(std::uint32_t replicas, std::uint32_t minimum) {
   CopySettings& copies = map_.copies;
+  copies.former_minimums |= bit_of_count(copies.wanted_minimum);
+  copies.minimum = std::min(copies.minimum, minimum);
+  copies.wanted_minimum = minimum;
+  copies.is_automatic = false;
+  set_replicas(replicas);
+}
+
+void MapChange::set_replicas(std::uint32_t replicas) {
+  CopySettings& copies = map_.copies;
   const std::uint32_t made = copies.raised_from != 0 ? copies.raised_from : map_.replicas();
-  copies = {.replicas = replicas,
-            .minimum = std::min(copies.minimum, minimum),
-            .wanted_minimum = minimum,
-            .raised_from = made < replicas ? made : 0,
-            .former_replicas = copies.former_replicas | bit_of_count(map_.replicas()),
-            .former_minimums = copies.former_minimums | bit_of_count(copies.wanted_minimum)};
+  copies.raised_from = made < replicas ? made : 0;
+  copies.former_replicas |= bit_of_count(map_.replicas());
+  copies.replicas = replicas;
+  if (replicas < kCopiesForMinimum) cluster::set_automatic_minimum(copies, 1);
+  changed_ = true;
+}
+
+void MapChange::set_automatic_minimum(std::uint32_t minimum) {
+  DHT_ASSERT(map_.copies.is_automatic);
+  if (map_.copies.minimum == minimum) return;
+  cluster::set_automatic_minimum(map_.copies, minimum);
+  DHT_ASSERT(count_short_partitions(map_) == 0);
   changed_ = true;
 }
 
@@ -258,6 +273,7 @@ ClusterMap recover_cluster(const ClusterMap& base, ClusterId cluster, NodeId sur
   map.leader = survivor;
   map.voters = {survivor};
   map.next_voters.clear();
+  set_automatic_minimum(map.copies, 1);  // only the survivor is known to run
   map.nodes = {};
   for (NodeRecord node : base.nodes) {
     if (node.state == NodeState::joining) continue;

@@ -51,8 +51,12 @@ class MapChange {
   void set_zone(NodeId id, std::string zone);
   /// Every node of the map must speak `version`, which must be above the present `least_protocol`.
   void raise_protocol(std::uint16_t version);
-  /// Sets the number of copies and the wanted minimum. A lower minimum holds at once. Needs kCopiesProtocol.
+  /// Sets the number of copies, and fixes the wanted minimum. A lower minimum holds at once. Needs kCopiesProtocol.
   void set_copies(std::uint32_t replicas, std::uint32_t minimum);
+  /// Sets the number of copies. A fixed minimum must fit it.
+  void set_replicas(std::uint32_t replicas);
+  /// The minimum must be automatic. Every partition must have as many holders.
+  void set_automatic_minimum(std::uint32_t minimum);
   /// Puts the wanted minimum into force. Every partition must have as many holders.
   void raise_minimum();
   /// Notes that the copies for a higher number are made.

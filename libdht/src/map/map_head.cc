@@ -28,6 +28,7 @@ static void visit_fields(FieldVisitor visit, ClusterMap& map) {
       {21, map.copies.raised_from, has_copies},
       {22, map.copies.former_replicas, has_copies},
       {23, map.copies.former_minimums, has_copies},
+      {24, map.copies.is_automatic},
   });
 }
 

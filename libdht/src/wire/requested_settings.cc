@@ -29,6 +29,13 @@ std::optional<SettingConflict> find_conflict(const RequestedSettings& requested,
   if (auto conflict = find_count("copies of each entry", "--replicas", requested.replicas,
                                  copies.replicas != 0 ? copies.replicas : founded.replicas, copies.former_replicas))
     return conflict;
+  // An automatic minimum is never below 1, but may fall below any other number.
+  if (copies.is_automatic && requested.min_copies > 1U) {
+    return SettingConflict{.own = fmt::format("{} as the minimum of copies", *requested.min_copies),
+                           .founded = "an automatic minimum",
+                           .cure = "Start the node without --min-copies",
+                           .is_fixed = false};
+  }
   if (auto conflict = find_count("as the minimum of copies", "--min-copies", requested.min_copies,
                                  copies.wanted_minimum, copies.former_minimums))
     return conflict;

@@ -180,6 +180,7 @@ class LeaderBench {
     call.node.id = NodeId{node};
     call.report = reports[node];
     call.protocol = upgraded.contains(node) ? kNewestProtocol : wire::kMinProtocolVersion;
+    call.skips_syncs = without_syncs.contains(node);
     if (know_newest_map) call.heartbeat.revision = map().revision;
     call.heartbeat.lease_ask = {.number = ++asked_[node], .echo = heard_[node], .boot = boots[node]};
     const Ticket ticket = heartbeat(call);
@@ -198,6 +199,11 @@ class LeaderBench {
   wire::Answer want_protocol(std::uint16_t version) {
     wire::Answer result;
     act([&](auto& fx) { result = leader.on_wanted_protocol(version, now, fx); });
+    return result;
+  }
+  wire::Answer want_copies(std::uint32_t replicas, std::uint32_t minimum) {
+    wire::Answer result;
+    act([&](auto& fx) { result = leader.on_wanted_copies(replicas, minimum, now, fx); });
     return result;
   }
   void acknowledge(std::uint64_t node) {
@@ -283,6 +289,7 @@ class LeaderBench {
   Leader leader;
   std::map<std::uint64_t, NodeReport> reports;
   std::set<std::uint64_t> upgraded;
+  std::set<std::uint64_t> without_syncs;
   std::vector<std::uint64_t> silent;
   std::vector<std::uint64_t> deaf;               ///< do not hear the answers to their heartbeats
   bool is_confirmed = true;                      ///< the voters confirm the leader as time passes

@@ -58,7 +58,7 @@ struct GateBench {
   /// Returns the least version that the gate proposes after `time`, and after one more report of each member.
   std::uint16_t after(Duration time) {
     now = now + time;
-    CHECK(proposed() == kCopiesProtocol);
+    CHECK(proposed() == map->least_protocol);
     now = now + milliseconds(1);
     for (const NodeRecord& node : map->nodes)
       members.find(node.id)->reported_time = now;
@@ -69,6 +69,11 @@ struct GateBench {
     cluster::MapChange change(*map);
     if (gate.update(context)) gate.raise(context, change);
     return change.map().least_protocol;
+  }
+  void set_protocol(std::uint16_t version) {
+    ClusterMap changed = *map;
+    changed.least_protocol = version;
+    map = std::make_shared<const ClusterMap>(std::move(changed));
   }
   void set_state(NodeId node, NodeState state) {
     ClusterMap changed = *map;
@@ -106,7 +111,32 @@ TEST_CASE_FIXTURE(GateBench, "the leader raises the protocol version a day after
   set_state(NodeId{3}, NodeState::down);
   CHECK(after(hours(2)) == kCopiesProtocol);
   set_state(NodeId{3}, NodeState::active);
-  CHECK(after(hours(0)) == kNewestProtocol);
+  CHECK(after(hours(0)) == kTransactionsProtocol);
+}
+
+TEST_CASE_FIXTURE(GateBench, "each version has a day of its own, and a member of the last release stops the second") {
+  using std::chrono::hours;
+  cluster::TrackedMember& member = *members.find(NodeId{3});
+  SUBCASE("all are upgraded") {}
+  SUBCASE("one runs the last release") { member.protocol = kTransactionsProtocol; }
+  CHECK(after(hours(0)) == kCopiesProtocol);
+  CHECK(after(hours(24)) == kTransactionsProtocol);
+  set_protocol(kTransactionsProtocol);
+  CHECK(after(hours(0)) == kTransactionsProtocol);
+  CHECK(after(hours(23)) == kTransactionsProtocol);
+  CHECK(after(hours(1)) == member.protocol);
+}
+
+TEST_CASE("the request of a member of the last release raises the version only to the one that it speaks") {
+  LeaderBench bench{copied_map(3, 4, 2)};
+  bench.upgraded = {1, 2, 3};
+  for (int attempt = 0; attempt < 2; ++attempt) {
+    bench.pass(milliseconds(200));
+    CHECK(bench.want_protocol(kTransactionsProtocol).try_later);
+    bench.choose_all();
+  }
+  CHECK(bench.map().least_protocol == kTransactionsProtocol);
+  CHECK_FALSE(bench.want_protocol(kTransactionsProtocol).error);
 }
 
 TEST_CASE_FIXTURE(GateBench, "a node that waits to be admitted delays the raise") {
@@ -114,7 +144,7 @@ TEST_CASE_FIXTURE(GateBench, "a node that waits to be admitted delays the raise"
   waiting.add(wire::CallKind::join, NodeId{9}, 1, effects);
   CHECK(after(cluster::kUntilProtocolIsRaised) == kCopiesProtocol);
   waiting.answer(wire::CallKind::join, NodeId{9}, {}, effects);
-  CHECK(after({}) == kNewestProtocol);
+  CHECK(after({}) == kTransactionsProtocol);
 }
 
 TEST_CASE("a node of an older release cannot join a cluster with the newest protocol version") {

@@ -63,12 +63,12 @@ class Locker {
 TEST_CASE("a directory of another format is refused") {
   Trial trial;
   fill(trial);
-  for (const std::string_view other : {"3", "8"}) {
+  for (const std::string_view other : {"3", "9"}) {
     write_file(trial.path() / "format", fmt::format("dht-rocksdb {}\n", other));
     const Refusal refusal = trial.require_refused();
     CHECK(refusal.code == Errc::incompatible);
     CHECK(
-        refusal.says(fmt::format("has format {}, and this version reads formats 4 to 7. Nothing was changed.", other)));
+        refusal.says(fmt::format("has format {}, and this version reads formats 4 to 8. Nothing was changed.", other)));
   }
 }
 
@@ -86,12 +86,15 @@ TEST_CASE("a directory has format 6 until the protocol version is raised, and op
   REQUIRE_FALSE(trial.open().raise_format_for(kCopiesProtocol));
   trial.close();
   CHECK(files_in(trial.path()).at("format") == "dht-rocksdb 6\n");
+  REQUIRE_FALSE(trial.open().raise_format_for(kTransactionsProtocol));
+  trial.close();
+  CHECK(files_in(trial.path()).at("format") == "dht-rocksdb 7\n");
   REQUIRE_FALSE(trial.open().raise_format_for(kNewestProtocol));
   trial.close();
   REQUIRE_FALSE(trial.open().raise_format());
   CHECK(scan(*trial.partition()).chunk.entries.size() == 1);
   trial.close();
-  CHECK(files_in(trial.path()).at("format") == "dht-rocksdb 7\n");
+  CHECK(files_in(trial.path()).at("format") == "dht-rocksdb 8\n");
 }
 
 TEST_CASE("a malformed format file counts as damage") {

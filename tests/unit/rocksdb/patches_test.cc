@@ -28,7 +28,7 @@ struct LargeEntry {
   LargeEntry(const LargeEntry&) = delete;
   LargeEntry& operator=(const LargeEntry&) = delete;
 
-  void raise() { REQUIRE_FALSE(trial.storage().raise_format_for(kNewestProtocol)); }
+  void raise() { REQUIRE_FALSE(trial.storage().raise_format_for(kTransactionsProtocol)); }
   StorageChange as_put() const { return {.key = "large", .value = value, .version = version}; }
   void store() {
     ++version;

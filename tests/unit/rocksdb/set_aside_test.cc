@@ -82,7 +82,7 @@ TEST_CASE("set aside: a damaged format is damage, but not a newer one, nor anoth
   trial.close();
   trial.options.replace_damaged = true;
   for (const char* newer :
-       {"dht-rocksdb 8\n", "dht-rocksdb 10", "dht-rocksdb 8.1 zstd\n", "dht-rocksdb 9999999999\n"}) {
+       {"dht-rocksdb 9\n", "dht-rocksdb 10", "dht-rocksdb 9.1 zstd\n", "dht-rocksdb 9999999999\n"}) {
     write_file(trial.path() / "format", newer);
     CHECK_THROWS_AS(make_rocksdb_storage(trial.options), std::system_error);
   }

@@ -160,6 +160,7 @@ TEST_CASE("/dht/status has the fields that other programs rely on") {
   CHECK(json == nlohmann::json::parse(R"({
     "name": "a", "id": "0000000000000001", "address": "localhost:9876", "cluster": "000000000000004c", "revision": 17,
     "leader": "a", "voters": ["a"], "replicas": 2, "min_copies": 1, "wanted_min_copies": 1,
+    "min_copies_automatic": false,
     "lease_ms": 2500, "protocol": 4, "protocol_raise": {"to": 6, "in_s": 90}, "ready": true, "symptoms": [],
     "warnings": [], "copy_faults": [], "room_for_loss": {"member": null, "zone": null},
     "partitions": {"total": 1024, "healthy": 1020, "under_replicated": 1, "unserved": 2, "moving": 1,

@@ -10,6 +10,7 @@
 
 #include "leader/refusal.h"
 #include "leader/room/room.h"
+#include "map/copy_rules.h"
 
 namespace dht::cluster {
 
@@ -41,7 +42,7 @@ std::optional<Answer> judge_call(const wire::Call& join, std::uint64_t wall_ms, 
                                "node, and join again",
                                node.name, map.least_protocol));
   }
-  if (join.skips_syncs && map.copies.wanted_minimum > 1) {
+  if (join.skips_syncs && fixed_minimum(map) > 1) {
     return refusal(Errc::incompatible, fmt::format("node {} cannot join: {}. Start it without that option", node.name,
                                                    wire::kMinimumNeedsSyncs));
   }

@@ -45,10 +45,10 @@ std::optional<wire::Answer> refuse_for_space(std::uint32_t replicas, const Leade
 
 std::optional<wire::Answer> find_copies_obstacle(CopyChanges::Counts counts, const LeaderContext& context) {
   const ClusterMap& map = *context.map;
-  if (const auto reason = why_impossible(counts.replicas, counts.minimum))
+  if (const auto reason = why_impossible(counts.replicas, std::max(counts.minimum, 1U)))
     return refusal(Errc::invalid_argument, fmt::format("Nothing was changed: {}.", *reason));
   // Lower numbers must work with any members, because they end an outage.
-  const bool raises_minimum = counts.minimum > map.copies.wanted_minimum;
+  const bool raises_minimum = counts.minimum > fixed_minimum(map);
   if (!raises_minimum && counts.replicas <= map.replicas()) return std::nullopt;
   const auto is_unknown = [](const NodeRecord& node, const TrackedMember& member) {
     return is_member(&node) && !member.reported_at;
@@ -66,15 +66,18 @@ std::optional<wire::Answer> find_copies_obstacle(CopyChanges::Counts counts, con
   return refuse_for_space(counts.replicas, context);
 }
 
+/// Zero if the minimum is automatic.
+std::uint32_t chosen_minimum(const ClusterMap& map) { return map.copies.is_automatic ? 0 : map.copies.wanted_minimum; }
+
 bool has_counts(const ClusterMap& map, CopyChanges::Counts counts) {
-  return map.replicas() == counts.replicas && map.copies.wanted_minimum == counts.minimum;
+  return map.replicas() == counts.replicas && chosen_minimum(map) == counts.minimum;
 }
 
 }  // namespace
 
 wire::Answer CopyChanges::ask(Counts counts, const LeaderContext& context) {
   if (counts.replicas == 0) counts.replicas = context.map->replicas();
-  if (counts.minimum == 0) counts.minimum = context.map->copies.wanted_minimum;
+  if (counts.minimum == 0) counts.minimum = chosen_minimum(*context.map);
   if (unanswered_ == counts || context.now >= unanswered_until_) unanswered_.reset();
   if (has_counts(*context.map, counts)) return {.map = context.map};
   if (auto refused = find_copies_obstacle(counts, context)) return *std::move(refused);
@@ -87,6 +90,7 @@ wire::Answer CopyChanges::ask(Counts counts, const LeaderContext& context) {
 void CopyChanges::set_requested(const LeaderContext& context, MapChange& change) {
   const std::optional<Counts> counts = std::exchange(requested_, std::nullopt);
   if (!counts || has_counts(*context.map, *counts) || find_copies_obstacle(*counts, context)) return;
+  if (counts->minimum == 0) return change.set_replicas(counts->replicas);
   change.set_copies(counts->replicas, counts->minimum);
 }
 

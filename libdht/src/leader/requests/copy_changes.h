@@ -18,7 +18,7 @@ class CopyChanges {
  public:
   struct Counts {
     std::uint32_t replicas = 0;
-    std::uint32_t minimum = 0;
+    std::uint32_t minimum = 0;  ///< zero keeps an automatic minimum
 
     bool operator==(const Counts&) const = default;
   };

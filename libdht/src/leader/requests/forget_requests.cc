@@ -8,6 +8,7 @@
 #include "base/split.h"
 #include "leader/map_delivery.h"
 #include "leader/refusal.h"
+#include "leader/requests/automatic_minimum.h"
 #include "map/copy_rules.h"
 
 namespace dht::cluster {
@@ -203,7 +204,9 @@ void ForgetRequests::remove(ForgetRequest& forget, const LeaderContext& context,
     forget.begun_empty.insert(p);
   }
   for (const NodeId node : forget.nodes) {
-    if (change.map().find(node) != nullptr && is_removable(change.map(), node)) change.remove_node(node);
+    if (change.map().find(node) == nullptr || !is_removable(change.map(), node)) continue;
+    change.remove_node(node);
+    fit_minimum_to_departure(context, change);
   }
 }
 

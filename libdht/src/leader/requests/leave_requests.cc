@@ -8,6 +8,7 @@
 
 #include "leader/map_delivery.h"
 #include "leader/refusal.h"
+#include "leader/requests/automatic_minimum.h"
 #include "leader/room/room.h"
 #include "map/copy_rules.h"
 #include "map/node_roles.h"
@@ -26,7 +27,7 @@ std::string why_needed(const ClusterMap& map, NodeId leaving, const LeaderContex
            !context.members.of(node.id).is_damaged();
   });
   if (others == 0) return "no other member answers that could take its partitions";
-  if (std::cmp_less(others, map.copies.wanted_minimum)) {
+  if (std::cmp_less(others, fixed_minimum(map))) {
     return fmt::format(
         "the minimum of {0} copies needs {0} other members that answer. Add a member, or lower the minimum with 'dht "
         "set-copies'",
@@ -113,6 +114,8 @@ void LeaveRequests::begin(const LeaderContext& context, MapChange& change) {
     if (!awaits_reports) change.begin_leave(leave.node);
     return false;
   });
+  if (std::ranges::contains(change.map().nodes, NodeState::leaving, &NodeRecord::state))
+    fit_minimum_to_departure(context, change);
 }
 
 void LeaveRequests::remove(const LeaderContext& context, MapChange& change) const {

@@ -63,7 +63,10 @@ void draw_copies_and_crash(LivenessPlan& plan, Dice& dice) {
   if (plan.setting.node.replicas == 1U || !has_sick_member || plan.fault == FrozenFault::dead_loop || dice.percent(60))
     return;
   plan.crash = dice.percent(50) && !ends_process(plan.fault) ? LaterCrash::sick_member : LaterCrash::other_member;
-  if (plan.crash == LaterCrash::other_member) plan.setting.first_minimum = 1;  // two members are absent then
+  if (plan.crash != LaterCrash::other_member) return;
+  // Two members are absent then, and only a minimum of 1 promises service without a new copy.
+  plan.setting.first_minimum = 1;
+  plan.setting.node.min_copies = 1;
 }
 
 }  // namespace

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "lock_client.h"
+#include "properties/minimum_changes.h"
 #include "properties/one_primary.h"
 
 namespace dht::testing::simulation {
@@ -183,6 +184,7 @@ void Observer::note_map(NodeId node, const ClusterMapPtr& map) {
   findings_.add("sound maps", violation(*map));
   if (!world_.is_home(*map) || (newest_ && !is_later(*map, *newest_))) return;
   const ClusterMapPtr before = std::exchange(newest_, map);
+  if (before) findings_.add("automatic minimum", wrong_change_of_minimum(*before, *map));
   down_.adopt(*map);
   if (trace_.is_on()) trace_.line("{}", describe(*map));
   for (std::size_t i = 0; trace_.is_on() && i < map->partitions.size(); ++i) {

@@ -5,6 +5,7 @@
 #include <fmt/format.h>
 
 #include "agreement/quorum.h"
+#include "map/copy_rules.h"
 
 namespace dht::testing::simulation {
 namespace {
@@ -55,7 +56,7 @@ void Operator::fit_minimum() {
   World& world = recorder_.world();
   const ClusterMapPtr map = world.newest_map();
   const std::size_t staying = world.running().size() - world.all(Standing::leaving).size();
-  if (map && !is_fitting_minimum_ && std::max<std::size_t>(staying, 1) < map->copies.wanted_minimum)
+  if (map && !is_fitting_minimum_ && std::max<std::size_t>(staying, 1) < cluster::fixed_minimum(*map))
     is_fitting_minimum_ = set_copies({.min_copies = 1});
 }
 

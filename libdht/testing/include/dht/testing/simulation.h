@@ -31,6 +31,7 @@
 //   bounded expiry       no entry is read or listed five leases after its expiry, also after an outage of minutes
 //   ended entries go     at rest no copy keeps an entry whose time is over, even if nobody reads the entry
 //   minimum of copies    no short partition is served; entries are lost only with as many holders as the minimum
+//   automatic minimum    it rises only with three holders of each partition, and falls only when a member goes for good
 //   one primary          at most one node serves a partition at any instant
 //   one owner            no two nodes own a partition, terms grow, and a node outside its cluster owns nothing
 //   no lease while down  a node that the newest map calls down holds no lease

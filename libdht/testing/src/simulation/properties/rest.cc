@@ -35,6 +35,8 @@ std::optional<std::string> disagreement(std::span<const NodeStatus> members) {
   }
   if (!map.next_voters.empty()) return "the voters are changing";
   if (map.copies.minimum != map.copies.wanted_minimum || map.copies.raised_from != 0) return "the copies are changing";
+  if (map.copies.is_automatic && map.nodes.size() < 3 && map.copies.minimum != 1)
+    return "the automatic minimum of copies has not fallen";
   return std::nullopt;
 }
 
