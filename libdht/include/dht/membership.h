@@ -438,8 +438,8 @@ class Membership {
   virtual void leave_if_it_fits(StatusHandler handler) { leave(std::move(handler)); }
   virtual void force_forget(std::string names, StatusHandler handler) { forget(std::move(names), std::move(handler)); }
   virtual void fetch_statistics(StatisticsHandler handler) { handler({}, std::make_shared<ClusterStatistics>()); }
-  /// Succeeds only when `map()` has kNewestProtocol. The default is for a membership whose maps keep their
-  /// `least_protocol`. The node does not call this method if its map is raised already.
+  /// Succeeds only when `map()` has at least kTransactionsProtocol. The default is for a membership whose maps keep
+  /// their `least_protocol`. The node does not call this method if its map is raised already.
   virtual void raise_protocol(StatusHandler handler) {
     handler({std::make_error_code(std::errc::operation_not_supported),
              "this membership cannot raise the protocol version; nothing was changed. Its maps must set "
@@ -472,9 +472,9 @@ std::unique_ptr<Membership> make_static_membership(ClusterId cluster, const Clus
                                                    std::vector<NodeRecord> nodes);
 
 /// Like `make_static_membership`, but the map has this `least_protocol`: kTransactionsProtocol allows transactions over
-/// any keys, and kCopiesProtocol allows nodes of release 0.7.0. Throws std::invalid_argument for other values. Nodes
-/// with different versions refuse each other. A node that has served with kTransactionsProtocol stores that version,
-/// and keeps it whatever the argument of a later start is.
+/// any keys, and kCopiesProtocol allows nodes of release 0.7.0. kNewestProtocol means kTransactionsProtocol here.
+/// Throws std::invalid_argument for other values. Nodes with different versions refuse each other. A node that has
+/// served with kTransactionsProtocol stores that version, and keeps it whatever the argument of a later start is.
 std::unique_ptr<Membership> make_static_membership_with_protocol(ClusterId cluster, const ClusterSettings& settings,
                                                                  std::vector<NodeRecord> nodes,
                                                                  std::uint16_t least_protocol);

@@ -145,14 +145,14 @@ struct NodeOptions {
   bool leave_on_destruction = true;
   std::chrono::milliseconds leave_timeout{30000};
   /// True: while this node is a member, the cluster does not raise its protocol version, and a cluster that this node
-  /// founds can go back to release 0.7.0. See `Node::raise_protocol`.
+  /// founds can go back to an older release. See `Node::raise_protocol`.
   bool keep_protocol = false;
   /// The memory for the recent changes of watched prefixes, from which a watch resumes. The buffers for this node's own
   /// watchers take another quarter of it. If `max_memory_bytes` is set, this limit is at most a tenth of it.
   std::uint64_t watch_history_bytes = kDefaultWatchHistoryBytes;
   /// A partition with fewer copies is not served, so an acknowledged write is lost only if this many members lose
-  /// their data. Default 1; any other value must be less than `replicas`, whose default is at least one more, and
-  /// excludes a storage that does not sync. Set and checked like `replicas`.
+  /// their data. Default: 2 once three members have all copies, else 1. A number is fixed. Above 1 it must be less than
+  /// `replicas`, whose default is at least one more, and excludes a storage that does not sync. Set like `replicas`.
   std::optional<std::uint32_t> min_copies{};
   /// True: after this node has left its cluster, or was forgotten, it is not ready and its operations fail with
   /// Errc::no_cluster, until it joins again. No other node can join it. With durable storage this outlasts a restart.
@@ -359,7 +359,7 @@ class Node final : public Table {
   /// own. A node that refuses clients for the sake of a larger cluster serves again. Errors: conflict (this node or
   /// another member holds a lease, which proves that a majority is alive; or a join or leave is under way), stopped.
   void recover(StatusHandler handler);
-  /// Makes an upgraded cluster use kNewestProtocol. From then on no member can go back to release 0.7.0. The leader
+  /// Makes an upgraded cluster use kNewestProtocol. From then on no member can go back to release 0.8.0. The leader
   /// does this by itself a day after the last member was upgraded. Errors: incompatible (the message names the members
   /// that are older, are down, or have `NodeOptions::keep_protocol`), not_applied (there is no leader), no_cluster,
   /// stopped. A static membership that is not raised fails with std::errc::operation_not_supported: see

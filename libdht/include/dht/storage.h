@@ -383,8 +383,8 @@ class Storage {
   virtual void on_failure(Function<void(std::string)> /*handler*/) {}
   /// The default of `raise_format_for`, for a storage that needs no version.
   virtual std::error_code raise_format() { return {}; }
-  /// Called before the node stores a map whose `least_protocol` is above kBaseProtocol. From kNewestProtocol on, a
-  /// storage with a format number raises it, so that the previous release refuses the data. After an error the node
+  /// Called before the node stores a map whose `least_protocol` is above kBaseProtocol. From kTransactionsProtocol on,
+  /// a storage with a format number raises it, so that an older release refuses the data. After an error the node
   /// calls it again for the next map; with an injected membership the node does not serve until a call succeeds.
   virtual std::error_code raise_format_for(std::uint16_t /*protocol*/) { return raise_format(); }
   /// False if a sync for SyncPurpose::answer does nothing. A cluster with a minimum of copies refuses such a node.

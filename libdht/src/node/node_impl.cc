@@ -328,9 +328,11 @@ void Node::Impl::recover(StatusHandler handler) {
 }
 
 void Node::Impl::raise_protocol(StatusHandler handler) {
-  if (map()->least_protocol >= kNewestProtocol) return handler({});
-  membership_->raise_protocol([this, handler = std::move(handler)](Status status) mutable {
-    if (!status && membership_->map()->least_protocol < kNewestProtocol) {
+  // The later versions concern only the built-in leader.
+  const std::uint16_t wanted = protocol_floor_ ? kTransactionsProtocol : kNewestProtocol;
+  if (map()->least_protocol >= wanted) return handler({});
+  membership_->raise_protocol([this, wanted, handler = std::move(handler)](Status status) mutable {
+    if (!status && membership_->map()->least_protocol < wanted) {
       status = {std::make_error_code(std::errc::operation_not_supported),
                 "the membership has reported a success, but has not raised the least_protocol of its map"};
     }

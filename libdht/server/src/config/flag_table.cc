@@ -170,7 +170,8 @@ void FlagTable::add_cluster() {
   add("--min-copies", options_.min_copies, "N",
       "Serve no key that has fewer copies: 1, or less than --replicas. After the\n"
       "bootstrap, 'dht set-copies' changes it\n"
-      "(default: 1, or the setting of the joined cluster)")
+      "(default: that of the joined cluster, else automatic: 2 once three members\n"
+      "have all copies, and 1 after a leave or forget that leaves fewer running)")
       ->check(check_replicas);
   app_.add_flag("--refuse-after-leave", options_.refuse_after_leave,
                 "Refuse clients after GET /dht/leave, as after any other leave, and keep no\n"
@@ -184,7 +185,7 @@ void FlagTable::add_cluster() {
   app_.add_flag("--keep-protocol", options_.keep_protocol,
                 "Keep the way back to the previous release: while this node is a member,\n"
                 "the cluster does not raise its protocol version, neither on request\n"
-                "nor a day after an upgrade. A new cluster begins with the older version");
+                "nor a day after an upgrade. A new cluster begins with version 4");
   add_seconds("--stop-timeout", options_.stop_timeout,
               "Time limit for the hand-over after SIGTERM (default: none while it makes\n"
               "progress, and 60 s without progress)")

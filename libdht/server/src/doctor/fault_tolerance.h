@@ -26,7 +26,7 @@ std::optional<FaultTolerance> fault_tolerance(const dht::NodeStatus& status);
 
 /// True if the settings of the copies go beyond the defaults, which also serve one or two nodes.
 inline bool asks_for_tolerance(const dht::ClusterMap& map) {
-  return map.replicas() > dht::kDefaultReplicas || map.copies.wanted_minimum > 1;
+  return map.replicas() > dht::kDefaultReplicas || (map.copies.wanted_minimum > 1 && !map.copies.is_automatic);
 }
 
 }  // namespace dhtd::doctor

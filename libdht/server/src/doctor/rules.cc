@@ -87,11 +87,12 @@ void check_copies(const dht::ClusterMap& map, Findings& findings) {
                                     list_names(in_memory))});
   }
   if (map.copies.minimum < 2) {
-    const std::string cure =
-        map.copies.wanted_minimum > 1
-            ? "A higher minimum is set, and applies when all partitions have enough copies."
-            : fmt::format("With at least {0} members, run 'dht set-copies --replicas {0} --min 2'.",
-                          std::max(3U, map.replicas()));
+    std::string cure = fmt::format("With at least {0} members, run 'dht set-copies --replicas {0} --min 2'.",
+                                   std::max(3U, map.replicas()));
+    if (map.copies.wanted_minimum > 1)
+      cure = "A higher minimum is set, and applies when all partitions have enough copies.";
+    if (map.copies.is_automatic && map.replicas() >= 3)
+      cure = "It rises to 2 by itself when three members have all copies, unless a member has --sync none.";
     findings.push_back({"one_copy",
                         {},
                         "The minimum of copies is 1, so after one failure a write can be acknowledged by a single "

@@ -45,11 +45,13 @@ std::string describe_storage(const dht::ServerOptions& options, const dht::Serve
 
 std::string describe_copy_counts(const dht::ServerOptions& options, const dht::Node& node) {
   if (const dht::ClusterMapPtr map = node.map(); node.has_cluster())
-    return fmt::format("{}, minimum {}", map->replicas(), map->copies.wanted_minimum);
+    return fmt::format("{}, minimum {}{}", map->replicas(), map->copies.wanted_minimum,
+                       map->copies.is_automatic ? " (automatic)" : "");
   const std::uint32_t minimum = options.min_copies.value_or(1);
   const dht::WhenFull when_full = options.when_full.value_or(dht::WhenFull::refuse);
-  return fmt::format("{}, minimum {}, unless this node joins a cluster with other numbers",
-                     options.replicas.value_or(dht::cluster::default_replicas(minimum, when_full)), minimum);
+  return fmt::format("{}, minimum {}{}, unless this node joins a cluster with other numbers",
+                     options.replicas.value_or(dht::cluster::default_replicas(minimum, when_full)), minimum,
+                     options.min_copies || options.keep_protocol ? "" : " (automatic)");
 }
 
 }  // namespace

@@ -73,7 +73,8 @@ export function showPartitionCounts(status, isBySize) {
   };
   const running = left && partitions.unserved === 0 ? left.by_copies + 1 : replicas;
   const share = running < replicas ? `${running} of ${replicas}` : replicas;
-  const copies = replicas ? `; copies: ${share}, at least ${minimum}` : '';
+  const automatic = status.min_copies_automatic ? ' (automatic)' : '';
+  const copies = replicas ? `; copies: ${share}, at least ${minimum}${automatic}` : '';
   const below = partitions.below_minimum > 0 ? `; ${formatCount(partitions.below_minimum)} below the minimum` : '';
   const grouping = isBySize ? 'holder' : 'primary';
   fill(byId('partition-total'), `${formatCount(partitions.total)}, grouped by ${grouping}${copies}${below}`);

@@ -41,8 +41,8 @@ MapLogLine event_of(const NodeRecord& node, const NodeRecord* before, const Clus
 
 std::string describe_copies(const ClusterMap& map) {
   const CopySettings& copies = map.copies;
-  std::string line =
-      fmt::format("the cluster keeps {} copies of each entry, with a minimum of {}", map.replicas(), copies.minimum);
+  std::string line = fmt::format("the cluster keeps {} copies of each entry, with {} minimum of {}", map.replicas(),
+                                 copies.is_automatic ? "an automatic" : "a", copies.minimum);
   if (copies.wanted_minimum == copies.minimum) return line;
   return fmt::format("{}, which becomes {} when the copies are made", line, copies.wanted_minimum);
 }
@@ -73,10 +73,11 @@ std::vector<MapLogLine> describe_changes(const ClusterMap& before, const Cluster
   }
   if (after.leader != before.leader)
     events.push_back({.line = fmt::format("{} leads the cluster", after.find(after.leader)->name)});
-  if (after.least_protocol > before.least_protocol && after.least_protocol >= kNewestProtocol) {
-    events.push_back({.line = fmt::format("the cluster uses protocol version {} from now on: no member can go back to "
-                                          "release 0.7.0",
-                                          after.least_protocol)});
+  if (after.least_protocol > before.least_protocol && after.has_cross_partition_transactions()) {
+    events.push_back(
+        {.line = fmt::format("the cluster uses protocol version {} from now on: no member can go back to "
+                             "release {}",
+                             after.least_protocol, after.least_protocol > kTransactionsProtocol ? "0.8.0" : "0.7.0")});
   }
   if (after.copies != before.copies && describe_copies(after) != describe_copies(before))
     events.push_back({.line = describe_copies(after)});

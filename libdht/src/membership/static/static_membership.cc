@@ -16,6 +16,8 @@ namespace {
 ClusterMap even_map(ClusterId cluster, const ClusterSettings& settings, std::vector<NodeRecord> nodes,
                     std::uint16_t least_protocol) {
   if (nodes.empty()) throw std::invalid_argument("make_static_membership needs at least one node");
+  // The version is part of the list's digest, which peers of release 0.8.0 compare. A list needs no later feature.
+  if (least_protocol == kNewestProtocol) least_protocol = kTransactionsProtocol;
   if (least_protocol != kCopiesProtocol && least_protocol != kTransactionsProtocol)
     throw std::invalid_argument("the protocol of a static membership must be kCopiesProtocol or kTransactionsProtocol");
   std::sort(nodes.begin(), nodes.end(), [](const NodeRecord& a, const NodeRecord& b) { return a.id < b.id; });

@@ -11,6 +11,7 @@
 
 #include <fmt/format.h>
 
+#include "map/copy_rules.h"
 #include "map/node_roles.h"
 #include "table/time_budget.h"
 
@@ -49,7 +50,9 @@ std::string find_obstacle(const NodeStatus& status) {
     return other.id != status.id && other.state != NodeState::down;
   };
   const auto others = static_cast<std::uint32_t>(std::ranges::count_if(status.map->nodes, can_take_over));
-  if (status.map->nodes.size() > 1 && others < status.map->copies.minimum) return "too few other members run";
+  // A leave lowers an automatic minimum. A stop with a disk does not, but its partitions wait for the node's return.
+  const std::uint32_t needed = std::min(status.map->copies.minimum, cluster::fixed_minimum(*status.map));
+  if (status.map->nodes.size() > 1 && others < needed) return "too few other members run";
   return {};
 }
 

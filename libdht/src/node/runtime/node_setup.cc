@@ -8,6 +8,7 @@
 
 #include <fmt/format.h>
 
+#include "map/copy_rules.h"
 #include "node/runtime/default_parts.h"
 #include "node/runtime/option_rules.h"
 #include "node/session/operations/operation.h"
@@ -130,7 +131,7 @@ std::optional<cluster::StoredMembership> recall(Storage& storage, const NodeOpti
                     "with an empty directory",
                     conflict->own, conflict->of_cluster(), conflict->cure));
   }
-  if (past->map->copies.wanted_minimum > 1 && skips_syncs(storage)) {
+  if (cluster::fixed_minimum(*past->map) > 1 && skips_syncs(storage)) {
     throw std::invalid_argument(fmt::format(
         "{}. This node's cluster has such a minimum. Start the node without that option", wire::kMinimumNeedsSyncs));
   }

@@ -176,7 +176,7 @@ void ClusterHandler::raise_protocol(const http::Request& request, Responder resp
   ParameterReader reader(request.query);
   reader.refuse_others();
   if (reader.failure()) return responder.fail(*reader.failure());
-  const std::string done = fmt::format("The cluster uses protocol version {}. No member can go back to release 0.7.0.",
+  const std::string done = fmt::format("The cluster uses protocol version {}. No member can go back to release 0.8.0.",
                                        dht::kNewestProtocol);
   admin_.raise_protocol(
       audited("raise-protocol", request, answer_with(std::move(responder), done, describe_cluster_error)));

@@ -288,10 +288,11 @@ std::string to_json(dht::NodeStatus status, const dht::ClusterStatistics& statis
     json["replicas"] = map.replicas();
     json["min_copies"] = map.copies.minimum;
     json["wanted_min_copies"] = map.copies.wanted_minimum;
+    json["min_copies_automatic"] = map.copies.is_automatic;
     json["lease_ms"] = map.settings.lease_ms;
     json["protocol"] = map.least_protocol;
     if (map.least_protocol < dht::kNewestProtocol && !status.search) {
-      json["protocol_raise"] = {{"to", dht::kNewestProtocol}, {"in_s", nullptr}};
+      json["protocol_raise"] = {{"to", map.next_protocol()}, {"in_s", nullptr}};
       if (const auto left = status.protocol_raise_in) json["protocol_raise"]["in_s"] = *left / std::chrono::seconds(1);
     }
     if (!map.has_cross_partition_transactions() && !status.search) json["not_atomic"] = kNotAtomic;
