@@ -6,6 +6,7 @@
 
 #include <fmt/format.h>
 
+#include <dht/cluster_map.h>
 #include <dht/units.h>
 
 #include "output.h"
@@ -121,8 +122,9 @@ std::string ClusterStatus::describe_members() const {
 
 std::string ClusterStatus::describe_copies() const {
   const std::uint64_t wanted = wanted_min_copies();
-  return fmt::format("up to {}, at least {}{}", counted(json_.at("replicas"), "copy", "copies"), min_copies(),
-                     wanted == min_copies() ? "" : fmt::format(" ({} when the copies are made)", wanted));
+  std::string remark = has_automatic_minimum() ? " (automatic)" : "";
+  if (wanted != min_copies()) remark = fmt::format(" ({} when the copies are made)", wanted);
+  return fmt::format("up to {}, at least {}{}", counted(json_.at("replicas"), "copy", "copies"), min_copies(), remark);
 }
 
 std::string ClusterStatus::describe_move() const {
@@ -142,7 +144,8 @@ std::string ClusterStatus::describe_protocol_raise() const {
   if (!seconds)
     return fmt::format("The raise to {} waits until all members run this release without --keep-protocol.", version);
   const std::string when = *seconds == 0 ? "once all are up" : "in " + format_time_left(*seconds);
-  return fmt::format("The leader raises it to {} {}, ending the way back to 0.7.0.", version, when);
+  return fmt::format("The leader raises it to {} {}, ending the way back to {}.", version, when,
+                     version > dht::kTransactionsProtocol ? "0.8.0" : "0.7.0");
 }
 
 std::vector<std::string> ClusterStatus::messages_in(const char* list, std::string_view kind) const {

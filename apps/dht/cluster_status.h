@@ -78,6 +78,8 @@ class ClusterStatus {
   std::uint64_t entries() const;
   std::uint64_t min_copies() const { return json_.value("min_copies", std::uint64_t{1}); }
   std::uint64_t wanted_min_copies() const { return json_.value("wanted_min_copies", min_copies()); }
+  /// An automatic minimum falls to 1 when members leave.
+  bool has_automatic_minimum() const { return json_.value("min_copies_automatic", false); }
   /// A sentence with the names and addresses.
   std::string describe_members() const;
   /// Such as "up to 3 copies, at least 2".

@@ -157,11 +157,12 @@ void require_enough_staying(const ClusterStatus& status, const std::set<std::str
     return !names.contains(member.name) && member.state == "active" && member.lease && !status.is_damaged(member.name);
   };
   const auto staying = static_cast<std::uint64_t>(std::ranges::count_if(status.members(), stays));
-  if (staying >= status.wanted_min_copies()) return;
+  const std::uint64_t needed = status.has_automatic_minimum() ? 1 : status.wanted_min_copies();
+  if (staying >= needed) return;
   throw CommandError(
       ExitCode::refused,
       fmt::format("Nothing was changed: {} would stay, and the data needs at least {}. Name fewer members.",
-                  counted(staying, "running member", "running members"), status.wanted_min_copies()));
+                  counted(staying, "running member", "running members"), needed));
 }
 
 void await_leave(const Invocation& call, Leaver& leaver, bool is_alone) {
@@ -276,14 +277,14 @@ void run_raise_protocol(const Invocation& call) {
   HttpClient client(call.server);
   client.send({.method = "POST", .target = "/dht/raise-protocol"});
   const int version = ClusterStatus::fetch(client).json().at("protocol");
-  // A node of release 0.7.0 accepts the request, but knows only lower versions.
+  // A node of release 0.8.0 accepts the request, but knows only lower versions.
   if (version < dht::kNewestProtocol) {
     throw CommandError(ExitCode::refused, fmt::format("The cluster uses protocol version {}. For version {}, upgrade "
                                                       "all members and repeat the command.",
                                                       version, dht::kNewestProtocol));
   }
   if (call.quiet) return;
-  print_line(fmt::format("The cluster uses protocol version {}. No member can go back to release 0.7.0.", version));
+  print_line(fmt::format("The cluster uses protocol version {}. No member can go back to release 0.8.0.", version));
 }
 
 void run_set_copies(const Invocation& call) {

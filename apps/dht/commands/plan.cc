@@ -84,7 +84,7 @@ class MovePlan {
       if (!member.leaves) staying.push_back({id, member.zone, member.weight});
     }
     if (staying.empty()) throw CommandError(ExitCode::refused, "No member would be left to take the data.");
-    if (staying.size() < status_.min_copies()) {
+    if (staying.size() < status_.min_copies() && !status_.has_automatic_minimum()) {
       throw CommandError(ExitCode::refused,
                          fmt::format("The minimum of copies needs {} members. Lower it first with 'dht set-copies'.",
                                      status_.min_copies()));
