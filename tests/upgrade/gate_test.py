@@ -2,7 +2,7 @@
 
 The raise is refused while a member is old or has --keep-protocol, and no other request makes it. Afterwards the old
 version cannot join, and refuses a data directory without changing it. Requests over several hash slots get the answers
-of the old version until the raise, and are atomic after it.
+of the old version until the raise, and are atomic after it. The raise does not change the minimum of copies.
 """
 import argparse
 import hashlib
@@ -13,36 +13,40 @@ import time
 import cross_slot
 from harness import PATIENCE, free_port, require, say, wait_for
 from harness.nodes import Servers
-from rolling import (FIRST_PROTOCOL, KEPT_PROTOCOL, LEASE_S, NEWEST_PROTOCOL, old_cluster, post, require_watch,
-                     set_copies)
+from rolling import (KEEP, KEPT_PROTOCOL, LEASE_S, NEWEST_PROTOCOL, OLD_PROTOCOL, old_cluster, post,
+                     require_fixed_minimum, require_watch)
 
 RAISE = "/dht/raise-protocol"
-KEEP = "--keep-protocol"
 DAY_S = 24 * 3600
 # The workload writes such keys at its start.
 WATCHED_PREFIX = "entry-"
-DISK_FORMATS = {KEPT_PROTOCOL: 6, NEWEST_PROTOCOL: 7}
+DISK_FORMATS = {KEPT_PROTOCOL: 6, OLD_PROTOCOL: 7, NEWEST_PROTOCOL: 8}
+# Where the leader's day leads.
+NEXT_PROTOCOLS = {KEPT_PROTOCOL: OLD_PROTOCOL, OLD_PROTOCOL: NEWEST_PROTOCOL}
 
 
 def require_refused_raise(cluster, obstacles, protocol):
-    """Each new node must name exactly the members `obstacles`, and must not count the day."""
+    """Each new node must name exactly the members `obstacles`, and must not count a day that ends the way back."""
     for node in cluster.nodes_with("new"):
         refusal = post(node, RAISE, expected=409)
         say(f"{node} refuses the raise: {refusal.strip()}")
         require(set(re.findall(r"\bn\d\b", refusal)) == {obstacle.name for obstacle in obstacles},
                 f"the refusal does not name exactly {obstacles}: {refusal}")
-        wait_for(f"{node} does not count the day",
-                 lambda node=node: node.status().get("protocol_raise") == {"to": NEWEST_PROTOCOL, "in_s": None})
+        wait_for(f"{node} does not count the day", lambda node=node: keeps_way_back(node.status()["protocol_raise"]))
     cluster.wait_for_protocol(protocol)
 
 
-def wait_for_counted_day(node):
+def keeps_way_back(planned_raise):
+    return planned_raise["in_s"] is None or planned_raise["to"] == OLD_PROTOCOL
+
+
+def wait_for_counted_day(node, protocol):
     def seconds_left():
         return node.status().get("protocol_raise", {}).get("in_s")
 
     left_s = wait_for(f"{node} counts the day until the raise", seconds_left)
     require(DAY_S - 2 * PATIENCE < left_s <= DAY_S, f"{node} expects the raise in {left_s} s")
-    require(node.status()["protocol_raise"]["to"] == NEWEST_PROTOCOL, f"{node} expects another version")
+    require(node.status()["protocol_raise"]["to"] == NEXT_PROTOCOLS[protocol], f"{node} expects another version")
 
 
 def require_versions(cluster, protocol, on_disk):
@@ -54,40 +58,44 @@ def require_versions(cluster, protocol, on_disk):
         require(written == f"dht-rocksdb {DISK_FORMATS[protocol]}", f"{node} has the format '{written}'")
 
 
-def upgrade_with_closed_gate(cluster):
+def upgrade_with_closed_gate(cluster, protocol):
     first = cluster.follower_with("old")
     cluster.restart(first, "new")
-    cluster.check_mix_under("old", lambda: require_refused_raise(cluster, cluster.nodes_with("old"), FIRST_PROTOCOL))
+    # An old leader does not know the version, and so names no member.
+    cluster.check_mix_under("old", lambda: require_refused_raise(cluster, [], protocol))
 
-    # Both new nodes keep the protocol, and the one that leads must still set the version to 4.
     cluster.restart(first, "new", KEEP)
     second = cluster.follower_with("old")
     cluster.restart(second, "new", KEEP)
-    cluster.check_mix_under("new", lambda: require_refused_raise(cluster, cluster.nodes, KEPT_PROTOCOL))
+    cluster.check_mix_under("new", lambda: require_refused_raise(cluster, cluster.nodes, protocol))
     cluster.restart(first, "new")
     cluster.restart(second, "new")
     last, = cluster.nodes_with("old")
-    post(last, RAISE)  # the old version asks for a version that the cluster has
-    cluster.check_mix_under("new", lambda: require_refused_raise(cluster, [last], KEPT_PROTOCOL))
+    # The old version asks for its own newest version. The cluster has that one, or this node's option keeps it out.
+    post(last, RAISE, expected=200 if protocol == OLD_PROTOCOL else 409)
+    cluster.check_mix_under("new", lambda: require_refused_raise(cluster, [last], protocol))
 
     cluster.restart(last, "new", KEEP)
-    require_refused_raise(cluster, [last], KEPT_PROTOCOL)
+    require_refused_raise(cluster, [last], protocol)
     cluster.restart(last, "new")
 
 
-def require_old_answers(cluster):
+def require_old_answers(cluster, protocol):
+    if protocol == OLD_PROTOCOL:
+        require_atomic_answers(cluster)
+        return
     for node in cluster.nodes:
         cross_slot.require_answers(node, cross_slot.SLOT_BY_SLOT)
     for node in cluster.nodes_with("new"):
         require("not yet atomic" in node.status().get("not_atomic", ""), f"the status of {node} lacks the notice")
 
 
-def go_back_after_cross_slot_requests(cluster):
+def go_back_after_cross_slot_requests(cluster, protocol):
     """The old version then shows that the expected answers are its own."""
-    require_old_answers(cluster)
+    require_old_answers(cluster, protocol)
     node = cluster.follower_with("new")
     cluster.restart(node, "old")
-    require_old_answers(cluster)
+    require_old_answers(cluster, protocol)
     cluster.restart(node, "new")
 
 
@@ -98,14 +106,11 @@ def require_atomic_answers(cluster):
     cross_slot.require_no_partial_write(cluster.nodes)
 
 
-def use_features_without_raise(cluster):
+def use_features_without_raise(cluster, protocol):
     for node in cluster.nodes:
-        wait_for_counted_day(node)
+        wait_for_counted_day(node, protocol)
         require_watch(node, WATCHED_PREFIX)
         require(WATCHED_PREFIX in post(node, "/dht/snapshot"), f"the export of {node} lacks the entries")
-    set_copies(cluster.nodes[0])
-    cluster.wait_for_copies(3)
-    cluster.wait_until_safe()
     time.sleep(LEASE_S)  # gives the leader time for a mistake
 
 
@@ -150,18 +155,21 @@ def main():
     for name in "old_dhtd", "new_dhtd":
         parser.add_argument(name)
     parser.add_argument("storage", choices=["memory", "disk"])
+    parser.add_argument("protocol", type=int, choices=[KEPT_PROTOCOL, OLD_PROTOCOL])
     arguments = parser.parse_args()
+    protocol = arguments.protocol
     on_disk = arguments.storage == "disk"
-    with old_cluster(arguments.old_dhtd, arguments.new_dhtd, arguments.storage) as cluster:
+    with old_cluster(arguments.old_dhtd, arguments.new_dhtd, arguments.storage, protocol) as cluster:
         with cluster.under_load(refused_command="raise-protocol"):
-            upgrade_with_closed_gate(cluster)
-            go_back_after_cross_slot_requests(cluster)
-            use_features_without_raise(cluster)
-            require_versions(cluster, KEPT_PROTOCOL, on_disk)
+            upgrade_with_closed_gate(cluster, protocol)
+            go_back_after_cross_slot_requests(cluster, protocol)
+            use_features_without_raise(cluster, protocol)
+            require_versions(cluster, protocol, on_disk)
             raise_protocol(cluster)
             require_versions(cluster, NEWEST_PROTOCOL, on_disk)
             require_atomic_answers(cluster)
             cluster.restart(cluster.leader(), "new")
+            require_fixed_minimum(cluster.nodes, 1)
         if on_disk:
             require_refused_directory(cluster)
         require_refused_member(cluster)

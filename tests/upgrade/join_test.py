@@ -2,15 +2,15 @@
 
 The README's cluster is upgraded in this way. A new node begins with the newest version, and must give it up in a
 cluster that is not raised. A cluster with the newest version must refuse an old node, which keeps its entries.
-An old primary cannot compare entries, so a new node that has some joins an old cluster only by force.
+Nodes of both releases also bootstrap one cluster together, with the old version and a fixed minimum of copies.
 """
 import argparse
 
 import processes
 from harness import require, say, wait_for
 from harness.nodes import Servers
-from rolling import (FIRST_PROTOCOL, KEPT_PROTOCOL, LEASE_S, NEWEST_PROTOCOL, both_programs, post, require_none,
-                     require_watch, set_copies, wait_for_protocol)
+from rolling import (KEEP, KEPT_PROTOCOL, LEASE_S, NEWEST_PROTOCOL, OLD_PROTOCOL, Cluster, both_programs, post,
+                     require_fixed_minimum, require_none, require_watch, set_copies, wait_for_protocol)
 
 # Enough for every member to be the primary of some.
 KEYS_PER_NODE = 24
@@ -40,9 +40,9 @@ class Group:
         self._write(self.nodes[0], "alone")
         return self
 
-    def absorb(self, other, query=""):
+    def absorb(self, other):
         node, = other.nodes
-        post(node, f"/dht/join{query}", self.nodes[0].address)
+        post(node, "/dht/join", self.nodes[0].address)
         say(f"{node} has joined {self.nodes}")
         self.nodes.append(node)
         self._entries |= other._entries
@@ -118,23 +118,25 @@ def upgrade_by_joins(start, on_disk):
     upgraded = add_new_node()
     if on_disk:
         cluster.restart(upgraded)  # its directory has the newest format
-    wait_for_protocol(cluster.nodes, FIRST_PROTOCOL)
+    wait_for_protocol(cluster.nodes, OLD_PROTOCOL)
+    require_fixed_minimum(cluster.nodes, 1)
 
     cluster.remove(second)
     add_new_node()
     require(cluster.leader() is leader, "the old leader was replaced")
-    set_copies(upgraded)  # the old leader raises the version for this
-    wait_for_protocol(cluster.nodes, KEPT_PROTOCOL)
+    set_copies(upgraded)
+    wait_for_protocol(cluster.nodes, OLD_PROTOCOL)
 
     # The new node comes first, because three copies need three members.
     add_new_node()
     cluster.remove(leader)
     cluster.check()
-    wait_for_protocol(cluster.nodes, KEPT_PROTOCOL)
+    wait_for_protocol(cluster.nodes, OLD_PROTOCOL)
 
     say("the way back is open")
     cluster.absorb(start("old").fill())
-    wait_for_protocol(cluster.nodes, KEPT_PROTOCOL)
+    wait_for_protocol(cluster.nodes, OLD_PROTOCOL)
+    require_fixed_minimum(cluster.nodes, 2)
 
 
 def join_new_clusters(start):
@@ -143,16 +145,24 @@ def join_new_clusters(start):
     cluster.refuse(old, "runs an older release")
     wait_for_protocol(cluster.nodes, NEWEST_PROTOCOL)
 
-    keeping = start("new", "--keep-protocol")
+    keeping = start("new", KEEP)
     keeping.absorb(old)
     wait_for_protocol(keeping.nodes, KEPT_PROTOCOL)
 
 
 def bring_entries_to_old_cluster(start):
-    cluster = start("old").fill()
-    new = start("new").fill()
-    cluster.refuse(new, "force=true")
-    cluster.absorb(new, "?force=true")
+    start("old").fill().absorb(start("new").fill())
+
+
+def bootstrap_together(programs, on_disk):
+    for versions in ("old", "new", "new"), ("old", "old", "new"):
+        with processes.running(programs["old"], LEASE_S * 1000, 16, on_disk) as nodes:
+            cluster = Cluster(nodes, programs)
+            for node, version in zip(nodes, versions, strict=True):
+                cluster.start(node, version)
+            cluster.wait_until_safe()
+            cluster.wait_for_protocol(OLD_PROTOCOL)
+            require_fixed_minimum(nodes, 1)
 
 
 def main():
@@ -172,6 +182,7 @@ def main():
         bring_entries_to_old_cluster(start)
         require_none([f"{node} logs: {line}" for node in servers.all for line in node.log().splitlines()
                       if "malformed" in line])
+    bootstrap_together(programs, on_disk)
 
 
 if __name__ == "__main__":

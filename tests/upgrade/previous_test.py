@@ -2,17 +2,16 @@
 back. In each mix, Redis clients and the Client of each version use strings, hashes, sets, a database and pub/sub.
 Redis clients also use sorted sets and scripts. line_client has no TLS, so make-cluster is tested without it.
 
-The old cluster has the least protocol version 2, 3 or 4. The old leader must keep that version, and the first new
-leader must set it to 4. Watches run all the time, except at version 2: there an old node would raise it for a watch.
+The old cluster has the least protocol version 4 or 6. Each leader must keep that version and the minimum of copies.
+Watches run all the time.
 """
 import argparse
 import itertools
 
 from clients import OutcomeUnknownError, RefusedError
 from harness import require, say
-from rolling import (FIRST_PROTOCOL, KEPT_PROTOCOL, MAKE_CLUSTER, WATCH_PROTOCOL, old_cluster, post, require_watch,
-                     set_copies)
-from shared_keys import STRING_PREFIX, SharedKeys
+from rolling import KEPT_PROTOCOL, MAKE_CLUSTER, OLD_PROTOCOL, old_cluster, require_fixed_minimum
+from shared_keys import SharedKeys
 from sorted_sets import SortedSets
 from users import all_users, library_users
 from watchers import Watchers
@@ -45,6 +44,7 @@ class Features:
         self._clients = clients
         self._on_disk = on_disk
         self._copies = cluster.nodes[0].status()["replicas"]
+        self._minimum = cluster.nodes[0].status()["min_copies"]
         self._keys = SharedKeys(all_users(clients, cluster.nodes))
         self._sorted_sets = SortedSets(cluster.nodes)
         self._subscribers = all_users(clients, cluster.nodes)
@@ -53,6 +53,7 @@ class Features:
 
     def check(self):
         self._cluster.wait_for_copies(self._copies)
+        require_fixed_minimum(self._cluster.nodes, self._minimum)
         self._keys.wait_for_answers()
         self._sorted_sets.check()
         require(any(self._delivers_messages() for _ in range(PUBLISH_ATTEMPTS)), "pub/sub fails each time")
@@ -65,10 +66,6 @@ class Features:
             user.close()
 
     def _check_watches(self):
-        if self._cluster.protocols() == {FIRST_PROTOCOL}:
-            for node in self._cluster.nodes_with("new"):
-                require_watch(node, STRING_PREFIX)
-            return
         if not self._watchers:
             # The history of changes is in memory, so a primary that returns with its disk may reset a watch.
             self._watchers = Watchers(self._cluster.nodes, library_users(self._clients, self._cluster.nodes),
@@ -80,22 +77,11 @@ class Features:
         return delivers_messages(self._subscribers, next(self._channels))
 
 
-def set_old_protocol(cluster, protocol):
-    """Takes the steps by which an operator of the old release gets to this version."""
-    if protocol == WATCH_PROTOCOL:
-        post(cluster.nodes[0], "/dht/raise-protocol")
-    elif protocol == KEPT_PROTOCOL:
-        set_copies(cluster.nodes[0])
-        cluster.wait_for_copies(3)
-    cluster.wait_for_protocol(protocol)
-    cluster.wait_until_safe()
-
-
 def upgrade_and_go_back(cluster, protocol, check):
     """Calls `check` after each step. The leader that crashes leaves one node of each version."""
-    def check_under(leader_version, expected_protocol):
+    def check_under(leader_version):
         leader = cluster.check_mix_under(leader_version, check)
-        cluster.wait_for_protocol(expected_protocol)
+        cluster.wait_for_protocol(protocol)
         return leader
 
     def restart(node, version):
@@ -104,19 +90,19 @@ def upgrade_and_go_back(cluster, protocol, check):
         cluster.wait_until_safe()
 
     cluster.restart(cluster.follower_with("old"), "new")
-    cluster.crash(check_under("old", protocol))
+    cluster.crash(check_under("old"))
     check()
     cluster.restart(cluster.follower_with("old"), "new")
-    cluster.crash(check_under("new", KEPT_PROTOCOL))
+    cluster.crash(check_under("new"))
     check()
     restart(*cluster.nodes_with("old"), "new")
 
     cluster.restart(cluster.follower_with("new"), "old")
-    check_under("new", KEPT_PROTOCOL)
+    check_under("new")
     cluster.restart(cluster.follower_with("new"), "old")
-    check_under("old", KEPT_PROTOCOL)
+    check_under("old")
     restart(*cluster.nodes_with("new"), "old")
-    cluster.wait_for_protocol(KEPT_PROTOCOL)
+    cluster.wait_for_protocol(protocol)
 
 
 def main():
@@ -124,11 +110,11 @@ def main():
     for name in "old_dhtd", "new_dhtd", "old_client", "new_client":
         parser.add_argument(name)
     parser.add_argument("kind", choices=["memory", "disk", MAKE_CLUSTER])
-    parser.add_argument("protocol", type=int, choices=[FIRST_PROTOCOL, WATCH_PROTOCOL, KEPT_PROTOCOL])
+    parser.add_argument("protocol", type=int, choices=[KEPT_PROTOCOL, OLD_PROTOCOL])
     arguments = parser.parse_args()
     clients = {} if arguments.kind == MAKE_CLUSTER else {"old": arguments.old_client, "new": arguments.new_client}
-    with old_cluster(arguments.old_dhtd, arguments.new_dhtd, arguments.kind) as cluster, cluster.under_load():
-        set_old_protocol(cluster, arguments.protocol)
+    with (old_cluster(arguments.old_dhtd, arguments.new_dhtd, arguments.kind, arguments.protocol) as cluster,
+          cluster.under_load()):
         features = Features(cluster, clients, on_disk=arguments.kind != "memory")
         features.check()
         upgrade_and_go_back(cluster, arguments.protocol, features.check)

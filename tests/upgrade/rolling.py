@@ -18,8 +18,9 @@ PARTITIONS = 64
 CLIENT_PAUSE_S = 0.05
 MISUNDERSTANDING = re.compile(r".*(malformed|versions? .*of the protocol|reads format|[Dd]amaged).*")
 MAKE_CLUSTER = "make-cluster"
-# An old cluster has one of the first three least versions. Only the last one shuts the old version out.
-FIRST_PROTOCOL, WATCH_PROTOCOL, KEPT_PROTOCOL, NEWEST_PROTOCOL = 2, 3, 4, 6
+# An old cluster has one of the first two least versions. Only the last one shuts the old version out.
+KEPT_PROTOCOL, OLD_PROTOCOL, NEWEST_PROTOCOL = 4, 6, 7
+KEEP = "--keep-protocol"
 # A busy machine may cause an election, which a node of either version can win.
 LEADER_ATTEMPTS = 6
 
@@ -54,6 +55,13 @@ def require_watch(node, prefix):
 def wait_for_protocol(nodes, protocol):
     wait_for(f"{nodes} have protocol {protocol}",
              lambda: all(node.status().get("protocol") == protocol for node in nodes))
+
+
+def require_fixed_minimum(nodes, minimum):
+    for node in nodes:
+        status = wait_for(f"{node} has a status", node.status)
+        require(status["min_copies"] == minimum and not status.get("min_copies_automatic"),
+                f"{node} has not kept the fixed minimum of {minimum}")
 
 
 def require_none(errors):
@@ -131,8 +139,9 @@ class Cluster:
     @contextlib.contextmanager
     def under_load(self, refused_command=None):
         """Fails in the end if a client got a wrong answer, or if a node could not read a message or a file."""
-        # Before the raise, a transaction takes only keys of one slot.
-        workload = Workload(self.nodes, seed=1, pause_s=CLIENT_PAUSE_S, uses_transactions=False)
+        # With the kept version, a transaction takes only keys of one slot.
+        workload = Workload(self.nodes, seed=1, pause_s=CLIENT_PAUSE_S,
+                            uses_transactions=KEPT_PROTOCOL not in self.protocols())
         workload.start()
         yield
         errors = workload.finish()
@@ -164,8 +173,11 @@ def nodes_of_make_cluster(dhtd):
 
 
 @contextlib.contextmanager
-def old_cluster(old_dhtd, new_dhtd, kind):
-    """Yields a healthy cluster of the old version. `kind` is "memory", "disk" or MAKE_CLUSTER."""
+def old_cluster(old_dhtd, new_dhtd, kind, protocol):
+    """Yields a healthy cluster of the old version. `kind` is "memory", "disk" or MAKE_CLUSTER.
+
+    With KEPT_PROTOCOL, each node has --keep-protocol until its first restart.
+    """
     programs = both_programs(old_dhtd, new_dhtd)
     if kind == MAKE_CLUSTER:
         running = nodes_of_make_cluster(programs["old"])
@@ -174,6 +186,7 @@ def old_cluster(old_dhtd, new_dhtd, kind):
     with running as nodes:
         cluster = Cluster(nodes, programs)
         for node in nodes:
-            cluster.start(node, "old")
+            cluster.start(node, "old", *([KEEP] if protocol == KEPT_PROTOCOL else []))
         cluster.wait_until_safe()
+        cluster.wait_for_protocol(protocol)
         yield cluster
