@@ -166,7 +166,7 @@ void add_messages(WireSamples& all, MessageType type) {
       add("merge",
           sample_of(decode_request<Merge>, {kRequest, {{NodeId{71}, ClusterId{72}, 73, sample_changes(), 74}}}));
       add("merge.cluster_wins",
-          sample_of(decode_request<Merge>, {kRequest, {{.number = 73, .mode = MergeMode::cluster_wins}}}));
+          sample_of(decode_request<Merge>, {kRequest, {{.number = 73, .mode = MergeMode::check}}}));
       add("merge.check", sample_of(decode_request<Merge>, {kRequest, {{.mode = MergeMode::check}}}));
       break;
     case MessageType::drop_copies:

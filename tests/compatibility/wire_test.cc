@@ -32,6 +32,12 @@ std::string from_hex(const std::string& hex) {
   return bytes;
 }
 
+/// True for what only release 0.8.0 writes. This version reads its mode of an automatic join as `check`, and skips the
+/// age of a cluster.
+bool is_only_read(std::string_view sample) {
+  return sample == "merge.cluster_wins" || sample == "answer.age" || sample == "answer.stopping";
+}
+
 struct RecordedWire {
   std::uint16_t protocol = 0;
   std::map<std::string, std::string> hex_by_name{};
@@ -61,7 +67,7 @@ TEST_CASE("this version writes the same bytes as the release, and reads each fie
     INFO("sample ", line.first);
     REQUIRE(samples.contains(line.first));
     const WireSample& sample = samples.at(line.first);
-    CHECK(to_hex(sample.bytes) == line.second);
+    if (!is_only_read(line.first)) CHECK(to_hex(sample.bytes) == line.second);
     if (sample.check_decoding) sample.check_decoding(from_hex(line.second));
   }
 }

@@ -149,9 +149,16 @@ struct MembershipView;
 
 /// What a join does if the node and the cluster have different values for one key.
 enum class JoinConflicts : std::uint8_t {
-  refuse,        ///< the join fails with Errc::conflict, before an entry is copied
-  cluster_wins,  ///< for a join that nobody has asked for
+  refuse,  ///< the join fails with Errc::conflict, before an entry is copied
   newer_wins,
+};
+
+/// What a join demands of the node's own table. With a precondition the join copies no entry. `finish_copy` checks the
+/// precondition while the clients wait, and fails with Errc::conflict.
+enum class JoinPrecondition : std::uint8_t {
+  none,
+  only_copies,   ///< each entry is an unchanged copy; see `StoredEntry::copy_of`
+  unused_table,  ///< the table has never had an entry
 };
 
 /// How a joining node copies its entries.
@@ -162,6 +169,7 @@ struct JoinCopyOptions {
   /// converted by this difference.
   std::chrono::milliseconds time_ahead{0};
   JoinConflicts conflicts = JoinConflicts::refuse;
+  JoinPrecondition precondition = JoinPrecondition::none;
 };
 
 /// The node implements this interface. The membership calls it on the node's scheduler.

@@ -64,10 +64,10 @@ std::optional<std::string_view> MergeResolver::next_key() const noexcept {
 
 void MergeResolver::decide(std::optional<StoredEntry> stored, const base::ImplausibleVersions& wrong) {
   DHT_ASSERT(next_ < batch_.changes.size());
-  if (stored && batch_.mode != wire::MergeMode::newer_wins && is_next_put() && !came_from(*stored, batch_)) {
+  if (stored && batch_.mode == wire::MergeMode::check && is_next_put() && !came_from(*stored, batch_)) {
     // The entry keeps its version, too, because it may be a lock.
     const wire::Change& change = batch_.changes[next_++];
-    if (!change.copy_of && change.value != stored->value.view()) ++doubts_.dropped;
+    if (!change.copy_of && change.value != stored->value.view()) has_conflict_ = true;
     return;
   }
   std::optional<ExistingEntry> existing;

@@ -51,12 +51,10 @@ bool is_sound(const wire::MergeBatch& batch);
 struct MergeConflicts {
   std::uint64_t kept = 0;      ///< a version came from a wrong clock, and the cluster's entry was kept
   std::uint64_t replaced = 0;  ///< the same, but the joining node's entry replaced it
-  std::uint64_t dropped = 0;   ///< the joining node had another value, which may not replace the cluster's
 
   MergeConflicts& operator+=(const MergeConflicts& more) noexcept {
     kept += more.kept;
     replaced += more.replaced;
-    dropped += more.dropped;
     return *this;
   }
   bool operator==(const MergeConflicts&) const = default;
@@ -77,6 +75,8 @@ class MergeResolver {
   /// The changes to apply. They refer to the bytes of this object. A put with version zero needs a new version.
   std::vector<StorageChange> effective() const;
   MergeConflicts doubts() const noexcept { return doubts_; }
+  /// True if the batch must fail, because it has another value for a key and may not replace the partition's value.
+  bool has_conflict() const noexcept { return has_conflict_; }
 
  private:
   struct Effect {
@@ -89,6 +89,7 @@ class MergeResolver {
   std::size_t next_ = 0;
   std::vector<Effect> effects_;
   MergeConflicts doubts_;
+  bool has_conflict_ = false;
 };
 
 }  // namespace dht::replica

@@ -14,6 +14,8 @@ struct Merge {
   /// The mode travels in the two highest bits of the number. A primary that does not know them refuses the batch with
   /// Errc::invalid_argument, and changes nothing.
   static constexpr unsigned kModeShift = 62;
+  /// Release 0.8.0 sends this mode in an automatic join. It counts as `check`, so that no value is dropped.
+  static constexpr std::uint64_t kModeOfAutomaticJoin = 1;
   /// Set in the number if `replaced` follows. Few batches have it, which matters because release 0.7.0 closes the
   /// connection for such a batch instead of refusing it.
   static constexpr std::uint64_t kHasReplaced = std::uint64_t{1} << 61U;
@@ -35,7 +37,8 @@ struct Merge {
   }
   static Merge read(FixedReader& in) {
     wire::MergeBatch batch{{in.get<std::uint64_t>()}, {in.get<std::uint64_t>()}, in.get<std::uint64_t>()};
-    batch.mode = static_cast<wire::MergeMode>(batch.number >> kModeShift);
+    const std::uint64_t mode = batch.number >> kModeShift;
+    batch.mode = mode == kModeOfAutomaticJoin ? wire::MergeMode::check : static_cast<wire::MergeMode>(mode);
     const bool has_replaced = (batch.number & kHasReplaced) != 0;
     batch.number &= kHasReplaced - 1;
     if (batch.mode > wire::MergeMode::check) in.fail();

@@ -116,9 +116,8 @@ struct StreamAck {
 
 /// What a primary does with a put whose key has another value, which does not come from the joining node.
 enum class MergeMode : std::uint8_t {
-  newer_wins,
-  cluster_wins,
-  check,  ///< the batch fails with Errc::conflict, and has no effect; without a number it never has one
+  newer_wins = 0,
+  check = 2,  ///< the batch fails with Errc::conflict, and has no effect; without a number it never has one
 };
 
 /// Entries that a joining node brings into one partition of the cluster.

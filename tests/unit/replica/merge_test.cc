@@ -178,10 +178,10 @@ TEST_CASE("a check fails only for a key with another value, and changes nothing"
   CHECK(host.value("new") == "theirs");
 }
 
-TEST_CASE("if the cluster wins, only absent keys and copies from the joiner's cluster are written") {
+TEST_CASE("without force, only absent keys and copies from the joiner's cluster are written") {
   wire::MergeBatch merged = batch(
       1, {put("absent", "theirs", 9), put("copy", "theirs", 9), put("other", "theirs", 9), put("same", "mine", 9)});
-  merged.mode = wire::MergeMode::cluster_wins;
+  merged.mode = wire::MergeMode::check;
   MergeResolver resolver(std::move(merged));
   const base::ImplausibleVersions wrong{.above = 100};
   resolver.decide(std::nullopt, wrong);
@@ -191,7 +191,7 @@ TEST_CASE("if the cluster wins, only absent keys and copies from the joiner's cl
   REQUIRE(changes.size() == 2);
   CHECK(changes[0].key == "absent");
   CHECK(changes[1].key == "copy");
-  CHECK(resolver.doubts() == MergeConflicts{.dropped = 1});
+  CHECK(resolver.has_conflict());
 }
 
 TEST_CASE("a merged version raises the clock, even if the entry is not taken") {

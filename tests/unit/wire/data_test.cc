@@ -67,7 +67,7 @@ TEST_CASE("requests are decoded as they were encoded") {
   CHECK(write->body.precondition == Precondition::matches(99));
   CHECK(decode_request_header(bytes) == kHeader);
 
-  for (const MergeMode mode : {MergeMode::newer_wins, MergeMode::cluster_wins, MergeMode::check}) {
+  for (const MergeMode mode : {MergeMode::newer_wins, MergeMode::check}) {
     const MergeBatch batch{
         .joiner = NodeId{1}, .from = ClusterId{2}, .number = 3, .changes = sample_changes(), .mode = mode};
     const auto merge = decode_request<Merge>(encode(Request<Merge>{kHeader, {batch}}));
@@ -78,7 +78,7 @@ TEST_CASE("requests are decoded as they were encoded") {
     forced.mode = MergeMode::newer_wins;
     CHECK(encode(Request<Merge>{kHeader, {batch}}).size() == encode(Request<Merge>{kHeader, {forced}}).size());
   }
-  const MergeBatch later{.number = 2, .mode = MergeMode::cluster_wins, .replaced = 7};
+  const MergeBatch later{.number = 2, .mode = MergeMode::check, .replaced = 7};
   CHECK(decode_request<Merge>(encode(Request<Merge>{kHeader, {later}})).value_or(Request<Merge>{}).body.batch == later);
   CHECK_FALSE(decode_request<Merge>(encode(Request<Merge>{kHeader, {{.mode = MergeMode{3}}}})));
 

@@ -21,6 +21,9 @@ constexpr int kHelloRounds = 3;
 /// Do not say hello again after this time: the peers were silent instead of refusing the connection.
 constexpr Duration kHelloPatience = std::chrono::seconds(1);
 
+constexpr std::string_view kLeavesUnusedCluster =
+    "This node refuses requests while it moves from its unused cluster into the cluster at its seed addresses.";
+
 }  // namespace
 
 JoinProcedure::JoinProcedure(MembershipParts parts)
@@ -31,9 +34,9 @@ JoinProcedure::JoinProcedure(MembershipParts parts)
 
 Task<Status> JoinProcedure::run(std::vector<NamedAddress> peers, JoinGoal goal, ClusterId only_table) {
   running_ = Running{.goal = goal, .only_table = only_table};
-  if (only_table) running_->conflicts = JoinConflicts::cluster_wins;
   if (goal == JoinGoal::one_peer_by_force) running_ = Running{.conflicts = JoinConflicts::newer_wins};
   Status status = co_await repeat_attempts(std::move(peers));
+  if (running_->refuses_clients) member_.set_misplaced({});
   running_.reset();
   co_return status;
 }
@@ -75,6 +78,12 @@ Task<JoinProcedure::Outcome> JoinProcedure::attempt(FoundCluster found) {
   if (!obstacle) obstacle = co_await check_members(*found.cluster, found.peer);
   if (obstacle) co_return *std::move(obstacle);
   const OwnTable table = co_await inspect_own_table();
+  // Do not disturb the other cluster with a join that must fail.
+  const bool is_used = table.is_used || parts_.heartbeats.table_use() == TableUse::used;
+  if (is_used && precondition() == JoinPrecondition::unused_table) {
+    co_return Status{Errc::conflict,
+                     fmt::format("this node's table is in use, so it joins only on request ('dht join'). {}", kept())};
+  }
   if (must_wait(found, table)) co_return TryLater{};
 
   // Register. A node with other members only asks whether it could, and leaves them if so.
@@ -190,9 +199,18 @@ Task<std::optional<JoinProcedure::Outcome>> JoinProcedure::check_members(const C
 
 Task<JoinProcedure::OwnTable> JoinProcedure::inspect_own_table() {
   const auto inspect = [](const MembershipCallbacks& node, auto done) {
-    done(OwnTable{.is_whole = node.is_table_whole(), .has_entries = node.report().statistics.entries != 0});
+    const NodeReport report = node.report();
+    done(OwnTable{.is_whole = node.is_table_whole(),
+                  .has_entries = report.statistics.entries != 0,
+                  .is_used = report.use == TableUse::used});
   };
   return member_.data().run<OwnTable>(inspect);
+}
+
+JoinPrecondition JoinProcedure::precondition() const {
+  if (!running_->only_table) return JoinPrecondition::none;
+  const bool has_own_table = !member_.store().has_left() && !member_.store().is_seeking();
+  return has_own_table ? JoinPrecondition::unused_table : JoinPrecondition::only_copies;
 }
 
 bool JoinProcedure::must_wait(const FoundCluster& found, const OwnTable& table) const {
@@ -210,10 +228,11 @@ void JoinProcedure::set_registering(bool is_registering) {
 }
 
 Task<wire::Answer> JoinProcedure::ask_to_join(const ClusterMap& target, const OwnTable& table, bool is_trial) {
-  wire::Call call = member_.make_join_call(table.has_entries);
+  const bool copies_entries = precondition() == JoinPrecondition::none;
+  wire::Call call = member_.make_join_call(copies_entries && table.has_entries);
   call.from = member_.map()->cluster;
   call.is_trial = is_trial;
-  call.report.statistics = parts_.heartbeats.entries_for(target);
+  if (copies_entries) call.report.statistics = parts_.heartbeats.entries_for(target);
   Task<wire::Answer> answered;
   // The call names the leader and its cluster. So no other node at that address can take this node into another
   // cluster.
@@ -225,17 +244,35 @@ Task<wire::Answer> JoinProcedure::ask_to_join(const ClusterMap& target, const Ow
 }
 
 Task<JoinProcedure::Outcome> JoinProcedure::leave_first() {
-  if (running_->only_table && !member_.is_misplaced() && parts_.heartbeats.table_use() != TableUse::unused)
-    co_return Status{Errc::conflict, fmt::format("this node's cluster may be in use by now. {}", kept())};
+  if (running_->only_table) {
+    const bool is_unused = co_await close_unused_table();
+    if (!is_unused)
+      co_return Status{Errc::conflict, fmt::format("this node's cluster may be in use by now. {}", kept())};
+  }
   const Status status = co_await leave_.leave();
   if (status) co_return Status{status.code, "the node could not leave its present cluster first: " + status.message};
   running_->has_left = true;
   co_return GreetAgain{};
 }
 
+/// A write through another member may still come, or be unknown here. The leave hands that entry over, so it stays with
+/// the other members. The last of them has all partitions, finds its table used, and does not join.
+Task<bool> JoinProcedure::close_unused_table() {
+  if (parts_.heartbeats.table_use() != TableUse::unused) co_return false;
+  if (!member_.is_misplaced()) {
+    running_->refuses_clients = true;
+    member_.set_misplaced(std::string(kLeavesUnusedCluster));
+  }
+  const OwnTable table = co_await inspect_own_table();
+  co_return !table.is_used && parts_.heartbeats.table_use() == TableUse::unused;
+}
+
 Task<Status> JoinProcedure::copy_entries(bool drop_copies) {
-  const JoinCopyOptions options{
-      .drop_copies = drop_copies, .time_ahead = member_.clock().target_time_ahead(), .conflicts = running_->conflicts};
+  // The cluster's copies of this node's entries may go only if the originals replace them.
+  const JoinCopyOptions options{.drop_copies = drop_copies && precondition() == JoinPrecondition::none,
+                                .time_ahead = member_.clock().target_time_ahead(),
+                                .conflicts = running_->conflicts,
+                                .precondition = precondition()};
   const auto copy = [target = member_.target(), options](MembershipCallbacks& node, StatusHandler done) {
     node.copy_into(target, options, [&node, done = std::move(done)](Status status) mutable {
       status ? done(std::move(status)) : node.finish_copy(std::move(done));
@@ -258,6 +295,7 @@ Task<> JoinProcedure::become_member(ClusterMapPtr map) {
   member_.set_target(nullptr);  // only now, because the clock continues from that of the target
   member_.data().apply([map](MembershipCallbacks& node) { node.switch_to(map); });
   member_.set_misplaced({});
+  running_->refuses_clients = false;
   co_await member_.data().applied();
 }
 
@@ -273,7 +311,7 @@ Task<Status> JoinProcedure::roll_back(Status status) {
   co_await member_.data().run(undo);
   member_.set_target(nullptr);
   status.message = fmt::format("{}. {}", status.message, kept());
-  if (status.code != Errc::conflict && status.code != Errc::incompatible)
+  if (!running_->only_table && status.code != Errc::conflict && status.code != Errc::incompatible)
     status.message += " Entries that were already copied into the other cluster stay there.";
   co_return status;
 }

@@ -1,5 +1,7 @@
 #include "node/join/join_upload.h"
 
+#include <algorithm>
+
 #include <fmt/format.h>
 
 #include <dht/error.h>
@@ -20,9 +22,10 @@ constexpr int kMaxRounds = 8;
 constexpr Duration kDrainPoll = std::chrono::milliseconds(1);
 
 wire::MergeMode mode_of(JoinConflicts conflicts) noexcept {
-  if (conflicts == JoinConflicts::refuse) return wire::MergeMode::check;
-  return conflicts == JoinConflicts::cluster_wins ? wire::MergeMode::cluster_wins : wire::MergeMode::newer_wins;
+  return conflicts == JoinConflicts::refuse ? wire::MergeMode::check : wire::MergeMode::newer_wins;
 }
+
+bool is_marked_copy(const ScannedEntry& scanned) noexcept { return static_cast<bool>(scanned.entry.copy_of); }
 
 }  // namespace
 
@@ -43,6 +46,10 @@ JoinUpload::~JoinUpload() { own_.join_source().note_written_keys(false); }
 
 void JoinUpload::start(StatusHandler ready) {
   handler_ = std::move(ready);
+  if (options_.precondition != JoinPrecondition::none) {
+    phase_ = Phase::rounds;
+    return end({});
+  }
   // Written keys are noted from the beginning, because the check may miss them. Read the versions first, then note
   // written keys. In the other order, a key written in between would look old to the scan. If a client then erased this
   // key, the target would keep it.
@@ -80,7 +87,11 @@ void JoinUpload::on_scanned(PartitionId source, std::error_code error, ScanChunk
   if (cursor_ == kScanEnd) {
     cursor_ = 0;
     ++next_source_;
-    sources_[source].scanned = !is_check;
+    sources_[source].scanned = phase_ == Phase::scanning;
+  }
+  if (phase_ == Phase::verifying) {
+    if (!std::ranges::all_of(chunk.entries, is_marked_copy)) return refuse_used_table();
+    return scan_on();
   }
   std::map<PartitionId, Batch> batches;
   for (ScannedEntry& scanned : chunk.entries) {
@@ -124,6 +135,7 @@ void JoinUpload::next_step() {
       if (own_.join_source().written_keys() <= kFewKeys || rounds_ == kMaxRounds) return end({});
       ++rounds_;
       return begin_round();
+    case Phase::verifying:
     case Phase::finishing:
       if (own_.join_source().written_keys() > 0) return begin_round();
       phase_ = Phase::dropping;
@@ -144,8 +156,23 @@ void JoinUpload::finish(StatusHandler done) {
     drain_timer_ = scheduler_.call_later(kDrainPoll, [this] { finish({}); });
     return;
   }
+  if (options_.precondition != JoinPrecondition::none) return verify_precondition();
   phase_ = Phase::finishing;
   next_step();
+}
+
+void JoinUpload::verify_precondition() {
+  phase_ = Phase::verifying;
+  if (options_.precondition == JoinPrecondition::only_copies) return scan_on();
+  for (PartitionId source = 0; source < sources_.size(); ++source) {
+    if (own_.join_source().last_version(source) != 0) return refuse_used_table();
+  }
+  next_step();
+}
+
+void JoinUpload::refuse_used_table() {
+  phase_ = Phase::done;
+  end({Errc::conflict, "clients have written to this node's table, so it joins only on request ('dht join')"});
 }
 
 void JoinUpload::begin_round() {

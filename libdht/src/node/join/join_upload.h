@@ -8,6 +8,9 @@
 // clients still use this node's table. The keys that they write are copied again, in rounds, until few keys are left.
 // `finish` copies the last keys while the clients wait.
 //
+// A join with a JoinPrecondition copies no entry. `finish` checks the precondition instead, because no client can write
+// any more at that time.
+//
 // If the join fails, `undo` marks the acknowledged entries as copies of the target's entries. So a later join does not
 // replace newer entries of the target with these copies.
 //
@@ -80,10 +83,14 @@ class JoinUpload {
     /// True if every entry up to version `at_start` has been acknowledged.
     bool is_complete() const noexcept { return scanned && unacknowledged == 0; }
   };
-  enum class Phase { checking, scanning, rounds, finishing, dropping, done };
+  enum class Phase { checking, scanning, rounds, verifying, finishing, dropping, done };
 
   void begin_copy();
-  bool is_scanning() const noexcept { return phase_ == Phase::checking || phase_ == Phase::scanning; }
+  bool is_scanning() const noexcept {
+    return phase_ == Phase::checking || phase_ == Phase::scanning || phase_ == Phase::verifying;
+  }
+  void verify_precondition();
+  void refuse_used_table();
   void refuse(const Batch& conflicting);
   void scan_on();
   void on_scanned(PartitionId source, std::error_code error, ScanChunk chunk);

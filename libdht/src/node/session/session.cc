@@ -240,13 +240,6 @@ void ClusterSession::log_merge_doubts() {
     doubts = std::exchange(doubts_, {});
     last_doubts_ = {};
   }
-  if (doubts.dropped != 0) {
-    log_(LogLevel::warning,
-         fmt::format("a joining node had other values for {} keys of which this node is the primary. "
-                     "The cluster's values stay, and the others are dropped",
-                     doubts.dropped));
-  }
-  if (doubts.kept + doubts.replaced == 0) return;
   log_(LogLevel::warning,
        fmt::format(
            "a join found values from a wrong clock, so it is not known which of two values is the newer one. For {} "

@@ -58,8 +58,7 @@ void JoinWrites::decide_merge(MergeJob job, ReplicaActions& effects) {
     decide_entry(job, std::move(read->entry), effects);
   }
   const wire::MergeBatch& batch = job.decision.batch();
-  if (batch.mode == wire::MergeMode::check && job.decision.doubts().dropped != 0)
-    return effects.done.push_back({std::move(job.handler), Errc::conflict});
+  if (job.decision.has_conflict()) return effects.done.push_back({std::move(job.handler), Errc::conflict});
   if (batch.number == 0) return effects.done.push_back({std::move(job.handler), {}});
   apply_merge(std::move(job), effects);
 }
