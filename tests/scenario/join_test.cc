@@ -247,6 +247,30 @@ TEST_CASE("a join succeeds although the leader leaves meanwhile, and the joiner'
   }
 }
 
+TEST_CASE("a join does not follow a member that leaves meanwhile") {
+  for (const bool joins_another : {false, true}) {
+    CAPTURE(joins_another);
+    Cluster cluster{{.node = {.partitions = 16, .refuse_after_leave = false}}};
+    const std::size_t stranger = cluster.add_node();
+    const std::size_t joiner = cluster.add_node();
+    cluster.table(joiner).put("key", "value");
+    // The join repeats its attempts, because it cannot reach each member.
+    cluster.network().cut(cluster.address(joiner), cluster.address(1));
+    const auto join = cluster.join(joiner, 2);
+    cluster.run_for(50ms);
+    REQUIRE_FALSE(joins_another ? cluster.join_and_wait(2, stranger) : cluster.leave_and_wait(2));
+    REQUIRE(cluster.run_until([&] { return join.is_done(); }, 1min));
+    CHECK_MESSAGE(join.status().message.find("Join through another member") != std::string::npos,
+                  join.status().message);
+    CHECK(cluster.node(joiner).map()->nodes.size() == 1);
+    CHECK(read(cluster, 2, "key") == "nothing");
+
+    cluster.network().heal();
+    REQUIRE_FALSE(cluster.join_and_wait(joiner, 0));
+    CHECK(read(cluster, 1, "key") == "value");
+  }
+}
+
 TEST_CASE("a delete through the joiner does not remove a key that only the other cluster has") {
   Cluster cluster{{.nodes = 1}};
   const std::size_t joiner = cluster.add_node();

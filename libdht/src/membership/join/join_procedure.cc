@@ -58,6 +58,7 @@ Task<Status> JoinProcedure::repeat_attempts(std::vector<NamedAddress> peers) {
 
     const Outcome outcome = co_await attempt(found);
     if (const auto* status = std::get_if<Status>(&outcome)) co_return *status;
+    if (found.cluster) running_->last_found = found.cluster;
     if (std::holds_alternative<GreetAgain>(outcome)) continue;
 
     if (member_.scheduler().now() - began > member_.options().step_timeout) {
@@ -140,6 +141,11 @@ std::optional<JoinProcedure::Outcome> JoinProcedure::judge(const FoundCluster& f
   if (running_->only_table && found.cluster->table() != running_->only_table)
     return Status{Errc::not_applied,
                   fmt::format("the peer is no longer in the cluster that was found there. {}", kept())};
+  if (has_peer_left(found)) {
+    return Status{
+        Errc::not_applied,
+        fmt::format("the peer has left its cluster during the join. {} Join through another member.", kept())};
+  }
   if (is_elsewhere(*own, found)) {
     return Status{
         Errc::incompatible,
@@ -153,6 +159,15 @@ std::optional<JoinProcedure::Outcome> JoinProcedure::judge(const FoundCluster& f
                   "some of the peers are in another cluster; this node waits until they join its own cluster"};
   }
   return std::nullopt;
+}
+
+/// A join means the cluster in which it has first found the peer. Only a peer that was alone takes its table along when
+/// it joins another cluster, and this node then follows it.
+bool JoinProcedure::has_peer_left(const FoundCluster& found) const {
+  const ClusterMapPtr& before = running_->last_found;
+  if (running_->goal != JoinGoal::one_peer || !before || before->find(found.peer) == nullptr) return false;
+  if (before->table() == found.cluster->table()) return false;
+  return found.has_left || count_members(*before) > 1;
 }
 
 /// True if this restarted node has other members in its cluster, but all peers are in another cluster. Then the `join`

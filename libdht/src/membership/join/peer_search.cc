@@ -34,6 +34,7 @@ FoundCluster find_cluster(const std::vector<Greeting>& greetings, const ClusterM
     } else if (!result.cluster || is_preferred(*map, *result.cluster)) {
       result.cluster = map;
       result.peer = greeting.answer.hello.who;
+      result.has_left = greeting.answer.hello.has_left;
       result.is_busy = greeting.answer.try_later;
     }
   }
