@@ -1,6 +1,7 @@
 // Joins: how two tables become one, clients during a join, and several joins at once.
 
 #include <chrono>
+#include <map>
 #include <string>
 
 #include <doctest/doctest.h>
@@ -269,6 +270,40 @@ TEST_CASE("a join does not follow a member that leaves meanwhile") {
     REQUIRE_FALSE(cluster.join_and_wait(joiner, 0));
     CHECK(read(cluster, 1, "key") == "value");
   }
+}
+
+TEST_CASE("the versions of a key that a node has erased grow across its join, and a failover afterwards") {
+  for (const std::uint32_t own_partitions : {16U, 4U}) {
+    CAPTURE(own_partitions);
+    Cluster cluster{{.node = {.partitions = 16}}};
+    // A node without settings takes the number of partitions from its former cluster.
+    const std::size_t former = cluster.add_node({.partitions = own_partitions});
+    const std::size_t joiner = cluster.add_node({.partitions = std::nullopt, .refuse_after_leave = false});
+    REQUIRE_FALSE(cluster.join_and_wait(joiner, former));
+    REQUIRE_FALSE(cluster.leave_and_wait(joiner));
+    cluster.scheduler(joiner).set_wall_offset(50s);
+    std::map<std::string, dht::Version> tokens;
+    for (int i = 0; i < 32; ++i) {
+      const std::string key = "lock" + std::to_string(i);
+      tokens[key] = cluster.table(joiner).put(key, "held").version;
+      cluster.table(joiner).erase(key);
+    }
+    REQUIRE_FALSE(cluster.join_and_wait(joiner, 0));
+    cluster.crash(1);
+    for (const auto& [key, token] : tokens)
+      CHECK(cluster.table(0).put(key, "held again", {.deadline = 30s}).version > token);
+  }
+}
+
+TEST_CASE("the versions of erased keys from a wrong clock do not spread to the cluster") {
+  Cluster cluster{{.nodes = 1, .node = {.partitions = 16}}};
+  const std::size_t joiner = cluster.add_node();
+  cluster.scheduler(joiner).set_wall_offset(24h);
+  const dht::Version wrong = cluster.table(joiner).put("lock", "held").version;
+  cluster.table(joiner).erase("lock");
+  cluster.scheduler(joiner).set_wall_offset(0s);
+  REQUIRE_FALSE(cluster.join_and_wait(joiner, 0));
+  CHECK(cluster.table(0).put("lock", "held again").version < wrong);
 }
 
 TEST_CASE("a delete through the joiner does not remove a key that only the other cluster has") {

@@ -35,7 +35,9 @@ void Node::Impl::finish_copy(StatusHandler done) {
     if (error) return done({error, "this node could not complete the transactions in its own table; try again"});
     current()->table().pause();
     current()->join_drain().end();
-    copy_->finish(std::move(done));
+    // Without clocks to pass on, a former member can return while some partitions of the cluster have no primary.
+    const bool has_served = !has_left() || !options_.refuse_after_leave || inspection_.keeps_table;
+    copy_->finish(has_served, std::move(done));
   };
   current()->join_drain().begin(options_.join_step_timeout, std::move(on_drained));
 }

@@ -120,10 +120,16 @@ enum class MergeMode : std::uint8_t {
   check = 2,  ///< the batch fails with Errc::conflict, and has no effect; without a number it never has one
 };
 
+/// No entry has this reserved key. A joining node erases it to pass on its clock, which is the version of the erase.
+inline constexpr std::string_view kMergeClockKey =
+    "\xFF"
+    "dht-transaction-clock";
+
 /// Entries that a joining node brings into one partition of the cluster.
 /// - A put takes effect if the key is absent, has an older version, or is an unchanged copy of an entry of `from`.
 /// - An erase comes from a client of the joining node, during the join. It takes effect if the entry has exactly the
 ///   version of the erase. So it removes only an entry that the joining node has brought.
+/// - Each change raises the partition's clock to its version, even if it takes no effect.
 /// Other rules apply if a version comes from a clock that was wrong: see replica/merge.h.
 struct MergeBatch {
   NodeId joiner{};                ///< a random id of this attempt to join; the next attempt begins with batch 1 again

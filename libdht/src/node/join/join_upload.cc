@@ -138,6 +138,10 @@ void JoinUpload::next_step() {
     case Phase::verifying:
     case Phase::finishing:
       if (own_.join_source().written_keys() > 0) return begin_round();
+      phase_ = Phase::raising_clocks;
+      if (has_served_) raise_clocks();
+      return next_step();
+    case Phase::raising_clocks:
       phase_ = Phase::dropping;
       return drop_copies();
     case Phase::dropping:
@@ -148,12 +152,13 @@ void JoinUpload::next_step() {
   }
 }
 
-void JoinUpload::finish(StatusHandler done) {
+void JoinUpload::finish(bool has_served, StatusHandler done) {
   DHT_ASSERT(own_.table().is_paused() && phase_ == Phase::rounds);
   if (!handler_) handler_ = std::move(done);
+  has_served_ = has_served;
   if (operations_.has([](const Operation& one) { return one.state == Operation::State::in_replica; })) {
     // Wait for changes that are still running in the storage: their results must be copied, too.
-    drain_timer_ = scheduler_.call_later(kDrainPoll, [this] { finish({}); });
+    drain_timer_ = scheduler_.call_later(kDrainPoll, [this] { finish(has_served_, {}); });
     return;
   }
   if (options_.precondition != JoinPrecondition::none) return verify_precondition();
@@ -165,7 +170,7 @@ void JoinUpload::verify_precondition() {
   phase_ = Phase::verifying;
   if (options_.precondition == JoinPrecondition::only_copies) return scan_on();
   for (PartitionId source = 0; source < sources_.size(); ++source) {
-    if (own_.join_source().last_version(source) != 0) return refuse_used_table();
+    if (own_.join_source().clock(source) != 0) return refuse_used_table();
   }
   next_step();
 }
@@ -307,6 +312,21 @@ void JoinUpload::note_acknowledged(const Batch& batch) {
   }
   for (const wire::Change& change : batch.changes)
     source.acknowledged.push_back({change.key, change.version, change.copy_of});
+}
+
+void JoinUpload::raise_clocks() {
+  std::vector<Version> clocks(sources_.size());
+  for (PartitionId source = 0; source < sources_.size(); ++source)
+    clocks[source] = own_.join_source().clock(source);
+  // With another number of partitions, a partition of the target may get keys from any of this table.
+  if (clocks.size() != targets_.size()) clocks = std::vector<Version>(targets_.size(), std::ranges::max(clocks));
+  for (PartitionId target = 0; target < targets_.size(); ++target) {
+    if (clocks[target] == 0) continue;
+    Batch batch;
+    batch.changes.push_back(
+        {.kind = StorageChange::Kind::erase, .key = std::string(wire::kMergeClockKey), .version = clocks[target]});
+    add(target, std::move(batch));
+  }
 }
 
 void JoinUpload::drop_copies() {

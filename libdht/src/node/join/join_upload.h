@@ -8,6 +8,9 @@
 // clients still use this node's table. The keys that they write are copied again, in rounds, until few keys are left.
 // `finish` copies the last keys while the clients wait.
 //
+// An erased key leaves no entry with its last version. So `finish` also raises the target's clocks to this table's, and
+// the target gives none of these versions again.
+//
 // A join with a JoinPrecondition copies no entry. `finish` checks the precondition instead, because no client can write
 // any more at that time.
 //
@@ -47,7 +50,8 @@ class JoinUpload {
   /// Begins to copy. Calls `ready` when only few keys are left to copy.
   void start(StatusHandler ready);
   /// Copies the last entries to the target, then calls `done`. This node's own table must be paused before.
-  void finish(StatusHandler done);
+  /// `has_served` is false if that table has never taken clients, so that none knows a version that it has given.
+  void finish(bool has_served, StatusHandler done);
   /// Call this if the join has failed. Marks the acknowledged entries in `own`, then calls `done`. Call nothing else on
   /// this object afterwards.
   void undo(Function<void()> done);
@@ -83,7 +87,7 @@ class JoinUpload {
     /// True if every entry up to version `at_start` has been acknowledged.
     bool is_complete() const noexcept { return scanned && unacknowledged == 0; }
   };
-  enum class Phase { checking, scanning, rounds, verifying, finishing, dropping, done };
+  enum class Phase { checking, scanning, rounds, verifying, finishing, raising_clocks, dropping, done };
 
   void begin_copy();
   bool is_scanning() const noexcept {
@@ -104,6 +108,7 @@ class JoinUpload {
   void note_acknowledged(const Batch& batch);
   std::uint64_t in_target_time(std::uint64_t expires_at_ms) const noexcept;
   void next_step();
+  void raise_clocks();
   void drop_copies();
   template <typename Kind>
   void submit(Kind request, PartitionId target, std::function<void(std::error_code)> done);
@@ -121,6 +126,7 @@ class JoinUpload {
   const Duration step_timeout_;
 
   Phase phase_ = Phase::checking;
+  bool has_served_ = true;
   bool scan_under_way_ = false;
   PartitionId next_source_ = 0;
   ScanCursor cursor_ = 0;

@@ -28,6 +28,11 @@ Version JoinSource::last_version(PartitionId partition) const {
   });
 }
 
+Version JoinSource::clock(PartitionId partition) const {
+  return table_.with_slot(
+      partition, [](const PartitionSlot& slot) -> Version { return slot.replica ? slot.replica->last_version() : 0; });
+}
+
 void JoinSource::peek(std::string_view key, Function<void(std::error_code, std::optional<StoredEntry>)> handler) {
   const ClusterTime time = table_.cluster_time(table_.now());
   GetHandler on_read = [now_ms = replica::upper_bound_ms(time), handler = std::move(handler)](

@@ -25,6 +25,8 @@ class JoinSource {
   void scan(PartitionId partition, ScanCursor from, std::size_t max_bytes, StorageScanHandler handler);
   /// Each entry that is written from now on has a greater version, even if its intent exists already.
   Version last_version(PartitionId partition) const;
+  /// No version that the partition has given is greater, not even that of an entry that is erased.
+  Version clock(PartitionId partition) const;
   /// Reads one key, even while the table is paused. This node must be the key's primary.
   void peek(std::string_view key, Function<void(std::error_code, std::optional<StoredEntry>)> handler);
   /// Marks this version of the entry as a copy from `cluster`. `marked` is the entry's present mark.

@@ -74,8 +74,12 @@ void JoinWrites::decide_entry(MergeJob& job, std::optional<StoredEntry> entry, R
 
 void JoinWrites::apply_merge(MergeJob job, ReplicaActions& effects) {
   const wire::MergeBatch& batch = job.decision.batch();
-  for (const wire::Change& change : batch.changes)
-    copy_.clock.observe(change.version);
+  const base::ImplausibleVersions wrong = copy_.clock.wrong_versions(job.time.wall_ms);
+  for (const wire::Change& change : batch.changes) {
+    // A node without entries may join with a wrong clock, which must not spread to the cluster.
+    const bool is_wrong_clock = change.key == wire::kMergeClockKey && change.version > wrong.above;
+    if (!is_wrong_clock) copy_.clock.observe(change.version);
+  }
   std::vector<StorageChange> changes = job.decision.effective();
   for (StorageChange& change : changes) {
     const bool is_renewed = change.kind == StorageChange::Kind::put && change.version == 0;
