@@ -1,5 +1,5 @@
 scenario_names = ['catch_up', 'churn', 'client', 'clock', 'crash', 'deployment', 'early_election', 'edit',
-                  'automatic_join',
+                  'automatic_join', 'repeated_join',
                   'eviction', 'failure', 'forced_recovery', 'min_copies', 'set_copies', 'unsynced',
                   'founding', 'gray_failure', 'growth', 'join', 'late_storage', 'lease', 'leave',
                   'majority_loss', 'memory', 'mixed_cluster', 'old_directory', 'operations', 'outcomes',
