@@ -7,8 +7,6 @@
 
 #include <dht/testing/linearizability.h>
 
-#include "workload.h"
-
 namespace dht::testing::simulation {
 namespace {
 
@@ -38,8 +36,7 @@ std::size_t judge_histories(const Ledger& ledger, Findings& findings, Function<b
   for (const auto& [key, history] : ledger.histories()) {
     if (!findings.empty() && !findings.has_stall_only()) break;
     if (is_exempt && is_exempt(key)) continue;
-    Judgement judgement = check_linearizability(
-        history, {.max_configurations = kMaxConfigurations, .one_clock = !Workload::is_luggage(key)});
+    Judgement judgement = check_linearizability(history, {.max_configurations = kMaxConfigurations});
     if (judgement.verdict == Verdict::undecided) ++undecided;
     if (judgement.verdict != Verdict::violated) continue;
     findings.add({Ending::wrong_answer, "linearizable", fmt::format("the history of {} is not linearizable", key),

@@ -146,7 +146,6 @@ bool TransactionClient::record(const Sent& sent, StepAnswer answer) {
   for (std::size_t i = 0; i < operation.steps.size(); ++i) {
     SerialStep& step = operation.steps[i];
     step.sight = answer.sights[i];
-    if (habits_.is_luggage) step.sight.version = 0;
     note_hint(step, round.hints.at(step.key));
   }
   if (has_write(operation.steps) && round.spans_partitions(operation.steps)) ++counts_.commits;

@@ -30,7 +30,7 @@ struct TransactionHabits {
   std::chrono::milliseconds deadline{5000};
   /// False: no operation is cancelled, or gets a shorter deadline.
   bool gives_up = true;
-  /// The keys go with a joining node into another cluster, which may give the same versions again.
+  /// The keys go with a joining node into another cluster.
   bool is_luggage = false;
   bool may_lack_room = false;  ///< Errc::out_of_memory is a lawful answer to a write
   /// Gets each answer, and the time since its request. May be empty.
