@@ -242,7 +242,6 @@ bool FaultSchedule::leave() {
   const std::vector<std::size_t> members = world_.active_members();
   if (members.size() < 2) return false;
   const std::size_t place = dice_.pick(members);
-  if (lifecycle_.is_hosting(place)) return false;
   trace_.line("fault: {} is going to leave", world_.name(place));
   // A node that leaves for good lets nobody join it any more, so it must not be the last member.
   lifecycle_.leave(place, members.size() > 2 && dice_.percent(30));

@@ -6,6 +6,9 @@
 
 #include <fmt/format.h>
 
+#include "wire/control.h"
+#include "wire/message_type.h"
+
 namespace dht::testing::simulation {
 namespace {
 
@@ -59,7 +62,6 @@ void Lifecycle::when_idle(std::size_t place, unsigned incarnation, Function<void
 
 void Lifecycle::join(std::size_t place, std::size_t host) {
   world_.set_standing(place, Standing::joining);
-  hosts_[place] = host;
   workload_.pause_stay(place);
   when_idle(place, [this, place, host] { pack(place, host); });
 }
@@ -80,13 +82,22 @@ void Lifecycle::guide(std::size_t place, std::size_t host) {
                                     }));
 }
 
-bool Lifecycle::is_hosting(std::size_t place) {
-  const ClusterMapPtr map = world_.newest_map();
-  for (const std::size_t guest : world_.all(Standing::joining)) {
-    const NodeId id = world_.cluster().node(guest).id();
-    if (hosts_.at(guest) == place && map && map->find(id) == nullptr) return true;
+void Lifecycle::see(const Address& from, Lane lane, Frame frame) {
+  if (lane != Lane::control || frame.type != static_cast<std::uint16_t>(wire::MessageType::call)) return;
+  for (auto& [guest, host] : hosts_) {
+    // The call of a node that may return can be that of an automatic join.
+    if (host.was_found_at_home || world_.cluster().address(guest) != from || may_return(guest)) continue;
+    const std::optional<wire::Call> call = wire::decode_call(frame.payload);
+    host.was_found_at_home = call && call->kind == wire::CallKind::join && !world_.is_outside(host.place);
   }
-  return false;
+}
+
+bool Lifecycle::has_followed_leaver(std::size_t place) {
+  const auto found = hosts_.find(place);
+  if (found == hosts_.end()) return false;
+  const Host& host = found->second;
+  const ClusterMapPtr map = world_.cluster().node(place).map();
+  return host.was_found_at_home && map->find(host.id) != nullptr && map->table() != world_.newest_map()->table();
 }
 
 void Lifecycle::pack(std::size_t place, std::size_t host) {
@@ -103,6 +114,7 @@ void Lifecycle::pack(std::size_t place, std::size_t host) {
 void Lifecycle::ask_to_join(std::size_t place, std::size_t host) {
   Node& node = world_.cluster().node(place);
   trace_.line("{} joins {}", world_.name(place), world_.name(host));
+  hosts_[place] = {.place = host, .id = world_.id(host)};
   workload_.resume_stay(place);
   const bool is_forced = conflicting_.erase(place) != 0 || join_entries_.has_any(place);
   node.join(to_string(world_.cluster().address(host)), is_forced ? JoinGoal::one_peer_by_force : JoinGoal::one_peer,
@@ -111,6 +123,9 @@ void Lifecycle::ask_to_join(std::size_t place, std::size_t host) {
 
 void Lifecycle::on_joined(std::size_t place, const Status& status) {
   trace_.line("{} joined: {}", world_.name(place), status ? status.message : "done");
+  if (!status && has_followed_leaver(place))
+    recorder_.findings().add("joins stay at home", world_.name(place) + " has followed its host out of the cluster");
+  hosts_.erase(place);
   if (world_.is_at_home(place)) {
     settle(place);
   } else if (status) {
@@ -231,6 +246,7 @@ void Lifecycle::stop(std::size_t place) {
 /// With disks the stay is only suspended, since the entries come back with the node.
 void Lifecycle::pack_up(std::size_t place) {
   note_lost_time(place);
+  hosts_.erase(place);
   if (is_durable_) {
     // What the join has already brought stays in the home cluster.
     if (world_.standing(place) == Standing::joining) workload_.fail_attempt(place);

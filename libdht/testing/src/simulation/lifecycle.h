@@ -1,7 +1,7 @@
 // Lifecycle starts and ends nodes, and lets them join and leave. It also handles their clients and the entries that
 // they bring.
 //
-// Thread rule: that of the timeline; none of it is called from inside a node's handlers.
+// Thread rule: that of the timeline; only `see` is called from inside a node's handlers.
 #pragma once
 
 #include <chrono>
@@ -29,9 +29,8 @@ class Lifecycle {
   void join(std::size_t place, std::size_t host);
   /// A member has lost the home cluster: an operator tells it where another member is.
   void guide(std::size_t place, std::size_t host);
-  /// True if another node joins through this one, and the home cluster does not know the other node yet. If this node
-  /// left now, the other would join it outside of the home cluster, and be in the way of later joins.
-  bool is_hosting(std::size_t place);
+  /// Notes the joins that have found their host in the home cluster. They must not end in another cluster.
+  void see(const Address& from, Lane lane, Frame frame);
   /// Lets a member leave when its operations are answered. `for_good`: its process then ends.
   void leave(std::size_t place, bool for_good);
   void crash(std::size_t place, MemoryNetwork::Crash kind);
@@ -51,8 +50,8 @@ class Lifecycle {
   void cast_out(std::size_t place);
   /// A restarted node has joined the home cluster by itself.
   void welcome_back(std::size_t place);
-  /// Ends a node outside of the home cluster that another node has joined by mistake. Both would be in the way of later
-  /// joins.
+  /// Ends a node outside of the home cluster that another node has joined, because the join first reached it there.
+  /// Both would be in the way of later joins.
   void end_host(std::size_t place);
   /// True if the home cluster was without a member that knew its time.
   bool has_lost_time() const noexcept { return has_lost_time_; }
@@ -60,6 +59,12 @@ class Lifecycle {
   bool has_home_ended() const noexcept { return has_home_ended_; }
 
  private:
+  struct Host {
+    std::size_t place = 0;
+    NodeId id{};
+    bool was_found_at_home = false;
+  };
+
   /// Runs `task` when the present process is not paused and has no operation under way. Drops `task` if the process
   /// ends first.
   void when_idle(std::size_t place, Function<void()> task);
@@ -67,6 +72,7 @@ class Lifecycle {
   void pack(std::size_t place, std::size_t host);
   void ask_to_join(std::size_t place, std::size_t host);
   void on_joined(std::size_t place, const Status& status);
+  bool has_followed_leaver(std::size_t place);
   /// Ends a process that cannot go on with its directory, as a supervisor would. Starts it again if that helps.
   void end_unusable(std::size_t place);
   /// Begins a new stay (see Workload): the node stands alone, in another cluster than before.
@@ -94,7 +100,7 @@ class Lifecycle {
   const Duration lease_;
   const bool steps_wall_clocks_;
   JoinEntries join_entries_;
-  std::map<std::size_t, std::size_t> hosts_;     ///< by place of the joining node
+  std::map<std::size_t, Host> hosts_;            ///< by place of the joining node, from its request on
   std::map<std::size_t, unsigned> going_aside_;  ///< by place: the incarnation that steps aside
   std::map<std::size_t, unsigned> returning_;    ///< by place: see `may_return`
   std::set<std::size_t> conflicting_;            ///< the places whose next join is forced

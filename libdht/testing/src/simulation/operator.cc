@@ -28,7 +28,6 @@ std::vector<NodeRecord> Operator::down() {
 
 bool Operator::give_up_any() {
   std::vector<NodeRecord> nodes = down();
-  std::erase_if(nodes, [this](const NodeRecord& node) { return is_hosting(node); });
   if (nodes.empty()) return false;
   if (!dice_.percent(30)) nodes = {dice_.pick(nodes)};
   return give_up(nodes);
@@ -145,15 +144,6 @@ void Operator::recover_if_lost() {
     trace_.line("recovered: {}", status ? status.message : "done");
     is_recovering_ = false;
   });
-}
-
-/// A member that is given up then stands alone, like a member that leaves: see Lifecycle::is_hosting.
-bool Operator::is_hosting(const NodeRecord& node) {
-  World& world = recorder_.world();
-  for (const std::size_t place : world.running()) {
-    if (world.name(place) == node.name) return lifecycle_.is_hosting(place);
-  }
-  return false;
 }
 
 bool Operator::give_up(const std::vector<NodeRecord>& nodes) {

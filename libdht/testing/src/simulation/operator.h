@@ -46,7 +46,6 @@ class Operator {
   std::vector<NodeRecord> down();
   /// Gives up all `nodes` in one command, since one may have an old copy of another's entries.
   bool give_up(const std::vector<NodeRecord>& nodes);
-  bool is_hosting(const NodeRecord& node);
   bool set_copies(CopyCounts counts);
 
   OperationRecorder& recorder_;

@@ -154,8 +154,7 @@ bool ProcessFaults::power_cut_at(const std::vector<std::size_t>& victims) {
 
 bool ProcessFaults::restart_in_order() {
   std::vector<std::size_t> members = world_.active_members();
-  std::erase_if(
-      members, [this](std::size_t place) { return world_.cluster().is_paused(place) || lifecycle_.is_hosting(place); });
+  std::erase_if(members, [this](std::size_t place) { return world_.cluster().is_paused(place); });
   if (!setting_.durable || members.empty()) return false;
   // Several restarts may overlap, as when a whole cluster is shut down.
   const std::size_t count = dice_.percent(30) ? dice_.between(1, members.size()) : 1;
@@ -167,7 +166,7 @@ bool ProcessFaults::restart_in_order() {
     const Duration wait = i == 0 ? Duration{0} : dice_.any_scale(1ms, 2s);
     planned_.after(wait, [this, place, downtime, incarnation = world_.incarnation(place)] {
       const bool is_free = world_.incarnation(place) == incarnation && world_.standing(place) == Standing::member &&
-                           !world_.cluster().is_paused(place) && !lifecycle_.is_hosting(place);
+                           !world_.cluster().is_paused(place);
       if (is_free) lifecycle_.restart_in_order(place, downtime);
     });
   }

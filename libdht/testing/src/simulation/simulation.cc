@@ -98,6 +98,7 @@ class Run {
     observer_.on_return([this](std::size_t place) { lifecycle_.welcome_back(place); });
     observer_.on_guest([this](std::size_t place) { lifecycle_.end_host(place); });
     observer_.set_filter([this](const Address& from, const Address& to, Lane lane, Frame frame) {
+      lifecycle_.see(from, lane, frame);
       faults_.see(from, to, lane, frame);
       return true;
     });

@@ -70,7 +70,7 @@ void RoomMembers::retire(std::size_t place, std::string_view cause) {
 void RoomMembers::advance_join(std::size_t place) {
   requests_.erase(place);
   if (world_.is_at_home(place)) return world_.set_standing(place, Standing::member);
-  // The host has left meanwhile, and its process ends. The node could not leave that cluster any more.
+  // The join first reached its host after that had left. The host's process ends, so the node cannot leave again.
   if (world_.cluster().node(place).map()->nodes.size() > 1) return retire(place, "has joined a node that has left");
   trace_.line("{} joins, with a limit of {} bytes", world_.name(place), plan_.stores[place].limit_bytes);
   world_.set_standing(place, Standing::joining);
