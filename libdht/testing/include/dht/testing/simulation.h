@@ -40,6 +40,7 @@
 //   sound messages       no node sends a malformed message, and no map gives a node an impossible role
 //   lawful answers       an operation is answered only with what its contract allows
 //   answered once        every handler is called exactly once
+//   joins stay at home   a join that has found its host in the cluster does not follow that host out of it
 //   even spread          at rest the members' numbers of copies and primaries differ by one at most, if zones allow
 //   zones apart          at rest each partition is in as many zones as possible; of three or more zones, none has a
 //                        majority of the voters
