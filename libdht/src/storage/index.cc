@@ -87,6 +87,10 @@ void Index::expect(PartitionStorage::ExpectedKey& expected, unsigned step) const
   if (index < leaf->size()) leaf->slots()[index].record()->prefetch();
 }
 
+[[gnu::cold]] bool Index::is_before(const Record& record, Position position, std::string_view key) const noexcept {
+  return std::pair(position_of(record), record.key()) < std::pair(position, key);
+}
+
 [[gnu::noinline]] void Index::insert(Position position, Record::Owner record) {
   Path path;
   TrieNode* node = &root_;
@@ -105,7 +109,11 @@ void Index::expect(PartitionStorage::ExpectedKey& expected, unsigned step) const
   memory_bytes_ += record->memory_bytes();
   Leaf& leaf = *node->leaf();
   const std::uint16_t tag = tag_of(position, path.size);
-  leaf.insert(leaf.lower_bound(tag), LeafSlot(tag, record.release()));
+  std::uint32_t index = leaf.lower_bound(tag);
+  while (index < leaf.size() && leaf.slots()[index].tag() == tag &&
+         is_before(*leaf.slots()[index].record(), position, record->key()))
+    ++index;
+  leaf.insert(index, LeafSlot(tag, record.release()));
   for (TrieBranch* branch : std::span(path.branches).first(path.size))
     ++branch->size;
 }

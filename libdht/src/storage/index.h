@@ -14,6 +14,9 @@
 //   for spare slots, leaf headers and branches. An empty index is one null pointer. Up to 256 entries are one leaf.
 // - Depth. It grows with the logarithm to base 16: a search in 10 million records passes only four branches.
 //
+// Records with equal tags are sorted by position, and then by key. So the order of a scan does not depend on the order
+// of insertion, which the digests of two copies rely on.
+//
 // Attackers cannot choose keys that make the index deep, because the hash has a random seed. If positions collide
 // anyway, the deepest leaves grow past 256 slots and get slower.
 //
@@ -113,6 +116,9 @@ class Index {
   static void gather(const TrieNode& node, std::uint64_t prefix, unsigned depth, Leaf& into) noexcept;
 
   static ScanCursor after_tag(ScanCursor from, unsigned level, std::uint16_t tag) noexcept;
+
+  /// True if a scan shows `record` before the record with this position and key.
+  bool is_before(const Record& record, Position position, std::string_view key) const noexcept;
 
   /// Replaces `node` by `by` and updates `memory_bytes_`. Every change of the trie's shape must use this function.
   void replace(TrieNode& node, TrieNode by) noexcept;

@@ -69,8 +69,8 @@ class Leaf {
   std::uint32_t lower_bound(std::uint16_t tag) const noexcept;
   /// Inserts `slot` before `index`. The tags must stay in order, and the leaf must not be full.
   void insert(std::uint32_t index, LeafSlot slot) noexcept;
-  /// Inserts `slot` at the place of its tag. Fast if slots come nearly in order of their tags. The leaf must not be
-  /// full.
+  /// Inserts `slot` after all slots whose tag is not greater. Fast if slots come nearly in order of their tags. The
+  /// leaf must not be full.
   void append(LeafSlot slot) noexcept;
   /// Removes the slot and returns its record.
   Record::Owner remove(std::uint32_t index) noexcept;

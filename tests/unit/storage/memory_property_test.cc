@@ -1,8 +1,10 @@
 // MemoryPartition compared with a std::map: random changes while the partition grows, shrinks and is scanned.
+#include <algorithm>
 #include <memory>
 #include <random>
 #include <set>
 #include <string>
+#include <tuple>
 #include <vector>
 
 #include <doctest/doctest.h>
@@ -34,6 +36,8 @@ class WatchedScan {
   bool step(PartitionStorage& partition, const Model& model, std::size_t max_bytes) {
     ScanChunk chunk = scan(partition, at_, max_bytes);
     REQUIRE((!chunk.entries.empty() || chunk.next == kScanEnd));
+    const auto place = [](const ScannedEntry& entry) { return std::tie(entry.at, entry.key); };
+    REQUIRE(std::ranges::is_sorted(chunk.entries, {}, place));
     for (const ScannedEntry& entry : chunk.entries) {
       REQUIRE(model.at(entry.key) == entry.entry);
       unseen_.erase(entry.key);

@@ -1,5 +1,6 @@
 #include <algorithm>
 
+#include "../close_keys.h"
 #include "storage_tester.h"
 
 namespace dht::testing::checks {
@@ -212,6 +213,45 @@ void scan_follows_positions(StorageTester& tester) {
   require(check_order(*partition, middle) == rest, "a cursor means something else after a restart");
 }
 
+/// Two copies are compared by a digest of their entries in scan order, so that order must not depend on their past.
+void scan_ignores_order_of_insertion(StorageTester& tester) {
+  constexpr std::uint64_t kSeed = 0x1234'5678'9abc'def1U;
+  std::vector<std::string> candidates;
+  for (int i = 0; i < 20'000; ++i)
+    candidates.push_back("close/" + std::to_string(i));
+  std::vector<std::string> keys = close_keys(kSeed, candidates, 20);
+  const auto open_with_keys = [&](PartitionId id) {
+    std::unique_ptr<PartitionStorage> partition = tester.storage().open({kCluster, id}, {.scan_seed = kSeed});
+    for (const std::string& key : keys)
+      tester.put(*partition, key, "value");
+    return partition;
+  };
+  const std::unique_ptr<PartitionStorage> forwards = open_with_keys(7);
+  std::ranges::reverse(keys);
+  const std::unique_ptr<PartitionStorage> backwards = open_with_keys(8);
+
+  const auto scanned_keys = [&tester](PartitionStorage& partition) {
+    std::vector<std::string> scanned;
+    for (ScanCursor at = 0; at != kScanEnd;) {
+      const ScanChunk chunk = tester.scan(partition, at, 5000);
+      require(std::ranges::is_sorted(chunk.entries, {}, &ScannedEntry::at),
+              "keys with close positions are not sorted by position");
+      for (const ScannedEntry& found : chunk.entries)
+        scanned.push_back(found.key);
+      at = chunk.next;
+    }
+    return scanned;
+  };
+  const auto compare = [&] {
+    require(scanned_keys(*forwards) == scanned_keys(*backwards), "a scan depends on the order of insertion");
+  };
+  compare();
+  fill(tester, *forwards, 0, 400);
+  fill(tester, *backwards, 200, 400);
+  fill(tester, *backwards, 0, 200);
+  compare();
+}
+
 }  // namespace
 
 std::span<const StorageCheck> scan_checks() {
@@ -227,6 +267,7 @@ std::span<const StorageCheck> scan_checks() {
       {"a scan gives every entry while some are changed", nothing, run_body<scan_while_entries_change>},
       {"a cursor stays good while the partition grows and shrinks", nothing, run_body<kept_cursors_stay_good>},
       {"entries come in the order of scan_position", nothing, run_body<scan_follows_positions>},
+      {"a scan does not depend on the order of insertion", nothing, run_body<scan_ignores_order_of_insertion>},
   };
   return kChecks;
 }
