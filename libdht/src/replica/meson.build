@@ -33,6 +33,7 @@ dht_replica_sources = files(
   'replication_log.cc',
   'storage_calls.cc',
   'stored_replica_state.cc',
+  'transaction_memory.cc',
   'write_records.cc',
 )
 dht_replica_lib = static_library('dht_replica', dht_replica_sources, cpp_args: more_inlined,

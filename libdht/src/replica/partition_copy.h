@@ -34,6 +34,7 @@
 #include "replica/scan_meter.h"
 #include "replica/storage_calls.h"
 #include "replica/stored_replica_state.h"
+#include "replica/transaction_memory.h"
 #include "replica/write_records.h"
 
 namespace dht::replica {
@@ -63,7 +64,8 @@ struct ReplicaOptions {
   base::LargeValues* large_values = nullptr;
   RecordBudget* record_budget = nullptr;
   CollectionBudget* collection_budget = nullptr;
-  RequestMemory* patched_memory = nullptr;  ///< see kMostPatchedBytesInFlight; null means that no patch is sent
+  RequestMemory* patched_memory = nullptr;          ///< see kMostPatchedBytesInFlight; null means that no patch is sent
+  TransactionMemory* transaction_memory = nullptr;  ///< null means no limit
 
   /// Call this for each value that a client reads or writes.
   void note_value(std::string_view key, std::string_view value) const {

@@ -8,6 +8,7 @@
 #include <dht/error.h>
 #include <dht/partitioner.h>
 
+#include "model/transaction_cost.h"
 #include "model/transaction_parts.h"
 #include "wire/watch.h"
 
@@ -41,6 +42,7 @@ std::error_code FakeEntries::transact(std::span<const TransactionStep> steps, st
   if (!parts.are_within_limits()) return Errc::too_large;
   std::vector<base::TransactionRun> runs;
   TransactionResult whole{.steps = std::vector<StepResult>(steps.size())};
+  std::size_t counted_bytes = 0;
   for (const base::TransactionPart& part : parts.get()) {
     base::TransactionRun& run = runs.emplace_back(part.steps);
     for (std::size_t i = 0; i < run.keys().size(); ++i) {
@@ -50,6 +52,11 @@ std::error_code FakeEntries::transact(std::span<const TransactionStep> steps, st
       result = part.failure(run.result());
       return error;
     }
+    run.result().touched_bytes = run.read_bytes();
+    for (const StorageChange& change : run.changes())
+      run.result().touched_bytes += change.value.size();
+    counted_bytes += base::counted_bytes(part.steps, run.result());
+    if (parts.get().size() > 1 && counted_bytes > base::kMaxTotalTouchedBytes) return Errc::too_large;
     part.add_result(std::move(run.result()), whole);
   }
   if (runs.size() > 1 && base::value_bytes_in(whole) > kMaxTotalTransactionBytes) return Errc::too_large;

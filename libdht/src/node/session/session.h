@@ -71,7 +71,7 @@ class ClusterSession final : public std::enable_shared_from_this<ClusterSession>
         table_({parts.self, parts.scheduler, parts.storage, parts.drops, parts.partitioner, parts.membership,
                 parts.watch_budgets, parts.max_value_bytes, parts.index_prefixes, parts.memory.index_bytes(),
                 parts.metrics.searched_write_records, parts.large_values, parts.max_record_bytes,
-                base::collection_cache_budget(parts.memory.max_bytes())},
+                base::collection_cache_budget(parts.memory.max_bytes()), &transaction_memory_},
                std::move(map), *this) {}
   ~ClusterSession() { table_.close_replicas(); }
   ClusterSession(const ClusterSession&) = delete;
@@ -140,6 +140,7 @@ class ClusterSession final : public std::enable_shared_from_this<ClusterSession>
   const SessionParts parts_;
   /// Not the node's own budget, which heavy clients keep full. It must outlive the replicas.
   RequestMemory waiting_memory_{parts_.request_memory.limit_bytes()};
+  replica::TransactionMemory transaction_memory_{waiting_memory_};
   PartitionTable table_;
   CopyOrigins origins_;
   const LogSink log_ = parts_.log ? parts_.log : [](LogLevel, std::string_view) {};

@@ -19,6 +19,7 @@
 #include <dht/transaction.h>
 
 #include "replica/ledger_format.h"
+#include "replica/transaction_memory.h"
 #include "request/two_phase.h"
 
 namespace dht::replica {
@@ -39,6 +40,7 @@ struct Intent {
   std::optional<Instant> pushed_at{};     ///< by `take_due_push`
   std::optional<Instant> blocks_since{};  ///< when the first request had to wait
   bool is_wounded = false;
+  TransactionMemory::Reservation memory{};  ///< empty if it is inherited, because no limit may refuse it then
 };
 
 class Intents {

@@ -235,7 +235,7 @@ bool Ledger::take_base(FinishJob& job, const StorageReadResult& base, ReplicaAct
 void Ledger::end_intent(FinishJob job, ReplicaActions& effects) {
   const request::Finish& request = job.request;
   if (!sequencer_.may_answer()) return job.refuse(effects);
-  const Intent* const intent = intents_.find(request.id);
+  Intent* const intent = intents_.find(request.id);
   // A release may overtake its prepare. The intent is then pushed later.
   if (intent == nullptr || intent->stored.empty())
     return sequencer_.answer_when_committed(std::move(job.handler), effects);
@@ -260,9 +260,11 @@ void Ledger::end_intent(FinishJob job, ReplicaActions& effects) {
   if (has_failed(written)) return job.refuse(effects);
 
   if (copy_.notes_written_keys) note_written(applied, effects);
+  // The storage's queue and the history have the values until the change is committed.
+  DoneHandler handler = with_reservation(std::move(intent->memory), std::move(job.handler));
   intents_.erase(*intent);
   effects.unblocks = true;
-  sequencer_.answer_when_committed(std::move(job.handler), effects);
+  sequencer_.answer_when_committed(std::move(handler), effects);
   if (!written) sequencer_.await_change(kWholePartition);
 }
 

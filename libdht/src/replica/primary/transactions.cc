@@ -7,6 +7,7 @@
 
 #include "base/assert.h"
 #include "model/patch.h"
+#include "model/transaction_cost.h"
 #include "replica/primary/waiting_reads.h"
 #include "request/transact.h"
 #include "request/write.h"
@@ -93,6 +94,26 @@ std::vector<PatchBase> Transactions::take_bases(TransactionJob& job) const {
   return bases;
 }
 
+std::expected<TransactionMemory::Reservation, Errc> Transactions::reserve(const TransactionJob& job,
+                                                                          std::size_t bytes) const {
+  TransactionMemory* const memory = copy_.options.transaction_memory;
+  if (memory == nullptr) return {};
+  return memory->take(job.commit ? job.commit->decision.stored.id : job.prepares, bytes);
+}
+
+/// Sets `memory`, or returns the reason to refuse the transaction. `result` is that of this partition's steps.
+[[gnu::noinline]] std::error_code Transactions::reserve_for_changes(const TransactionJob& job,
+                                                                    const TransactionResult& result,
+                                                                    std::size_t changed_bytes,
+                                                                    TransactionMemory::Reservation& memory) const {
+  const std::size_t bytes = job.uses_ledger() ? base::counted_bytes(job.run.steps(), result) : changed_bytes;
+  if (job.commit && job.commit->counted_bytes + bytes > base::kMaxTotalTouchedBytes) return Errc::too_large;
+  auto reserved = reserve(job, bytes);
+  if (!reserved) return reserved.error();
+  memory = *std::move(reserved);
+  return {};
+}
+
 std::optional<TransactionOutcome> Transactions::read_entries(TransactionJob& job, TransactionHandler& handler,
                                                              ReplicaActions& effects) {
   if (job.next == 0 && copy_.collections.fill(job.run)) job.next = 1;
@@ -102,12 +123,24 @@ std::optional<TransactionOutcome> Transactions::read_entries(TransactionJob& job
     if (!read) {
       std::string scope(job.scope());
       job.run.own_bytes();
-      sequencer_.await<StorageReadResult>(std::move(scope), [this, job = std::move(job), handler = std::move(handler)](
-                                                                StorageReadResult late, ReplicaActions& later) mutable {
+      // Each partition may wait like this, with the values that it has read so far. After a refusal they are dropped.
+      auto memory = reserve(job, job.run.read_bytes() + job.base_bytes);
+      if (!memory) {
+        auto refuse = [error = memory.error(), handler = std::move(handler)](const StorageReadResult& /*late*/,
+                                                                             ReplicaActions& later) mutable {
+          later.answer(handler, TransactionOutcome{.error = error});
+        };
+        sequencer_.await<StorageReadResult>(std::move(scope), std::move(refuse));
+        return std::nullopt;
+      }
+      auto go_on = [this, job = std::move(job), handler = std::move(handler), memory = *std::move(memory)](
+                       StorageReadResult late, ReplicaActions& later) mutable {
+        memory = {};
         if (late.error) return later.answer(handler, TransactionOutcome{.error = Errc::not_applied});
         job.take(std::move(late));
         later.answer(handler, read_entries(job, handler, later));
-      });
+      };
+      sequencer_.await<StorageReadResult>(std::move(scope), std::move(go_on));
       return std::nullopt;
     }
     if (read->error) return TransactionOutcome{.error = Errc::not_applied};
@@ -176,6 +209,12 @@ std::optional<TransactionOutcome> Transactions::run_steps(TransactionJob& job, T
   if (outcome.result.touched_bytes == 0) outcome.result.touched_bytes = base::value_bytes_in(outcome.result);
   effects.touched_bytes += outcome.result.touched_bytes;
   if (copy_.storage.must_refuse(changed_bytes)) return TransactionOutcome{.error = Errc::overloaded};
+  // A change of one key is not counted: it keeps one value, as the reply to a read does.
+  TransactionMemory::Reservation memory;
+  if (!error && (job.uses_ledger() || changes.size() > 1)) {
+    if (const std::error_code refusal = reserve_for_changes(job, outcome.result, changed_bytes, memory))
+      return TransactionOutcome{.error = refusal};
+  }
   if (job.commit && !error) {
     job.commit->part.add_result(std::move(outcome.result), job.commit->whole);
     outcome.result = std::move(job.commit->whole);
@@ -196,12 +235,15 @@ std::optional<TransactionOutcome> Transactions::run_steps(TransactionJob& job, T
     const bool is_intent_too_large = job.prepares && written->error == Errc::too_large;
     return TransactionOutcome{.error = is_intent_too_large ? Errc::too_large : Errc::not_applied};
   }
+  if (Intent* const intent = job.prepares ? ledger_.intents().find(*job.prepares) : nullptr)
+    intent->memory = std::move(memory);
   if (loan && !job.prepares) copy_.collections.take_back(std::exchange(loan, nullptr), job.run);
   for (const base::TransactionRun::KeyState& state : job.run.keys()) {
     if (state.is_changed && !job.prepares) sequencer_.note_written(state.key, state.version_before, effects);
   }
   if (!sequencer_.may_answer()) return TransactionOutcome{.error = Errc::outcome_unknown};
   if (written && !sequencer_.pending().contains(copy_.history.seq())) return outcome;
+  if (memory) handler = with_reservation(std::move(memory), std::move(handler));
   sequencer_.pending().hold(copy_.history.seq(), ReplicaActions::Transaction{std::move(handler), std::move(outcome),
                                                                              true, job.time.cluster.at});
   if (!written) sequencer_.await_change(job.scope());

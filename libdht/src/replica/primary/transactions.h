@@ -11,6 +11,7 @@
 #pragma once
 
 #include <cstddef>
+#include <expected>
 #include <memory>
 #include <optional>
 #include <span>
@@ -34,8 +35,9 @@ inline WriteResult as_write_result(const TransactionResult& result) noexcept {
 /// What the home adds to its own steps when all participants have voted.
 struct Commit {
   Decision decision{};
-  base::TransactionPart part{};  ///< the home's; its places must be valid until the answer
-  TransactionResult whole{};     ///< has the results of the participants
+  base::TransactionPart part{};   ///< the home's; its places must be valid until the answer
+  TransactionResult whole{};      ///< has the results of the participants
+  std::size_t counted_bytes = 0;  ///< the sum of `base::counted_bytes` over the participants
 };
 
 struct TransactionJob {
@@ -101,6 +103,9 @@ class Transactions {
                                                 ReplicaActions& effects);
   std::optional<TransactionOutcome> run_steps(TransactionJob& job, TransactionHandler& handler,
                                               ReplicaActions& effects);
+  std::expected<TransactionMemory::Reservation, Errc> reserve(const TransactionJob& job, std::size_t bytes) const;
+  std::error_code reserve_for_changes(const TransactionJob& job, const TransactionResult& result,
+                                      std::size_t changed_bytes, TransactionMemory::Reservation& memory) const;
   bool makes_patches(const TransactionJob& job) const { return job.prepares || sequencer_.sends_patches(); }
   bool needs_value(TransactionJob& job) const;
   std::vector<PatchBase> take_bases(TransactionJob& job) const;

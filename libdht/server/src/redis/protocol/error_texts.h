@@ -47,8 +47,8 @@ inline constexpr std::string_view kTransactionBytesLimit =
     "hash slot";
 inline constexpr std::string_view kPartitionLimits =
     "in one partition a transaction has at most 1024 steps and watched keys, reads or writes at most 8 MiB, and works "
-    "on at most 64 MiB of hashes, sets and strings; in all partitions it has at most 65536 steps and 64 MiB. "
-    "Send a bulk load in smaller parts, or as a pipeline without MULTI";
+    "on at most 64 MiB of hashes, sets and strings; in all partitions it has at most 65536 steps and 64 MiB, and "
+    "reads and writes at most 128 MiB together. Send a bulk load in smaller parts, or as a pipeline without MULTI";
 inline constexpr std::string_view kReplyLimit = "the reply would be larger than --max-batch-bytes";
 /// `what` is "key" or "value".
 std::string size_limit(std::string_view what, std::size_t limit_bytes);

@@ -174,6 +174,7 @@ std::unique_ptr<Replica> PartitionTable::make_replica(PartitionId partition,
   options.record_budget = &record_budget_;
   options.collection_budget = &collection_budget_;
   options.patched_memory = &patched_memory_;
+  options.transaction_memory = parts_.transaction_memory;
   options.indexes = indexes_.prefixes.empty() ? nullptr : &indexes_;
   options.scan_meter = &scan_meter_;
   options.large_values = parts_.large_values;

@@ -114,6 +114,7 @@ class PartitionTable final : public replica::ReplicaRunner {
     base::LargeValues* large_values = nullptr;
     std::uint64_t max_record_bytes = 0;
     std::uint64_t max_collection_bytes = 0;
+    replica::TransactionMemory* transaction_memory = nullptr;
   };
   using PrimaryStep = Function<void(PrimaryRole&, ReplicaActions&)>;
 

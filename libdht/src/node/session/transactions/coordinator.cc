@@ -7,6 +7,7 @@
 
 #include "base/handler_scope.h"
 #include "base/mutex.h"
+#include "model/transaction_cost.h"
 #include "model/transaction_parts.h"
 #include "node/session/transactions/collected_result.h"
 
@@ -73,6 +74,7 @@ class TransactionAttempt final : public std::enable_shared_from_this<Transaction
   std::size_t missing_votes_ DHT_GUARDED_BY(mutex_) = transaction_->participants().size();
   std::vector<PartitionId> prepared_ DHT_GUARDED_BY(mutex_);  ///< these may have an intent
   CollectedResult result_ DHT_GUARDED_BY(mutex_){transaction_->parts.step_count()};
+  std::size_t counted_bytes_ DHT_GUARDED_BY(mutex_) = 0;  ///< of the votes so far
   bool is_aborted_ DHT_GUARDED_BY(mutex_) = false;
   bool retries_ DHT_GUARDED_BY(mutex_) = false;  ///< after the last vote, so that prepares do not pile up
 };
@@ -148,6 +150,8 @@ void TransactionAttempt::on_vote(const base::TransactionPart& part, std::error_c
     const base::Lock lock(mutex_);
     is_late = is_aborted_;
     if (!is_late && may_have_intent) prepared_.push_back(part.partition);
+    if (!error) counted_bytes_ += base::counted_bytes(part.steps, vote);
+    if (!error && counted_bytes_ > base::kMaxTotalTouchedBytes) error = Errc::too_large;
     if (!is_late && !error) error = result_.add(part, std::move(vote), session_.primaries.waiting_memory);
   }
   if (is_late && may_have_intent) session_.resolver.release(part.partition, ref_.id);
@@ -182,6 +186,7 @@ void TransactionAttempt::run_commit(Primary& home) {
   {
     const base::Lock lock(mutex_);
     commit.whole = std::move(result_.get());
+    commit.counted_bytes = counted_bytes_;
   }
   auto on_answer = [self = shared_from_this()](std::error_code error, TransactionResult result) {
     self->on_commit(error, std::move(result));
