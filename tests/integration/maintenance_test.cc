@@ -104,9 +104,7 @@ bool may_lose_any(const ClusterView& view, std::size_t members) {
 TEST_CASE("after all nodes were stopped one after the other, the disk of the last one is not needed") {
   DurableCluster cluster({.nodes = 3, .arguments = kTwoCopies});
   const Entries entries = make_entries("key", 500);
-  // The cluster must be idle. A pipeline is a transaction, whose home writes once more a second later.
-  for (const auto& [key, value] : entries)
-    cluster[0].put(key, value);
+  put_all(cluster[0], entries);
   for (TestNode& node : cluster.nodes())
     REQUIRE(node.terminate(kComebackPatience) == 0);
   cluster.lose_directory(2);

@@ -307,13 +307,17 @@ void Node::Impl::leave_for_good(StatusHandler handler) {
 void Node::Impl::step_aside(StatusHandler handler) {
   broker_->expect_stop(true);
   strand_.post([this] {
+    view_.stops.of_this_node = true;
     current()->retained().expect_stop(true);
     if (founding_copy_) founding_copy_->hurry();
   });
   membership_->step_aside([this, handler = std::move(handler)](Status status) mutable {
     if (status && status.code != Errc::stopped) {
       broker_->expect_stop(false);
-      strand_.post([this] { current()->retained().expect_stop(false); });
+      strand_.post([this] {
+        view_.stops.of_this_node = false;
+        current()->retained().expect_stop(false);
+      });
     }
     if (!status) standing_.on_end(End::stepped_aside);
     handler(std::move(status));

@@ -206,6 +206,7 @@ bool Node::Impl::is_stalled() const {
 
 void Node::Impl::on_view(const MembershipView& view) {
   view_.disk_allowance = view.disk_allowance;
+  view_.stops.draining = view.draining;
   view_.excluded.clear();
   for (const Symptom& symptom : view.symptoms) {
     if (symptom.kind == Symptom::Kind::excluded) view_.excluded.insert(symptom.node);

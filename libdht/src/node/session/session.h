@@ -20,6 +20,7 @@
 #include "node/session/replication/suspect_copies.h"
 #include "node/session/routing/peer_server.h"
 #include "node/session/routing/request_router.h"
+#include "node/session/sweeps/background_writes.h"
 #include "node/session/sweeps/evictor.h"
 #include "node/session/sweeps/expiry_sweep.h"
 #include "node/session/sweeps/index_sweep.h"
@@ -36,6 +37,7 @@ inline constexpr Duration kHouseInterval = std::chrono::milliseconds(20);
 struct SessionView {
   Duration disk_allowance{0};
   std::set<NodeId> excluded{};
+  PlannedStops stops{};
 };
 
 /// What a session gets from its node. All of it outlives the session, which gives each class only what this uses.
@@ -142,6 +144,7 @@ class ClusterSession final : public std::enable_shared_from_this<ClusterSession>
   RequestMemory waiting_memory_{parts_.request_memory.limit_bytes()};
   replica::TransactionMemory transaction_memory_{waiting_memory_};
   PartitionTable table_;
+  const BackgroundWrites background_writes_{table_, parts_.view.stops};
   CopyOrigins origins_;
   const LogSink log_ = parts_.log ? parts_.log : [](LogLevel, std::string_view) {};
   Coordinators coordinators_{{primaries_, requests_, parts_.operations, resolver_}};
@@ -158,13 +161,13 @@ class ClusterSession final : public std::enable_shared_from_this<ClusterSession>
                           parts_.admission};
   PeerServer peers_{primaries_, parts_.transport, parts_.membership, parts_.request_memory};
   Resolver resolver_{table_, requests_, parts_.operations, [this] { return weak_from_this().lock(); }};
-  LedgerSweep ledgers_{table_, resolver_, parts_.host};
+  LedgerSweep ledgers_{table_, resolver_, background_writes_, parts_.host};
   TransactionDrain join_drain_{table_, parts_.scheduler};
   CopyGate gate_{table_, parts_.memory, parts_.membership};
   ReplicationStreams streams_{table_, origins_, parts_.transport, parts_.host};
   CopySender copies_{table_, streams_, parts_.host, parts_.memory, parts_.metrics};
-  ExpirySweep expiry_{table_, parts_.host};
-  JournalSweep journals_{table_};
+  ExpirySweep expiry_{table_, background_writes_, parts_.host};
+  JournalSweep journals_{table_, background_writes_};
   IndexSweep indexes_{table_, log_};
   PartitionHold hold_{table_, expiry_, parts_.scheduler};
   Evictor evictor_{table_, parts_.memory};

@@ -62,7 +62,7 @@ class Ledger {
   void note_applied(wire::TransactionId id, std::span<const PartitionId> participants, Instant next_apply,
                     ReplicaActions& effects);
   /// Removes the applied decisions from the entry, if no other change has done so for a while. Call it regularly while
-  /// the primary serves and `is_empty` is false.
+  /// the primary serves and `is_empty` is false, unless the change could cost the partition a backup.
   void forget_applied(Instant now, ReplicaActions& effects);
   bool is_empty() const noexcept { return copy_.ledger == LedgerState::absent && intents_.empty(); }
 

@@ -171,18 +171,14 @@ void Polls::end_polls(const JournalTime& time, ReplicaActions& effects) {
   wake_polls([&](const Poll& poll) { return poll.until <= time.at; }, effects);
 }
 
-bool Polls::close_idle_feeds(Instant now, ReplicaActions& effects) {
-  if (!copy_.journal.close_idle_feeds(now)) return false;
-  // The followers learn of closed feeds with the next change. In a quiet partition they would keep them for ever.
-  sequencer_.turns().wait(
-      kWholePartition, [this](ReplicaActions& later) { announce_closed_feeds(later); }, effects);
-  return true;
-}
-
 /// After an error, the next change announces them.
 void Polls::announce_closed_feeds(ReplicaActions& effects) {
-  if (!sequencer_.may_answer() || !copy_.journal.has_unsent_feeds()) return;
-  if (!sequencer_.make_change({}, std::nullopt, effects)) sequencer_.await_change(kWholePartition);
+  DHT_ASSERT(sequencer_.status().is_serving());
+  const auto announce = [this](ReplicaActions& later) {
+    if (!sequencer_.may_answer() || !copy_.journal.has_unsent_feeds()) return;
+    if (!sequencer_.make_change({}, std::nullopt, later)) sequencer_.await_change(kWholePartition);
+  };
+  sequencer_.turns().wait(kWholePartition, announce, effects);
 }
 
 void Polls::send_back(ReplicaActions& effects) {

@@ -31,8 +31,8 @@ class Polls {
   void on_record(const wire::Changes& changes, ReplicaActions& effects);
   /// Answers the polls that have waited long enough.
   void end_polls(const JournalTime& time, ReplicaActions& effects);
-  /// Returns true if it may have added to `effects`.
-  bool close_idle_feeds(Instant now, ReplicaActions& effects);
+  /// The followers learn of closed feeds with the next change. In a quiet partition they would keep them for ever.
+  void announce_closed_feeds(ReplicaActions& effects);
   /// Fails the waiting polls with Errc::not_applied.
   void send_back(ReplicaActions& effects);
 
@@ -54,7 +54,6 @@ class Polls {
 
   void change_group(Poll poll, std::uint64_t random, Instant now, ReplicaActions& effects);
   void announce_feeds(Poll poll, wire::PollAnswer answer, ReplicaActions& effects);
-  void announce_closed_feeds(ReplicaActions& effects);
   void list_for(Poll poll, const ClusterTime& time, ReplicaActions& effects);
   void finish_listing(Poll poll, StorageScanResult scanned, const ClusterTime& time, ReplicaActions& effects);
   void answer_poll(Poll poll, wire::PollAnswer answer, ReplicaActions& effects);

@@ -17,6 +17,8 @@ constexpr Duration kLongestSweepInterval = std::chrono::seconds(1);
 constexpr std::size_t kMostPartitionsInFlight = 64;
 /// The wait must end, because clients can keep a replica busy for ever.
 constexpr Duration kLongestDiskWait = std::chrono::milliseconds(250);
+/// Longer than a stop of the cluster takes. It must end, because a full disk may need the space.
+constexpr std::uint64_t kLongestDeferralMs = 30'000;
 
 }  // namespace
 
@@ -73,7 +75,8 @@ bool ExpirySweep::collects_expiries(const PartitionSlot& slot) const {
 }
 
 /// The same on all nodes, so that their erases share syncs.
-std::uint64_t ExpirySweep::collected_up_to_ms(std::uint64_t now_ms) const {
+std::uint64_t ExpirySweep::collected_up_to_ms(PrimaryRole& primary, std::uint64_t now_ms) const {
+  if (background_writes_.must_wait(primary)) now_ms -= std::min(now_ms, kLongestDeferralMs);
   const auto period_ms = static_cast<std::uint64_t>(2 * table_.lease() / std::chrono::milliseconds(1));
   return now_ms - now_ms % period_ms;
 }
@@ -86,7 +89,7 @@ bool ExpirySweep::run_in(PartitionId partition, Instant now, std::uint64_t& next
     PrimaryRole& primary = *slot.as_primary();
     const replica::OperationTime time = table_.operation_time(now);
     const std::uint64_t now_ms = time.cluster.now_ms;
-    const std::uint64_t up_to_ms = collects_expiries(slot) ? collected_up_to_ms(now_ms) : now_ms;
+    const std::uint64_t up_to_ms = collects_expiries(slot) ? collected_up_to_ms(primary, now_ms) : now_ms;
     const bool is_due = primary.has_waiting_reads() || primary.expiry().next_expiry_ms(time.cluster) <= up_to_ms;
     if (is_due) {
       const bool was_idle = slot.replica->is_idle();

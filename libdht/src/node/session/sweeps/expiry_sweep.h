@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <vector>
 
+#include "node/session/sweeps/background_writes.h"
 #include "node/session/table/partition_set.h"
 #include "node/session/table/partition_table.h"
 #include "node/session/table/session_host.h"
@@ -15,7 +16,8 @@ namespace dht::node {
 
 class ExpirySweep {
  public:
-  ExpirySweep(PartitionTable& table, SessionHost& host) : table_(table), host_(host) {}
+  ExpirySweep(PartitionTable& table, const BackgroundWrites& background_writes, SessionHost& host)
+      : table_(table), background_writes_(background_writes), host_(host) {}
 
   /// Returns how long nothing more is due. Called regularly.
   Duration run(Instant now);
@@ -39,13 +41,14 @@ class ExpirySweep {
   bool run_in(PartitionId partition, Instant now, std::uint64_t& next_ms);
   /// True if the partition's expired entries are erased together, once in two leases.
   bool collects_expiries(const PartitionSlot& slot) const;
-  std::uint64_t collected_up_to_ms(std::uint64_t now_ms) const;
+  std::uint64_t collected_up_to_ms(PrimaryRole& primary, std::uint64_t now_ms) const;
   /// True if the pass must wait, because the disk has not finished the partitions that the pass has begun.
   bool awaits_disk(Instant now);
   /// Keeps the deadlines of waiting reads while the pass waits.
   void check_waiting_reads(Instant now);
 
   PartitionTable& table_;
+  const BackgroundWrites& background_writes_;
   SessionHost& host_;
   PartitionId hand_ = 0;
   Pass pass_;

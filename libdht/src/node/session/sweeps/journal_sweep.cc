@@ -13,7 +13,7 @@ constexpr Duration kJournalSweepInterval = std::chrono::milliseconds(900);
 }  // namespace
 
 void JournalSweep::run(Instant now) {
-  if (table_.journal_budget().feed_bytes == 0) return;
+  if (table_.journal_budget().feed_bytes == 0 && unannounced_.empty()) return;
   const std::uint64_t now_ms = table_.cluster_time(now).now_ms;
   make_room(now_ms);
   if (now < next_run_) return;
@@ -28,11 +28,24 @@ void JournalSweep::run(Instant now) {
       if (!table_.serves(slot, now)) return;
       replica::Polls& polls = slot.as_primary()->polls();
       polls.end_polls({slot.revision, now_ms, now}, effects);
-      has_effects = polls.close_idle_feeds(now, effects) || !effects.done.empty();
+      if (slot.replica->journal().close_idle_feeds(now)) unannounced_.insert(partition);
+      has_effects = !effects.done.empty();
       table_.before_unlock(slot, effects);
     });
     if (has_effects) table_.after_unlock(partition, effects);
   }
+  std::erase_if(unannounced_, [&](PartitionId partition) { return announce_closed_feeds(partition, now); });
+}
+
+bool JournalSweep::announce_closed_feeds(PartitionId partition, Instant now) {
+  bool must_wait = false;
+  table_.step(partition, [&](PartitionSlot& slot, ReplicaActions& effects) {
+    PrimaryRole* const primary = slot.as_primary();
+    if (primary == nullptr) return;
+    must_wait = !table_.serves(slot, now) || background_writes_.must_wait(*primary);
+    if (!must_wait) primary->polls().announce_closed_feeds(effects);
+  });
+  return !must_wait;
 }
 
 /// Drops the oldest quarter of the time that the journals cover, until the budget has room again.

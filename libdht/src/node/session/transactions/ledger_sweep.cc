@@ -1,12 +1,24 @@
 #include "node/session/transactions/ledger_sweep.h"
 
+#include <chrono>
 #include <utility>
 
 #include "base/handler_scope.h"
 
 namespace dht::node {
 
+void LedgerSweep::resume_deferred(Instant now) {
+  constexpr Duration kInterval = std::chrono::seconds(1);
+  if (now < next_resumption_) return;
+  next_resumption_ = now + kInterval;
+  deferred_.take_each([this](PartitionId partition) {
+    with_work_.add(partition);
+    has_work_ = true;
+  });
+}
+
 void LedgerSweep::run(Instant now) {
+  resume_deferred(now);
   if (!has_work_ || now < next_run_) return;
   next_run_ = now + table_.patience() / 4;
   has_work_ = false;
@@ -44,6 +56,11 @@ bool LedgerSweep::visit(PartitionSlot& slot, Instant now, Due& due, ReplicaActio
     if (is_pending || now < decision.next_apply) continue;
     decision.next_apply = resolver_.end_of_round(now);
     due.applies.push_back(decision.stored);
+  }
+  if (!ledger.is_empty() && background_writes_.must_wait(*primary)) {
+    // Applied decisions do not pile up, because each later change of the ledger omits them.
+    deferred_.add(slot.replica->partition());
+    return !ledger.intents().empty() || !ledger.decisions().decided().empty() || !ledger.claims().empty();
   }
   ledger.forget_applied(now, effects);
   return !ledger.is_empty() || !ledger.claims().empty();
