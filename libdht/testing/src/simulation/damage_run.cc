@@ -20,6 +20,7 @@
 #include "properties/rest.h"
 #include "replacement_run.h"
 #include "room/room_clients.h"
+#include "sound_copies_run.h"
 #include "verdict.h"
 
 namespace dht::testing::simulation {
@@ -247,6 +248,7 @@ SimulationReport simulate_damage(const SimulationOptions& options) {
   if (options.seed % 3 == 1) return simulate_replacement(options);
   if (options.seed % 6 == 2) return simulate_difference(options);
   if (options.seed % 12 == 5) return simulate_wrong_bases(options);
+  if (options.seed % 24 == 11) return simulate_sound_copies(options);
   Dice dice(options.seed);
   RoomPlan plan = draw_room_plan(dice, options.nodes);
   Setting& setting = plan.setting;

@@ -16,6 +16,7 @@
 
 #include "dice.h"
 #include "findings.h"
+#include "idle_stop_run.h"
 #include "properties/one_owner.h"
 #include "trace.h"
 #include "transactions/transaction_client.h"
@@ -376,6 +377,9 @@ class RolloutRun {
 
 }  // namespace
 
-SimulationReport simulate_rollouts(const SimulationOptions& options) { return RolloutRun(options).run(); }
+SimulationReport simulate_rollouts(const SimulationOptions& options) {
+  if (options.seed % 8 == 7) return simulate_idle_stop(options);
+  return RolloutRun(options).run();
+}
 
 }  // namespace dht::testing::simulation

@@ -108,6 +108,10 @@
 // In a twelfth of the damage runs backups get patches for bases that their storage has lost or changed. Each copy must
 // end with the right value, and must keep its role.
 //
+// In one damage run of 24 nothing is damaged. The keys have close places in the scan order, and members join and leave:
+//
+//   sound copies are equal   no scrub finds a difference
+//
 // In a sixth of the damage runs one of three copies has wrong values with right checksums, and a scrub has found that.
 // Members then restart, pause, drain, join and leave, one fault at a time, or several stop together. In the end the
 // disk is replaced:
@@ -162,6 +166,10 @@
 //   unnoticed rollout    no request through a ready node fails, or waits for more than two leases
 //   one cluster          no process bootstraps a second cluster, so no partition has two owners
 //   whole stop           if all members stop together, none waits for another one
+//
+// In an eighth of the rollout runs three members stop soon after their last transaction, and while entries expire:
+//
+//   an idle stop keeps all holders   the two members that have stopped first serve every key
 //
 // In a *read run* every member reads a few busy keys all the time. Copies move and change in number, while members get
 // their messages late, pause and restart. The properties of maps, answers and histories hold.
