@@ -34,7 +34,8 @@ inline constexpr std::size_t kMaxTransactionSteps = 1024;
 /// entries. Above it the error is Errc::too_large.
 inline constexpr std::size_t kMaxTransactionBytes = 8 * 1024 * 1024;
 /// The limits of a transaction over several partitions as a whole. The bytes count separately for the keys and values
-/// of the steps, and for the values in the result.
+/// of the steps, and for the values in the result. If it writes, the values that it reads and writes have at most twice
+/// these bytes together.
 inline constexpr std::size_t kMaxTotalTransactionSteps = std::size_t{64} * 1024;
 inline constexpr std::size_t kMaxTotalTransactionBytes = std::size_t{64} * 1024 * 1024;
 /// A transaction fails with Errc::too_large if its edits work on more than this many bytes of values before the last
