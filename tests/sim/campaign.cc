@@ -3,8 +3,10 @@
 #include <algorithm>
 #include <chrono>
 #include <cstdio>
+#include <map>
 #include <memory>
 #include <optional>
+#include <string>
 #include <vector>
 
 #include <fmt/format.h>
@@ -31,8 +33,16 @@ struct Sums {
   std::uint64_t fingerprint = 0;  ///< a sum, so that the order of the seeds does not matter
   dht::testing::FaultCounts faults{};
   Coverage coverage{};
+  std::map<std::string, std::uint64_t> excuses{};  ///< how many seeds have used each
   std::vector<Outcome> failed{};
 };
+
+void print_counts(std::string_view title, const std::map<std::string, std::uint64_t>& counts) {
+  std::string text;
+  for (const auto& [name, count] : counts)
+    text += fmt::format("{} {} {}", text.empty() ? "" : ",", name, count);
+  if (!text.empty()) fmt::print("{}:{}\n", title, text);
+}
 
 class Campaign {
  public:
@@ -100,6 +110,8 @@ class Campaign {
     sums_.faults += outcome.faults;
     for (const auto& [name, count] : outcome.coverage)
       sums_.coverage[name] += count;
+    for (const std::string& name : outcome.excuses)
+      ++sums_.excuses[name];
     if (outcome.code == kClean) return;
     fmt::print("seed {}: {}\n", outcome.seed, outcome.reason);
     std::fflush(stdout);
@@ -135,10 +147,8 @@ class Campaign {
       faults += fmt::format(" {} {},", description.name, sums_.faults[description.fault]);
     faults.back() = '\n';
     fmt::print("faults:{}", faults);
-    std::string reached;
-    for (const auto& [name, count] : sums_.coverage)
-      reached += fmt::format("{} {} {}", reached.empty() ? "" : ",", name, count);
-    if (!reached.empty()) fmt::print("reached:{}\n", reached);
+    print_counts("reached", sums_.coverage);
+    print_counts("seeds with excuses", sums_.excuses);
     if (!missed_cases().empty()) fmt::print("failed: no seed has reached{}\n", missed_cases());
     fmt::print("failed: {} wrong answers, {} stalls, {} crashes\n", count(kWrongAnswer), count(kStall), count(kCrash));
   }

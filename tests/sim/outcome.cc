@@ -34,6 +34,7 @@ Outcome outcome_of(std::uint64_t seed, const Report& report) {
   outcome.fingerprint = report.fingerprint;
   outcome.faults = report.faults;
   outcome.coverage = report.coverage;
+  outcome.excuses = report.excuses;
   return outcome;
 }
 
@@ -45,6 +46,9 @@ std::string to_line(const Outcome& outcome) {
   line += fmt::format(" {}", outcome.coverage.size());
   for (const auto& [name, count] : outcome.coverage)
     line += fmt::format(" {} {}", name, count);
+  line += fmt::format(" {}", outcome.excuses.size());
+  for (const std::string& name : outcome.excuses)
+    line += " " + name;
   return line + " " + outcome.reason;
 }
 
@@ -61,6 +65,10 @@ std::optional<Outcome> from_line(std::string_view line) {
   in >> cases;
   for (std::string name; cases > 0 && in >> name; --cases)
     in >> outcome.coverage[name];
+  std::size_t excuses = 0;
+  in >> excuses;
+  for (std::string name; excuses > 0 && in >> name; --excuses)
+    outcome.excuses.insert(name);
   if (!in) return std::nullopt;
   in.get();
   std::getline(in, outcome.reason);

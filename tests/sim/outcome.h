@@ -7,6 +7,7 @@
 #include <functional>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -37,6 +38,7 @@ struct Outcome {
   std::uint64_t fingerprint = 0;
   dht::testing::FaultCounts faults{};
   Coverage coverage{};
+  std::set<std::string> excuses{};
 };
 
 ExitCode exit_code_of(dht::testing::Ending ending) noexcept;

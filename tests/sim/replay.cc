@@ -6,6 +6,7 @@
 #include <system_error>
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -18,6 +19,7 @@ ExitCode run(const Options& options, const Simulator& simulate) {
   const auto report = simulate(traced);
   fmt::print("{} operations, {:.3f} virtual seconds, fingerprint {:016x}\n", report.operations,
              std::chrono::duration<double>(report.virtual_time).count(), report.fingerprint);
+  if (!report.excuses.empty()) fmt::print("excuses: {}\n", fmt::join(report.excuses, ", "));
   if (report.ending == dht::testing::Ending::clean) {
     fmt::print("seed {}: clean\n", options.seed);
   } else {

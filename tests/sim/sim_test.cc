@@ -85,11 +85,13 @@ TEST_CASE("an outcome is written as a line and read back") {
                   .undecided = 1,
                   .virtual_us = 5'000'000};
   outcome.faults[Fault::pause] = 3;
+  outcome.excuses = {"false_notice", "forked_maps"};
   const auto read = sim::from_line(sim::to_line(outcome));
   REQUIRE(read);
   CHECK(sim::to_line(*read) == sim::to_line(outcome));
   CHECK(read->reason == outcome.reason);
   CHECK(read->faults[Fault::pause] == 3);
+  CHECK(read->excuses == outcome.excuses);
   CHECK_FALSE(sim::from_line("libdht: invariant broken: x"));
   CHECK_FALSE(sim::from_line("outcome 1 0"));
 }

@@ -31,6 +31,7 @@ if not many_threads_only
     files(
       'simulation/desk_test.cc',
       'simulation/endurance_test.cc',
+      'simulation/excuses_test.cc',
       'simulation/faults_test.cc',
       'simulation/partitioner_test.cc',
       'simulation/properties/answers_test.cc',

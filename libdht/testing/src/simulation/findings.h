@@ -1,5 +1,6 @@
 // Findings: what a simulation has found to be wrong. Only the first finding is kept, since it may have caused the
-// others. But a wrong answer replaces a stall, because it explains more.
+// others. But a wrong answer replaces a stall, because it explains more. An excuse without its cause is a finding, too
+// (excuses.h).
 //
 // Thread rule: one object, one thread.
 #pragma once
@@ -10,6 +11,8 @@
 #include <utility>
 
 #include <dht/testing/simulation.h>
+
+#include "excuses.h"
 
 namespace dht::testing::simulation {
 
@@ -35,14 +38,24 @@ class Findings {
     if (reason) add({Ending::wrong_answer, std::string(property), std::move(*reason), {}});
   }
 
-  /// A report with the first finding, if there is one, and nothing else.
+  void record(Cause cause) { excuses_.record(cause); }
+  bool has(Cause cause) const { return excuses_.has(cause); }
+  /// Call this wherever a check is waived. Adds a `wrong_answer` if the causes of `excuse` are not recorded yet.
+  void excuse(Excuse excuse) { add("excuses have causes", excuses_.use(excuse)); }
+
+  /// A report with the first finding, if there is one, and the excuses.
   SimulationReport report() const {
-    if (!first_) return {};
-    return {.ending = first_->ending, .property = first_->property, .reason = first_->reason, .detail = first_->detail};
+    if (!first_) return {.excuses = excuses_.used()};
+    return {.ending = first_->ending,
+            .property = first_->property,
+            .reason = first_->reason,
+            .detail = first_->detail,
+            .excuses = excuses_.used()};
   }
 
  private:
   std::optional<Finding> first_;
+  Excuses excuses_;
 };
 
 }  // namespace dht::testing::simulation

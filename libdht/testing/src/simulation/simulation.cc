@@ -155,7 +155,8 @@ class Run {
 };
 
 SimulationReport simulate_chaos(const SimulationOptions& options, bool has_default_sizes) {
-  if (const SimulationReport founding = simulate_founding(options); founding.ending != Ending::clean) return founding;
+  SimulationReport founding = simulate_founding(options);
+  if (founding.ending != Ending::clean) return founding;
   Dice dice(options.seed);
   Setting setting = draw_setting(dice, options.faults, options.nodes, has_default_sizes);
   setting.group_commit = setting.durable && Dice(options.seed ^ (std::uint64_t{1} << 63U)).percent(kGroupCommitPercent);
@@ -163,7 +164,9 @@ SimulationReport simulate_chaos(const SimulationOptions& options, bool has_defau
   setting.has_tcp_backoff = draws_tcp_backoff(options.seed);
   setting.is_upgraded = dice.percent(kUpgradedPercent);
   if (options.trace) options.trace(describe(setting));
-  return Run(options, dice, setting).run();
+  SimulationReport report = Run(options, dice, setting).run();
+  report.excuses.merge(founding.excuses);
+  return report;
 }
 
 SimulationReport simulate_any_kind(const SimulationOptions& options) {

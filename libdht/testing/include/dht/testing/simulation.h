@@ -48,6 +48,7 @@
 //   one process          of two processes with copies of one directory, the second never serves while the first does
 //   suspect copies wait  before `return_patience` no partition continues without a holder that has all its writes
 //   progress             after the faults the cluster comes to rest, and every operation on every member succeeds
+//   excuses have causes  a check is waived only after an explicit option, a person's force or a broken assumption
 //
 // Every kind of run also has transactions over several partitions, beside plain operations on the same keys. Some chaos
 // runs begin with a protocol version that has no such transactions, and raise it. The properties:
@@ -188,6 +189,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 
@@ -269,6 +271,7 @@ struct SimulationReport {
   std::uint64_t fingerprint = 0;   ///< a hash of all histories; the same for equal runs
   std::uint64_t backup_reads = 0;  ///< the gets among `operations` that a backup has answered
   TransactionCounts transactions{};
+  std::set<std::string> excuses{};  ///< the names of the excuses with which the run has waived checks
 };
 
 SimulationReport simulate(const SimulationOptions& options);
