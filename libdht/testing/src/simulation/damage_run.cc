@@ -62,7 +62,8 @@ class DamageRun {
     for (std::size_t faults = has_other_faults ? dice_.between(1, 4) : 0; faults > 0; --faults)
       inject_fault();
     network_.heal();
-    operate(has_other_faults || plan_.setting.node.replicas == 1);
+    if (plan_.setting.node.replicas == 1) findings_.record(Cause::single_copy);
+    operate();
     clients_.stop();
     if (findings_.empty()) check_data();
     for (const std::size_t place : world_.running())
@@ -97,6 +98,7 @@ class DamageRun {
     const std::size_t place = dice_.pick(holders);
     trace_.line("fault: a bit of {} in partition {} flips on {}", flip.key, flip.partition, world_.name(place));
     world_.cluster().disk(place).flip_bit({world_.home(), flip.partition}, flip.key);
+    findings_.record(Cause::flipped_bit);
     flips_[place] = flip;
   }
 
@@ -108,6 +110,7 @@ class DamageRun {
   }
 
   void inject_fault() {
+    findings_.record(Cause::absent_copies);
     if (dice_.percent(50)) node(any_member()).verify();
     world_.cluster().run_for(dice_.any_scale(plan_.lease() / 100, plan_.lease() * 2));
     if (dice_.percent(50)) {
@@ -124,7 +127,7 @@ class DamageRun {
   }
 
   /// Follows the status until the cluster is whole, or only damaged last copies are left.
-  void operate(bool may_have_last_copy) {
+  void operate() {
     std::string obstacle;
     int quiet_leases = 0;
     int last_copy_leases = 0;
@@ -140,7 +143,10 @@ class DamageRun {
         return check_no_flip_is_left();
       const auto is_last = [](const CopyFault& fault) { return fault.stage == CopyFault::Stage::last_copy; };
       last_copy_leases = std::ranges::any_of(status.copy_faults, is_last) ? last_copy_leases + 1 : 0;
-      if (may_have_last_copy && last_copy_leases == kLastCopyLeases) return lower_minimum();
+      if (last_copy_leases == kLastCopyLeases) {
+        findings_.excuse(Excuse::damaged_last_copy);
+        return lower_minimum();
+      }
       if (std::ranges::any_of(status.copy_faults, [this](const CopyFault& fault) { return follow(fault); }))
         world_.cluster().run_for(plan_.lease());
     }

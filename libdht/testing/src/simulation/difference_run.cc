@@ -89,6 +89,7 @@ class DifferenceRun {
         cluster_.table(0).put(key, std::string(kRight));
     }
     trace_.line("fault: node{} gets wrong values in {} partitions; writes: {}", culprit_, keys_.size(), has_writes_);
+    findings_.record(Cause::faulty_memory);
     cluster_.stop(culprit_);
     auto entries = cluster_.disk(culprit_).entries();
     ManualScheduler scheduler(cluster_.timeline(), 1);
@@ -113,6 +114,7 @@ class DifferenceRun {
     const ClusterMapPtr map = any_status().map;
     std::erase_if(keys_, [&](const auto& item) { return !map->partitions[item.first].is_held_by(culprit_id_); });
     trace_.line("the difference is known");
+    is_detected_ = true;
     known_since_ = now();
   }
 
@@ -140,10 +142,15 @@ class DifferenceRun {
     }
   }
 
+  void note_failure(std::size_t victim) {
+    findings_.record(Cause::absent_copies);
+    failed_.insert(cluster_.node(victim).id());
+  }
+
   void restart(const std::vector<std::size_t>& victims, Duration downtime) {
     for (const std::size_t victim : victims) {
       trace_.line("fault: node{} crashes", victim);
-      failed_.insert(cluster_.node(victim).id());
+      note_failure(victim);
       cluster_.crash(victim, dice_.percent(50) ? MemoryNetwork::Crash::process : MemoryNetwork::Crash::machine);
     }
     use_for(downtime);
@@ -153,7 +160,7 @@ class DifferenceRun {
 
   void pause(std::size_t victim, Duration duration) {
     trace_.line("fault: node{} pauses", victim);
-    failed_.insert(cluster_.node(victim).id());
+    note_failure(victim);
     cluster_.pause(victim);
     use_for(duration);
     cluster_.resume(victim);
@@ -169,6 +176,7 @@ class DifferenceRun {
   void drain_several(Duration downtime) {
     std::vector<std::size_t> victims = members_;
     if (dice_.percent(50)) std::erase_if(victims, [this](std::size_t) { return dice_.percent(50); });
+    findings_.record(Cause::absent_copies);
     known_since_.reset();
     std::vector<std::pair<std::size_t, PendingStatus>> drains;
     for (const std::size_t victim : victims) {
@@ -263,11 +271,14 @@ class DifferenceRun {
     if (has_writes_ && dice_.percent(50))
       return static_cast<void>(cluster_.table(member).put(key + "neighbour", "", [](std::error_code, const auto&) {}));
     ++reads_;
-    cluster_.table(member).get(key, [this, member, partition = partition, began = now()](
+    cluster_.table(member).get(key, [this, member, partition = partition, began = now(), was_detected = is_detected_](
                                         std::error_code error, const std::optional<Entry>& entry) {
-      if (error || (entry && entry->value.view() == kRight) || !known_since_ || began < *known_since_) return;
-      const auto excuse = took_over_at_.find(partition);
-      if (excuse != took_over_at_.end() && began < excuse->second + kLease) return;
+      if (error || (entry && entry->value.view() == kRight)) return;
+      if (!was_detected) return findings_.excuse(Excuse::undetected_wrong_value);
+      const auto takeover = took_over_at_.find(partition);
+      const bool follows_takeover = takeover != took_over_at_.end() && began < takeover->second + kLease;
+      if (!known_since_ || began < *known_since_ || follows_takeover)
+        return findings_.excuse(Excuse::known_wrong_value);
       findings_.add("no wrong value", fmt::format("node{} reads a wrong value of partition {}", member, partition));
     });
   }
@@ -327,7 +338,8 @@ class DifferenceRun {
   std::map<PartitionId, Instant> took_over_at_;
   std::map<PartitionId, std::string> keys_;  ///< the keys with a wrong value
   std::vector<std::size_t> members_;
-  std::set<NodeId> failed_;  ///< the members that the present fault has hit
+  std::set<NodeId> failed_;   ///< the members that the present fault has hit
+  bool is_detected_ = false;  ///< the first scrub has found the difference
   std::size_t culprit_ = 0;
   NodeId culprit_id_;
   ClusterMapPtr culprit_map_;

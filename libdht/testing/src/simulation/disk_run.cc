@@ -57,13 +57,13 @@ class DiskRun {
     await("progress", "a request is not answered", [this] { return !recorder_.answers().unanswered(); });
     if (findings_.empty()) clients_.read_all_keys(storage_watch_);
     if (findings_.empty()) findings_.add("equal copies", difference_of_copies(world_, storage_watch_));
-    if (has_notice_ && !is_anybody_late_ && !has_operator_acted_)
-      findings_.add("no false notice", "possible_loss is set, although all members have returned in time");
+    if (has_notice_) judge_notice();
     const ClusterMapPtr last_map = world_.newest_map();
     for (const std::size_t place : world_.running())
       world_.stop(place);
     judge_answers(recorder_);
-    const bool may_lose = has_forgotten_ && is_anybody_late_ && has_notice_;
+    const bool may_lose = findings_.has(Cause::old_disk_state) && findings_.has(Cause::long_absence) && has_notice_;
+    if (may_lose) findings_.excuse(Excuse::loss_after_patience);
     const auto is_declared_lost = [&](std::string_view key) {
       return may_lose && last_map && last_map->partitions[world_.partitions().of(key)].floor != 0;
     };
@@ -118,7 +118,7 @@ class DiskRun {
       if (disk().synced_state(kNodeRecord) != earlier.synced_state(kNodeRecord)) plan_witnesses(running, earlier);
       trace_.line("fault: the disk of {} returns to an earlier state", world_.name(bad_));
       disk().copy_from(earlier);
-      has_forgotten_ = true;
+      findings_.record(Cause::old_disk_state);
       forgotten_at_ = world_.timeline().now();
     } else if (accident == Accident::unreadable) {
       trace_.line("fault: the disk of {} becomes unreadable", world_.name(bad_));
@@ -138,15 +138,23 @@ class DiskRun {
       witness_ = best_informed_of(places);
       return;
     }
+    findings_.record(Cause::absent_witnesses);
     const Revision remembered = stored_revision(earlier);
     for (const std::size_t place : places) {
       const Revision revision = stored_revision(world_.cluster().disk(place));
       if (place != bad_ && revision > remembered) old_chain_[place] = revision;
     }
     observer_.on_fork([this](Revision revision) {
+      findings_.excuse(Excuse::forked_maps);
       trace_.line("the chain of maps forks at revision {}", revision);
       fork_ = revision;
     });
+  }
+
+  void judge_notice() {
+    if (findings_.has(Cause::long_absence) || findings_.has(Cause::forced_forget))
+      return findings_.excuse(Excuse::false_notice);
+    findings_.add("no false notice", "possible_loss is set, although all members have returned in time");
   }
 
   /// Writes may be lost. But each member that has a map of the old chain on its disk must be named, and kept apart.
@@ -250,7 +258,6 @@ class DiskRun {
 
   void boot(bool is_first) {
     const bool is_slow = dice_.percent(25);
-    is_anybody_late_ = is_anybody_late_ || is_slow;
     std::multimap<Duration, std::size_t> boots;
     for (const std::size_t place : world_.all(Standing::gone)) {
       const bool is_prompt = place == witness_ || dice_.percent(place == bad_ ? 80 : 50);
@@ -258,6 +265,7 @@ class DiskRun {
       Duration at = is_prompt ? soon : dice_.between(Duration{0}, is_slow ? patience() * 2 : patience() / 2);
       if (is_first && !old_chain_.empty())
         at = old_chain_.contains(place) ? dice_.between(plan_.lease(), patience() / 2) : Duration{0};
+      if (at > patience() / 2) findings_.record(Cause::long_absence);
       boots.emplace(at, place);
     }
     Duration now{0};
@@ -374,7 +382,7 @@ class DiskRun {
       if (warning.kind != Warning::Kind::last_copy_down || warning.node != first_id_ || world_.id(bad_) == first_id_)
         continue;
       trace_.line("the operator follows this: {}", describe(warning, *world_.newest_map()));
-      has_operator_acted_ = true;
+      findings_.record(Cause::forced_forget);
       const PendingStatus forget = world_.cluster().force_forget(other, world_.name(bad_));
       world_.cluster().run_until([&] { return forget.is_done(); });
       if (forget.status() || !disk().replacement().is_unreadable) return;
@@ -401,10 +409,7 @@ class DiskRun {
   std::map<std::size_t, Revision> old_chain_;  ///< by place: a stored map that the bad disk has forgotten
   std::optional<Revision> fork_;
   bool may_need_operator_ = false;  ///< not if the only outage was an orderly stop of all members
-  bool has_operator_acted_ = false;
-  bool has_forgotten_ = false;
   Instant forgotten_at_{};
-  bool is_anybody_late_ = false;
   bool has_notice_ = false;
 };
 

@@ -39,8 +39,10 @@ ExcuseRule rule_of(Excuse excuse) {
       return {.name = "forked_maps", .all_of = {old_disk_state, absent_witnesses}};
     case Excuse::damaged_last_copy:
       return {.name = "damaged_last_copy", .all_of = {flipped_bit}, .one_of = {single_copy, absent_copies}};
-    case Excuse::wrong_value:
-      return {.name = "wrong_value", .all_of = {faulty_memory, absent_copies}};
+    case Excuse::undetected_wrong_value:
+      return {.name = "undetected_wrong_value", .all_of = {faulty_memory}};
+    case Excuse::known_wrong_value:
+      return {.name = "known_wrong_value", .all_of = {faulty_memory, absent_copies}};
     case Excuse::answers_beside_clones:
       return {.name = "answers_beside_clones", .all_of = {cloned_directory}};
     case Excuse::answers_after_removal:
@@ -52,7 +54,7 @@ ExcuseRule rule_of(Excuse excuse) {
     case Excuse::shifted_expiry:
       return {.name = "shifted_expiry", .all_of = {wrong_wall_clock}};
     case Excuse::unserved_partition:
-      return {.name = "unserved_partition", .one_of = {single_copy, absent_copies}};
+      return {.name = "unserved_partition", .all_of = {single_copy}};
     case Excuse::unreached_cluster:
       return {.name = "unreached_cluster", .all_of = {lost_addresses}};
   }

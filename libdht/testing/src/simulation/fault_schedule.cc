@@ -22,6 +22,7 @@ FaultSchedule::FaultSchedule(World& world, Findings& findings, Lifecycle& lifecy
                              const CrashLimits& crash_limits, const Setting& setting, const Trace& trace,
                              std::uint64_t seed)
     : world_(world),
+      findings_(findings),
       lifecycle_(lifecycle),
       operator_(an_operator),
       setting_(setting),
@@ -142,6 +143,7 @@ bool FaultSchedule::inject(Fault fault) {
     case Fault::drift:
       return processes_.drift();
     case Fault::wall_clock:
+      findings_.record(Cause::wrong_wall_clock);
       return processes_.set_wall_clock();
     case Fault::pause:
       return processes_.pause();

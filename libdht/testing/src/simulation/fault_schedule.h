@@ -53,6 +53,7 @@ class FaultSchedule {
   bool leave();
 
   World& world_;
+  Findings& findings_;
   Lifecycle& lifecycle_;
   Operator& operator_;
   const Setting setting_;

@@ -81,7 +81,7 @@ bool Healing::lose_zone() {
   const ClusterMapPtr at_rest = world_.newest_map();
   for (const std::string& key : workload_.home_keys())
     use(dice_.pick(world_.running()), key, {.kind = Operation::Kind::put, .value = "before the loss"},
-        /*may_repeat=*/true);
+        /*may_repeat=*/world_.has_ended_a_process());
   if (!run_until([] { return false; }, *setting_.node.lease * 2)) return false;
   if (restlessness() || *world_.newest_map() != *at_rest) return false;
 
@@ -221,7 +221,10 @@ void Healing::await_ends() {
   // The clock of a member is at most a twentieth slow. A grace lasts for two leases.
   Duration patience = kLongestTtl + kLongestTtl / 20 + *setting_.node.lease * 2 + kEndsLate;
   patience += setting_.node.join_step_timeout;  // a joining node's entries end later by the time of one call
-  if (lifecycle_.has_lost_time()) patience += kWallClocksApart;
+  if (lifecycle_.has_lost_time() && recorder_.findings().has(Cause::wrong_wall_clock)) {
+    recorder_.findings().excuse(Excuse::shifted_expiry);
+    patience += kWallClocksApart;
+  }
   const Instant limit = world_.timeline().now() + patience;
   auto left = entry_that_ends(world_, storage_watch_);
   while (left && world_.timeline().now() < limit && run_until([] { return false; }, kGlance * 4))

@@ -219,8 +219,10 @@ void Lifecycle::begin_anew(std::size_t place) {
 void Lifecycle::crash(std::size_t place, MemoryNetwork::Crash kind) {
   pack_up(place);
   // Losses follows only the home cluster. A lone node may lose its last writes, too, so its client takes new keys.
-  if (skips_syncs_ && kind == MemoryNetwork::Crash::machine && world_.standing(place) != Standing::member)
+  if (skips_syncs_ && kind == MemoryNetwork::Crash::machine && world_.standing(place) != Standing::member) {
+    recorder_.findings().excuse(Excuse::loss_without_syncs);
     workload_.end_stay(place);
+  }
   world_.crash(place, kind);
 }
 
@@ -264,6 +266,7 @@ void Lifecycle::note_lost_time(std::size_t place) {
     return other != place && world_.is_at_home(other) && world_.cluster().node(other).is_ready();
   });
   has_lost_time_ = has_lost_time_ || !is_known;
+  static_assert(kLongestTtl <= std::chrono::seconds(1), "with right clocks, entries end at most one second early");
   recorder_.ledger().allow_ends(world_.timeline().now(),
                                 [&](std::string_view key) { return !is_known || Workload::is_luggage(key); });
   const ClusterMapPtr map = world_.newest_map();
@@ -271,6 +274,8 @@ void Lifecycle::note_lost_time(std::size_t place) {
   // The only voter leads again by its own wall clock. Until their leases end, the others write by the former time.
   has_lost_time_ = true;
   planned_.after(2 * lease_, [this, since = world_.timeline().now()] {
+    if (!recorder_.findings().has(Cause::wrong_wall_clock)) return;
+    recorder_.findings().excuse(Excuse::shifted_expiry);
     recorder_.ledger().allow_ends(since, [](std::string_view) { return true; });
   });
 }

@@ -24,8 +24,11 @@ void LivenessWatch::on_fault(InjectedFault fault, const ClusterMap& map) {
   outage_leases_ = sickness().suspects.contains(map.leader) ? kOutageLeasesOfLeader
                    : plan_.fault == FrozenFault::dead_loop  ? kOutageLeasesOfDeadLoop
                                                             : kOutageLeases;
+  if (plan_.setting.node.replicas == 1U) findings_.record(Cause::single_copy);
   for (PartitionId partition = 0; partition < map.partitions.size(); ++partition) {
-    if (usable_copies(map, map.partitions[partition], sickness()) == 0) excused_.insert(partition);
+    if (usable_copies(map, map.partitions[partition], sickness()) != 0) continue;
+    findings_.excuse(Excuse::unserved_partition);
+    excused_.insert(partition);
   }
 }
 

@@ -47,7 +47,8 @@ void LongOutage::run(const Setting& setting) {
   for (const std::size_t place : places)
     lifecycle_.restart(place);
   check(kExpiredInOutage, /*must_exist=*/false);
-  if (!setting.faults.contains(Fault::unsynced)) check(kOutlastsOutage, /*must_exist=*/true);
+  if (setting.faults.contains(Fault::unsynced)) return findings_.excuse(Excuse::loss_without_syncs);
+  check(kOutlastsOutage, /*must_exist=*/true);
 }
 
 void LongOutage::check(std::string_view key, bool must_exist) {

@@ -17,6 +17,7 @@ constexpr std::size_t kPutsOnTheirWay = 2;
 void Losses::give_up(std::string_view name) {
   World& world = recorder_.world();
   const ClusterMapPtr map = world.newest_map();
+  recorder_.findings().record(Cause::forced_forget);
   for (const NodeRecord& node : map->nodes) {
     if (node.name != name) continue;
     // Note the copies at each command: an earlier command may have been refused.
@@ -55,12 +56,21 @@ Losses::GivenUp Losses::word(const std::vector<std::size_t>& places) const {
 void Losses::follow(const ClusterMapPtr& map, const std::set<std::string>& keys,
                     const std::set<std::string>& arriving) {
   const ClusterMapPtr before = std::exchange(map_, map);
+  if (map->copies.minimum == 1) recorder_.findings().record(Cause::minimum_of_one);
   if (!before) return follow_holders(*map);
   std::map<PartitionId, const GivenUp*> losses;
   std::optional<GivenUp> power_cut;
   const Instant since = std::exchange(last_map_at_, recorder_.world().timeline().now());
   for (PartitionId partition = 0; partition < map->partitions.size(); ++partition) {
-    if (const GivenUp* const loss = loss_between(*before, *map, partition)) losses.emplace(partition, loss);
+    if (const GivenUp* const loss = loss_between(*before, *map, partition)) {
+      has_declared_any_ = true;
+      const std::optional<Excuse> excuse =
+          map->former.empty() ? excuse_of_forget(partition) : Excuse::loss_after_recovery;
+      if (excuse) {
+        recorder_.findings().excuse(*excuse);
+        losses.emplace(partition, loss);
+      }
+    }
     const PartitionRecord& was = before->partitions[partition];
     if (!setting_.faults.contains(Fault::unsynced) || map->partitions[partition].floor == was.floor) continue;
     if (map->revision == before->revision + 1) judge_unsynced_loss(was, partition);
@@ -70,11 +80,12 @@ void Losses::follow(const ClusterMapPtr& map, const std::set<std::string>& keys,
       for (const auto& [place, entries] : storage_watch_.after_power_cut())
         power_cut->rooms.push_back(entries);
     }
+    has_declared_any_ = true;
+    recorder_.findings().excuse(Excuse::loss_without_syncs);
     losses.emplace(partition, &*power_cut);
   }
   for (const auto& [partition, loss] : losses)
     lost_.insert(partition);
-  if (map->former.empty()) std::erase_if(losses, [this](const auto& item) { return !may_lose_entries(item.first); });
   follow_holders(*map);
   if (losses.empty()) return;
   for (const auto& [partition, loss] : losses)
@@ -124,11 +135,16 @@ bool Losses::has_lost_data(NodeId member) const {
   return given_up_.contains(member) || removed_.contains(member) || !recorder_.world().has_data(member);
 }
 
-bool Losses::may_lose_entries(PartitionId partition) const {
-  if (holders_.empty()) return true;
+std::optional<Excuse> Losses::excuse_of_forget(PartitionId partition) {
+  if (holders_.empty()) return Excuse::loss_after_forget;
   const Holders& holders = holders_[partition];
-  return std::cmp_greater_equal(
-      std::ranges::count_if(holders.nodes, [this](NodeId node) { return has_lost_data(node); }), holders.minimum);
+  const auto lost = std::ranges::count_if(holders.nodes, [this](NodeId node) { return has_lost_data(node); });
+  if (std::cmp_greater_equal(lost, holders.minimum)) {
+    if (holders.minimum > 1) recorder_.findings().record(Cause::lost_copies);
+    return Excuse::loss_after_forget;
+  }
+  if (lost > 0 && holders.may_lack_joined_entries) return Excuse::loss_beside_join;
+  return std::nullopt;
 }
 
 void Losses::follow_holders(const ClusterMap& map) {
@@ -143,8 +159,9 @@ void Losses::follow_holders(const ClusterMap& map) {
     if (!map.is_short(record) && std::ranges::none_of(now, [this](NodeId node) { return has_lost_data(node); }))
       holders = {.minimum = map.copies.minimum};
     holders.nodes.merge(now);
+    holders.minimum = std::min(holders.minimum, map.copies.minimum);
     // The entries of a joining node are safe only when the partition has all its holders.
-    holders.minimum = has_joiner && map.is_short(record) ? 1 : std::min(holders.minimum, map.copies.minimum);
+    if (has_joiner && map.is_short(record)) holders.may_lack_joined_entries = true;
   }
 }
 

@@ -50,6 +50,8 @@ class Losses {
   /// True if the partition may have lost entries since the start.
   bool has_lost(PartitionId partition) const { return lost_.contains(partition); }
   bool has_lost_any() const noexcept { return !lost_.empty(); }
+  /// True if a map has declared a loss, even one that the minimum of copies rules out.
+  bool has_declared_any() const noexcept { return has_declared_any_; }
   /// `listener` gets each loss from within `follow`.
   void on_loss(Function<void(const Loss&)> listener) { on_loss_ = std::move(listener); }
 
@@ -62,11 +64,13 @@ class Losses {
   /// The holders of a partition since it last had the minimum of holders, all with their data.
   struct Holders {
     std::set<NodeId> nodes{};
-    std::uint32_t minimum = 1;  ///< the lowest since then
+    std::uint32_t minimum = 1;             ///< the lowest since then
+    bool may_lack_joined_entries = false;  ///< a node was joining while the partition was short
   };
 
   bool has_lost_data(NodeId member) const;
-  bool may_lose_entries(PartitionId partition) const;
+  /// Why the partition may lose entries to a forced `forget`. Nullopt if the minimum of copies rules that out.
+  std::optional<Excuse> excuse_of_forget(PartitionId partition);
   void follow_holders(const ClusterMap& map);
   GivenUp word(const std::vector<std::size_t>& places) const;
   GivenUp word_of_all() const;
@@ -83,6 +87,7 @@ class Losses {
   Instant last_map_at_ = began_;
   ClusterMapPtr map_;
   std::set<PartitionId> lost_;  ///< partitions that may have lost entries
+  bool has_declared_any_ = false;
   Function<void(const Loss&)> on_loss_ = [](const Loss&) {};
   std::map<NodeId, GivenUp> given_up_;
   std::set<NodeId> removed_;

@@ -64,7 +64,10 @@ bool MemberClient::end(const Call& call, std::error_code error) {
   World& world = recorder_.world();
   const bool is_elsewhere = world.do_leavers_serve() && call.place != kRemote && world.is_running(call.place) &&
                             !world.is_at_home(call.place);
-  if (is_elsewhere && !error) is_spoiled_ = true;
+  if (is_elsewhere && !error) {
+    recorder_.findings().excuse(Excuse::answers_after_removal);
+    is_spoiled_ = true;
+  }
   return !error && !is_elsewhere;
 }
 

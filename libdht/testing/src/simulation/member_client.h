@@ -61,6 +61,7 @@ class MemberClient {
   OperationRecorder& recorder_;
   Dice dice_;
   const std::chrono::milliseconds deadline_;
+  const Losses& losses_;
 
  private:
   struct Suspicion {
@@ -71,7 +72,6 @@ class MemberClient {
 
   void rest();
 
-  const Losses& losses_;
   Duration rest_;
   ManualScheduler scheduler_;
   std::unique_ptr<Scheduler::Timer> next_;

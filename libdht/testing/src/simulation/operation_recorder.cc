@@ -95,6 +95,7 @@ void OperationRecorder::close(Open& open, std::error_code error) {
   findings_.add("lawful answers", unlawful(open.operation, error));
   open.operation.outcome = outcome_of(open.operation.kind, error);
   if (is_from_elsewhere(open)) {
+    findings_.excuse(Excuse::answers_after_removal);
     open.operation.outcome = Operation::Outcome::unknown;
     open.operation.version = 0;
     open.operation.existed.reset();

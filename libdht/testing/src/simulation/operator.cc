@@ -100,6 +100,7 @@ void Operator::guide_lost() {
     // Prefer members that serve: others may be as lost as this one.
     std::vector<std::size_t> serving = others;
     std::erase_if(serving, [&](std::size_t other) { return !world.cluster().node(other).is_ready(); });
+    if (std::ranges::any_of(serving, is_found)) continue;  // the node must return by itself
     if (!serving.empty()) others = std::move(serving);
     // Keep members that this node does not find: a majority may need them. But a member that does not know this node
     // may have left, so keep it only if this node finds nobody.
@@ -107,7 +108,10 @@ void Operator::guide_lost() {
     std::erase_if(others, [&](std::size_t other) {
       return is_found(other) || (finds_any && world.cluster().node(other).map()->find(world.id(place)) == nullptr);
     });
-    if (!others.empty()) lifecycle_.guide(place, dice_.pick(others));
+    if (others.empty()) continue;
+    recorder_.findings().record(Cause::lost_addresses);
+    recorder_.findings().excuse(Excuse::unreached_cluster);
+    lifecycle_.guide(place, dice_.pick(others));
   }
 }
 
@@ -136,6 +140,7 @@ void Operator::recover_if_lost() {
   if (survivors.empty()) return;
   const std::size_t place = dice_.pick(survivors);
   trace_.line("an operator recovers the cluster by force, at {}", world.name(place));
+  recorder_.findings().record(Cause::forced_recovery);
   losses_.accept_stale_copies();
   is_recovering_ = true;
   const HandlerCalls::Ticket ticket = recorder_.answers().ask(fmt::format("recovery at {}", world.name(place)));

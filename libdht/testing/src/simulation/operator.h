@@ -34,7 +34,7 @@ class Operator {
   bool change_copies(std::uint32_t least_minimum);
   /// Lowers the minimum of copies if too few nodes are left for it.
   void fit_minimum();
-  /// If a member has long had no lease, tells it the address of another member that it does not find.
+  /// If a member has long had no lease, and knows no address of a serving member, tells it an address that it lacks.
   void guide_lost();
   /// Takes each new map of the home cluster.
   void learn(const ClusterMap& map) { recoveries_ = std::max(recoveries_, map.former.size()); }

@@ -52,7 +52,9 @@ void PubSubClient::publish(const Endpoint& at) {
                     [this, number, call = begin(at.place, "publication"), was_split = is_split(),
                      alive = std::weak_ptr(lifetime_)](std::error_code error, std::uint64_t /*receivers*/) {
                       if (alive.expired()) return;
-                      const bool is_for_home = end(call, error) && !was_split && !is_split();
+                      const bool may_stray = was_split || is_split();
+                      if (may_stray) recorder_.findings().excuse(Excuse::message_to_former_cluster);
+                      const bool is_for_home = end(call, error) && !may_stray;
                       if (error || is_for_home) messages_.answer(number, outcome_of(Operation::Kind::put, error));
                     });
 }

@@ -368,6 +368,7 @@ class RequestRun : StagedRun {
   }
 
   /// A drained node in memory loses its copies, as in a crash. After another member's fault these may be the last ones.
+  /// With a minimum of two copies a former backup has all writes, so nothing may be lost.
   void accept_loss_of_last_copies() {
     const ClusterMapPtr map = cluster_.node(host_).map();
     const auto is_lost = [this](const PartitionRecord& record) {
@@ -377,6 +378,10 @@ class RequestRun : StagedRun {
     const std::string name = map->find(std::exchange(ended_with_copies_, {}))->name;
     const Instant asked_at = cluster_.timeline().now();
     repeat("a forced removal", [&] { return cluster_.force_forget(host_, name); });
+    findings_.record(Cause::forced_forget);
+    if (map->copies.minimum > 1) return;
+    findings_.record(Cause::minimum_of_one);
+    findings_.excuse(Excuse::loss_after_forget);
     transactions_.rounds().excuse(asked_at, cluster_.timeline().now());
     acknowledged_.clear();
     change_table();

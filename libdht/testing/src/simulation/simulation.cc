@@ -88,6 +88,8 @@ class Run {
   Run& operator=(const Run&) = delete;
 
   SimulationReport run() {
+    if (world_.do_leavers_serve()) findings_.record(Cause::leavers_serve);
+    if (setting_.faults.contains(Fault::unsynced)) findings_.record(Cause::no_syncs);
     observer_.on_new_map([this](const ClusterMapPtr& map) {
       operator_.learn(*map);
       losses_.follow(map, workload_.home_keys(), workload_.arriving_keys());

@@ -39,6 +39,8 @@ WatchClient::WatchClient(OperationRecorder& recorder, const Losses& losses, cons
       roaming_(std::make_shared<WatchObserver>(recorder, nullptr, setting.rest * 16, dice_.roll())),
       snapshots_(std::make_shared<SnapshotObserver>(recorder.world(), dice_.roll(),
                                                     [this](const WatchedView& view) { check_snapshot(view); })) {
+  for (std::size_t place = 0; place < recorder.world().size(); ++place)
+    seeds_.push_back(recorder.world().cluster().address(place));
   set_rest(setting.rest / 2);
   mirror_.emplace(remote, std::string(kWatchedPrefix), MirrorOptions{.waits_for_entries = false});
   steady_->start();
@@ -84,6 +86,13 @@ void WatchClient::check_snapshot(const WatchedView& snapshot) {
                       later->count, missing->key, missing->count));
 }
 
+bool WatchClient::has_member_at_a_seed() {
+  World& world = recorder_.world();
+  return std::ranges::any_of(world.all(Standing::member), [&](std::size_t place) {
+    return std::ranges::count(seeds_, world.cluster().address(place)) != 0;
+  });
+}
+
 void WatchClient::check_at_rest(Table& table) {
   snapshots_->stop();
   const auto expected = lasting_versions(table.entries(kWatchedPrefix));
@@ -100,15 +109,19 @@ void WatchClient::check_at_rest(Table& table) {
       cluster.run_for(std::chrono::milliseconds(20));
   };
   await_watches();
-  // All members that the dht::Client knows may have gone, or moved to other addresses.
   std::error_code remote_error;
   remote_.get(kWatchedLeft, {}, remote_error);
   await_watches();  // a watch that was equal by chance may have been reset during the get
-  const bool is_excused = remote_error && lasting_versions(roaming_->view().entries()) == expected;
-  if (const auto who = outdated(); who && !is_excused)
+  const bool is_client_lost = remote_error && !has_member_at_a_seed();
+  if (is_client_lost && lasting_versions(roaming_->view().entries()) == expected) {
+    recorder_.findings().record(Cause::lost_addresses);
+    recorder_.findings().excuse(Excuse::unreached_cluster);
+  } else if (const auto who = outdated()) {
     recorder_.findings().add("equal mirrors", "at rest " + *who + " differs from the table");
+  }
   // A restarted node has its entries, but not its journal.
-  if (!is_durable_ && steady_->resets() != 0)
+  const bool may_reset = (is_durable_ && recorder_.world().has_ended_a_process()) || losses_.has_declared_any();
+  if (!may_reset && steady_->resets() != 0)
     suspect("no needless reset", {}, "a watch was reset, although no node was restarted and no entry was lost");
   mirror_.reset();
   steady_.reset();

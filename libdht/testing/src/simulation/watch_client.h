@@ -34,9 +34,11 @@ class WatchClient final : public MemberClient {
   };
 
   void act(std::size_t place) override;
+  bool has_member_at_a_seed();
   void check_snapshot(const WatchedView& snapshot);
 
   Table& remote_;
+  std::vector<Address> seeds_;  ///< of `remote_`
   const bool is_durable_;
   std::vector<Increment> acknowledged_;  ///< each began after the answer to the one before
   std::shared_ptr<WatchObserver> steady_;

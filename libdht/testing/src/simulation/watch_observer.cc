@@ -79,12 +79,13 @@ void WatchObserver::check(const WatchEvent& event) {
   const bool may_go_back = may_repeat_ && repeated_.insert(event.key).second;
   if (event.kind == erase && !is_known && !may_go_back)
     complain(fmt::format("a watch has erased {}, which it did not have", event.key));
-  // A node that was given up may bring any value back.
-  if (event.kind == erase || !event.key.starts_with(kWatchedCounters) || event.cause == ChangeCause::join) return;
+  if (event.kind == erase || !event.key.starts_with(kWatchedCounters)) return;
   const std::int64_t before = view_.count_of(event.key);
   const std::int64_t count = std::stoll(event.entry.value);
-  if (count > before + 1 || (count <= before && !may_go_back))
-    complain(fmt::format("a watch has delivered {} = {} after {}, without a reset", event.key, count, before));
+  if (count == before + 1 || (count <= before && may_go_back)) return;
+  // A node that was given up may bring any value back.
+  if (event.cause == ChangeCause::join) return recorder_.findings().excuse(Excuse::returned_entry);
+  complain(fmt::format("a watch has delivered {} = {} after {}, without a reset", event.key, count, before));
 }
 
 void WatchObserver::complain(std::string reason) {

@@ -1,5 +1,6 @@
 #include "world.h"
 
+#include <algorithm>
 #include <array>
 #include <tuple>
 #include <utility>
@@ -98,6 +99,10 @@ ProcessHook World::listening(const Setting& setting, ProcessHook hook) {
     return std::make_shared<std::array<std::shared_ptr<void>, 4>>(
         std::array{backoff, loops, hook(process), partitions_.learn_from(process)});
   };
+}
+
+bool World::has_ended_a_process() const {
+  return std::ranges::any_of(places_, [](const Place& place) { return place.incarnation != 0; });
 }
 
 std::vector<std::size_t> World::all(Standing standing) const {

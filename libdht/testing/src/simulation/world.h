@@ -50,6 +50,7 @@ class World {
   void set_standing(std::size_t i, Standing standing) { places_[i].standing = standing; }
   /// Counts the processes at this place, so that tasks for one process do not touch the next.
   unsigned incarnation(std::size_t i) const { return places_[i].incarnation; }
+  bool has_ended_a_process() const;
   bool is_running(std::size_t i) const { return cluster_.is_running(i) && standing(i) != Standing::duplicate; }
   std::vector<std::size_t> all(Standing standing) const;
   std::vector<std::size_t> running() const;

@@ -17,6 +17,7 @@ using Outcome = Operation::Outcome;
 class GivenUp {
  public:
   GivenUp() {
+    findings_.record(Cause::leavers_serve);
     ask(0, {.kind = Operation::Kind::put, .value = "v"});
     cluster().pause(1);
     REQUIRE(run_until([&] {

@@ -93,6 +93,8 @@ class TwinRun {
   /// Copies that look like moves, at any moment. They may lack writes, or form a second cluster.
   void clone() {
     const Places copies = copy_some();
+    findings_.record(Cause::cloned_directory);
+    findings_.excuse(Excuse::answers_beside_clones);
     checked_.clear();
     is_history_closed_ = true;
     transactions_.rounds().excuse(cluster_.timeline().now(), Operation::kNever);
