@@ -77,9 +77,7 @@ std::optional<std::size_t> DiskFaults::put_back_directory() {
   if (!candidates.empty() && dice_.percent(kSnapshotPercent)) {
     const std::size_t place = dice_.pick(candidates);
     trace_.line("fault: {} gets back an old copy of its directory", world_.name(place));
-    if (world_.is_running(place)) lifecycle_.crash(place, MemoryNetwork::Crash::process);
-    world_.cluster().disk(place).copy_from(*snapshots_.at(place).disk);
-    world_.note_old_directory(place);
+    put_back(place, *snapshots_.at(place).disk);
     return place;
   }
   for (const std::size_t place : members) {
@@ -89,6 +87,49 @@ std::optional<std::size_t> DiskFaults::put_back_directory() {
     snapshot.disk->copy_from(world_.cluster().disk(place));
   }
   return std::nullopt;
+}
+
+void DiskFaults::put_back(std::size_t place, const SimulatedDisk& snapshot) {
+  if (world_.is_running(place)) lifecycle_.crash(place, MemoryNetwork::Crash::process);
+  world_.cluster().disk(place).copy_from(snapshot);
+  world_.note_old_directory(place);
+}
+
+bool DiskFaults::take_recent_snapshot() {
+  const ClusterMapPtr map = world_.newest_map();
+  if (!map) return false;
+  if (map->copies.minimum == 1) {
+    findings_.record(Cause::minimum_of_one);
+    findings_.excuse(Excuse::no_recent_old_directory);
+    return false;
+  }
+  const std::vector<std::size_t> members = this->members();
+  if (members.empty()) return false;
+  const std::size_t place = dice_.pick(members);
+  recent_.emplace(place, Snapshot{world_.id(place), std::make_unique<SimulatedDisk>(dice_.roll())});
+  recent_->second.disk->copy_from(world_.cluster().disk(place));
+  return true;
+}
+
+std::optional<std::size_t> DiskFaults::put_back_recent_snapshot() {
+  if (!recent_) return std::nullopt;
+  const auto [place, snapshot] = *std::exchange(recent_, std::nullopt);
+  if (snapshot.disk->synced_state(kNodeRecord) != world_.cluster().disk(place).synced_state(kNodeRecord))
+    return std::nullopt;
+  const ClusterMapPtr stored = record_on(*snapshot.disk)->map;
+  const ClusterMapPtr map = world_.newest_map();
+  if (!map || *map != *stored || map->copies.minimum == 1 || !are_all_disks_sound(*map)) return std::nullopt;
+  trace_.line("fault: {} gets back a very recent copy of its directory", world_.name(place));
+  findings_.record(Cause::old_disk_state);
+  put_back(place, *snapshot.disk);
+  world_.note_rollback(place);
+  return place;
+}
+
+bool DiskFaults::are_all_disks_sound(const ClusterMap& map) {
+  const std::vector<std::size_t> members = this->members();
+  return members.size() == map.nodes.size() &&
+         std::ranges::none_of(members, [this](std::size_t place) { return world_.has_old_directory(place); });
 }
 
 std::vector<std::size_t> DiskFaults::witnesses() {

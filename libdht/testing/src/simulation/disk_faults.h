@@ -5,6 +5,9 @@
 // (membership/store/rollback_detector.h). So an old directory is put back only if all others remember more. Until the
 // node has recognized the old directory, no other disk may lose anything.
 //
+// With a minimum of two copies a directory also returns to a very recent state, which the node may not recognize. It
+// forgets writes, but no map and no vote, because only a disk run can follow a fork of the maps.
+//
 // A second process with a copy of a directory must notice this in the same way, and end. It must never serve while the
 // first process does.
 //
@@ -15,6 +18,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <utility>
 #include <vector>
 
 #include "dice.h"
@@ -43,7 +47,11 @@ class DiskFaults {
   std::optional<std::size_t> lose_disk(std::optional<NodeId> member);  ///< nullopt: any member
   /// Also takes the snapshots for later calls.
   std::optional<std::size_t> put_back_directory();
+  /// Puts back the last snapshot of `take_recent_snapshot`.
+  std::optional<std::size_t> put_back_recent_snapshot();
 
+  /// Returns false if the cluster does not promise to survive the return of this snapshot.
+  bool take_recent_snapshot();
   /// Starts the second process. Returns false if that was not possible.
   bool double_directory();
   void end_duplicate();
@@ -54,6 +62,9 @@ class DiskFaults {
     std::unique_ptr<SimulatedDisk> disk{};
   };
 
+  void put_back(std::size_t place, const SimulatedDisk& snapshot);
+  /// True if each node of `map` is a member with its own, current directory.
+  bool are_all_disks_sound(const ClusterMap& map);
   /// The places whose disk belongs to the home cluster, with or without a process. Nodes that were given up may be
   /// among them.
   std::vector<std::size_t> rememberers();
@@ -80,8 +91,9 @@ class DiskFaults {
   const Trace& trace_;
   Dice dice_;
   PlannedTasks planned_;
-  std::map<std::size_t, Snapshot> snapshots_;  ///< by place
-  std::optional<Duplicate> duplicate_;         ///< the second process, while it runs
+  std::map<std::size_t, Snapshot> snapshots_;               ///< by place
+  std::optional<std::pair<std::size_t, Snapshot>> recent_;  ///< with its place
+  std::optional<Duplicate> duplicate_;                      ///< the second process, while it runs
   unsigned duplicates_ = 0;
 };
 

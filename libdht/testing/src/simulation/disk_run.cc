@@ -63,7 +63,7 @@ class DiskRun {
       world_.stop(place);
     judge_answers(recorder_);
     const bool may_lose = findings_.has(Cause::old_disk_state) && findings_.has(Cause::long_absence) && has_notice_;
-    if (may_lose) findings_.excuse(Excuse::loss_after_patience);
+    if (may_lose) findings_.excuse(Excuse::loss_after_old_disk);
     const auto is_declared_lost = [&](std::string_view key) {
       return may_lose && last_map && last_map->partitions[world_.partitions().of(key)].floor != 0;
     };

@@ -31,12 +31,14 @@ ExcuseRule rule_of(Excuse excuse) {
       return {.name = "loss_after_recovery", .one_of = {forced_recovery, lost_majority}};
     case Excuse::loss_without_syncs:
       return {.name = "loss_without_syncs", .all_of = {no_syncs}};
-    case Excuse::loss_after_patience:
-      return {.name = "loss_after_patience", .all_of = {old_disk_state, long_absence}};
+    case Excuse::loss_after_old_disk:
+      return {.name = "loss_after_old_disk", .all_of = {old_disk_state}, .one_of = {long_absence, lost_copies}};
     case Excuse::false_notice:
       return {.name = "false_notice", .one_of = {long_absence, forced_forget}};
     case Excuse::forked_maps:
       return {.name = "forked_maps", .all_of = {old_disk_state, absent_witnesses}};
+    case Excuse::no_recent_old_directory:
+      return {.name = "no_recent_old_directory", .all_of = {minimum_of_one}};
     case Excuse::damaged_last_copy:
       return {.name = "damaged_last_copy", .all_of = {flipped_bit}, .one_of = {single_copy, absent_copies}};
     case Excuse::undetected_wrong_value:

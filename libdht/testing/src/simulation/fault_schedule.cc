@@ -172,7 +172,7 @@ bool FaultSchedule::inject(Fault fault) {
     case Fault::set_copies:
       return operator_.change_copies(setting_.first_minimum);
     case Fault::old_directory:
-      return processes_.bring_back(disks_.put_back_directory());
+      return put_back_directory();
     case Fault::doubled_directory:
       return disks_.double_directory();
     case Fault::new_address:
@@ -201,6 +201,16 @@ bool FaultSchedule::lose_disk(std::optional<NodeId> member) {
       (counts_[Fault::lost_disk] + 1 >= setting_.first_minimum || (!member && !dice_.percent(kAimlessLossPercent))))
     return false;
   return processes_.bring_back(disks_.lose_disk(member));
+}
+
+bool FaultSchedule::put_back_directory() {
+  if (processes_.bring_back(disks_.put_back_directory())) return true;
+  if (!disks_.take_recent_snapshot()) return false;
+  const Duration lease = *setting_.node.lease;
+  planned_.after(dice_.between(lease / 50, lease / 3), [this] {
+    if (processes_.bring_back(disks_.put_back_recent_snapshot())) ++counts_[Fault::old_directory];
+  });
+  return false;
 }
 
 void FaultSchedule::strike_short_partition() {

@@ -45,6 +45,7 @@ class FaultSchedule {
   /// Returns false if the fault is not possible now.
   bool inject(Fault fault);
   bool lose_disk(std::optional<NodeId> member);
+  bool put_back_directory();
   /// Soon takes the data from the primary of a short partition.
   void strike_short_partition();
   void set_trap();

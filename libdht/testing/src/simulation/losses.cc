@@ -59,7 +59,7 @@ void Losses::follow(const ClusterMapPtr& map, const std::set<std::string>& keys,
   if (map->copies.minimum == 1) recorder_.findings().record(Cause::minimum_of_one);
   if (!before) return follow_holders(*map);
   std::map<PartitionId, const GivenUp*> losses;
-  std::optional<GivenUp> power_cut;
+  std::optional<GivenUp> declared;
   const Instant since = std::exchange(last_map_at_, recorder_.world().timeline().now());
   for (PartitionId partition = 0; partition < map->partitions.size(); ++partition) {
     if (const GivenUp* const loss = loss_between(*before, *map, partition)) {
@@ -71,18 +71,17 @@ void Losses::follow(const ClusterMapPtr& map, const std::set<std::string>& keys,
         losses.emplace(partition, loss);
       }
     }
-    const PartitionRecord& was = before->partitions[partition];
-    if (!setting_.faults.contains(Fault::unsynced) || map->partitions[partition].floor == was.floor) continue;
-    if (map->revision == before->revision + 1) judge_unsynced_loss(was, partition);
-    if (!power_cut) {
+    const std::optional<Excuse> excuse = excuse_of_declaration(*before, *map, partition);
+    if (!excuse) continue;
+    if (!declared) {
       // The partition may have served a little before the map is seen here.
-      power_cut = GivenUp{since, word_of_all().rooms};
+      declared = GivenUp{since, word_of_all().rooms};
       for (const auto& [place, entries] : storage_watch_.after_power_cut())
-        power_cut->rooms.push_back(entries);
+        declared->rooms.push_back(entries);
     }
     has_declared_any_ = true;
-    recorder_.findings().excuse(Excuse::loss_without_syncs);
-    losses.emplace(partition, &*power_cut);
+    recorder_.findings().excuse(*excuse);
+    losses.emplace(partition, &*declared);
   }
   for (const auto& [partition, loss] : losses)
     lost_.insert(partition);
@@ -121,6 +120,30 @@ const Losses::GivenUp* Losses::loss_between(const ClusterMap& before, const Clus
   return nullptr;
 }
 
+std::optional<Excuse> Losses::excuse_of_declaration(const ClusterMap& before, const ClusterMap& map,
+                                                    PartitionId partition) {
+  const PartitionRecord& was = before.partitions[partition];
+  if (map.partitions[partition].floor == was.floor) return std::nullopt;
+  if (!setting_.faults.contains(Fault::unsynced)) return excuse_of_rollback(partition);
+  if (map.revision == before.revision + 1) judge_unsynced_loss(was, partition);
+  return Excuse::loss_without_syncs;
+}
+
+/// The copy on the bad disk serves alone after the patience, or if the other holders were removed.
+std::optional<Excuse> Losses::excuse_of_rollback(PartitionId partition) {
+  World& world = recorder_.world();
+  const std::optional<World::Rollback>& rollback = world.last_rollback();
+  if (!rollback || holders_.empty() || !holders_[partition].nodes.contains(rollback->node)) return std::nullopt;
+  if (world.timeline().now() - rollback->at >= setting_.node.return_patience * 9 / 10) {
+    recorder_.findings().record(Cause::long_absence);
+  } else if (count_lost(holders_[partition]) > 1) {
+    recorder_.findings().record(Cause::lost_copies);
+  } else {
+    return std::nullopt;
+  }
+  return Excuse::loss_after_old_disk;
+}
+
 void Losses::judge_unsynced_loss(const PartitionRecord& before, PartitionId partition) {
   World& world = recorder_.world();
   if (world.timeline().now() - began_ >= setting_.node.return_patience * 9 / 10) return;
@@ -135,11 +158,16 @@ bool Losses::has_lost_data(NodeId member) const {
   return given_up_.contains(member) || removed_.contains(member) || !recorder_.world().has_data(member);
 }
 
+std::size_t Losses::count_lost(const Holders& holders) const {
+  const auto is_lost = [this](NodeId node) { return has_lost_data(node); };
+  return static_cast<std::size_t>(std::ranges::count_if(holders.nodes, is_lost));
+}
+
 std::optional<Excuse> Losses::excuse_of_forget(PartitionId partition) {
   if (holders_.empty()) return Excuse::loss_after_forget;
   const Holders& holders = holders_[partition];
-  const auto lost = std::ranges::count_if(holders.nodes, [this](NodeId node) { return has_lost_data(node); });
-  if (std::cmp_greater_equal(lost, holders.minimum)) {
+  const std::size_t lost = count_lost(holders);
+  if (lost >= holders.minimum) {
     if (holders.minimum > 1) recorder_.findings().record(Cause::lost_copies);
     return Excuse::loss_after_forget;
   }

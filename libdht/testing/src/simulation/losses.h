@@ -6,6 +6,7 @@
 // data.
 //
 // Without syncs a map may also declare a loss by itself, but only if no holder has stayed up, or after the patience.
+// It may also do so for the copies of a disk that has returned to a recent state.
 //
 // Thread rule: that of the timeline.
 #pragma once
@@ -69,8 +70,12 @@ class Losses {
   };
 
   bool has_lost_data(NodeId member) const;
+  std::size_t count_lost(const Holders& holders) const;
   /// Why the partition may lose entries to a forced `forget`. Nullopt if the minimum of copies rules that out.
   std::optional<Excuse> excuse_of_forget(PartitionId partition);
+  /// Why the partition may have lost entries between the two maps, without an operator's force.
+  std::optional<Excuse> excuse_of_declaration(const ClusterMap& before, const ClusterMap& map, PartitionId partition);
+  std::optional<Excuse> excuse_of_rollback(PartitionId partition);
   void follow_holders(const ClusterMap& map);
   GivenUp word(const std::vector<std::size_t>& places) const;
   GivenUp word_of_all() const;

@@ -33,6 +33,12 @@ enum class Standing : std::uint8_t {
 
 class World {
  public:
+  /// A member has got back a directory that is too recent to be recognized as old.
+  struct Rollback {
+    NodeId node{};
+    Instant at{};
+  };
+
   /// Starts the first members. Throws std::system_error if one cannot join.
   World(const Setting& setting, std::uint64_t seed, ProcessHook hook, const SimulationOptions& options);
 
@@ -73,6 +79,8 @@ class World {
   NodeId id(std::size_t i) { return is_running(i) ? cluster_.node(i).id() : places_[i].id; }
   /// Notes that the node got an old directory back.
   void note_old_directory(std::size_t i) { places_[i].has_forgotten = id(i); }
+  void note_rollback(std::size_t i) { last_rollback_ = Rollback{.node = id(i), .at = timeline().now()}; }
+  const std::optional<Rollback>& last_rollback() const noexcept { return last_rollback_; }
   /// True until the node recognizes that its directory is old. Then the node gets another id.
   bool has_old_directory(std::size_t i) { return places_[i].has_forgotten == id(i); }
   /// True if the member has its entries: it runs in the home cluster, or its disk is as it has left it.
@@ -131,6 +139,7 @@ class World {
   std::vector<Place> places_;  ///< nodes may fail while `cluster_` is made or destroyed
   Cluster cluster_;
   ClusterId home_;
+  std::optional<Rollback> last_rollback_;
   std::uint16_t addresses_ = 0;  ///< how many addresses nodes have moved to
 };
 
