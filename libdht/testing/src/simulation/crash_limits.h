@@ -1,6 +1,5 @@
-// CrashLimits decides which crashes a simulation may cause: only crashes that the cluster promises to survive. With
-// three members or more, one may crash. A cluster that loses a majority of its voters for good waits for an operator,
-// so such a simulation proves nothing.
+// CrashLimits decides which crashes a cluster in memory promises to survive. With three members or more, one may
+// crash. Any other crash may cost the majority of the voters, and the cluster then needs a recovery.
 //
 // A majority may have accepted a map with other voters that nobody has seen yet. So it is not enough that a majority of
 // the known voters is left:

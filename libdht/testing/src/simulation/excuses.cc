@@ -59,6 +59,8 @@ ExcuseRule rule_of(Excuse excuse) {
       return {.name = "unserved_partition", .all_of = {single_copy}};
     case Excuse::unreached_cluster:
       return {.name = "unreached_cluster", .all_of = {lost_addresses}};
+    case Excuse::no_progress:
+      return {.name = "no_progress", .all_of = {lost_majority}};
   }
   std::unreachable();
 }

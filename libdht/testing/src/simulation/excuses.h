@@ -58,6 +58,7 @@ enum class Excuse : std::uint8_t {
   shifted_expiry,
   unserved_partition,
   unreached_cluster,
+  no_progress,
 };
 
 class Excuses {

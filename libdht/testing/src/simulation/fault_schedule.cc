@@ -30,7 +30,7 @@ FaultSchedule::FaultSchedule(World& world, Findings& findings, Lifecycle& lifecy
       dice_(seed),
       planned_(world.timeline()),
       network_(world, setting, trace, dice_.roll()),
-      processes_(world, lifecycle, crash_limits, setting, trace, dice_.roll()),
+      processes_(world, findings, lifecycle, crash_limits, setting, trace, dice_.roll()),
       leases_(world, setting, trace, dice_.roll()),
       disks_(world, findings, lifecycle, *setting.node.lease, trace, dice_.roll()),
       disk_delays_(world, setting, trace, dice_.roll()),

@@ -152,12 +152,17 @@ void Healing::stall(std::string reason) {
   recorder_.findings().add({Ending::stall, "progress", std::move(reason), {}});
 }
 
-/// Returns false without a finding if the last member has left for good.
+/// Returns false without a finding if the last member has left for good, or has crashed in memory.
 bool Healing::come_to_rest() {
   const Instant limit = world_.timeline().now() + patience();
   std::optional<Finding> missing;
   for (int glances = 0; world_.timeline().now() < limit; ++glances) {
     if (lifecycle_.has_home_ended()) return false;
+    if (!setting_.durable && !world_.newest_map()) {
+      trace_.line("no member is left");
+      recorder_.findings().excuse(Excuse::no_progress);
+      return false;
+    }
     missing = restlessness();
     if (!missing) break;
     if (glances % kGlancesPerAttempt == 0) {

@@ -12,6 +12,10 @@ namespace {
 /// How many puts to a key may be on their way from a joining node: one in the present batch, and one in the next.
 constexpr std::size_t kPutsOnTheirWay = 2;
 
+bool has_other_holders(const PartitionRecord& before, const PartitionRecord& after) {
+  return after.primary != before.primary || after.backups != before.backups;
+}
+
 }  // namespace
 
 void Losses::give_up(std::string_view name) {
@@ -105,8 +109,7 @@ const Losses::GivenUp* Losses::loss_between(const ClusterMap& before, const Clus
   const PartitionRecord& old = before.partitions[partition];
   const PartitionRecord& now = map.partitions[partition];
   if (before.cluster != map.cluster) {
-    const bool has_stale_holders = now.primary != old.primary || now.backups != old.backups;
-    return has_stale_holders && recovered_ ? &*recovered_ : nullptr;
+    return has_other_holders(old, now) && recovered_ ? &*recovered_ : nullptr;
   }
   // Without an operator's command, no entry may be lost.
   if (now.floor == old.floor) return nullptr;
@@ -123,7 +126,12 @@ const Losses::GivenUp* Losses::loss_between(const ClusterMap& before, const Clus
 std::optional<Excuse> Losses::excuse_of_declaration(const ClusterMap& before, const ClusterMap& map,
                                                     PartitionId partition) {
   const PartitionRecord& was = before.partitions[partition];
-  if (map.partitions[partition].floor == was.floor) return std::nullopt;
+  const PartitionRecord& now = map.partitions[partition];
+  // A survivor in memory recovers the cluster by itself, and force-removes the lost members.
+  const bool may_have_recovered = !map.former.empty() && recorder_.findings().has(Cause::lost_majority);
+  const bool has_stale_holders = before.cluster != map.cluster && has_other_holders(was, now);
+  if (may_have_recovered && (has_stale_holders || now.floor != was.floor)) return Excuse::loss_after_recovery;
+  if (now.floor == was.floor) return std::nullopt;
   if (!setting_.faults.contains(Fault::unsynced)) return excuse_of_rollback(partition);
   if (map.revision == before.revision + 1) judge_unsynced_loss(was, partition);
   return Excuse::loss_without_syncs;

@@ -15,12 +15,15 @@ constexpr unsigned kLeaderPercent = 30;
 /// The share of crashed processes that a supervisor soon restarts.
 constexpr unsigned kSupervisedPercent = 40;
 constexpr unsigned kFailedSyncPercent = 30;
+/// Of the crashes that may cost the majority, so that the cluster works for a while before.
+constexpr unsigned kFatalCrashPercent = 40;
 
 }  // namespace
 
-ProcessFaults::ProcessFaults(World& world, Lifecycle& lifecycle, const CrashLimits& crash_limits,
+ProcessFaults::ProcessFaults(World& world, Findings& findings, Lifecycle& lifecycle, const CrashLimits& crash_limits,
                              const Setting& setting, const Trace& trace, std::uint64_t seed)
     : world_(world),
+      findings_(findings),
       lifecycle_(lifecycle),
       crash_limits_(crash_limits),
       setting_(setting),
@@ -37,7 +40,15 @@ std::optional<std::size_t> ProcessFaults::draw_running() {
   return dice_.pick(candidates);
 }
 
-bool ProcessFaults::may_crash(std::size_t place) {
+bool ProcessFaults::admit_crash(std::size_t place) {
+  if (keeps_majority(place)) return true;
+  if (!setting_.may_lose_majority || !dice_.percent(kFatalCrashPercent)) return false;
+  trace_.line("the crash of {} may cost the majority", world_.name(place));
+  findings_.record(Cause::lost_majority);
+  return true;
+}
+
+bool ProcessFaults::keeps_majority(std::size_t place) {
   if (setting_.durable) return true;  // the node comes back with its disk
   if (world_.standing(place) == Standing::alone) return true;
   std::vector<std::size_t> others = world_.active_members();
@@ -56,7 +67,7 @@ bool ProcessFaults::crash(MemoryNetwork::Crash kind) {
 }
 
 bool ProcessFaults::crash(std::size_t place, MemoryNetwork::Crash kind) {
-  if (!may_crash(place)) return false;
+  if (!admit_crash(place)) return false;
   if (kind == MemoryNetwork::Crash::process && setting_.group_commit && dice_.percent(kFailedSyncPercent)) {
     trace_.line("fault: the next sync of {} fails, which ends its process", world_.name(place));
     world_.cluster().disk(place).fail_next_sync();
@@ -134,7 +145,7 @@ bool ProcessFaults::power_cut_with_survivors() {
 
 bool ProcessFaults::crash_member(NodeId member) {
   for (const std::size_t place : world_.running()) {
-    if (world_.id(place) != member || world_.cluster().is_paused(place) || !may_crash(place)) continue;
+    if (world_.id(place) != member || world_.cluster().is_paused(place) || !admit_crash(place)) continue;
     trace_.line("fault: the process of {} crashes", world_.name(place));
     lifecycle_.crash(place, MemoryNetwork::Crash::process);
     return true;

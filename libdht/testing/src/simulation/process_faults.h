@@ -1,7 +1,7 @@
 // ProcessFaults: faults of processes and of their clocks.
 //
-// With one copy of each entry, a crash loses the member's entries. A crash that the cluster itself could not survive is
-// never injected (see crash_limits.h).
+// With one copy of each entry, a crash loses the member's entries. A crash that may cost the majority
+// (crash_limits.h) is injected only with `Setting::may_lose_majority`.
 //
 // Thread rule: that of the timeline.
 #pragma once
@@ -11,6 +11,7 @@
 
 #include "crash_limits.h"
 #include "dice.h"
+#include "findings.h"
 #include "lifecycle.h"
 #include "planned_tasks.h"
 #include "setting.h"
@@ -21,8 +22,8 @@ namespace dht::testing::simulation {
 
 class ProcessFaults {
  public:
-  ProcessFaults(World& world, Lifecycle& lifecycle, const CrashLimits& crash_limits, const Setting& setting,
-                const Trace& trace, std::uint64_t seed);
+  ProcessFaults(World& world, Findings& findings, Lifecycle& lifecycle, const CrashLimits& crash_limits,
+                const Setting& setting, const Trace& trace, std::uint64_t seed);
 
   // Each returns false if the fault was not possible.
 
@@ -56,7 +57,9 @@ class ProcessFaults {
  private:
   /// A running node that is not paused; often the leader.
   std::optional<std::size_t> draw_running();
-  bool may_crash(std::size_t place);
+  bool keeps_majority(std::size_t place);
+  /// Returns true if the node may crash now, and records the cause if that may cost the majority.
+  bool admit_crash(std::size_t place);
   void set_clock_rate(std::size_t place, std::int64_t rate);
   /// Half of the time draws an extreme rate: extremes reveal margins that are too small.
   std::int64_t draw_rate();
@@ -64,6 +67,7 @@ class ProcessFaults {
   void restart(std::size_t place);
 
   World& world_;
+  Findings& findings_;
   Lifecycle& lifecycle_;
   const CrashLimits& crash_limits_;
   const Setting setting_;

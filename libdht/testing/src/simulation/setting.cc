@@ -270,6 +270,7 @@ std::string describe(const Setting& setting) {
                       : "",
       std::string(setting.has_two_loops ? ", two loops" : "") + (setting.has_tcp_backoff ? ", growing back-off" : "") +
           (setting.node.refuse_after_leave ? "" : ", leavers serve") + (setting.is_upgraded ? ", upgraded" : "") +
+          (setting.may_lose_majority ? ", any crash" : "") +
           (setting.first_minimum > 1 ? fmt::format(", a minimum of {} copies", setting.first_minimum) : ""),
       faults.empty() ? " none" : faults);
 }

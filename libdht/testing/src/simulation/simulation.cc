@@ -47,6 +47,8 @@ constexpr unsigned kDefaultSizesPercent = 1;
 /// Of the runs with disks. In the others each partition loses its changes by itself, as dht/storage.h allows.
 constexpr unsigned kGroupCommitPercent = 50;
 constexpr unsigned kUpgradedPercent = 15;
+/// Of the runs in memory. Such a cluster often stops early, so most runs keep the majority.
+constexpr unsigned kLostMajorityPercent = 20;
 
 /// Combines the user's hook with the watches.
 ProcessHook hook_of(const SimulationOptions& options, StorageWatch& storage_watch, LogWatch& log_watch) {
@@ -162,6 +164,8 @@ SimulationReport simulate_chaos(const SimulationOptions& options, bool has_defau
   Dice dice(options.seed);
   Setting setting = draw_setting(dice, options.faults, options.nodes, has_default_sizes);
   setting.group_commit = setting.durable && Dice(options.seed ^ (std::uint64_t{1} << 63U)).percent(kGroupCommitPercent);
+  setting.may_lose_majority =
+      !setting.durable && Dice(options.seed ^ (std::uint64_t{1} << 62U)).percent(kLostMajorityPercent);
   setting.has_two_loops = LaggingLoops::dice_of(options.seed).percent(LaggingLoops::kPercent);
   setting.has_tcp_backoff = draws_tcp_backoff(options.seed);
   setting.is_upgraded = dice.percent(kUpgradedPercent);
