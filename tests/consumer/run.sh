@@ -11,6 +11,7 @@ usage() { echo 'usage: sh tests/consumer/run.sh BUILD_DIR meson|cmake|pkg-config
 program=$(CDPATH='' cd -- "$(dirname -- "$0")/program" && pwd)
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
+export XDG_STATE_HOME="$work/state"
 
 DESTDIR=$work meson install -C "$1" --no-rebuild --quiet
 pc=$(find "$work" -name dht.pc)

@@ -12,6 +12,7 @@ build=$(realpath -- "$1")
 # A second checkout, made of links, leaves the nodes of the user's own quickstart alone.
 checkout=$(mktemp -d)
 cd "$checkout"
+export XDG_STATE_HOME="$checkout/state"
 ln -s "$root/apps" "$root/tests" .
 mkdir build
 ln -s "$build" build/quick

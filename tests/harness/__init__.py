@@ -8,12 +8,14 @@
     harness.metrics  a page of Prometheus metrics
     harness.workers  work on other threads
 """
+import atexit
 import contextlib
 import fcntl
 import functools
 import os
 import random
 import resource
+import shutil
 import socket
 import tempfile
 import time
@@ -24,6 +26,11 @@ PATIENCE = 90
 
 _START_S = time.monotonic()
 _given_ports = set()
+
+# For nodes that a test starts without harness.process. Their member files must not go into the user's home.
+_state_home = tempfile.mkdtemp(prefix="dht-state-")
+atexit.register(shutil.rmtree, _state_home, ignore_errors=True)
+os.environ["XDG_STATE_HOME"] = _state_home
 
 
 def now_s():

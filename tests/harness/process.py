@@ -21,13 +21,17 @@ def proc_field(pid, file, name):
 
 
 class Process:
-    """`variables` are added to the environment. `wrapper` is a command that executes the program, such as taskset."""
+    """`variables` are added to the environment. `wrapper` is a command that executes the program, such as taskset.
+
+    All processes of one `directory` keep their member files in `state_home`, whatever `variables` says.
+    """
 
     def __init__(self, name, directory, port=None, variables=None, wrapper=()):
         self.name = name
         self.directory = directory
         self.port = port
         self.variables = dict(variables or {})
+        self.state_home = directory.absolute() / "state-home"
         self.log_path = directory / f"{name}.log"
         self.log_path.write_bytes(b"")
         self.process = None
@@ -40,9 +44,10 @@ class Process:
     def launch(self, command):
         """The output is appended to the log."""
         self.require_no_exit()
+        environment = os.environ | self.variables | {"XDG_STATE_HOME": str(self.state_home)}
         with open(self.log_path, "ab") as log:
             self.process = subprocess.Popen([str(word) for word in (*self._wrapper, *command)], stdout=log, stderr=log,
-                                            stdin=subprocess.DEVNULL, env=os.environ | self.variables)
+                                            stdin=subprocess.DEVNULL, env=environment)
         self.must_run = True
         return self
 

@@ -12,6 +12,7 @@ import steps
 from batches import Batch, batches_of, read_tests
 from changed_steps import Choice, GitError, changed_files
 from commands import AT_IDLE_PRIORITY, Commands
+from member_files import MemberFiles
 from passed_steps import PassedSteps
 from report import Report, Result, Verdict, results_of
 from steps import Build, Step
@@ -116,12 +117,14 @@ class Run:
         batch.result_file.unlink(missing_ok=True)
         steps_of_tests = {test.name: test.step.name for test in batch.tests}
         if_missing = Verdict.SKIPPED  # after an interrupt
+        member_files = MemberFiles()
         try:
             self._commands.run(batch.test_command(self._cores))
             if_missing = Verdict.FAILED
         finally:
             log = batch.result_file.read_text(encoding="utf-8") if batch.result_file.exists() else ""
             self._report.add(results_of(log, steps_of_tests, if_missing))
+            self._report.add(member_files.failures(steps_of_tests.values()))
 
 
 def choose_steps(parser: argparse.ArgumentParser, names: Sequence[str], passed: PassedSteps) -> list[Step]:

@@ -49,6 +49,13 @@ class WrapperTest(unittest.TestCase):
         [result] = results_of(record("a", "OK", log), {"a": "basic"})
         self.assertGreaterEqual(result.cpu_s, 0.08)
 
+    def test_a_test_has_its_own_member_files(self):
+        script = 'mkdir "$XDG_STATE_HOME" && echo "$XDG_STATE_HOME"'
+        first, second = (wrapped(script, XDG_STATE_HOME="/").stdout.splitlines()[0] for _ in range(2))
+        self.assertTrue(os.path.isabs(first), first)
+        self.assertNotEqual(first, second)
+        self.assertFalse(os.path.exists(first))
+
     def test_a_test_has_its_own_ports(self):
         with socket.create_server(("127.0.0.1", 0)) as server:
             bind = f"import socket; socket.create_server({server.getsockname()})"
@@ -189,7 +196,8 @@ class RepositoryTest(unittest.TestCase):
         self.write("build/ran", "")
         return subprocess.run([sys.executable, "-B", HERE / "main.py", *words], cwd=self.root, check=False, text=True,
                               capture_output=True,
-                              env={**os.environ, "PATH": f"{self.root}/build/bin:{os.environ['PATH']}"})
+                              env={**os.environ, "PATH": f"{self.root}/build/bin:{os.environ['PATH']}",
+                                   "HOME": f"{self.root}/build/home", "XDG_STATE_HOME": f"{self.root}/build/state"})
 
     def ran(self):
         return (self.root / "build/ran").read_text(encoding="utf-8").split()
@@ -198,6 +206,26 @@ class RepositoryTest(unittest.TestCase):
         """Returns the exit code, the tests that ran, and the last two lines."""
         result = self.run_main(*names)
         return result.returncode, self.ran(), result.stdout.splitlines()[-2:]
+
+
+class MemberFilesTest(RepositoryTest):
+    def run_with_meson_that_does(self, command):
+        self.write("build/bin/meson", FAKE_MESON.replace("\n", f'\n[ "$1" != test ] || {command}\n', 1))
+        return self.run_main("files")
+
+    def test_the_users_own_files_may_stay(self):
+        self.write("build/home/.local/state/dhtd/own", "")
+        self.assertEqual(self.run_with_meson_that_does("true").returncode, 0)
+
+    def test_a_file_that_a_test_writes_or_removes_fails_its_step(self):
+        self.write("build/home/.local/state/dhtd/own", "")
+        for command, path in (("touch", "home/.local/state/dhtd/new"), ("rm", "home/.local/state/dhtd/own"),
+                              ("mkdir -p", "state/dhtd")):
+            with self.subTest(command):
+                result = self.run_with_meson_that_does(f"{command} build/{path}")
+                self.assertEqual(result.returncode, 1)
+                self.assertIn(f"{self.root}/build/{path}\n", result.stdout)
+                self.assertIn("files", [step.name for step in PassedSteps(self.root).missing()])
 
 
 class ResumeTest(RepositoryTest):

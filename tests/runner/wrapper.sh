@@ -1,5 +1,5 @@
 #!/bin/sh
-# Runs one test for Meson, in a network of its own, and ends its log with its CPU time.
+# Runs one test for Meson, with its own network and member files, and ends its log with its CPU time.
 #
 #   sh tests/runner/wrapper.sh COMMAND...
 #
@@ -10,6 +10,7 @@ set -u
 work=$(mktemp -d) || exit 1
 trap 'rm -rf "$work"' EXIT
 trap 'exit 143' TERM
+export XDG_STATE_HOME="$work/state"
 
 # The address sanitizer records a stack for each allocation. The default of 30 frames takes a quarter of a test's time.
 export ASAN_OPTIONS="malloc_context_size=6${ASAN_OPTIONS:+:$ASAN_OPTIONS}"

@@ -196,7 +196,7 @@ class MakeClusterTest(NodeTest):
         output = subprocess.check_output(
             ["timeout", str(2 * PATIENCE), "bash", "-ec", script], cwd=self.directory, text=True,
             env={"PATH": f"{apps}/dhtd:{apps}/dht:{os.environ['PATH']}", "DHTD_THREADS": "1", "DHTD_PARTITIONS": "16",
-                 "DHTD_LEASE": "3000", "DHTD_LOG_LEVEL": "error"})
+                 "DHTD_LEASE": "3000", "DHTD_LOG_LEVEL": "error", "XDG_STATE_HOME": os.environ["XDG_STATE_HOME"]})
         self.assertEqual(output.splitlines()[-1], "v")
         self.assertEqual(len(list(self.directory.glob("*/*/data"))), 3)
 

@@ -18,7 +18,7 @@ class RecipeTest(NodeTest):
         (self.directory / "dhtd").symlink_to(DHTD)
         script = f"trap 'kill -KILL $(cat pid)' EXIT\n{recipe}"
         environment = {"PATH": f"{self.directory}:{os.environ['PATH']}", "TMPDIR": self.directory,
-                       "DHTD_LEASE": str(DEFAULT_OPTIONS["--lease"])}
+                       "XDG_STATE_HOME": self.directory, "DHTD_LEASE": str(DEFAULT_OPTIONS["--lease"])}
         done = subprocess.run(["timeout", "--signal=KILL", str(PATIENCE), "sh", "-ec", script], env=environment,
                               stdin=subprocess.DEVNULL, capture_output=True, text=True, check=False)
         self.assertEqual(done.stdout, shown, done.stderr)

@@ -11,6 +11,14 @@ export function makeDirectory(test) {
   return mkdtempSync(`${process.env.UI_OUTPUT}/nodes/${test.name.replace(/\W+/g, '-')}-`);
 }
 
+const stateHomes = new WeakMap();
+
+/** The directory in which the nodes of a test keep their member files. */
+function stateHomeOf(test) {
+  if (!stateHomes.has(test)) stateHomes.set(test, makeDirectory(test));
+  return stateHomes.get(test);
+}
+
 class NodeProcess {
   headers = {};
 
@@ -55,7 +63,8 @@ export async function startNode(test, options = {}) {
   const log = `${makeDirectory(test)}/log`;
   const descriptor = openSync(log, 'w');
   const words = Object.entries(all).map(([name, value]) => `--${name}=${value}`);
-  const child = spawn(process.env.DHTD, words, { stdio: ['ignore', descriptor, descriptor] });
+  const env = { ...process.env, XDG_STATE_HOME: stateHomeOf(test) };
+  const child = spawn(process.env.DHTD, words, { env, stdio: ['ignore', descriptor, descriptor] });
   closeSync(descriptor);
   test.after(() => child.kill('SIGKILL'));
   return eventually(() => {
