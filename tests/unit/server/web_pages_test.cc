@@ -70,13 +70,40 @@ TEST_CASE("a page of another site can change nothing, and programs and own pages
       for (const char* request : kChanges) {
         CAPTURE(request);
         Node node(over_loopback);
-        CHECK(is_refused(node.ask(request, fields), "cross_site") == sender.is_foreign);
-        CHECK(node.has_changed() == !sender.is_foreign);
+        const bool is_get_of_browser = std::string_view(request).starts_with("GET") && *sender.fields != '\0';
+        const bool must_be_refused = sender.is_foreign || is_get_of_browser;
+        CHECK(is_refused(node.ask(request, fields), "cross_site") == must_be_refused);
+        CHECK(node.has_changed() == !must_be_refused);
       }
       for (const char* request : kReads) {
         CAPTURE(request);
         CHECK(status_of(Node(over_loopback).ask(request, fields)) != "403");
       }
+    }
+  }
+}
+
+TEST_CASE("no browser can send GET /dht/leave, and the advice of the refusal works") {
+  const std::string host = "Host: here:9876\r\n";
+  const std::string power_shell = "User-Agent: Mozilla/5.0 (Windows NT 10.0) PowerShell/7.5.0\r\n";
+  for (const bool over_loopback : {false, true}) {
+    for (const std::string fields :
+         {"Sec-Fetch-Site: none\r\nSec-Fetch-User: ?1\r\n", "Sec-Fetch-Site: none\r\nSec-Purpose: prefetch\r\n",
+          "Sec-Fetch-Site: same-origin\r\n", "Origin: http://here:9876\r\n", power_shell.c_str()}) {
+      CAPTURE(fields);
+      Node node(over_loopback);
+      const std::string answer = node.ask("GET /dht/leave", host + fields);
+      CHECK(is_refused(answer, "cross_site"));
+      CHECK(contains(answer, "Use POST"));
+      CHECK_FALSE(node.has_changed());
+      node.ask("POST /dht/leave", host + fields);
+      CHECK(node.has_changed());
+    }
+    for (const char* fields : {"User-Agent: curl/8.14.1\r\n", "Sec-Fetch-Mode: cors\r\nUser-Agent: node\r\n"}) {
+      CAPTURE(fields);
+      Node node(over_loopback);
+      node.ask("GET /dht/leave", host + fields);
+      CHECK(node.has_changed());
     }
   }
 }

@@ -27,14 +27,17 @@ bool is_cross_site(const http::Request& request) noexcept {
     return !http::equal_ignoring_case(*site, "same-origin") && !http::equal_ignoring_case(*site, "none");
   }
   const auto origin = request.field(Field::origin);
-  // With a GET to another machine, browsers send neither field. But the User-Agent of every browser begins with
-  // "Mozilla/".
-  if (!origin) {
-    return request.method == Method::get && request.field(Field::user_agent).value_or("").starts_with("Mozilla/");
-  }
+  if (!origin) return false;
   const auto scheme_end = origin->find("://");
   if (scheme_end == std::string_view::npos) return true;
   return !http::equal_ignoring_case(origin->substr(scheme_end + 3), request.field(Field::host).value_or(""));
+}
+
+/// With a GET to another machine, browsers send neither of the two fields, but their User-Agent begins with "Mozilla/".
+/// `Sec-Fetch-Mode` proves nothing, because Node.js sends it, too.
+bool may_be_browser(const http::Request& request) noexcept {
+  return request.field(Field::sec_fetch_site) || request.field(Field::origin) ||
+         request.field(Field::user_agent).value_or("").starts_with("Mozilla/");
 }
 
 }  // namespace
@@ -52,6 +55,14 @@ std::optional<http::HttpFailure> refuse_web_page(const http::Request& request, c
                       "--allowed-hosts NAME. Or use localhost or an IP address.",
                       host)};
     }
+  }
+  // No field shows that the user has meant a GET: `Sec-Fetch-Site: none` survives a redirect by another site, and
+  // browsers load suggested addresses ahead.
+  if (may_change && request.method == Method::get && may_be_browser(request)) {
+    return http::HttpFailure{403, "cross_site",
+                             "Nothing was changed: this GET may come from a browser, where any link could cause it. "
+                             "Use POST, as in PowerShell's Invoke-WebRequest -Method Post. Or send no Origin, no "
+                             "Sec-Fetch-Site, and a User-Agent that does not begin with Mozilla/."};
   }
   if (may_change && is_cross_site(request)) {
     return http::HttpFailure{403, "cross_site",

@@ -2,7 +2,8 @@
 //
 // The fields `Sec-Fetch-Site` and `Origin` tell which site a page comes from. A page can hide its site by DNS
 // rebinding: see AllowedHosts. Programs that are not browsers send neither field, and may use any name for this node.
-// So the Host field is checked only if a browser may have sent the request.
+// So the Host field is checked only if a browser may have sent the request. A GET that changes something is refused
+// from every browser.
 //
 // Thread rule: a pure function.
 #pragma once
