@@ -81,7 +81,7 @@ ALLOWED = {
               "access", "metrics", "listener", "pipeline"},
     "lua": {"base", "contracts", "redis"},
     "native": {"base", "contracts", "facade", "wire", "client_server", "admin", "metrics", "listener"},
-    "config": {"base", "contracts", "facade", "server", "node", "access", "http", "doctor", "gnutls"},
+    "config": {"base", "contracts", "facade", "server", "node", "access", "http", "lua", "doctor", "gnutls"},
     "lifecycle": {"base", "table", "contracts", "asio", "facade", "rocksdb", "server", "pubsub", "net", "node",
                   *SERVER_PARTS},
     # The import writes hashes in their stored form.

@@ -20,6 +20,18 @@ class MemoryLimitTest(ToolTest):
         self.assertEqual(unit, "MiB")
         self.assertTrue(128 <= float(size) < 1024, size)
 
+    def test_a_node_with_many_threads_refuses_puts_before_it_runs_out_of_memory(self):
+        limits = ("prlimit", f"--data={600 << 20}", f"--stack={8 << 20}")
+        node = self.servers.start_node("--threads=32", "--partitions=64", "--lease=3000", wrapper=limits)
+        clients = [self.enterContext(node.http()) for _ in range(32)]
+        value = b"x" * 100_000
+        stored = 0
+        while (status := clients[stored % 32].request("PUT", f"/kv/{stored}", value).status) == 201:
+            stored += 1
+        self.assertEqual(status, 507)
+        self.assertGreater(stored, 100)
+        self.assertEqual(node.get("/kv/0"), value)
+
 
 if __name__ == "__main__":
     unittest.main()

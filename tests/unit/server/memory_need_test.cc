@@ -69,8 +69,21 @@ TEST_CASE("the advised size does not depend on the size that was given") {
 }
 
 TEST_CASE("the default limit is the advised size, and at least an eighth of the memory") {
-  CHECK(fitting_memory_bytes(completed({}), 512 * kMiB) == 172 * kMiB);
-  CHECK(fitting_memory_bytes(completed({}), 64 * kMiB) == 8 * kMiB);
+  CHECK(fitting_memory_bytes(completed({}), {.resident_bytes = 512 * kMiB}) == 172 * kMiB);
+  CHECK(fitting_memory_bytes(completed({}), {.resident_bytes = 64 * kMiB}) == 8 * kMiB);
+}
+
+TEST_CASE("the stacks of threads count against ulimit, but not against a control group") {
+  const auto fitting_mib = [](const dht::ServerOptions& options, std::uint64_t resident_mib, std::uint64_t mapped_mib) {
+    const MemoryLimits limits{
+        .resident_bytes = resident_mib * kMiB, .mapped_bytes = mapped_mib * kMiB, .stack_bytes = 8 * kMiB};
+    return fitting_memory_bytes(completed(options), limits) / kMiB;
+  };
+  CHECK(fitting_mib({.threads = 32}, 512, 100'000) == 172);
+  CHECK(fitting_mib({.threads = 1}, 100'000, 512 + 76) == 172);
+  CHECK(fitting_mib({.threads = 32}, 100'000, 512 + 448) == 172);
+  CHECK(fitting_mib({.threads = 4, .lua = true}, 100'000, 1325 + 172) == 399);
+  CHECK(fitting_mib({.threads = 32}, 100'000, 100) == 1);
 }
 
 TEST_CASE("the warning does not advise a durable node to give up its cache") {

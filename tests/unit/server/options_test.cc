@@ -291,8 +291,8 @@ TEST_CASE("--query-plus is left open, or is plus or blank") {
 }
 
 TEST_CASE("only a node in memory without --max-memory gets a default limit") {
-  CHECK(parse({}).fitting_memory_bytes >= usable_memory_bytes() / 8);
-  CHECK(parse({}).fitting_memory_bytes < usable_memory_bytes() / 2);
+  CHECK(parse({}).fitting_memory_bytes >= read_memory_limits().resident_bytes / 8);
+  CHECK(parse({}).fitting_memory_bytes < read_memory_limits().resident_bytes / 2);
   for (const char* option : {"--max-memory=0", "--max-memory=1G", "--data-dir=/d"})
     CHECK(parse({option}).fitting_memory_bytes == 0);
 }

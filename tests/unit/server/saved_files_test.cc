@@ -193,8 +193,17 @@ TEST_CASE_FIXTURE(Home, "the lowest limits of the control groups count") {
     save("sys/fs/cgroup/cpu,cpuacct/cpu.cfs_period_us", "100000\n");
     save("sys/fs/cgroup/memory/memory.limit_in_bytes", "1073741824\n");
   }
+  SUBCASE("v1, in a container whose parent has the limit") {
+    save("proc/self/cgroup", "4:memory:/task/1\n3:cpu:/task/1\n");
+    save("sys/fs/cgroup/cpu/cpu.cfs_quota_us", "50000\n");
+    save("sys/fs/cgroup/cpu/cpu.cfs_period_us", "100000\n");
+    save("sys/fs/cgroup/memory/memory.limit_in_bytes", "9223372036854771712\n");
+    save("sys/fs/cgroup/memory/memory.stat",
+         "cache 0\nrss 4096\nhierarchical_memory_limit 1073741824\nhierarchical_memsw_limit 9223372036854771712\n");
+  }
   const ContainerLimits limits = read_container_limits(directory.path());
   CHECK(limits.cpus == 0.5);
+  CHECK(limits.memory_bytes == 1U << 30U);
   CHECK(default_threads(limits) == 1);
   CHECK(warning_for_memory_limit(completed({}), limits).find("--max-memory to at most") != std::string::npos);
   CHECK_FALSE(warning_for_memory_limit(completed({.max_memory_bytes = 1 << 30}), limits).empty());

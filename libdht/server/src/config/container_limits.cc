@@ -7,6 +7,7 @@
 #include <utility>
 
 #include <fmt/format.h>
+#include <pthread.h>
 #include <sched.h>
 #include <sys/resource.h>
 #include <unistd.h>
@@ -17,6 +18,7 @@
 #include "base/accounting/memory_budgets.h"
 #include "base/read_file.h"
 #include "http/text.h"
+#include "lua/interpreter.h"
 
 namespace dhtd {
 namespace {
@@ -25,6 +27,10 @@ constexpr std::uint64_t kMebibyte = std::uint64_t{1} << 20;
 /// cgroup v1 writes a number near 2^63 for "no limit".
 constexpr std::uint64_t kNoMemoryLimit = std::uint64_t{1} << 62;
 constexpr std::uint64_t kProcessBytes = 64 * kMebibyte;
+/// The threads besides those that serve requests: for the log, signals, name lookups and the allocator.
+constexpr std::uint64_t kOtherThreads = 8;
+/// What the allocator maps ahead for a thread that has its own arena.
+constexpr std::uint64_t kArenaBytes = 4 * kMebibyte;
 /// Larger options count as this much, so that the sum cannot overflow.
 constexpr std::uint64_t kLargestBudget = std::uint64_t{1} << 56;
 
@@ -38,6 +44,15 @@ std::optional<std::uint64_t> number_in(const std::filesystem::path& path, int in
   return dht::parse_count(word);
 }
 
+/// For a file with a name and a number in each line.
+std::optional<std::uint64_t> statistic_in(const std::filesystem::path& path, std::string_view wanted) {
+  std::istringstream file(dht::base::read_file(path));
+  for (std::string name, number; file >> name >> number;) {
+    if (name == wanted) return dht::parse_count(number);
+  }
+  return std::nullopt;
+}
+
 void add_limits_of_group(const std::filesystem::path& group, ContainerLimits& limits) {
   const auto add_quota = [&limits](std::optional<std::uint64_t> quota, std::optional<std::uint64_t> period) {
     if (!quota || period.value_or(0) == 0) return;
@@ -46,10 +61,30 @@ void add_limits_of_group(const std::filesystem::path& group, ContainerLimits& li
   };
   add_quota(number_in(group / "cpu.max"), number_in(group / "cpu.max", 1));
   add_quota(number_in(group / "cpu.cfs_quota_us"), number_in(group / "cpu.cfs_period_us"));
-  for (const char* name : {"memory.max", "memory.limit_in_bytes"}) {
-    const std::uint64_t bytes = number_in(group / name).value_or(kNoMemoryLimit);
-    if (bytes < limits.memory_bytes.value_or(kNoMemoryLimit)) limits.memory_bytes = bytes;
-  }
+  const auto add_memory = [&limits](std::optional<std::uint64_t> bytes) {
+    if (bytes && *bytes < limits.memory_bytes.value_or(kNoMemoryLimit)) limits.memory_bytes = bytes;
+  };
+  add_memory(number_in(group / "memory.max"));
+  add_memory(number_in(group / "memory.limit_in_bytes"));
+  // In cgroup v1, only this line tells a container the limits of the groups above its own.
+  add_memory(statistic_in(group / "memory.stat", "hierarchical_memory_limit"));
+}
+
+/// The address space that the threads of a node in memory map, whether or not they use it.
+std::uint64_t mapped_for_threads(const dht::ServerOptions& options, std::uint64_t stack_bytes) {
+  const std::uint64_t threads = std::uint64_t{options.threads} + kOtherThreads;
+  const std::uint64_t script_threads = options.lua ? dht::base::quick_script_threads(options.threads) + 1 : 0;
+  return threads * stack_bytes + script_threads * lua::kInterpreterStackBytes +
+         (options.threads + script_threads) * kArenaBytes;
+}
+
+std::uint64_t default_stack_bytes() {
+  pthread_attr_t attributes;
+  std::size_t bytes = 0;
+  ::pthread_attr_init(&attributes);
+  ::pthread_attr_getstacksize(&attributes, &bytes);
+  ::pthread_attr_destroy(&attributes);
+  return bytes;
 }
 
 /// The largest `--max-memory`, in MiB, with which the node fits into the limit; zero if there is none.
@@ -124,17 +159,23 @@ MemoryNeed memory_need(const dht::ServerOptions& options) {
   return need;
 }
 
-std::uint64_t usable_memory_bytes() {
+MemoryLimits read_memory_limits() {
   const auto pages = static_cast<std::uint64_t>(::sysconf(_SC_PHYS_PAGES));
-  std::uint64_t bytes = pages * static_cast<std::uint64_t>(::sysconf(_SC_PAGESIZE));
+  const std::uint64_t machine_bytes = pages * static_cast<std::uint64_t>(::sysconf(_SC_PAGESIZE));
+  MemoryLimits limits{
+      .resident_bytes = std::min(machine_bytes, read_container_limits().memory_bytes.value_or(machine_bytes)),
+      .stack_bytes = default_stack_bytes()};
   for (const auto resource : {RLIMIT_DATA, RLIMIT_AS}) {
-    if (rlimit limit{}; ::getrlimit(resource, &limit) == 0) bytes = std::min<std::uint64_t>(bytes, limit.rlim_cur);
+    if (rlimit limit{}; ::getrlimit(resource, &limit) == 0)
+      limits.mapped_bytes = std::min<std::uint64_t>(limits.mapped_bytes, limit.rlim_cur);
   }
-  return std::min(bytes, read_container_limits().memory_bytes.value_or(bytes));
+  return limits;
 }
 
-std::uint64_t fitting_memory_bytes(const dht::ServerOptions& options, std::uint64_t limit_bytes) {
-  return std::max(fitting_mib(options, limit_bytes) * kMebibyte, limit_bytes / 8);
+std::uint64_t fitting_memory_bytes(const dht::ServerOptions& options, const MemoryLimits& limits) {
+  const std::uint64_t for_threads = std::min(mapped_for_threads(options, limits.stack_bytes), limits.mapped_bytes);
+  const std::uint64_t usable = std::min(limits.resident_bytes, limits.mapped_bytes - for_threads);
+  return std::max({fitting_mib(options, usable) * kMebibyte, usable / 8, kMebibyte});
 }
 
 std::string warning_for_memory_limit(const dht::ServerOptions& options, const ContainerLimits& limits) {

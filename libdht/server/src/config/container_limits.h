@@ -5,6 +5,7 @@
 
 #include <cstdint>
 #include <filesystem>
+#include <limits>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -41,11 +42,18 @@ struct MemoryNeed {
 /// Sums all memory budgets of a node. Entries in memory without a limit count as zero. `options` must be `completed`.
 MemoryNeed memory_need(const dht::ServerOptions& options);
 
-/// The least of the control groups' limit, the process's own limits (ulimit -d and -v), and the machine's RAM.
-std::uint64_t usable_memory_bytes();
+struct MemoryLimits {
+  std::uint64_t resident_bytes = 0;  ///< the least of the control groups' limit and the machine's RAM
+  /// The least of `ulimit -d` and `ulimit -v`. They also count unused pages, such as most of each stack.
+  std::uint64_t mapped_bytes = std::numeric_limits<std::uint64_t>::max();
+  std::uint64_t stack_bytes = 0;  ///< of a new thread
+};
 
-/// The `--max-memory` with which a node in memory fits into `limit_bytes`, or else a small part of them.
-std::uint64_t fitting_memory_bytes(const dht::ServerOptions& options, std::uint64_t limit_bytes);
+MemoryLimits read_memory_limits();
+
+/// The `--max-memory` with which a node in memory fits into the limits, or else a small part of them. It is never zero,
+/// which would mean no limit. `options` must be `completed`.
+std::uint64_t fitting_memory_bytes(const dht::ServerOptions& options, const MemoryLimits& limits);
 
 /// Returns a warning if the node may need more memory than the limit, or an empty text. `options` must be `completed`.
 std::string warning_for_memory_limit(const dht::ServerOptions& options, const ContainerLimits& limits);

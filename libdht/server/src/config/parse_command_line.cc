@@ -158,7 +158,7 @@ dht::ParsedCommandLine CommandLineParser::result_for_start(dht::ServerOptions op
   if (const std::string fault = dht::node::member_file_fault(options.member_file); !fault.empty())
     throw std::invalid_argument(fault);
   const bool needs_limit = options.data_dir.empty() && !is_given("--max-memory");
-  const std::uint64_t fitting = needs_limit ? fitting_memory_bytes(completed(options), usable_memory_bytes()) : 0;
+  const std::uint64_t fitting = needs_limit ? fitting_memory_bytes(completed(options), read_memory_limits()) : 0;
   return {.options = std::move(options),
           .warnings = values_.take_warnings(),
           .log_level = flags_.log_level,
