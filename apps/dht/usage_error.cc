@@ -74,10 +74,59 @@ const CLI::Option* find_option(const CLI::App* command, const std::string& argum
   return own != nullptr ? own : find_option(command->get_parent(), argument);
 }
 
+const CLI::App* find_subcommand(const CLI::App& command, const std::string& argument) {
+  for (const CLI::App* subcommand : command.get_subcommands({})) {
+    if (subcommand->check_name(argument)) return subcommand;
+  }
+  return nullptr;
+}
+
 CommandError missing_value(const std::string& option) {
   return {
       ExitCode::bad_usage,
       fmt::format("Nothing was done, because '{}' has no value. Give one as --OPTION=VALUE, or leave it out.", option)};
+}
+
+/// The arguments of `dht lock` end with its key. Any further word begins the locked command.
+CommandError missing_dashes(const std::string& program) {
+  return {ExitCode::bad_usage,
+          fmt::format("Nothing was run: write -- before the command, as in 'dht lock KEY -- {} ...'.", program)};
+}
+
+/// What a command line has before its --, except the names of commands and the values of options.
+struct SeenArguments {
+  std::size_t operands = 0;
+  bool has_unknown_option = false;
+  std::string help_flag{};
+  std::string program_flag{};  ///< such as --version
+
+  void add(const CLI::Option* option, const std::string& argument) {
+    if (option == nullptr && argument.size() > 1 && argument.starts_with('-')) {
+      has_unknown_option = true;
+    } else if (option == nullptr) {
+      ++operands;
+    } else if (option->check_lname("help")) {
+      help_flag = argument;
+    } else if (option->check_lname("version") || option->check_lname("man") || option->check_lname("bash-completion")) {
+      program_flag = argument;
+    }
+  }
+};
+
+/// These flags print a text and exit with 0, so a script would believe that its command has run.
+void refuse_flags_that_print(const CLI::App& command, const SeenArguments& seen) {
+  if (command.get_parent() == nullptr) return;
+  const bool has_arguments = command.get_name() != "help" && (seen.operands > 0 || seen.has_unknown_option);
+  if (seen.program_flag.empty() && (seen.help_flag.empty() || !has_arguments)) return;
+  std::string path;
+  for (const CLI::App* level = &command; level != nullptr; level = level->get_parent())
+    path.insert(0, level->get_name() + ' ');
+  const bool is_help = seen.program_flag.empty();
+  throw CommandError(
+      ExitCode::bad_usage,
+      fmt::format("Nothing was done, because '{}' goes with no {}. If it is a key or a value, write '--' before it. "
+                  "See '{}--help'.",
+                  is_help ? seen.help_flag : seen.program_flag, is_help ? "arguments" : "command", path));
 }
 
 }  // namespace
@@ -87,6 +136,7 @@ CommandError missing_value(const std::string& option) {
 const CLI::App& refuse_ambiguous_arguments(const CLI::App& program, std::span<const char* const> arguments) {
   const CLI::App* command = &program;
   std::string awaits_value;
+  SeenArguments seen;
   for (const std::string argument : arguments) {
     if (would_be_misread(argument)) {
       throw CommandError(
@@ -102,11 +152,16 @@ const CLI::App& refuse_ambiguous_arguments(const CLI::App& program, std::span<co
       if (argument.find('=') == argument.size() - 1) throw missing_value(argument);
       if (!argument.contains('=')) awaits_value = argument;
     }
-    for (const CLI::App* subcommand : command->get_subcommands({})) {
-      if (subcommand->check_name(argument)) command = subcommand;
+    if (const CLI::App* const subcommand = find_subcommand(*command, argument)) {
+      command = subcommand;
+      continue;
     }
+    seen.add(option, argument);
+    // A word after an unknown option may be its value. CLI11 reports that option.
+    if (command->get_name() == "lock" && seen.operands > 1 && !seen.has_unknown_option) throw missing_dashes(argument);
   }
   if (!awaits_value.empty()) throw missing_value(awaits_value);
+  refuse_flags_that_print(*command, seen);
   return *command;
 }
 

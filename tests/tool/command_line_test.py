@@ -30,6 +30,18 @@ class CommandLine(ToolTest):
                            "watch k --from t": "--prefix", "watch": "--prefix"}.items():
             self.dht(NOWHERE, *line.split(), code=BAD_USAGE, says=says)
 
+    def test_a_command_that_has_not_run_does_not_succeed(self):
+        for line in ("put k --version", "put k v --version 5", "put k --help", "del k -h", "get -h localhost k",
+                     "get --man", "put k --bash-completion", "--version del k", "plan join --version", "put -5 -h",
+                     "lock k --version", "lock --no-such k ls --help"):
+            with self.subTest(line):
+                self.assertEqual(self.dht(NOWHERE, *line.split(), code=BAD_USAGE, says="write '--' before it"), b"")
+        for line, begin in {"--version": "dht ", "-q --version": "dht ", "put --ttl 5 -h": "Store a value"}.items():
+            self.assertTrue(output_of(DHT, *line.split()).startswith(begin), line)
+        node = self.node()
+        self.dht(node, "put", "k", "--", "--version")
+        self.assertEqual(self.dht(node, "get", "k"), b"--version")
+
     def test_a_mistyped_flag_gets_a_suggestion(self):
         for line, meant in {"get k --jsno": "json", "put k v --tll=5": "ttl", "--sever x status": "server",
                             "backup d --allow": "allow-fewer", "plan join --hlep": "help"}.items():

@@ -9,7 +9,7 @@ import unittest
 
 from harness import PATIENCE
 from lock_case import KEY, LOST, TAKEN, WAITER, LockTest, is_running
-from tool_case import DHT, NOWHERE, REFUSED, UNAVAILABLE, address
+from tool_case import BAD_USAGE, DHT, NOWHERE, REFUSED, UNAVAILABLE, address
 
 GUIDE = pathlib.Path(__file__).resolve().parents[2] / "libdht/doc/guide/promises.md"
 # Only SIGKILL ends the shell and its child.
@@ -29,6 +29,17 @@ class Lock(LockTest):
         self.assertEqual(node.request("PUT", "/kv/hash?field=a", "b").status, 201)
         self.dht(node, "lock", "hash", "--", "true", code=REFUSED, says="has a collection")
         self.dht(NOWHERE, "lock", KEY, "--", "true", code=UNAVAILABLE, says="was not started")
+
+    def test_no_word_of_a_command_is_an_option_of_dht(self):
+        node = self.node()
+        for words in ("--version", "--help", "-h", "-hl", "--man", "--bash-completion", "-q", "--ttl 5", "-s", "-- x"):
+            with self.subTest(words):
+                refused = self.dht(node, "lock", KEY, "--ttl", "9", "echo", *words.split(), code=BAD_USAGE,
+                                   says="dht lock KEY -- echo ...")
+                self.assertEqual(refused, b"")
+                printed = self.dht(node, "lock", KEY, "--", "printf", "%s ", *words.split())
+                self.assertEqual(printed.decode(), f"{words} ")
+        self.dht(node, "lock", "--tll", "9", KEY, "--", "true", code=BAD_USAGE, says="Did you mean '--ttl'")
 
     def test_holders_take_turns_with_growing_fencing_tokens(self):
         node, log = self.node(), self.directory / "turns"
