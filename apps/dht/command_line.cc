@@ -508,11 +508,13 @@ void ToolParser::add_file_commands() {
       "When to write an entry. absent: if the key has no entry. newer: also\nif the file's entry was written later "
       "than the cluster's\n(default: as absent, but fail if a key keeps another value)");
   choice(
-      "--format", call_.reading, "entries|object|etcd|consul|csv|tsv",
+      "--format", call_.reading, "entries|object|etcd|consul|csv|tsv|copy",
       "How to read the file. entries: objects with a plain key and value, also inside\nanother object. etcd: the same, "
       "both in base64. consul: the value in base64.\n"
       "object: each name of one object is a key. csv: each row below the title row\nis an entry, and quotes enclose "
-      "fields. tsv: the same with tabs, and quotes\nare text (default: as the file looks)");
+      "fields. tsv: the same with tabs, and quotes\nare text. copy: as tsv, with the backslash escapes of PostgreSQL's "
+      "COPY\n"
+      "and mysql --batch (default: as the file looks)");
   option("--prefix", call_.prefix, "TEXT", "Only keys that begin with this text");
   database("Only the entries of this database (default: all)");
   flag("--check", call_.only_check, "Only check the file; needs no cluster");

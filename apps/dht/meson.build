@@ -11,6 +11,7 @@ dht_command_line_lib = static_library('dht_command_line', 'argument_checks.cc', 
 # The tests and a fuzz target use these, too.
 dht_import_sources = files(
   'file.cc',
+  'import/copy_text.cc',
   'import/csv_format.cc',
   'import/csv_layout.cc',
   'import/csv_records.cc',
@@ -26,6 +27,7 @@ dht_import_sources = files(
   'import/json_records.cc',
   'import/json_splitter.cc',
   'import/key_field.cc',
+  'import/record_advice.cc',
   'import/seen_keys.cc',
   'import/unknown_text.cc',
   'json_line.cc',

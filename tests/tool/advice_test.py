@@ -1,5 +1,6 @@
 """dht import: the commands that its errors advise do what they promise."""
 import re
+import shlex
 import subprocess
 import unittest
 
@@ -31,6 +32,29 @@ class AdviceTest(ToolTest):
         path.write_text(f"key,value\nlarge,{'v' * (1 << 21)}\n", encoding="utf-8")
         self.dht(node, "import", "--check", str(path), says="--max-value-bytes 2097152")
         self.dht(self.node("--max-value-bytes=2097152"), "import", str(path))
+
+    def test_the_advised_command_imports_each_record(self):
+        node = self.node()
+        for name, text, options, keys in (
+                ("mongo", '{"_id":{"$oid":"65a1"}}\n{"_id":{"$oid":"65a2"}}\n', "", "65a1 65a2"),
+                ("plans", "plan,name\nfree,anna\nfree,bert\n", "", "anna bert"),
+                ("-size", "-short,name\na,x\nb,x\n", "", "a b"),
+                ("notes", "id\tnote\n1\tx\\ny\n2\t\\N\n", "--format=copy", "1 2")):
+            with self.subTest(name):
+                path = self.directory / name
+                path.write_text(text, encoding="utf-8")
+                refusal = self.begin(node, "import", str(path), *options.split()).stderr.read().decode()
+                self.dht(node, *shlex.split(re.search(r"^  dht (.*)", refusal, re.MULTILINE)[1]))
+                listed = self.dht(node, "ls", "--sort", "--", f"{name}:").decode()
+                self.assertEqual(listed.split(), [f"{name}:{key}" for key in keys.split()])
+
+    def test_the_advised_titles_import_a_series_or_a_file_without_titles(self):
+        node = self.node()
+        rows = "anna,12\nbert,7\n"
+        for text, advice in ((",score\n" + rows, "replace its titles by key and value"), (rows, "with key and value")):
+            self.dht(node, "import", "-", stdin=text.encode(), code=BAD_FILE, says=advice)
+        self.dht(node, "import", "-", stdin=f"key,value\n{rows}".encode())
+        self.assertEqual(self.entries(node), {b"anna\t12", b"bert\t7"})
 
     def test_the_advised_format_imports_wrapped_entries(self):
         node = self.node()

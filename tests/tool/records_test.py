@@ -51,7 +51,7 @@ class RecordsTest(ToolTest):
         node = self.node()
         for options, says in (("--key-field=id --prefix=1", "use --key-prefix"),
                               ("--key-field=id --db=1", "database 0"),
-                              ("--key-field=id --format=etcd", "csv or tsv"), ("--key-prefix=a", "--key-field"),
+                              ("--key-field=id --format=etcd", "csv, tsv or copy"), ("--key-prefix=a", "--key-field"),
                               ("--as=hash", "--key-field")):
             self.dht(node, "import", "-", *options.split(), code=BAD_USAGE, says=says)
 

@@ -19,7 +19,8 @@ void refuse_options_of_other_files(const Invocation& call) {
   if (!call.prefix.empty())
     refuse("--prefix selects keys, and does not go with --key-field. To put a text before each key, use --key-prefix");
   if (call.database.value_or(0) != 0) refuse("--key-field stores the records in database 0. Leave --db out");
-  if (names_json(call.reading)) refuse("with --key-field, --format can only be csv or tsv. JSON needs no --format");
+  if (names_json(call.reading))
+    refuse("with --key-field, --format can only be csv, tsv or copy. JSON needs no --format");
 }
 
 void only_check(const Invocation& call, File& file) {

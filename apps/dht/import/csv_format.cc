@@ -43,8 +43,7 @@ class CsvFormat final : public CsvTable {
 
   void take_row(const CsvRow& row, std::uint64_t line) override {
     const auto has = [&row](std::string_view title) { return std::ranges::count(row, title, plain_title) > 0; };
-    if (has("key") && has("value"))
-      refuse_file("line {} is the title row of a file with other columns. Import one file at a time", line);
+    if (has("key") && has("value")) doubt_title_row(line);
     require_all_columns(row, line);
     require_utf8(row[key_], line);
     require_utf8(row[value_], line);
@@ -55,6 +54,7 @@ class CsvFormat final : public CsvTable {
       others.add(plain_title(titles()[column]), row[column]);
     }
     JsonLine entry{.key = row[key_], .value = row[value_]};
+    if (is_null(value_)) entry.value.reset();
     if (ttl_ && !plain_name(row[*ttl_]).empty()) {
       if (may_group_thousands(plain_name(row[*ttl_]))) doubt_point(line);
       entry.ttl_s = parse_ttl(row[*ttl_], line);
@@ -97,7 +97,7 @@ bool has_title_row(std::string_view text, char separator) {
 
 std::unique_ptr<EntryFormat> make_csv_format(EntrySink& sink, std::string_view beginning, FileReading reading) {
   for (const char separator : kCsvSeparators) {
-    if (reading == FileReading::tsv && separator != '\t') continue;
+    if (names_tabs(reading) && separator != '\t') continue;
     if (has_title_row(beginning, separator)) return std::make_unique<CsvFormat>(sink, separator, reading);
   }
   return nullptr;

@@ -24,8 +24,10 @@ struct CsvLayout {
   std::vector<std::string_view> names() const { return {titles.begin(), titles.end()}; }
 };
 
-/// The title row is the one with `key_field` that the most rows fit. If `key_field` is empty, any row with several
-/// filled fields may be the title row.
+/// The title row is the first row with `key_field`.
 std::optional<CsvLayout> find_csv_layout(std::string_view beginning, FileReading reading, std::string_view key_field);
+
+/// Returns the first row of what looks most like a table. That row may be an entry, so use it only for messages.
+std::optional<CsvLayout> guess_csv_layout(std::string_view beginning, FileReading reading);
 
 }  // namespace dht_tool

@@ -38,12 +38,10 @@ class CsvRecords final : public CsvTable {
   }
 
   void take_row(const CsvRow& row, std::uint64_t line) override {
-    if (!is_format_chosen() && may_be_other_titles(row)) {
-      refuse_file(
-          "line {} may be the title row of a file with other columns. Import one file at a time, or add --format csv "
-          "to store the line",
-          line);
-    }
+    if (may_be_other_titles(row)) doubt_title_row(line);
+    if (!is_format_chosen() && may_be_decoration(row))
+      refuse_file("line {} may be a rule or a count of an SQL client. Remove it, or add --format csv to store it",
+                  line);
     require_all_columns(row, line);
     require_utf8(row, line);
     if (dht::base::trim(row[key_]).empty())
@@ -60,7 +58,20 @@ class CsvRecords final : public CsvTable {
 
   bool may_be_other_titles(const CsvRow& row) const {
     const bool has_key_title = key_ < row.size() && row[key_] == titles()[key_];
+    if (row.size() > 1 && std::ranges::equal(row, titles(), dht::base::equal_ignoring_case)) return true;
     return has_key_title || (std::ranges::count(row, titles()[key_]) > 0 && std::ranges::is_permutation(row, titles()));
+  }
+
+  /// SQL clients write dashes below the titles, and a line such as "(2 rows)" at the end.
+  static bool may_be_decoration(const CsvRow& row) {
+    const auto is_rule = [](std::string_view field) {
+      return field.size() > 1 && field.find_first_not_of("- ") == std::string_view::npos;
+    };
+    if (std::ranges::all_of(row, is_rule)) return true;
+    const std::string_view first = row.front();
+    const std::size_t after_count = first.find_first_not_of("(0123456789");
+    return row.size() == 1 && first.starts_with('(') && first.ends_with(')') &&
+           first.substr(after_count).starts_with(" row");
   }
 
   /// A spreadsheet's row of sums leaves the columns with text empty.
@@ -75,7 +86,11 @@ class CsvRecords final : public CsvTable {
       json.push_back(json.empty() ? '{' : ',');
       dht::append_text(json, titles()[column]);
       json.push_back(':');
-      dht::append_text(json, row[column]);
+      if (is_null(column)) {
+        json += "null";
+      } else {
+        dht::append_text(json, row[column]);
+      }
     }
     json.push_back('}');
     return json;
@@ -84,7 +99,12 @@ class CsvRecords final : public CsvTable {
   std::optional<std::string> to_hash(const CsvRow& row) const {
     dht::base::CollectionWriter hash(dht::ValueType::hash);
     for (std::size_t column = 0; column < row.size(); ++column) {
-      if (!titles()[column].empty()) hash.add(titles()[column], row[column]);
+      if (titles()[column].empty()) continue;
+      if (is_null(column)) {
+        sink().ignore_null();
+      } else {
+        hash.add(titles()[column], row[column]);
+      }
     }
     return std::move(hash).finish();
   }

@@ -43,7 +43,7 @@ void CsvSplitter::feed(std::string_view text, const Take& take) {
 }
 
 void CsvSplitter::finish(const Take& take) {
-  if (state_ == State::quoted) refuse_file("a quote in line {} is never closed", row_line_);
+  if (state_ == State::quoted) refuse_file("a quote in line {} is never closed{}", row_line_, quote_advice());
   end_row(take);
 }
 
@@ -53,13 +53,19 @@ void CsvSplitter::add_outside_quotes(char c) {
     if (state_ == State::after_quote) field_.push_back(c);
     state_ = State::quoted;
   } else if (state_ != State::plain) {
-    if (!is_blank) refuse_file("line {} has text after a closing quote. Write a quote in a field twice", row_line_);
+    if (!is_blank) {
+      refuse_file("line {} has text after a closing quote. Write a quote in a field twice{}", row_line_,
+                  quote_advice());
+    }
     state_ = State::after_field;
   } else if (trims_ && is_blank && field_.empty()) {
     has_trimmed_blanks_ = true;
   } else {
     field_.push_back(c);
-    if (row_.empty() && field_ == kByteOrderMark) field_.clear();  // of a second file
+    if (row_.empty() && field_ == kByteOrderMark) {
+      field_.clear();
+      begins_file_ = true;
+    }
   }
 }
 
@@ -82,6 +88,11 @@ void CsvSplitter::end_row(const Take& take) {
   row_bytes_ = 0;
   row_line_ = line_;
   has_trimmed_blanks_ = false;
+  begins_file_ = false;
+}
+
+std::string_view CsvSplitter::quote_advice() const noexcept {
+  return separator_ == '\t' ? ". If quotes are text, add --format tsv, or --format copy for a database's export" : "";
 }
 
 }  // namespace dht_tool

@@ -27,10 +27,12 @@ class CsvSplitter {
 
   /// The first line with a field in quotes that a spreadsheet would not write, or zero.
   std::uint64_t oddly_quoted_line() const noexcept { return oddly_quoted_line_; }
-  // These three describe the present row.
+  // These four describe the present row.
   std::uint64_t line() const noexcept { return row_line_; }
   bool is_first_field_quoted() const noexcept { return is_first_field_quoted_; }
   bool has_trimmed_blanks() const noexcept { return has_trimmed_blanks_; }
+  /// True if a byte order mark shows that a second file begins here.
+  bool begins_file() const noexcept { return begins_file_; }
 
  private:
   enum class State : std::uint8_t { plain, quoted, after_quote, after_field };
@@ -38,12 +40,14 @@ class CsvSplitter {
   void add_outside_quotes(char c);
   void end_field();
   void end_row(const Take& take);
+  std::string_view quote_advice() const noexcept;
 
   char separator_;
   bool knows_quotes_;
   bool trims_ = false;
   bool is_first_field_quoted_ = false;
   bool has_trimmed_blanks_ = false;
+  bool begins_file_ = false;
   State state_ = State::plain;
   char last_ = 0;
   std::string field_;

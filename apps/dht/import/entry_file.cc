@@ -14,9 +14,6 @@
 namespace dht_tool {
 namespace {
 
-/// This much text is enough to tell the format of a file that is no JSON, and the titles of a wide table.
-constexpr std::size_t kBeginningBytes = 64 * 1024;
-
 /// Names the file in the faults that `read` finds.
 template <typename Read>
 void with_name(const std::string& name, Read read) try {
@@ -56,15 +53,12 @@ std::unique_ptr<EntryFormat> EntryFile::make_format(std::string_view beginning) 
   const bool has_records = !records_.key_field.empty();
   if (has_records) sink_.trust_values();
   if (reading_ != FileReading::by_look) sink_.choose_format();
-  const bool begins_like_json = first == std::string_view::npos || beginning[first] == '{' || beginning[first] == '[';
-  // The first title of records may be "[id]".
-  if (begins_like_json && !(has_records && names_rows(reading_))) {
+  if (!has_records && begins_like_json(beginning)) {
     if (names_rows(reading_)) refuse_file("it begins like JSON. Leave --format out");
-    if (has_records) return make_json_records(sink_, records_);
-    return make_json_format(sink_, needs_checksum_, reading_, records_);
+    return make_json_format(sink_, beginning, needs_checksum_, reading_, records_);
   }
-  std::unique_ptr<EntryFormat> format = has_records ? make_csv_records(sink_, beginning, reading_, records_)
-                                                    : make_csv_format(sink_, beginning, reading_);
+  std::unique_ptr<EntryFormat> format =
+      has_records ? make_records(sink_, beginning, reading_, records_) : make_csv_format(sink_, beginning, reading_);
   if (!format) refuse_unknown_text(beginning, reading_, records_);
   if (names_json(reading_) && reading_ != FileReading::entries) refuse_file("it is no JSON. Leave --format out");
   return format;

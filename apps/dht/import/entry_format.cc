@@ -30,6 +30,18 @@ void check_ttl(double ttl_s, std::uint64_t line) {
 
 }  // namespace
 
+std::unique_ptr<EntryFormat> make_records(EntrySink& sink, std::string_view beginning, FileReading reading,
+                                          const RecordOptions& options) {
+  // The first title of records may be "[id]".
+  if (begins_like_json(beginning) && !names_rows(reading)) return make_json_records(sink, options);
+  return make_csv_records(sink, beginning, reading, options);
+}
+
+bool begins_like_json(std::string_view beginning) noexcept {
+  const std::size_t first = beginning.find_first_not_of(" \t\r\n");
+  return first == std::string_view::npos || beginning[first] == '{' || beginning[first] == '[';
+}
+
 std::optional<double> parse_ttl(std::string_view text, std::uint64_t line) {
   const std::string plain = plain_name(text);
   if (plain == "-1" || plain == "-1.0") return std::nullopt;

@@ -4,6 +4,7 @@
 // Thread rule: use an object from one thread at a time.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -24,6 +25,8 @@
 namespace dht_tool {
 
 inline constexpr std::string_view kByteOrderMark = "\xef\xbb\xbf";
+/// This much text is enough to tell the format of a file that is no JSON, and the titles of a wide table.
+inline constexpr std::size_t kBeginningBytes = 64 * 1024;
 
 struct FileReport {
   std::string format{};  ///< such as "CSV"
@@ -53,6 +56,10 @@ class EntrySink {
   void add(JsonLine entry, std::uint64_t line);
   /// Tells the user that a field or column of this name is not imported.
   void ignore(std::string_view name);
+  /// Tells the user that a hash lacks a field.
+  void ignore_null() {
+    report.notices.insert("Fields with the value null are not imported, because a hash has only text.");
+  }
   /// Call this if the values are decoded already.
   void trust_values() noexcept { are_values_base64_ = false; }
   /// Call this if the user has said how to read the file.
@@ -78,17 +85,22 @@ class EntryFormat {
   virtual void finish() = 0;
 };
 
-// `sink` and `options` must outlive the readers that these four functions return.
+// `sink` and `options` must outlive the readers that these functions return.
 
 /// For exports, lines of JSON, arrays, objects, and the output of consul and etcdctl.
-std::unique_ptr<EntryFormat> make_json_format(EntrySink& sink, bool needs_checksum, FileReading reading,
-                                              const RecordOptions& options);
+std::unique_ptr<EntryFormat> make_json_format(EntrySink& sink, std::string_view beginning, bool needs_checksum,
+                                              FileReading reading, const RecordOptions& options);
 std::unique_ptr<EntryFormat> make_json_records(EntrySink& sink, const RecordOptions& options);
 /// Returns null unless `beginning` has a title row with key and value.
 std::unique_ptr<EntryFormat> make_csv_format(EntrySink& sink, std::string_view beginning, FileReading reading);
 /// Returns null unless `beginning` has a title row with the key field.
 std::unique_ptr<EntryFormat> make_csv_records(EntrySink& sink, std::string_view beginning, FileReading reading,
                                               const RecordOptions& options);
+/// Reads records from JSON or CSV. Returns null as `make_csv_records` does.
+std::unique_ptr<EntryFormat> make_records(EntrySink& sink, std::string_view beginning, FileReading reading,
+                                          const RecordOptions& options);
+
+bool begins_like_json(std::string_view beginning) noexcept;
 
 template <typename... Values>
 [[noreturn]] void refuse_file(fmt::format_string<Values...> reason, Values&&... values) {

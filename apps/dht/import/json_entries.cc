@@ -34,6 +34,23 @@ std::optional<simdjson::dom::element> find_field(JsonObject object, std::string_
   return std::nullopt;
 }
 
+std::vector<std::string_view> names_in(JsonObject object) {
+  std::vector<std::string_view> names;
+  for (const auto [name, value] : object)
+    names.push_back(name);
+  return names;
+}
+
+bool has_records_inside(simdjson::dom::element value, const std::function<bool(JsonObject)>& is_record) {
+  JsonObject object;
+  if (value.at(0).get(object) == simdjson::SUCCESS && is_record(object)) return true;
+  if (value.get(object) != simdjson::SUCCESS) return false;
+  for (const auto [name, inner] : object) {
+    if (has_records_inside(inner, is_record)) return true;
+  }
+  return false;
+}
+
 bool is_entry(JsonObject object) { return find_field(object, "key") || find_field(object, "key64"); }
 
 bool is_record_with_key(JsonObject object) {
@@ -65,10 +82,6 @@ bool is_dumped_key(JsonObject object) {
 FileReading reading_by_look(JsonObject entry) {
   if (find_field(entry, "mod_revision")) return FileReading::etcd;
   return find_field(entry, "flags") ? FileReading::consul : FileReading::entries;
-}
-
-std::string_view name_of(FileReading reading) noexcept {
-  return reading == FileReading::etcd ? "etcd" : reading == FileReading::consul ? "consul" : "entries";
 }
 
 void JsonEntries::begin(JsonObject first, Place place) {

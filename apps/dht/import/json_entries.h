@@ -5,9 +5,11 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "import/entry_format.h"
 
@@ -24,6 +26,9 @@ enum class JsonNumbers : std::uint8_t {
 JsonObject parse_object(simdjson::dom::parser& parser, std::string_view text, std::uint64_t line, JsonNumbers numbers);
 /// Returns the field with this name in any letter case.
 std::optional<simdjson::dom::element> find_field(JsonObject object, std::string_view name);
+std::vector<std::string_view> names_in(JsonObject object);
+/// True if `value` is an array that begins with a record, or an object that has such an array at any depth.
+bool has_records_inside(simdjson::dom::element value, const std::function<bool(JsonObject)>& is_record);
 bool is_entry(JsonObject object);
 /// True for an object that has a key, no value, and fields that neither a listing nor another store writes.
 bool is_record_with_key(JsonObject object);
@@ -32,8 +37,6 @@ std::optional<std::string> text_of(simdjson::dom::element value, std::string_vie
 /// True for an object with the type and the value of a key of Redis, and either a TTL or nothing else.
 bool is_dumped_key(JsonObject object);
 FileReading reading_by_look(JsonObject entry);
-/// As --format takes it.
-std::string_view name_of(FileReading reading) noexcept;
 
 class JsonEntries {
  public:

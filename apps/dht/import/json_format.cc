@@ -9,6 +9,7 @@
 #include "import/json_fault.h"
 #include "import/json_splitter.h"
 #include "import/key_field.h"
+#include "import/record_advice.h"
 #include "output.h"
 
 namespace dht_tool {
@@ -54,19 +55,18 @@ void refuse_foreign_object(JsonObject object) {
 
 bool is_output_of_etcdctl(JsonObject object) { return object["header"]["cluster_id"].error() == simdjson::SUCCESS; }
 
-std::vector<std::string_view> names_in(JsonObject object) {
-  std::vector<std::string_view> names;
-  for (const auto [name, value] : object)
-    names.push_back(name);
-  return names;
-}
-
 std::uint64_t line_ends_in(std::string_view text) { return static_cast<std::uint64_t>(std::ranges::count(text, '\n')); }
 
 class JsonFormat final : public EntryFormat {
  public:
-  JsonFormat(EntrySink& sink, bool needs_checksum, FileReading reading, const RecordOptions& options)
-      : sink_(sink), needs_checksum_(needs_checksum), chosen_(reading), options_(options), entries_(sink, reading) {
+  JsonFormat(EntrySink& sink, std::string_view beginning, bool needs_checksum, FileReading reading,
+             const RecordOptions& options)
+      : sink_(sink),
+        beginning_(beginning),
+        needs_checksum_(needs_checksum),
+        chosen_(reading),
+        options_(options),
+        entries_(sink, reading) {
     sink.report.format = "a JSON array";
   }
 
@@ -139,7 +139,7 @@ class JsonFormat final : public EntryFormat {
   [[noreturn]] void refuse_records(JsonObject first, std::string_view other_reading) const {
     const std::vector<std::string_view> names = names_in(first);
     refuse_file("it has JSON records with the fields {}. {}{}", list_field_names(names),
-                advise_key_field(names, options_), other_reading);
+                advise_key_field(names, beginning_, chosen_, options_), other_reading);
   }
 
   /// redis-rdb-tools writes such an array, too. Its names are keys of Redis, which often have a colon.
@@ -194,7 +194,8 @@ class JsonFormat final : public EntryFormat {
 
   static void refuse_wrapper(std::string_view name, simdjson::dom::element value, bool is_alone) {
     const std::optional<JsonObject> first = first_entry_in(value);
-    if (!first && !(is_alone && (value.is_array() || value.is_object()))) return;
+    const auto has_id = [](JsonObject object) { return find_usual_key_field(names_in(object)).has_value(); };
+    if (!first && !(is_alone && (value.is_array() || value.is_object())) && !has_records_inside(value, has_id)) return;
     refuse_file(
         "'{}' may be the key of one entry, or have the entries inside. For one entry, add --format object. For the "
         "entries inside, {}",
@@ -235,6 +236,7 @@ class JsonFormat final : public EntryFormat {
   std::uint64_t line() const noexcept { return objects_.line(); }
 
   EntrySink& sink_;
+  const std::string beginning_;  ///< to try an advice
   const bool needs_checksum_;
   const FileReading chosen_;
   const RecordOptions& options_;
@@ -250,9 +252,9 @@ class JsonFormat final : public EntryFormat {
 
 }  // namespace
 
-std::unique_ptr<EntryFormat> make_json_format(EntrySink& sink, bool needs_checksum, FileReading reading,
-                                              const RecordOptions& options) {
-  return std::make_unique<JsonFormat>(sink, needs_checksum, reading, options);
+std::unique_ptr<EntryFormat> make_json_format(EntrySink& sink, std::string_view beginning, bool needs_checksum,
+                                              FileReading reading, const RecordOptions& options) {
+  return std::make_unique<JsonFormat>(sink, beginning, needs_checksum, reading, options);
 }
 
 }  // namespace dht_tool

@@ -24,6 +24,15 @@ std::string without_json_space(std::string_view json) {
   return compact;
 }
 
+/// mongoexport writes an id as {"$oid":"65a1"}. Returns the text in such an object, and any other value as it is.
+simdjson::dom::element without_mongodb_type(simdjson::dom::element value) {
+  JsonObject object;
+  if (value.get(object) != simdjson::SUCCESS || object.size() != 1) return value;
+  const auto [type, text] = *object.begin();
+  const bool is_id = type == "$oid" || type == "$uuid" || type == "$numberInt" || type == "$numberLong";
+  return is_id && text.is_string() ? text : value;
+}
+
 class JsonRecords final : public EntryFormat {
  public:
   JsonRecords(EntrySink& sink, const RecordOptions& options) : sink_(sink), options_(options) {}
@@ -31,6 +40,12 @@ class JsonRecords final : public EntryFormat {
   void feed(std::string_view text) override { objects_.feed(text, std::bind_front(&JsonRecords::take, this)); }
   void finish() override {
     objects_.finish(sink_.report.entries);
+    if (sink_.report.entries == 1 && !field_with_records_.empty()) {
+      refuse_file(
+          "its only object may be one record, or have the records in '{}', which have the field '{}', too. For the "
+          "records inside, remove all around their array. For one record, put [ and ] around the object",
+          printable(field_with_records_), printable(options_.key_field));
+    }
     sink_.report.format = objects_.has_array() ? "a JSON array" : "JSON lines";
   }
 
@@ -45,6 +60,7 @@ class JsonRecords final : public EntryFormat {
     std::string json = without_json_space(text);
     const std::vector<std::string_view> literals = literal_values_of(json);
     JsonLine entry{.key = options_.key_prefix + key_of_record(literals)};
+    if (sink_.report.entries == 0 && !objects_.has_array()) field_with_records_ = find_field_with_records();
     if (options_.form == RecordForm::hash) {
       entry.value = to_hash(literals);
     } else {
@@ -58,7 +74,7 @@ class JsonRecords final : public EntryFormat {
     if (!position) refuse_record_without_key();
     const std::string_view name = names_[*position];
     if (std::ranges::count(names_, name) > 1) refuse_repeated(name);
-    const simdjson::dom::element value = values_[*position];
+    const simdjson::dom::element value = without_mongodb_type(values_[*position]);
     if (value.is_object() || value.is_array() || value.is_bool())
       refuse_file("{} has a key in the field '{}' that is neither text nor a number", place(), printable(name));
     std::string key = text_of(value, literals.at(*position)).value_or("");
@@ -66,6 +82,17 @@ class JsonRecords final : public EntryFormat {
       refuse_file("{} has {} in the field '{}'", place(), value.is_null() ? "null as its key" : "an empty key",
                   printable(name));
     return key;
+  }
+
+  /// Returns an empty text if the present record has no such field.
+  std::string find_field_with_records() const {
+    const auto has_key = [this](JsonObject inner) {
+      return find_key_field(names_in(inner), options_.key_field).has_value();
+    };
+    for (std::size_t position = 0; position < names_.size(); ++position) {
+      if (has_records_inside(values_[position], has_key)) return std::string(names_[position]);
+    }
+    return {};
   }
 
   std::optional<std::string> to_hash(const std::vector<std::string_view>& literals) {
@@ -76,14 +103,16 @@ class JsonRecords final : public EntryFormat {
       if (const auto text = text_of(values_[position], literals.at(position))) {
         hash.add(names_[position], *text);
       } else {
-        sink_.report.notices.insert("Fields with the value null are not imported, because a hash has only text.");
+        sink_.ignore_null();
       }
     }
     return std::move(hash).finish();
   }
 
   [[noreturn]] void refuse_record_without_key() const {
-    const auto has_records = [](simdjson::dom::element value) { return value.at(0).is_object(); };
+    const auto has_records = [](simdjson::dom::element value) {
+      return has_records_inside(value, [](JsonObject) { return true; });
+    };
     const bool may_wrap_records =
         sink_.report.entries == 0 && !objects_.has_array() && std::ranges::any_of(values_, has_records);
     refuse_file("{} has no field '{}'. Its fields are {}{}", place(), printable(options_.key_field),
@@ -105,6 +134,7 @@ class JsonRecords final : public EntryFormat {
   const RecordOptions& options_;
   JsonSplitter objects_;
   simdjson::dom::parser parser_;
+  std::string field_with_records_;  ///< of the first object, which may be the envelope of an API's response
   // These two have the fields of the present record, and refer to `parser_`.
   std::vector<std::string_view> names_;
   std::vector<simdjson::dom::element> values_;

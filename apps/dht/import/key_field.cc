@@ -1,33 +1,15 @@
 #include "import/key_field.h"
 
 #include <algorithm>
-#include <filesystem>
 #include <utility>
 #include <vector>
 
 #include <fmt/format.h>
 
 #include "base/letter_case.h"
-#include "base/shell_word.h"
 #include "output.h"
 
 namespace dht_tool {
-namespace {
-
-std::string likely_key_field(FieldNames names) {
-  for (const std::string_view usual : {"id", "_id", "key", "uuid"}) {
-    if (const auto position = find_key_field(names, usual)) return std::string(names[*position]);
-  }
-  const auto first = std::ranges::find_if_not(names, &std::string_view::empty);
-  return std::string(first == names.end() ? "NAME" : *first);
-}
-
-std::string likely_key_prefix(const std::string& file_argument) {
-  const bool is_stream = file_argument == "-" || file_argument.starts_with("/dev/");
-  return is_stream ? "record:" : std::filesystem::path(file_argument).stem().string() + ':';
-}
-
-}  // namespace
 
 std::optional<std::size_t> find_key_field(FieldNames names, std::string_view key_field) {
   const auto is_similar = [key_field](std::string_view name) {
@@ -38,6 +20,13 @@ std::optional<std::size_t> find_key_field(FieldNames names, std::string_view key
     found = std::ranges::find_if(names, is_similar);
   if (found == names.end()) return std::nullopt;
   return static_cast<std::size_t>(found - names.begin());
+}
+
+std::optional<std::size_t> find_usual_key_field(FieldNames names) {
+  for (const std::string_view usual : {"id", "_id", "key", "uuid"}) {
+    if (const auto position = find_key_field(names, usual)) return position;
+  }
+  return std::nullopt;
 }
 
 std::optional<std::string_view> find_repeated_name(FieldNames names) {
@@ -56,16 +45,6 @@ std::string list_field_names(FieldNames names) {
     if (!name.empty()) quoted.push_back(fmt::format("'{}'", shortened(printable(name), kLongestName)));
   }
   return listed(std::move(quoted));
-}
-
-std::string advise_key_field(FieldNames names, const RecordOptions& options) {
-  using dht::base::shell_word;
-  return fmt::format(
-      "To store each record as JSON, name the one that is unique, for example:\n"
-      "  dht import {} --key-field {} --key-prefix {}\n"
-      "Add --as hash to store hashes",
-      shell_word(options.file_argument), shell_word(likely_key_field(names)),
-      shell_word(likely_key_prefix(options.file_argument)));
 }
 
 }  // namespace dht_tool

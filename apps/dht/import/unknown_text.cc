@@ -13,6 +13,7 @@
 #include "import/foreign_fields.h"
 #include "import/json_fault.h"
 #include "import/key_field.h"
+#include "import/record_advice.h"
 #include "output.h"
 
 namespace dht_tool {
@@ -81,16 +82,36 @@ void refuse_redis_commands(std::string_view text, const RecordOptions& options) 
       options.file_argument == "-" ? "FILE" : dht::base::shell_word(options.file_argument), kRedisDumpCure);
 }
 
-[[noreturn]] void refuse_other_titles(const CsvLayout& layout, const RecordOptions& options) {
+/// True for a number, a date or a mail address.
+bool looks_like_data(std::string_view field) noexcept {
+  return field.contains('@') || (field.find_first_of("0123456789") < 2 && field.find_first_of("+-.0123456789") == 0);
+}
+
+[[noreturn]] void refuse_other_titles(const CsvLayout& layout, std::string_view beginning, FileReading reading,
+                                      const RecordOptions& options) {
   require_utf8(layout.titles, layout.title_line);
   if (!options.key_field.empty()) {
     refuse_file("it has no column '{}'. The columns in line {} are {}", printable(options.key_field), layout.title_line,
                 list_field_names(layout.names()));
   }
+  if (is_title_row_of_series(layout.titles)) {
+    refuse_file(
+        "line {} has no title for the first of its two columns, as in a series of pandas. For plain values, replace "
+        "its titles by key and value. For records, give the column a title, and name it with --key-field",
+        layout.title_line);
+  }
+  // A command with an entry's field as --key-field would succeed, and lose that entry.
+  if (const auto data = std::ranges::find_if(layout.titles, looks_like_data); data != layout.titles.end()) {
+    refuse_file(
+        "line {} may be an entry or the title row, because it has '{}'. If it is an entry, put a title row above it, "
+        "with key and value for plain values. If it has the titles, name the unique column with --key-field",
+        layout.title_line, printable(data->substr(0, 100)));
+  }
   refuse_file(
-      "it is CSV with the columns {}. {}. For plain values, rename two columns to key and value instead. If line {} "
-      "has no titles, put a title row above it",
-      list_field_names(layout.names()), advise_key_field(layout.names(), options), layout.title_line);
+      "it is CSV. If line {0} is an entry, put a title row above it. Otherwise it has the columns {1}. {2}. For plain "
+      "values, rename two columns to key and value instead",
+      layout.title_line, list_field_names(layout.names()),
+      advise_key_field(layout.names(), beginning, reading, options));
 }
 
 }  // namespace
@@ -105,7 +126,7 @@ void refuse_foreign_format(std::string_view beginning) {
 void refuse_unknown_text(std::string_view beginning, FileReading reading, const RecordOptions& options) {
   refuse_redis_commands(dht::base::trim(beginning, " \t\r\n"), options);
   const bool is_text = !is_binary(beginning);
-  const std::optional<CsvLayout> layout = is_text ? find_csv_layout(beginning, reading, "") : std::nullopt;
+  const std::optional<CsvLayout> layout = is_text ? guess_csv_layout(beginning, reading) : std::nullopt;
   const bool is_table = layout && layout->fitting_rows > 0;
   if (is_text && !is_table && has_text_above_json(beginning)) {
     refuse_file(
@@ -114,8 +135,8 @@ void refuse_unknown_text(std::string_view beginning, FileReading reading, const 
         names_json(reading) ? "no JSON" : "not an export");
   }
   if (names_json(reading)) refuse_file("it is no JSON. Leave --format out");
-  if (layout) refuse_other_titles(*layout, options);
-  if (reading == FileReading::tsv) refuse_file("it has no title row with tabs between the titles");
+  if (layout) refuse_other_titles(*layout, beginning, reading, options);
+  if (names_tabs(reading)) refuse_file("it has no title row with tabs between the titles");
   if (!options.key_field.empty()) {
     refuse_file("it is neither JSON, nor CSV with the column '{}'. CSV needs commas, semicolons or tabs",
                 printable(options.key_field));

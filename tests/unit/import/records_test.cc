@@ -96,6 +96,14 @@ TEST_CASE("unusual records are read as they are meant") {
       {"id\n1\n", {{"c:1", R"({"id":"1"})"}}},
       {"id,a\n", {}},
       {"[]", {}},
+      {"id,by\n1,id\n2,x\n", {{"c:1", R"({"id":"1","by":"id"})"}, {"c:2", R"({"id":"2","by":"x"})"}}},
+      {"id\na\nb,id\n", {{"c:a", R"({"id":"a"})"}, {"c:b,id", R"({"id":"b,id"})"}}},
+      {"# sorted by, id, a\nid,a\n1,x\n", {{"c:1", R"({"id":"1","a":"x"})"}}},
+      {"id\ta\n1\tC:\\new\n2\tC:\\data\n",
+       {{"c:1", R"({"id":"1","a":"C:\\new"})"}, {"c:2", R"({"id":"2","a":"C:\\data"})"}}},
+      {R"({"id":{"$oid":"65a1"}})", {{"c:65a1", R"({"id":{"$oid":"65a1"}})"}}},
+      {R"({"id":1,"a":[{"n":2}]})", {{"c:1", R"({"id":1,"a":[{"n":2}]})"}}},
+      {R"({"id":1,"a":[{"id":2}]} {"id":3})", {{"c:1", R"({"id":1,"a":[{"id":2}]})"}, {"c:3", R"({"id":3})"}}},
       {"id;a,b,c\n1;2,5\n", {{"c:1", R"({"id":"1","a,b,c":"2,5"})"}}},
       {"id,a\n1, x \n", {{"c:1", R"({"id":"1","a":" x "})"}}},
       {"id,key,value,ttl,type\n1,k,MQ==,0,hash\n",
@@ -126,7 +134,8 @@ TEST_CASE("a record that would be lost or misread is refused with its line") {
       {"{\"id\":1}\n{\"id\":\"\"}\n", "line 2 has an empty key in the field 'id'"},
       {R"([{"id":1},{"id":null}])", "record 2 in line 1 has null as its key"},
       {"[{\"id\":1},\n{\"a\":1,\"b\":2}]", "record 2 in line 2 has no field 'id'. Its fields are 'a' and 'b'"},
-      {R"({"id":{"$oid":"1"}})", "neither text nor a number"},
+      {R"({"id":{"shop":"1"}})", "neither text nor a number"},
+      {R"({"id":{"$oid":"1","shop":"2"}})", "neither text nor a number"},
       {R"({"id":true})", "neither text nor a number"},
       {R"({"id":1,"id":2})", "line 1 has two fields 'id'"},
       {R"({"id":1,"a":1,"a":2})", "line 1 has two fields 'a'"},
@@ -153,6 +162,11 @@ TEST_CASE("a record that would be lost or misread is refused with its line") {
       {"id,a\n1,x\na,id\ny,2\n", "line 3 may be the title row"},
       {"id,a\n1,x\nid,b\n2,y\n", "line 3 may be the title row"},
       {"0,x\nid,a\n1,y\n", "line 1 is above the title row in line 2"},
+      {"no,name\n1,ID,Indonesia\n2,IE,Ireland\n", "line 1 is above the title row in line 2"},
+      {",score\nid,12\nb,7\n", "line 1 is above the title row in line 2"},
+      {"id\n--\n1\n", "line 2 may be a rule"},
+      {"id\n1\n(1 row)\n", "line 3 may be a rule or a count"},
+      {R"({"id":"page","data":{"items":[{"id":1}]}})", "the records in 'data'"},
       {"id,a\n#1,x\n", "line 2 begins with #"},
       {"id\ta\n1\t\"x\"\n", "line 2 has quotes"},
   };
@@ -166,6 +180,123 @@ TEST_CASE("--format decides the doubts about a table of records") {
   CHECK(read_records("0,x\nid,a\n#1,y\nid,b\nTotal,\n", RecordForm::json, FileReading::csv).entries.size() == 3);
   CHECK((hashes_in(read_records("id\ta\n1\t\"x\"\n", RecordForm::hash, FileReading::tsv)) ==
          Hashes{{"c:1", {{"id", "1"}, {"a", "\"x\""}}}}));
+}
+
+TEST_CASE("a doubtful table is refused, and each way out that the error names gives the records") {
+  struct Doubt {
+    std::string file;
+    std::string advice;
+    std::string edited_file;  ///< empty if the advice is an option
+    FileReading reading;
+    Hashes meant;
+  };
+  const Hashes two{{"c:1", {{"id", "1"}, {"a", "id"}}}, {"c:2", {{"id", "2"}, {"a", "x"}}}};
+  const std::string escaped = "id\ta\n1\tx\\ny\\\\\n2\t\\N\n";
+  const std::string page = R"({"id":"p","items":[{"id":1,"a":"id"},{"id":2,"a":"x"}]})";
+  const Doubt doubts[] = {
+      {"id,a\n1,id,\n2,x,\n", "end the title row with one", "id,a,\n1,id,\n2,x,\n", FileReading::by_look, two},
+      {"id,a\n7,ID,x\n8,IE,y\n",
+       "give that column a title",
+       "n,id,a\n7,ID,x\n",
+       FileReading::by_look,
+       {{"c:ID", {{"n", "7"}, {"id", "ID"}, {"a", "x"}}}}},
+      {"id\nid,a\n1,id\n2,x\n", "remove line 1", "id,a\n1,id\n2,x\n", FileReading::by_look, two},
+      {"by,the,id\nid,a\n1,id\n2,x\n", "line 1 is a caption", "id,a\n1,id\n2,x\n", FileReading::by_look, two},
+      {"Sales, as of, May\nid,a\n1,id\n2,x\n", "--format csv", "", FileReading::csv, two},
+      {"id\nSmith, Jo\n", "--format csv", "", FileReading::csv, {{"c:Smith, Jo", {{"id", "Smith, Jo"}}}}},
+      {"id,a\nId,A\n", "--format csv", "", FileReading::csv, {{"c:Id", {{"id", "Id"}, {"a", "A"}}}}},
+      {"id,a\n--,--\n", "--format csv", "", FileReading::csv, {{"c:--", {{"id", "--"}, {"a", "--"}}}}},
+      {escaped,
+       "--format copy",
+       "",
+       FileReading::copy,
+       {{"c:1", {{"id", "1"}, {"a", "x\ny\\"}}}, {"c:2", {{"id", "2"}}}}},
+      {escaped,
+       "--format tsv",
+       "",
+       FileReading::tsv,
+       {{"c:1", {{"id", "1"}, {"a", "x\\ny\\\\"}}}, {"c:2", {{"id", "2"}, {"a", "\\N"}}}}},
+      {"id\na\\\\b\n", "--format copy", "", FileReading::copy, {{"c:a\\b", {{"id", "a\\b"}}}}},
+      {"id\ta\n1\t\"x\" y\n", "--format tsv", "", FileReading::tsv, {{"c:1", {{"id", "1"}, {"a", "\"x\" y"}}}}},
+      {"id\ta\n1\t\"x\\t\n", "--format copy", "", FileReading::copy, {{"c:1", {{"id", "1"}, {"a", "\"x\t"}}}}},
+      {page, "remove all around their array", R"([{"id":1,"a":"id"},{"id":2,"a":"x"}])", FileReading::by_look, two},
+      {page,
+       "put [ and ] around",
+       "[" + page + "]",
+       FileReading::by_look,
+       {{"c:p", {{"id", "p"}, {"items", R"([{"id":1,"a":"id"},{"id":2,"a":"x"}])"}}}}},
+  };
+  for (const Doubt& doubt : doubts) {
+    CAPTURE(doubt.file);
+    const std::string error = read_records(doubt.file).error;
+    CHECK_MESSAGE(has_part(error, doubt.advice), error);
+    const Outcome followed =
+        read_records(doubt.edited_file.empty() ? doubt.file : doubt.edited_file, RecordForm::hash, doubt.reading);
+    CHECK(followed.error == "");
+    CHECK((hashes_in(followed) == doubt.meant));
+  }
+}
+
+TEST_CASE("a database's NULL is never stored as text without a notice") {
+  const auto notices = [](const Outcome& outcome) { return fmt::to_string(fmt::join(outcome.report.notices, "")); };
+  const std::string file = "id\ta\tb\n1\t\\N\t\\\\N\n";
+  CHECK((read_records(file, RecordForm::json, FileReading::copy).entries ==
+         Entries{{"c:1", R"({"id":"1","a":null,"b":"\\N"})"}}));
+  CHECK(has_part(notices(read_records(file, RecordForm::hash, FileReading::copy)), "null are not imported"));
+  CHECK(has_part(notices(read_records(file, RecordForm::json, FileReading::csv)), "--format copy would decode"));
+  CHECK(has_part(notices(read_records("id,a\n1,\\N\n")), "not as null"));
+  CHECK(has_part(read_records("id\ta\n\\N\tx\n", RecordForm::json, FileReading::copy).error, "empty key"));
+  CHECK(has_part(read("key\tvalue\na\t\\N\n", 7, true, FileReading::copy).error, "no value for the key 'a'"));
+  for (const char* bad : {"id\ta\n1\tC:\\data\n", "id\ta\n1\tx\\\n", "id\ta\n1\tx\\N\n"})
+    CHECK(has_part(read_records(bad, RecordForm::json, FileReading::copy).error, "line 2 has a backslash"));
+}
+
+TEST_CASE("no command is advised that would fail, or take an entry for the title row") {
+  const std::pair<std::string, std::string> files[] = {
+      {",score\nanna,12\nbert,7\n", "series of pandas"},
+      {"anna,12\nbert,7\n", "line 1 may be an entry or the title row"},
+      {"name,\nanna,12\nbert,7\n", "line 2 may be an entry or the title row"},
+      {"mail,by\nanna,post,\nbert,phone,\ncara,post,\n", "But with --key-field mail, line 2 has 3 fields"},
+      {"code,name\na,ID,Indonesia\nb,IE,Ireland\nc,IL,Israel\n", "as in a file of R"},
+      {"id,a\n1,x\n1,x\n", "But with --key-field id, line 3 has the key '1' a second time"},
+      {"id\ta\n1\tx\\ny\n", "--format copy"},
+      {R"([{"id":{"a":1},"b":true}])", "neither text nor a number"},
+  };
+  for (const auto& file : files) {
+    const std::string error = read(file.first).error;
+    CHECK_MESSAGE((has_part(error, file.second) && !has_part(error, "dht import")), file.first, error);
+  }
+  CHECK(has_part(read("plan,name\nfree,a\nfree,b\n").error, "dht import - --key-field name "));
+  CHECK(has_part(read(R"([{"id":null,"name":"a"}])").error, "dht import - --key-field name "));
+  CHECK(has_part(read("id\ta\n1\tx\\ny\n", 7, true, FileReading::copy).error, "record: --format copy\n"));
+}
+
+TEST_CASE("a random table gives one entry for each row below its first, or is refused") {
+  const std::vector<std::string> cells{"id", "ID", "a", "A", "x", "", "7"};
+  unsigned imported = 0;
+  for (unsigned seed = 0; seed < 2000; ++seed) {
+    std::mt19937_64 random(seed);
+    const std::vector<std::string> titles{"id,a", "a,id", ",id", "id,", "id", "a,id,x"};
+    const std::string& title = titles[random() % titles.size()];
+    const auto width = std::ranges::count(title, ',') + 1 + (random() % 3 == 0 ? 1 : 0);
+    std::string file = title + '\n';
+    std::size_t rows = 0;
+    for (int line = 0; line < 3; ++line) {
+      std::string row = cells[random() % cells.size()];
+      for (int column = 1; column < width; ++column)
+        row += ',' + cells[random() % cells.size()];
+      if (row == title || row.find_first_not_of(',') == std::string::npos) continue;
+      file += row + '\n';
+      ++rows;
+    }
+    for (const FileReading reading : {FileReading::by_look, FileReading::csv}) {
+      const Outcome outcome = read_records(file, RecordForm::json, reading);
+      if (!outcome.error.empty()) continue;
+      ++imported;
+      REQUIRE_MESSAGE(outcome.entries.size() == rows, file);
+    }
+  }
+  CHECK(imported > 500);
 }
 
 TEST_CASE("without a key field the error lists the fields and shows the command") {
@@ -207,6 +338,31 @@ std::string as_csv_field(const std::string& field) {
   for (const char c : field)
     quoted.append(c == '"' ? 2 : 1, c);
   return quoted + '"';
+}
+
+std::string as_copy_field(const std::string& field) {
+  const std::map<char, std::string> escapes{{'\\', "\\\\"}, {'\t', "\\t"}, {'\r', "\\r"}, {'\n', "\\n"}};
+  std::string escaped;
+  for (const char c : field)
+    escaped += escapes.contains(c) ? escapes.at(c) : std::string(1, c);
+  return escaped;
+}
+
+TEST_CASE("random records are read back from the text of COPY") {
+  for (unsigned seed = 0; seed < 20; ++seed) {
+    CAPTURE(seed);
+    std::mt19937_64 random(seed);
+    std::string file = "note\tid\n";
+    Hashes hashes;
+    for (unsigned number = 0; number < 50; ++number) {
+      const std::string id = std::to_string(number);
+      const std::string note = random_field(random);
+      file += fmt::format("{}\t{}\n", as_copy_field(note), id);
+      hashes["c:" + id] = {{"id", id}, {"note", note}};
+    }
+    REQUIRE((hashes_in(read_records(file, RecordForm::hash, FileReading::copy, 1 + random() % 50)) == hashes));
+    CHECK(has_part(read_records(file).error, "--format copy"));
+  }
 }
 
 TEST_CASE("random records are read back from CSV and JSON in pieces of any size") {
