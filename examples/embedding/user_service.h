@@ -40,14 +40,10 @@ class UserService {
     if (blocked_.get(email.substr(at + 1)).value_or(false))
       return send({.status = 403, .body = "This domain is blocked.\n"});
 
-    // A step has only views of its key and value.
-    const std::string record = "user:" + std::string(id);
-    const std::string index = index_key(email);
-    const std::optional<std::string> inviter = request.header("Invited-By");
-    const std::string counter = "invitations:" + inviter.value_or("");
-    std::vector<Step> steps{Step::put(record, email, dht::Precondition::absent()),
-                            Step::put(index, id, dht::Precondition::absent())};
-    if (inviter) steps.push_back(Step::add(counter, 1));
+    std::vector<Step> steps{Step::put("user:" + std::string(id), email, dht::Precondition::absent()),
+                            Step::put(index_key(email), id, dht::Precondition::absent())};
+    if (const std::optional<std::string> inviter = request.header("Invited-By"))
+      steps.push_back(Step::add("invitations:" + *inviter, 1));
     request.table.transact(steps, [send = std::move(send)](std::error_code error, const auto& /*result*/) mutable {
       send(error ? failure(error) : dht::HttpResponse{.status = 201});
     });

@@ -161,6 +161,13 @@ void transact(dht::Table& table) {
   if (!result) std::cout << "the order exists, so the balance is unchanged\n";
 
   check(result && has_value(table, "balance:anna", "-20"), "both steps are applied");
+
+  std::vector<Step> steps;
+  for (int item = 1; item <= 3; ++item)
+    steps.push_back(Step::put("stock:" + std::to_string(item), "10"));
+  table.transact(steps);
+
+  check(has_value(table, "stock:1", "10") && has_value(table, "stock:3", "10"), "the steps have kept their keys");
 }
 
 void list(dht::Table& table) {

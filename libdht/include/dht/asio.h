@@ -283,11 +283,7 @@ template <typename Token>
 auto async_list(Table& table, TableCursor from, const ListOptions& options, Token&& token) {
   return detail::async_operation<Token, TablePage>(
       table, asio::cancellation_type::all, token,
-      [&table, from, options, prefix = std::string(options.prefix)](TablePageHandler done) {
-        ListOptions owned = options;
-        owned.prefix = prefix;
-        return table.list(from, owned, std::move(done));
-      });
+      [&table, from, options](TablePageHandler done) { return table.list(from, options, std::move(done)); });
 }
 template <typename Token>
 auto async_list(Table& table, TableCursor from, Token&& token) {

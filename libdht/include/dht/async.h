@@ -65,9 +65,9 @@ auto async_converted_update(Table& table, std::string key, auto function, const 
 template <typename Token, typename Result, typename Convert>
 auto async_edit(Table& table, const std::string& key, const Edit& edit, std::remove_reference_t<Token>& token,
                 Convert convert) {
-  const auto obeyed = edit.on(key).may_write() ? kWriteCancellation : asio::cancellation_type::all;
-  return async_operation<Token, Result>(table, obeyed, token, [&table, key, edit, convert](auto done) {
-    const TransactionStep step = edit.on(key);
+  const TransactionStep step = edit.on(key);
+  const auto obeyed = step.may_write() ? kWriteCancellation : asio::cancellation_type::all;
+  return async_operation<Token, Result>(table, obeyed, token, [&table, step, convert](auto done) {
     return table.transact({&step, 1}, {}, converting(std::move(done), [convert](auto& error, const auto& result) {
                             const std::optional<Value> answer = error ? std::nullopt : result.steps.at(0).value;
                             return convert(answer ? answer->view() : std::string_view());

@@ -15,6 +15,7 @@
 
 #include <dht/entry.h>
 #include <dht/function.h>
+#include <dht/shared_string.h>
 #include <dht/types.h>
 
 namespace dht {
@@ -70,11 +71,10 @@ struct WatchEvent {
 };
 std::string_view to_string(WatchEvent::Kind kind) noexcept;
 
-/// The views need to be valid only during the call.
 struct ChangeQuery {
-  std::string_view prefix{};
-  std::string_view cursor{};  ///< of the page before; empty for the first page
-  std::string_view token{};   ///< for the first page: where to resume. If it is empty, the entries are listed
+  SharedString prefix{};
+  SharedString cursor{};  ///< of the page before; empty for the first page
+  SharedString token{};   ///< for the first page: where to resume. If it is empty, the entries are listed
   bool with_values = true;
   /// True: `ChangePage::is_synced` is false until all changes that were acknowledged before this call are delivered.
   bool catches_up = false;

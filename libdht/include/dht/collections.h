@@ -87,12 +87,12 @@ class Edit {
   /// Reads the answer of `add_to_score` or `find_score`.
   static std::optional<double> score_in(std::string_view answer) noexcept;
 
-  /// The step refers to this object. `ttl` is only for a new entry.
-  TransactionStep on(std::string_view key, Ttl ttl = {}) const noexcept {
-    return {.action = TransactionStep::Action::edit, .key = key, .value = bytes_, .ttl = ttl};
-  }
+  /// The step owns copies of the key and of this edit. `ttl` is only for a new entry.
+  TransactionStep on(std::string_view key, Ttl ttl = {}) const;
 
  private:
+  friend struct EditInternals;
+
   std::string bytes_;
 };
 

@@ -14,6 +14,7 @@
 #include <string_view>
 #include <utility>
 
+#include <dht/detail/shared_buffer.h>
 #include <dht/types.h>
 
 namespace dht {
@@ -125,12 +126,17 @@ struct Precondition {
   };
   Kind kind = Kind::none;
   Version version = 0;
-  std::string_view value{};  ///< needs to be valid only during the call that takes the condition
+  /// `equals` copies the bytes. A view that you set yourself must be valid during the call that takes the condition.
+  std::string_view value{};
+  detail::SharedBuffer buffer{};  ///< owns the bytes that `equals` has copied
 
   static Precondition absent() { return {.kind = Kind::absent}; }
   static Precondition present() { return {.kind = Kind::present}; }
   static Precondition matches(Version version) { return {.kind = Kind::version, .version = version}; }
-  static Precondition equals(std::string_view value) { return {.kind = Kind::value, .value = value}; }
+  static Precondition equals(std::string_view value) {
+    const detail::SharedBuffer copied = detail::SharedBuffer::copy_and_repoint({&value});
+    return {.kind = Kind::value, .value = value, .buffer = copied};
+  }
   /// True if the condition holds. `existing` is the version of the key's present entry, or zero if there is no entry.
   /// `present_value` is needed only for the kind `value`.
   bool holds(Version existing, std::string_view present_value = {}) const noexcept {
@@ -148,7 +154,9 @@ struct Precondition {
     }
     return false;
   }
-  bool operator==(const Precondition&) const = default;
+  constexpr bool operator==(const Precondition& other) const noexcept {
+    return kind == other.kind && version == other.version && value == other.value;
+  }
 };
 
 struct WriteResult {

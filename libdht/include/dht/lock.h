@@ -78,10 +78,10 @@ class Lock {
   void request_release(const std::stop_token& stop, Function<void(std::error_code)> handler);
 
   /// A step that makes a transaction fail with Errc::precondition_failed unless the entry is still this holder's. The
-  /// step refers to this object.
+  /// step may outlive this object.
   ///
   ///   table.transact({lock.guard(), TransactionStep::put("report", text)});
-  TransactionStep guard() const noexcept;
+  TransactionStep guard() const;
 
  private:
   class Acquisition;

@@ -7,10 +7,10 @@
 #include <cstddef>
 #include <cstdint>
 #include <span>
-#include <string_view>
 #include <vector>
 
 #include <dht/defaults.h>
+#include <dht/shared_string.h>
 #include <dht/types.h>
 
 namespace dht {
@@ -24,7 +24,7 @@ struct PartitionHolders {
 
 struct ZonedMember {
   NodeId id{};
-  std::string_view zone{};
+  SharedString zone{};
   std::uint32_t weight = kDefaultWeight;  ///< see `NodeOptions::weight`
 
   bool operator==(const ZonedMember&) const = default;

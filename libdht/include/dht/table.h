@@ -37,6 +37,7 @@
 #include <dht/error.h>
 #include <dht/function.h>
 #include <dht/scheduler.h>
+#include <dht/shared_string.h>
 #include <dht/transaction.h>
 #include <dht/waitable_event.h>
 
@@ -91,8 +92,8 @@ struct PublishOptions {
 };
 
 struct ListOptions {
-  std::string_view prefix{};  ///< only keys that begin with these bytes
-  bool with_values = true;    ///< false: the values of the listed entries are empty
+  SharedString prefix{};    ///< only keys that begin with these bytes
+  bool with_values = true;  ///< false: the values of the listed entries are empty
   /// True: a page has only the number of its entries (`TablePage::count`). Without a prefix no entry is read for this.
   bool only_counts = false;
   /// True: only the partitions of which this node is the primary. A partition that moves meanwhile may be left out.

@@ -23,6 +23,7 @@
 #include <utility>
 #include <vector>
 
+#include <dht/detail/shared_buffer.h>
 #include <dht/entry.h>
 
 namespace dht {
@@ -42,7 +43,9 @@ inline constexpr std::size_t kMaxTotalTransactionBytes = std::size_t{64} * 1024 
 /// one.
 inline constexpr std::size_t kMaxEditedBytes = 64 * 1024 * 1024;
 
-/// The views need to be valid only during the call that takes the step.
+/// A step from a factory (`read`, `put`, `erase`, `add`, `expire`, `Edit::on`, `Lock::guard`) owns copies of its key,
+/// its value and its condition's value. Copies of the step share these bytes. If you set `key` or `value` yourself,
+/// nothing is copied, and the view must be valid during the call that takes the step.
 struct TransactionStep {
   enum class Action : std::uint8_t {
     read,   ///< changes nothing
@@ -71,30 +74,21 @@ struct TransactionStep {
   Ttl ttl{};
   OnlyIf only_if = OnlyIf::always;
   Returns returns = Returns::nothing;  ///< which value goes into `StepResult::value`
+  detail::SharedBuffer buffer{};       ///< owns the key and the value that a factory has copied
 
   /// False for a read, and for an edit that only searches, such as that of `Hash::get`.
   bool may_write() const noexcept;
 
-  static TransactionStep read(std::string_view key, const Precondition& condition = {}) {
-    return {.action = Action::read, .key = key, .condition = condition, .returns = Returns::value_after};
-  }
+  static TransactionStep read(std::string_view key, const Precondition& condition = {});
   static TransactionStep put(std::string_view key, std::string_view value, const Precondition& condition = {},
-                             Ttl ttl = {}) {
-    return {.action = Action::put, .key = key, .value = value, .condition = condition, .ttl = ttl};
-  }
-  static TransactionStep erase(std::string_view key, const Precondition& condition = {}) {
-    return {.action = Action::erase, .key = key, .condition = condition};
-  }
-  static TransactionStep add(std::string_view key, std::int64_t amount, Ttl ttl = {}) {
-    return {.action = Action::add, .key = key, .amount = amount, .ttl = ttl, .returns = Returns::value_after};
-  }
-  static TransactionStep expire(std::string_view key, Ttl ttl) {
-    return {.action = Action::expire, .key = key, .ttl = ttl};
-  }
+                             Ttl ttl = {});
+  static TransactionStep erase(std::string_view key, const Precondition& condition = {});
+  static TransactionStep add(std::string_view key, std::int64_t amount, Ttl ttl = {});
+  static TransactionStep expire(std::string_view key, Ttl ttl);
 };
 
-/// Steps with copies of their keys and values, for a transaction that begins later. Copies of an object share the
-/// bytes.
+/// Steps with copies of their keys and values, however the steps were made, for a table that begins a transaction
+/// later. Copies of an object share the bytes.
 class OwnedSteps {
  public:
   explicit OwnedSteps(std::span<const TransactionStep> steps)

@@ -6,6 +6,7 @@ dht_base_sources = files(
   'glob_pattern.cc',
   'handler_scope.cc',
   'mutex.cc',
+  'shared_buffer.cc',
   'task.cc',
   'wake_batch.cc',
 )

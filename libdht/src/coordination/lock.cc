@@ -9,6 +9,7 @@
 #include <dht/detail/composed.h>
 #include <dht/lock.h>
 
+#include "base/borrowed_steps.h"
 #include "base/handler_scope.h"
 #include "net/thread_scheduler.h"
 #include "table/table_user.h"
@@ -66,7 +67,7 @@ class Lock::Holder final : public base::TableUser, public std::enable_shared_fro
 
   /// The entry expires anyway, so a longer wait would be of no use.
   WriteOptions erase_options() const {
-    return {.deadline = std::min(WriteOptions{}.deadline, options_.ttl), .precondition = Precondition::equals(value_)};
+    return {.deadline = std::min(WriteOptions{}.deadline, options_.ttl), .precondition = borrowed::equals(value_)};
   }
 
   void release(bool may_block) noexcept {
@@ -135,7 +136,7 @@ class Lock::Holder final : public base::TableUser, public std::enable_shared_fro
     Table* const used = table();
     if (used == nullptr || !is_held()) return lose();
     const WriteOptions options{
-        .deadline = renewal_interval(), .precondition = Precondition::equals(value_), .ttl = options_.ttl};
+        .deadline = renewal_interval(), .precondition = borrowed::equals(value_), .ttl = options_.ttl};
     used->put(key_, value_, options,
               [self = shared_from_this(), sent_at = clock_->now()](std::error_code error, WriteResult) {
                 self->on_renewal(error, sent_at);
@@ -363,9 +364,9 @@ void Lock::request_release(const std::stop_token& stop, Function<void(std::error
 }
 
 /// Without a holder the step has no key, so the transaction fails with Errc::invalid_argument.
-TransactionStep Lock::guard() const noexcept {
+TransactionStep Lock::guard() const {
   if (!holder_) return {};
-  return {.key = holder_->key(), .condition = Precondition::equals(holder_->value())};
+  return borrowed::to_owned({.key = holder_->key(), .condition = borrowed::equals(holder_->value())});
 }
 
 }  // namespace dht

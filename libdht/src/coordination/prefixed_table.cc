@@ -46,9 +46,8 @@ OperationId PrefixedTable::do_transact(std::span<const TransactionStep> steps, c
 }
 
 OperationId PrefixedTable::do_list(TableCursor from, const ListOptions& options, TablePageHandler handler) {
-  const std::string prefix = std::string(prefix_).append(options.prefix);
   ListOptions full_options = options;
-  full_options.prefix = prefix;
+  full_options.prefix = std::string(prefix_).append(options.prefix);
   return inner().list(
       from, full_options,
       [bytes = prefix_.size(), handler = std::move(handler)](std::error_code error, TablePage page) mutable {
@@ -58,9 +57,8 @@ OperationId PrefixedTable::do_list(TableCursor from, const ListOptions& options,
 }
 
 OperationId PrefixedTable::do_read_changes(const ChangeQuery& query, ChangePageHandler handler) {
-  const std::string prefix = std::string(prefix_).append(query.prefix);
   ChangeQuery full_query = query;
-  full_query.prefix = prefix;
+  full_query.prefix = std::string(prefix_).append(query.prefix);
   return inner().read_changes(full_query, [bytes = prefix_.size(), handler = std::move(handler)](
                                               std::error_code error, ChangePage page) mutable {
     remove_prefixes(page.events, bytes);

@@ -7,6 +7,7 @@
 #include <dht/error.h>
 
 #include "base/assert.h"
+#include "base/borrowed_steps.h"
 #include "base/integer_text.h"
 #include "model/collection.h"
 #include "model/collection_query.h"
@@ -80,9 +81,8 @@ std::size_t size_of_change(const TransactionRun::KeyState& state) noexcept {
 OperationId write_as_transaction(dht::Table& table, const WriteRequest& request, const WriteOptions& options,
                                  WriteHandler handler) {
   const bool is_put = request.kind == WriteRequest::Kind::put;
-  const TransactionStep step = is_put
-                                   ? TransactionStep::put(request.key, request.value, options.precondition, options.ttl)
-                                   : TransactionStep::erase(request.key, options.precondition);
+  const TransactionStep step = is_put ? borrowed::put(request.key, request.value, options.precondition, options.ttl)
+                                      : borrowed::erase(request.key, options.precondition);
   return table.transact({&step, 1}, {.deadline = options.deadline},
                         [handler = std::move(handler)](std::error_code error, const TransactionResult& result) mutable {
                           if (error) return handler(error, {});

@@ -22,8 +22,8 @@ struct ReadChanges {
     for (const bool flag : {query.with_values, query.catches_up, kMayRaiseProtocol})
       out.put(static_cast<std::uint8_t>(flag));
     out.put(to_wire_ms(query.wait));
-    for (const std::string_view text : {query.prefix, query.cursor, query.token})
-      out.put_bytes(text);
+    for (const SharedString* const text : {&query.prefix, &query.cursor, &query.token})
+      out.put_bytes(*text);
   }
   static ReadChanges read(FixedReader& in) {
     ChangeQuery query;
@@ -31,7 +31,7 @@ struct ReadChanges {
       *flag = in.get<std::uint8_t>() != 0;
     in.get<std::uint8_t>();  // kMayRaiseProtocol
     query.wait = std::chrono::milliseconds(in.get<std::uint32_t>());
-    for (std::string_view* const text : {&query.prefix, &query.cursor, &query.token})
+    for (SharedString* const text : {&query.prefix, &query.cursor, &query.token})
       *text = in.get_bytes();
     return {query};
   }

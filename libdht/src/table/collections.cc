@@ -3,6 +3,7 @@
 
 #include <dht/collections.h>
 
+#include "base/borrowed_steps.h"
 #include "base/integer_text.h"
 #include "model/collection.h"
 #include "model/edit.h"
@@ -21,7 +22,7 @@ auto read_collection(Table& table, const std::string& key, ValueType type, Read 
 }
 
 std::int64_t edit_for_number(Table& table, const std::string& key, const Edit& edit) {
-  const TransactionResult result = table.transact({edit.on(key)});
+  const TransactionResult result = table.transact({borrowed::edit(key, edit)});
   const std::optional<Value>& answer = result.steps.at(0).value;
   const std::optional<std::int64_t> number = answer ? base::parse_integer(answer->view()) : std::nullopt;
   if (!number) throw_table_error(table, std::make_error_code(std::errc::operation_not_supported), "edit", key);
@@ -29,7 +30,7 @@ std::int64_t edit_for_number(Table& table, const std::string& key, const Edit& e
 }
 
 std::optional<std::string> find_element(Table& table, const std::string& key, Edit::Kind kind, std::string_view name) {
-  const TransactionResult result = table.transact({Edit(kind, {name}).on(key)});
+  const TransactionResult result = table.transact({borrowed::edit(key, Edit(kind, {name}))});
   const std::optional<Value>& answer = result.steps.at(0).value;
   const auto found = answer ? base::Collection::in(answer->view()) : std::nullopt;
   return found ? std::optional<std::string>(found->find(name)) : std::nullopt;
@@ -66,7 +67,7 @@ Edit put_with_options(base::ScoreOptions options, std::string_view member, doubl
 }
 
 std::optional<double> edit_for_score(Table& table, const std::string& key, const Edit& edit) {
-  const TransactionResult result = table.transact({edit.on(key)});
+  const TransactionResult result = table.transact({borrowed::edit(key, edit)});
   const std::optional<Value>& answer = result.steps.at(0).value;
   return answer ? Edit::score_in(answer->view()) : std::nullopt;
 }

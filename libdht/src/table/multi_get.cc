@@ -12,6 +12,7 @@
 #include <dht/table.h>
 
 #include "base/assert.h"
+#include "base/borrowed_steps.h"
 #include "base/handler_scope.h"
 #include "table/table_user.h"
 #include "table/time_budget.h"
@@ -23,7 +24,7 @@ OwnedSteps reads_of(std::span<const std::string_view> keys) {
   std::vector<TransactionStep> steps;
   steps.reserve(keys.size());
   for (const std::string_view key : keys)
-    steps.push_back(TransactionStep::read(key));
+    steps.push_back(borrowed::read(key));
   return OwnedSteps(steps);
 }
 

@@ -7,6 +7,7 @@
 #include <dht/table.h>
 
 #include "base/assert.h"
+#include "base/borrowed_steps.h"
 #include "base/handler_scope.h"
 #include "model/reserved_keys.h"
 #include "table/blocking_call.h"
@@ -89,7 +90,7 @@ OperationId Table::do_read_changes(const ChangeQuery& /*query*/, ChangePageHandl
 
 OperationId Table::increment(std::string_view key, std::int64_t amount, const IncrementOptions& options,
                              IncrementHandler handler) {
-  const TransactionStep step = TransactionStep::add(key, amount, options.ttl);
+  const TransactionStep step = borrowed::add(key, amount, options.ttl);
   return do_transact({&step, 1}, {.deadline = options.deadline},
                      [handler = std::move(handler)](std::error_code error, const TransactionResult& result) mutable {
                        handler(error, error ? 0 : sum_in(result));
@@ -97,7 +98,7 @@ OperationId Table::increment(std::string_view key, std::int64_t amount, const In
 }
 
 OperationId Table::expire(std::string_view key, Ttl ttl, const TransactionOptions& options, ExpireHandler handler) {
-  const TransactionStep step = TransactionStep::expire(key, ttl);
+  const TransactionStep step = borrowed::expire(key, ttl);
   return do_transact({&step, 1}, options,
                      [handler = std::move(handler)](std::error_code error, const TransactionResult& result) mutable {
                        handler(error, !error && result.steps.front().existed);

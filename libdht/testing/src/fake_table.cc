@@ -11,7 +11,6 @@
 #include "fake_entries.h"
 #include "fake_operations.h"
 #include "model/transaction_run.h"
-#include "owned_query.h"
 #include "time/stepped_clock.h"
 
 namespace dht::testing {
@@ -103,22 +102,18 @@ OperationId FakeTable::do_transact(std::span<const TransactionStep> steps, const
 }
 
 OperationId FakeTable::do_list(TableCursor from, const ListOptions& options, TablePageHandler handler) {
-  return begin(std::move(handler), options.deadline,
-               [from, owned = ListOptions(options), prefix = std::string(options.prefix)](FakeEntries& entries,
-                                                                                          TablePage& result) mutable {
-                 owned.prefix = prefix;
-                 result = entries.list(from, owned);
-                 return std::error_code();
-               });
+  return begin(std::move(handler), options.deadline, [from, options](FakeEntries& entries, TablePage& result) {
+    result = entries.list(from, options);
+    return std::error_code();
+  });
 }
 
 OperationId FakeTable::do_read_changes(const ChangeQuery& query, ChangePageHandler handler) {
   ChangePageHandler ends_empty = [handler = std::move(handler)](std::error_code error, ChangePage page) mutable {
     handler(error == Errc::unchanged ? std::error_code() : error, std::move(page));
   };
-  return begin(std::move(ends_empty), query.wait, [owned = OwnedQuery(query)](FakeEntries& entries, ChangePage& page) {
-    return entries.read_changes(owned.get(), page);
-  });
+  return begin(std::move(ends_empty), query.wait,
+               [query](FakeEntries& entries, ChangePage& page) { return entries.read_changes(query, page); });
 }
 
 std::shared_ptr<pubsub::Broker> FakeTable::do_broker() { return broker_; }

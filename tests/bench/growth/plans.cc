@@ -55,7 +55,8 @@ double measure_exchanges(const ClusterMap& map) {
     partitions[rank * 7919 % partitions.size()].bytes += (std::uint64_t{1} << 40U) / rank;
   std::vector<cluster::LoadedMember> loads;
   double all_bytes = 0;
-  for (const ZonedMember& member : members(map)) {
+  const std::vector<ZonedMember> zoned = members(map);  // `loads` has views of their zones
+  for (const ZonedMember& member : zoned) {
     cluster::LoadedMember& load = loads.emplace_back(cluster::LoadedMember{.id = member.id, .zone = member.zone});
     for (PartitionId p = 0; p < layout.size(); ++p) {
       if (!holds(layout[p], member.id)) continue;

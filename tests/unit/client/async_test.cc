@@ -7,12 +7,15 @@
 #include <stop_token>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include <asio/bind_cancellation_slot.hpp>
 #include <asio/cancellation_signal.hpp>
+#include <asio/deferred.hpp>
 #include <doctest/doctest.h>
 
 #include <dht/async.h>
+#include <dht/prefixed_table.h>
 #include <dht/testing/fake_table.h>
 
 namespace dht::async_forms {
@@ -95,6 +98,34 @@ TEST_CASE("a failed condition is a result of compare_and_set and try_transact, a
   Outcome<std::optional<TransactionResult>> applied;
   async_try_transact(table, std::array{Step::erase("key", Precondition::equals("second"))}, applied.handler());
   CHECK_FALSE(applied.take());
+}
+
+TEST_CASE("steps and options from a reused string reach a prefixed table later") {
+  testing::FakeTable inner;
+  PrefixedTable table(inner, "shop/");
+  const TypedTable<int> stock{table, "stock:"};
+  std::string text;
+  std::vector<Step> steps;
+  for (int item = 1; item <= 3; ++item) {
+    text = std::to_string(item);
+    steps.push_back(Step::put(stock.full_key(text), text));
+  }
+  text = "stock:";
+  const ListOptions options{.prefix = text};
+  text = "other:";
+
+  Outcome<TransactionResult> applied;
+  auto transact = async_transact(table, steps, asio::deferred);
+  steps.clear();
+  std::move(transact)(applied.handler());
+  CHECK(applied.take().steps.size() == 3);
+  for (int item = 1; item <= 3; ++item)
+    CHECK(stock.get(std::to_string(item)) == item);
+
+  Outcome<TablePage> page;
+  auto list = async_list(table, 0, ListOptions(options), asio::deferred);
+  std::move(list)(page.handler());
+  CHECK(page.take().entries.size() == 3);
 }
 
 TEST_CASE("typed values, hashes and sets have the results of their blocking calls") {

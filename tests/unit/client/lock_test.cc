@@ -30,6 +30,20 @@ static_assert(std::is_constructible_v<bool, const Attempt&> && kHasValueCompiles
 static_assert(!kComparisonCompiles<Attempt> && kComparisonCompiles<const Attempt&>);
 static_assert(std::is_convertible_v<Attempt, std::optional<Lock>>);
 
+TEST_CASE("a guard outlives its lock, and does not hold for the next holder") {
+  testing::FakeTable table;
+  std::optional<Lock> lock(std::in_place, table, "lock");
+  const TransactionStep guard = lock->guard();
+  const std::string holder = table.get("lock").value_or(Entry{}).value;
+  CHECK(table.try_transact({guard, TransactionStep::put("report", "first")}));
+  lock.reset();
+  lock.emplace(table, "next");  // these locks may reuse the memory of the first one
+  const Lock successor{table, "lock"};
+  CHECK(guard.key == "lock");
+  CHECK(guard.condition.value == holder);
+  CHECK_FALSE(table.try_transact({guard, TransactionStep::put("report", "second")}));
+}
+
 TEST_CASE("a lock is renewed while it exists, and keeps its token") {
   testing::FakeTable table;
   Version first_token = 0;

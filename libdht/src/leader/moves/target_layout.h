@@ -86,7 +86,7 @@ class TargetLayout {
   SharedList<PartitionRecord> last_seen_;  ///< the partitions at the last `update`
   std::set<PartitionId> unsettled_;
   DisksFirst disks_first_;
-  std::vector<ZonedMember> members_;  ///< the names of the zones point into `planned_from_`
+  std::vector<ZonedMember> members_;
   std::vector<NodeId> silent_;
   std::vector<NodeId> slow_;                          ///< the members that should be the primary of no partition
   std::vector<std::vector<PartitionId>> old_copies_;  ///< for each member: the partitions that it has an old copy of

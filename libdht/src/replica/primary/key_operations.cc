@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "base/assert.h"
+#include "base/borrowed_steps.h"
 #include "model/patch.h"
 #include "request/write.h"
 
@@ -89,7 +90,7 @@ void KeyOperations::get_after_expiry(const ReadRequest& request, const ClusterTi
     StepResult& read = result.steps.front();
     handler({}, Entry{.value = *std::move(read.value), .version = read.version, .ttl = read.ttl});
   };
-  const TransactionStep step = TransactionStep::read(request.key);
+  const TransactionStep step = borrowed::read(request.key);
   transactions_.run_in_turn({&step, 1}, {.cluster = time}, std::move(then), effects);
 }
 

@@ -6,7 +6,6 @@
 #include <dht/error.h>
 #include <dht/testing/cluster.h>
 
-#include "../owned_query.h"
 #include "base/assert.h"
 #include "cluster_process.h"
 #include "pubsub/broker.h"
@@ -80,19 +79,17 @@ class Cluster::Member final : public Table {
   }
   OperationId do_list(TableCursor from, const ListOptions& options, TablePageHandler handler) override {
     if (is_running() && !process_->is_paused()) return process_->node().list(from, options, std::move(handler));
-    call([from, options, prefix = std::string(options.prefix), handler = std::move(handler)](Node* node) mutable {
+    call([from, options, handler = std::move(handler)](Node* node) mutable {
       if (node == nullptr) return handler(Errc::stopped, {});
-      ListOptions owned = options;
-      owned.prefix = prefix;
-      node->list(from, owned, std::move(handler));
+      node->list(from, options, std::move(handler));
     });
     return 0;
   }
   OperationId do_read_changes(const ChangeQuery& query, ChangePageHandler handler) override {
     if (is_running() && !process_->is_paused()) return process_->node().read_changes(query, std::move(handler));
-    call([owned = OwnedQuery(query), handler = std::move(handler)](Node* node) mutable {
+    call([query, handler = std::move(handler)](Node* node) mutable {
       if (node == nullptr) return handler(Errc::stopped, {});
-      node->read_changes(owned.get(), std::move(handler));
+      node->read_changes(query, std::move(handler));
     });
     return 0;
   }

@@ -48,7 +48,7 @@ Translation setbit(const KeyCall& call) {
   // A primary of release 0.7.0 lacks the edit.
   if (call.service.has_cross_partition_transactions())
     return edit_value(call.key(), dht::base::kSetBit, call.arguments.subspan(2), reply_string_edit);
-  return {.steps = {Step::read(call.key())},
+  return {.steps = {borrowed::read(call.key())},
           .decide = [key = call.key(), bit, sets = call[3] == "1"](StepResults read) {
             std::string value(string_in(read[0]));
             const bool was_set = is_bit_set(value, bit);

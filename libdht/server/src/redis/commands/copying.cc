@@ -29,8 +29,9 @@ Translation read_both(const KeyCall& call, std::function<Translation(StepResults
                        std::string(kHashTagAdvice));
   }
   require_one_transaction(call);  // a custom partitioner may spread one slot
-  return {
-      .steps = {Step::read(call[1]), read_without_value(call[2])}, .decide = std::move(decide), .copies_expiry = true};
+  return {.steps = {borrowed::read(call[1]), read_without_value(call[2])},
+          .decide = std::move(decide),
+          .copies_expiry = true};
 }
 
 /// Stores the value and the expiry of `source`, and then does `on_source` with its key. The TTL that was read would be
@@ -45,7 +46,7 @@ Translation put_copy(std::string_view key, const dht::StepResult& source, const 
 }
 
 Translation move_entry(std::string_view from, std::string_view to, const dht::StepResult& source, ReplyFunction reply) {
-  return put_copy(to, source, Step::erase(from), std::move(reply));
+  return put_copy(to, source, borrowed::erase(from), std::move(reply));
 }
 
 Translation rename_key(const KeyCall& call) {

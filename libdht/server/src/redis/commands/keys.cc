@@ -25,13 +25,13 @@ Translation for_each_key(const KeyCall& call, Step step) {
   return translation;
 }
 
-Translation del(const KeyCall& call) { return for_each_key(call, Step::erase({})); }
+Translation del(const KeyCall& call) { return for_each_key(call, borrowed::erase({})); }
 Translation exists(const KeyCall& call) { return for_each_key(call, read_without_value({})); }
 
 /// A read of only its version does not protect an entry from eviction. The condition makes the primary read the value
 /// without sending it.
 Translation touch(const KeyCall& call) {
-  return for_each_key(call, skip_unless(dht::Precondition::equals(""), read_without_value({})));
+  return for_each_key(call, skip_unless(borrowed::equals(""), read_without_value({})));
 }
 
 Translation type(const KeyCall& call) {

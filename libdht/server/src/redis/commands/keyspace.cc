@@ -152,7 +152,7 @@ class FlushWalk : public TableWalk {
     page_ = std::move(page);
     Translation erases{.reply = reply_existed_count};
     for (const dht::ListedEntry& listed : page_.entries)
-      erases.steps.push_back(Step::erase(listed.key));
+      erases.steps.push_back(borrowed::erase(listed.key));
     run_key_job(context_, std::move(erases), RespVersion::two,
                 [this, self = shared_from_this()](const JobResult& result) {
                   if (result.has_written) note_written();

@@ -92,7 +92,7 @@ void reply_values(ReplyWriter& out, StepResults results) {
 Translation mget(const KeyCall& call) {
   Translation translation{.reply = reply_values};
   for (const std::string_view key : call.arguments.subspan(1))
-    translation.steps.push_back(Step::read(key));
+    translation.steps.push_back(borrowed::read(key));
   return translation;
 }
 

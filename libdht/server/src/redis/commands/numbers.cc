@@ -10,7 +10,7 @@ namespace dhtd::redis {
 namespace {
 
 Translation add_amount(const KeyCall& call, std::int64_t amount) {
-  return {{Step::add(call.key(), amount)}, reply_sum};
+  return {{borrowed::add(call.key(), amount)}, reply_sum};
 }
 
 Translation incr(const KeyCall& call) { return add_amount(call, 1); }
@@ -24,7 +24,7 @@ Translation decrby(const KeyCall& call) {
 }
 
 Translation incrbyfloat(const KeyCall& call) {
-  return {.steps = {Step::read(call.key())}, .decide = [key = call.key(), amount = call[2]](StepResults read) {
+  return {.steps = {borrowed::read(call.key())}, .decide = [key = call.key(), amount = call[2]](StepResults read) {
             long double sum = read[0].existed ? to_float(string_in(read[0])) : 0;
             sum += to_float(amount);
             if (!std::isfinite(sum)) throw CommandError("ERR increment would produce NaN or Infinity");

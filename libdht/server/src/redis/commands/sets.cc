@@ -125,7 +125,7 @@ std::optional<std::string> set_of(const Names& names) {
 std::vector<Step> read_each(Arguments keys) {
   std::vector<Step> steps;
   for (const std::string_view key : keys)
-    steps.push_back(Step::read(key));
+    steps.push_back(borrowed::read(key));
   return steps;
 }
 
@@ -161,7 +161,7 @@ Translation store_combined(const KeyCall& call) {
           .decide = [key = call.key(), limit = call.service.limits.max_value_bytes](StepResults reads) {
             const Names names = combine(kOperation, reads);
             std::optional<std::string> set = set_of(names);
-            if (!set) return Translation{{Step::erase(key)}, integer_reply(0).reply};
+            if (!set) return Translation{{borrowed::erase(key)}, integer_reply(0).reply};
             if (set->size() > limit) throw CommandError(kCollectionTooLarge);
             Translation translation = replace_value(key, *std::move(set), integer_reply(std::ssize(names)).reply);
             translation.steps.front().ttl = {};

@@ -73,7 +73,7 @@ bool run_get(const CommandCall& call, Replier& replier) {
   return true;
 }
 
-Translation getdel(const KeyCall& call) { return with_old_value(Step::erase(call.key())); }
+Translation getdel(const KeyCall& call) { return with_old_value(borrowed::erase(call.key())); }
 
 Translation getex(const KeyCall& call) {
   const SetOptions options = parse_set_options(call.arguments.subspan(2), "persist");
@@ -100,10 +100,10 @@ Translation string_length(const KeyCall& call) {
 
 Translation set(const KeyCall& call) {
   const SetOptions options = parse_set_options(call.arguments.subspan(3), "keepttl");
-  Step step = Step::put(call.key(), call[2], {}, options.has_end_flag ? dht::Ttl::keep() : dht::Ttl());
+  Step step = borrowed::put(call.key(), call[2], {}, options.has_end_flag ? dht::Ttl::keep() : dht::Ttl());
   if (options.unit) {
     step.ttl = time_left_of_positive(call, options.time, *options.unit);
-    if (step.ttl.time().count() == 0) step = Step::erase(call.key());
+    if (step.ttl.time().count() == 0) step = borrowed::erase(call.key());
   }
   step = skip_unless(options.condition, step);
   return options.returns_old_value ? with_old_value(step) : Translation{{step}, reply_ok};
@@ -122,16 +122,16 @@ bool run_plain_set(const CommandCall& call, Replier& replier) {
 
 template <const TimeUnit& kUnit>
 Translation setex(const KeyCall& call) {
-  return {{Step::put(call.key(), call[3], {}, time_left_of_positive(call, call[2], kUnit))}, reply_ok};
+  return {{borrowed::put(call.key(), call[3], {}, time_left_of_positive(call, call[2], kUnit))}, reply_ok};
 }
 
-Translation getset(const KeyCall& call) { return with_old_value(Step::put(call.key(), call[2])); }
+Translation getset(const KeyCall& call) { return with_old_value(borrowed::put(call.key(), call[2])); }
 
 Translation mset(const KeyCall& call) {
   if (call.size() % 2 == 0) throw wrong_number_of_arguments(call.command.name);
   Translation translation{.reply = reply_ok};
   for (std::size_t i = 1; i < call.size(); i += 2)
-    translation.steps.push_back(Step::put(call[i], call[i + 1]));
+    translation.steps.push_back(borrowed::put(call[i], call[i + 1]));
   return translation;
 }
 

@@ -103,7 +103,7 @@ class ExecRun : public std::enable_shared_from_this<ExecRun> {
     request.may_span_slots = may_span_slots_;
     const auto script = std::make_shared<ScriptRun>(std::move(request));
     Translation reads;
-    script->request().for_each_key([&reads](std::string_view key) { reads.steps.push_back(Step::read(key)); });
+    script->request().for_each_key([&reads](std::string_view key) { reads.steps.push_back(borrowed::read(key)); });
     scripts_.push_back(script);
     add(std::move(reads), script);
   }

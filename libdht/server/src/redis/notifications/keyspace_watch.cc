@@ -22,11 +22,7 @@ void KeyspaceWatch::start(Handlers handlers) {
 
 void KeyspaceWatch::read() {
   dht::ChangeQuery query = state_.query();
-  std::string first_cursor;
-  if (query.cursor.empty()) {
-    first_cursor = dht::wire::encode(dht::wire::kCursorWithoutListing);
-    query.cursor = first_cursor;
-  }
+  if (query.cursor.empty()) query.cursor = dht::wire::encode(dht::wire::kCursorWithoutListing);
   auto take = [weak = weak_from_this()](std::error_code error, dht::ChangePage page) {
     if (const auto self = weak.lock()) self->on_page(error, std::move(page));
   };

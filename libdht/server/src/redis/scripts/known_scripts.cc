@@ -19,15 +19,15 @@ constexpr std::size_t kLongestScript = 16 * 1024;
 // Locks. The first value is the holder's secret, and the second one is a time in milliseconds.
 
 Step if_held(const ScriptCall& script, const Step& step) {
-  return skip_unless(Precondition::equals(script.values[0]), step);
+  return skip_unless(borrowed::equals(script.values[0]), step);
 }
 
 Step put_lock(const ScriptCall& script, std::string_view key) {
-  return Step::put(key, script.values[0], {}, time_left_of_positive(script.call, script.values[1], kMilliseconds));
+  return borrowed::put(key, script.values[0], {}, time_left_of_positive(script.call, script.values[1], kMilliseconds));
 }
 
 Translation release_lock(const ScriptCall& script) {
-  return {{if_held(script, Step::erase(script.key()))}, reply_done_count};
+  return {{if_held(script, borrowed::erase(script.key()))}, reply_done_count};
 }
 
 Translation release_lock_or_tell_absent(const ScriptCall& script) {
@@ -50,7 +50,7 @@ Translation renew_or_take_lock(const ScriptCall& script) {
 /// If the third value is "0", the time is added to the time left. A lock without an end is not changed.
 Translation extend_lock(const ScriptCall& script) {
   const auto time = time_left(script.call, script.values[1], kMilliseconds);
-  return {.steps = {Step::read(script.key())},
+  return {.steps = {borrowed::read(script.key())},
           .decide = [key = script.key(), values = script.values, time](StepResults read) -> Translation {
             if (!read[0].ttl || *read[0].value != values[0]) return integer_reply(0);
             return {{end_after(key, values[2] == "0" ? std::min(time + *read[0].ttl, dht::Ttl::kLongest) : time)},
@@ -66,12 +66,12 @@ Translation put_locks(const ScriptCall& script, const Precondition& condition) {
 }
 
 Translation take_locks(const ScriptCall& script) { return put_locks(script, Precondition::absent()); }
-Translation renew_locks(const ScriptCall& script) { return put_locks(script, Precondition::equals(script.values[0])); }
+Translation renew_locks(const ScriptCall& script) { return put_locks(script, borrowed::equals(script.values[0])); }
 
 Translation release_locks(const ScriptCall& script) {
   Translation translation{.reply = reply_done_count};
   for (const std::string_view key : script.keys)
-    translation.steps.push_back(if_held(script, Step::erase(key)));
+    translation.steps.push_back(if_held(script, borrowed::erase(key)));
   return translation;
 }
 
@@ -80,9 +80,9 @@ Translation release_locks(const ScriptCall& script) {
 /// Adds to a counter, and gives it an end if it has none. Answers the sum and the milliseconds left.
 Translation count_in_window(std::string_view key, std::int64_t amount, std::chrono::milliseconds window,
                             bool always_renews = false) {
-  Step set_end = Step::expire(key, window);
+  Step set_end = borrowed::expire(key, window);
   if (!always_renews) set_end.only_if = Step::OnlyIf::has_no_ttl;
-  return {{Step::add(key, amount), set_end}, [](ReplyWriter& out, StepResults results) {
+  return {{borrowed::add(key, amount), set_end}, [](ReplyWriter& out, StepResults results) {
             reply_sum(out.array(2), results);
             out.integer(pttl_of(results[1]));
           }};
@@ -103,14 +103,14 @@ Translation count_points(const ScriptCall& script) {
 }
 
 Translation read_hits(const ScriptCall& script) {
-  return {{Step::read(script.key())}, [](ReplyWriter& out, StepResults results) {
+  return {{borrowed::read(script.key())}, [](ReplyWriter& out, StepResults results) {
             out.array(2).value_or_null(results[0].value).integer(pttl_of(results[0]));
           }};
 }
 
 Translation add_with_end(const ScriptCall& script) {
-  return {{Step::add(script.key(), to_integer(script.values[1]),
-                     time_left_of_positive(script.call, script.values[0], kSeconds))},
+  return {{borrowed::add(script.key(), to_integer(script.values[1]),
+                         time_left_of_positive(script.call, script.values[0], kSeconds))},
           reply_sum};
 }
 
@@ -118,11 +118,11 @@ Translation add_with_end(const ScriptCall& script) {
 
 Translation put_if_absent(const ScriptCall& script) {
   const auto time = time_left_of_positive(script.call, script.values[1], kSeconds);
-  return {{skip_unless(Precondition::absent(), Step::put(script.key(), script.values[0], {}, time))}, reply_ok};
+  return {{skip_unless(Precondition::absent(), borrowed::put(script.key(), script.values[0], {}, time))}, reply_ok};
 }
 
 Translation add_value(const ScriptCall& script) {
-  return {{Step::add(script.key(), to_integer(script.values[0]))}, reply_sum};
+  return {{borrowed::add(script.key(), to_integer(script.values[0]))}, reply_sum};
 }
 
 Translation add_value_if_present(const ScriptCall& script) {

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <chrono>
 
+#include "base/borrowed_steps.h"
 #include "model/transaction_run.h"
 
 namespace dhtd::redis {
@@ -22,13 +23,13 @@ std::chrono::milliseconds whole_ms(dht::Instant instant) {
 dht::TransactionStep CrossSlotCopy::ReadEntry::storing_step(std::string_view key, dht::Version replaced,
                                                             dht::Instant now) const {
   const dht::Precondition unchanged = dht::base::has_version(replaced);
-  if (!read.value) return dht::TransactionStep::erase(key, unchanged);
+  if (!read.value) return dht::borrowed::erase(key, unchanged);
   dht::Ttl ttl;
   if (read.ttl) {
     const std::chrono::milliseconds left = *read.ttl - (whole_ms(now) - whole_ms(ttl_origin));
     ttl = std::clamp(left, std::chrono::milliseconds(1), dht::Ttl::kLongest);
   }
-  return dht::TransactionStep::put(key, read.value->view(), unchanged, ttl);
+  return dht::borrowed::put(key, read.value->view(), unchanged, ttl);
 }
 
 CrossSlotCopy::ReadEntry CrossSlotCopy::entry_of(dht::StepResult read, dht::Instant now) const {
@@ -39,14 +40,14 @@ dht::TransactionStep CrossSlotCopy::step(dht::Instant now) {
   sent_at_ = now;
   switch (phase_) {
     case Phase::read_target:
-      return request_.erases_source && request_.replaces_target ? dht::TransactionStep::read(request_.target)
+      return request_.erases_source && request_.replaces_target ? dht::borrowed::read(request_.target)
                                                                 : dht::TransactionStep{.key = request_.target};
     case Phase::read_source:
-      return dht::TransactionStep::read(request_.source);
+      return dht::borrowed::read(request_.source);
     case Phase::write_target:
       return source_.storing_step(request_.target, former_.read.version, now);
     case Phase::erase_source:
-      return dht::TransactionStep::erase(request_.source, dht::base::has_version(source_.read.version));
+      return dht::borrowed::erase(request_.source, dht::base::has_version(source_.read.version));
     case Phase::restore_target:
       break;
   }

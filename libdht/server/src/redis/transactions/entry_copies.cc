@@ -30,13 +30,13 @@ struct EntryCopies::Entry {
 /// An expiry that no command has set is kept, because the TTL that was read would lengthen it.
 Step EntryCopies::Copy::storing_step(std::string_view key) const {
   if (!is_changed) return read_without_value(key);
-  if (!entry) return Step::erase(key);
+  if (!entry) return borrowed::erase(key);
   dht::Ttl ttl;
   if (const auto left = dht::base::ttl_at(dht::base::kCopyTimeMs, entry->stored.expires_at_ms)) {
     const bool is_kept = !has_new_ttl && entry->stored.expires_at_ms == first_expiry_ms;
     ttl = is_kept ? dht::Ttl::keep() : std::clamp(*left, std::chrono::milliseconds(1), dht::Ttl::kLongest);
   }
-  return has_new_value ? Step::put(key, entry->encoded().value.view(), {}, ttl) : Step::expire(key, ttl);
+  return has_new_value ? borrowed::put(key, entry->encoded().value.view(), {}, ttl) : borrowed::expire(key, ttl);
 }
 
 EntryCopies::Copy& EntryCopies::copy_of(std::string_view key) {

@@ -19,7 +19,7 @@ bool OptimisticTransaction::join(Participant& participant, dht::Instant now) {
 void OptimisticTransaction::need(std::string_view key) {
   if (entries_.has(key)) return;
   entries_.add(key, {});
-  steps_.push_back(Step::read(key));
+  steps_.push_back(borrowed::read(key));
 }
 
 std::size_t OptimisticTransaction::add_result(Participant& participant, EntryCopies&& used) {

@@ -31,7 +31,7 @@ Translation all_or_none(const dht::Precondition& condition, std::vector<Step> st
 
 Translation replace_value(std::string_view key, std::string value, ReplyFunction reply) {
   Translation translation{.reply = std::move(reply), .value = std::make_unique<const std::string>(std::move(value))};
-  translation.steps = {Step::put(key, *translation.value, {}, dht::Ttl::keep())};
+  translation.steps = {borrowed::put(key, *translation.value, {}, dht::Ttl::keep())};
   return translation;
 }
 
@@ -52,7 +52,7 @@ std::string_view string_in(const dht::StepResult& result) {
 }
 
 Translation refuse_if_present(std::string_view key, const CommandError& error, ReplyFunction if_absent) {
-  return {{Step::read(key)},
+  return {{borrowed::read(key)},
           [text = std::string(error.what()), if_absent = std::move(if_absent)](ReplyWriter& out,
                                                                                StepResults results) mutable {
             if (!results[0].existed) return if_absent(out, results);

@@ -15,12 +15,14 @@
 #include <dht/function.h>
 #include <dht/transaction.h>
 
+#include "base/borrowed_steps.h"
 #include "model/collection.h"
 #include "redis/protocol/arguments.h"
 #include "redis/protocol/reply_writer.h"
 
 namespace dhtd::redis {
 
+namespace borrowed = dht::borrowed;
 using Step = dht::TransactionStep;
 using StepResults = std::span<const dht::StepResult>;
 using ReplyFunction = dht::Function<void(ReplyWriter&, StepResults)>;
@@ -64,7 +66,7 @@ std::string_view string_in(const dht::StepResult& result);
 /// Reads a string, and calls `reply` with the ReplyWriter and the StepResult unless the value has another type.
 template <typename Reply>
 Translation read_string(std::string_view key, Reply reply) {
-  return {{Step::read(key)}, [reply = std::move(reply)](ReplyWriter& out, StepResults results) {
+  return {{borrowed::read(key)}, [reply = std::move(reply)](ReplyWriter& out, StepResults results) {
             if (dht::base::Collection::in(value_of(results[0]))) {
               out.error(kWrongType);
             } else {

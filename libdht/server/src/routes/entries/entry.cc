@@ -7,6 +7,7 @@
 
 #include <fmt/format.h>
 
+#include "base/borrowed_steps.h"
 #include "http/target.h"
 #include "http/text.h"
 #include "http/write_queue.h"
@@ -157,10 +158,10 @@ void EntryHandler::handle(const http::Request& request, Responder&& responder) {
                            "Nothing was changed: a value cannot be written in parts. Send it without Content-Range."});
   }
   using Step = dht::TransactionStep;
-  Step step = parameters.add                    ? Step::add(*key, *parameters.add, parameters.ttl)
-              : request.method == Method::del   ? Step::erase(*key)
-              : request.method == Method::patch ? Step::expire(*key, parameters.ttl)
-                                                : Step::put(*key, request.body, {}, parameters.ttl);
+  Step step = parameters.add                    ? dht::borrowed::add(*key, *parameters.add, parameters.ttl)
+              : request.method == Method::del   ? dht::borrowed::erase(*key)
+              : request.method == Method::patch ? dht::borrowed::expire(*key, parameters.ttl)
+                                                : dht::borrowed::put(*key, request.body, {}, parameters.ttl);
   dht::Table& table = request.account->table();
   if (has_conditions(request)) {
     EntityConditions conditions(request);

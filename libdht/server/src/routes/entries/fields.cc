@@ -9,6 +9,7 @@
 #include <dht/export_format.h>
 
 #include "admin/key_locator.h"
+#include "base/borrowed_steps.h"
 #include "http/target.h"
 #include "http/text.h"
 #include "http/write_queue.h"
@@ -125,7 +126,7 @@ void serve_elements(std::string_view key, const ClusterAdmin& admin, std::size_t
   if (is_read) {
     // The table would refuse to search for a longer name.
     const bool searches = wanted.name && wanted.name->size() <= max_value_bytes;
-    const dht::TransactionStep read = searches ? edit.on(key) : dht::TransactionStep::read(key);
+    const dht::TransactionStep read = searches ? dht::borrowed::edit(key, edit) : dht::borrowed::read(key);
     table.transact(
         {&read, 1}, {admin.deadline()},
         [&admin, wanted = std::move(wanted), conditions = std::move(conditions), responder = std::move(responder)](
@@ -136,7 +137,7 @@ void serve_elements(std::string_view key, const ClusterAdmin& admin, std::size_t
         });
     return;
   }
-  dht::TransactionStep step = edit.on(key, wanted.ttl);
+  dht::TransactionStep step = dht::borrowed::edit(key, edit, wanted.ttl);
   step.condition = conditions.as_precondition().value_or(dht::Precondition());
   auto answer = [&admin, method = request.method, is_sum = wanted.add.has_value()](
                     http::Responder& late, std::error_code error, const dht::StepResult& edited) {

@@ -14,6 +14,7 @@
 
 #include "access/shown_text.h"
 #include "admin/key_locator.h"
+#include "base/borrowed_steps.h"
 #include "routes/entries/entry_listing.h"
 #include "routes/parameter_reader.h"
 #include "routes/table_errors.h"
@@ -79,7 +80,7 @@ class PrefixDeletion : public std::enable_shared_from_this<PrefixDeletion> {
     const KeyLocator locator(admin_, database_);
     for (const dht::ListedEntry& listed : page_->entries) {
       if (database_.has_prefix() || !access::Database::is_reserved(listed.key))
-        erases_[locator.group_of(listed.key)].push_back(dht::TransactionStep::erase(listed.key));
+        erases_[locator.group_of(listed.key)].push_back(dht::borrowed::erase(listed.key));
     }
   }
 

@@ -2,6 +2,7 @@
 #include <chrono>
 #include <vector>
 
+#include "base/borrowed_steps.h"
 #include "node/session/routing/primary.h"
 
 namespace dht::node {
@@ -98,7 +99,7 @@ bool Primary::is_blocked(const request::Merge& request, const Arrival& arrival) 
   std::vector<TransactionStep> writes;
   writes.reserve(request.batch.changes.size());
   for (const wire::Change& change : request.batch.changes)
-    writes.push_back(TransactionStep::put(change.key, {}));
+    writes.push_back(borrowed::put(change.key, {}));
   return waits_for_keys(writes, arrival);
 }
 

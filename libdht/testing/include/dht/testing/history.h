@@ -63,10 +63,11 @@ struct Operation {
 /// or of another merge.
 using History = std::vector<Operation>;
 
-/// The precondition of `operation`, with the value that it demands. Valid as long as `operation` does not change.
-inline Precondition condition_of(const Operation& operation) noexcept {
-  Precondition condition = operation.precondition;
-  condition.value = operation.expected;
+/// The precondition of `operation`, with a copy of the value that it demands.
+inline Precondition condition_of(const Operation& operation) {
+  Precondition condition = Precondition::equals(operation.expected);
+  condition.kind = operation.precondition.kind;
+  condition.version = operation.precondition.version;
   return condition;
 }
 

@@ -191,7 +191,7 @@ Translation read_with_query(const KeyCall& call, std::string_view key, const Col
                             ReplyFunction reply) {
   auto encoded = std::make_unique<const std::string>(dht::base::encode_query(query));
   const bool fits = encoded->size() <= call.service.limits.max_value_bytes;
-  const Step step = fits ? dht::base::query_step(key, *encoded) : Step::read(key);
+  const Step step = fits ? dht::base::query_step(key, *encoded) : borrowed::read(key);
   return {.steps = {step}, .reply = std::move(reply), .value = std::move(encoded)};
 }
 

@@ -55,7 +55,7 @@ ReplyFunction reply_with_collection(ValueType type, Reply reply) {
 
 template <typename Reply>
 Translation read_collection(std::string_view key, ValueType type, Reply reply) {
-  return {{Step::read(key)}, reply_with_collection(type, std::move(reply))};
+  return {{borrowed::read(key)}, reply_with_collection(type, std::move(reply))};
 }
 
 /// A read of `key` with the query. `reply` gets the result from `dht::base::excerpt_in`.
@@ -91,7 +91,7 @@ Translation read_named(const KeyCall& call, ValueType type, Reply reply) {
                                                  : static_cast<EditKind>(dht::base::SortedSetEdit::find);
   Translation translation =
       edit_value(call.key(), kind, call.arguments.subspan(2), reply_with_collection(type, std::move(reply)));
-  if (translation.value->size() > call.service.limits.max_value_bytes) translation.steps = {Step::read(call.key())};
+  if (translation.value->size() > call.service.limits.max_value_bytes) translation.steps = {borrowed::read(call.key())};
   return translation;
 }
 

@@ -62,7 +62,7 @@ class SlicedCommand : public std::enable_shared_from_this<SlicedCommand> {
       dht::base::TransactionSize size;
       for (std::size_t key = first; key < end; ++key) {
         const Arguments words = words_of(key);
-        size.add(Step::put(words.front(), words.size() > 1 ? words.back() : ""));
+        size.add(borrowed::put(words.front(), words.size() > 1 ? words.back() : ""));
       }
       if (size.is_too_large()) return take({.error = dht::Errc::too_large});
     }

@@ -36,7 +36,8 @@ std::chrono::milliseconds time_left_of_positive(const KeyCall& call, std::string
 }
 
 Step end_after(std::string_view key, std::chrono::milliseconds time) {
-  return time.count() > 0 ? Step::expire(key, time) : skip_unless(dht::Precondition::present(), Step::erase(key));
+  return time.count() > 0 ? borrowed::expire(key, time)
+                          : skip_unless(dht::Precondition::present(), borrowed::erase(key));
 }
 
 Step remove_end(std::string_view key) {
