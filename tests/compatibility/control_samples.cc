@@ -260,11 +260,10 @@ Call sample_call_to_restarted() {
   return {.node = {.id = kA}, .hello = {.missed_name = "b", .table = ClusterId{1}, .missed = kB}};
 }
 
-Answer sample_answer_with_age() {
-  return {.hello = {.age = ClusterAge{.least_ms = 1, .is_exact = true, .seeds_digest = 2}, .has_seeds = true}};
+Answer sample_answer_with_referral() {
+  const Referral referral{.table = ClusterId{1}, .members = {{{"b", 2}, true}, {{"c", 3}, false}}};
+  return {.hello = {.referral = referral, .seeds_digest = 2, .is_refusing = true}};
 }
-
-Answer sample_answer_of_stopping() { return {.hello = {.age = ClusterAge{}, .is_stopping = true}}; }
 
 Answer sample_answer_with_move() {
   return {.statistics = std::make_shared<ClusterStatistics>(ClusterStatistics{.move = MoveProgress{1, 0, 2}})};

@@ -61,18 +61,19 @@ inline auto fields(const VoterReply& m) {
   return std::tie(m.yes, m.promised, m.accepted, m.revision, m.leader_term, m.voters, m.next_voters, m.map,
                   m.confirmed_ms_ago);
 }
-inline auto fields(const ClusterAge& m) { return std::tie(m.least_ms, m.is_exact, m.seeds_digest); }
+inline auto fields(const KnownMember& m) { return std::tie(m.address, m.has_disk); }
+inline auto fields(const Referral& m) { return std::tie(m.table, m.members); }
 inline auto fields(const HelloCall& m) {
   return std::tie(m.wants_no_map, m.is_padded, m.static_list, m.replacement_obstacle, m.wants_call_back, m.seeds_digest,
-                  m.missed_name, m.missed, m.table);
+                  m.missed_name, m.missed, m.table, m.has_left);
 }
 inline auto fields(const HeartbeatCall& m) {
   return std::tie(m.revision, m.lease_ask, m.conditions_version, m.eligible_copies, m.is_returning);
 }
 inline auto fields(const HelloAnswer& m) {
   return std::tie(m.who, m.boot, m.claims, m.seeker, m.holds_lease, m.has_entries, m.recovers, m.is_padded,
-                  m.static_list, m.has_left, m.serves_old_copy, m.may_replace, m.knows_map, m.age, m.has_seeds,
-                  m.is_stopping, m.allowed_protocol);
+                  m.static_list, m.has_left, m.serves_old_copy, m.may_replace, m.knows_map, m.referral, m.seeds_digest,
+                  m.is_refusing, m.has_seeds, m.is_stopping, m.allowed_protocol);
 }
 inline auto fields(const HeartbeatAnswer& m) {
   return std::tie(m.conditions, m.eviction_ppm, m.member_claims, m.entries_elsewhere, m.grant, m.checks_process,

@@ -258,8 +258,11 @@ void add_messages(WireSamples& all, MessageType type) {
       add("answer.known_map", sample_of(decode_answer, sample_answer_with_known_map()), Lane::control);
       add("answer.move", sample_of(decode_answer, sample_answer_with_move()), Lane::control);
       add("answer.sizes", sample_of(decode_answer, sample_answer_with_sizes()), Lane::control);
-      add("answer.age", sample_of(decode_answer, sample_answer_with_age()), Lane::control);
-      add("answer.stopping", sample_of(decode_answer, sample_answer_of_stopping()), Lane::control);
+      add("answer.age", sample_of(decode_answer, {.hello = {.has_seeds = true}}), Lane::control);
+      add("answer.stopping", sample_of(decode_answer, {.hello = {.is_stopping = true}}), Lane::control);
+      add("answer.referral", sample_of(decode_answer, sample_answer_with_referral()), Lane::control);
+      add("call.has_left", sample_of(decode_call, {.node = {.id = NodeId{1}}, .hello = {.has_left = true}}),
+          Lane::control);
       add("answer.static", sample_of(decode_answer, {.hello = {.static_list = StaticList{1, true}}}), Lane::control);
       add("answer.static_raised",
           sample_of(decode_answer, {.hello = {.static_list = StaticList{.digest = 1, .is_raised = true}}}),

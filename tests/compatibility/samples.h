@@ -50,8 +50,7 @@ Answer sample_answer_with_sizes();
 Answer sample_answer_with_intent();
 Call sample_call_to_forget();
 Call sample_call_to_restarted();
-Answer sample_answer_with_age();
-Answer sample_answer_of_stopping();
+Answer sample_answer_with_referral();
 ClusterMap sample_map_with_copies();
 
 /// The queries that servers send each other, and their edits of sorted sets.

@@ -364,8 +364,11 @@ void ClusterSearch::join(const FoundMember& host) {
     if (!has_cluster) publish(fmt::format("The cluster refused the join: {}", status.message), {});
     // A copy that does not fit would keep the other cluster full.
     const bool is_full = status.code == Errc::out_of_memory && has_cluster;
+    // A node that has left finds out only in the other cluster that it has entries of its own.
+    const bool has_own_entries = status.code == Errc::conflict && member_.store().has_left();
     // After a final refusal, try again only rarely: an operator must first correct the settings or a clock.
-    const bool is_final = status.code == Errc::incompatible || status.code == Errc::invalid_argument || is_full;
+    const bool is_final =
+        status.code == Errc::incompatible || status.code == Errc::invalid_argument || is_full || has_own_entries;
     const bool is_busy = status.code == Errc::conflict && !has_cluster;
     next_join_ = member_.scheduler().now() + (is_final  ? kSearchLogInterval
                                               : is_busy ? 5 * kSearchInterval
