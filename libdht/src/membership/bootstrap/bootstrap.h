@@ -6,6 +6,7 @@
 
 #include <chrono>
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <set>
 #include <string>
@@ -29,7 +30,7 @@ inline constexpr Duration kListeningTime = std::chrono::milliseconds(2500);
 class Bootstrap {
  public:
   /// This node neither proposes nor votes unless `has_proof` says that no table exists.
-  Bootstrap(MembershipParts parts, FoundPeers& peers, Function<bool()> has_proof, Function<void()> on_entered);
+  Bootstrap(MembershipParts parts, FoundPeers& peers, std::function<bool()> has_proof, Function<void()> on_entered);
 
   void start();
   /// True while this node proposes a first map, or enters a cluster.
@@ -77,7 +78,7 @@ class Bootstrap {
   MembershipParts parts_;
   LocalMember& member_;
   FoundPeers& peers_;
-  Function<bool()> has_proof_;
+  std::function<bool()> has_proof_;
   Function<void()> on_entered_;
   agreement::FoundingVoter voter_;
   Survey survey_{member_};

@@ -20,9 +20,6 @@ struct OwnCluster {
   bool may_return = false;
   std::uint64_t seeds_digest = 0;
   ClusterId tolerated{};  ///< see StoredMembership
-};                        ///< the stored map, during the first minute after a restart; or null
-ClusterOrigin origin{};
-ClusterId older_table{};  ///< see StoredMembership
 };
 
 enum class ClusterVerdict {
