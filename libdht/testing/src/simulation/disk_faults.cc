@@ -99,7 +99,7 @@ bool DiskFaults::take_recent_snapshot() {
   const ClusterMapPtr map = world_.newest_map();
   if (!map) return false;
   if (map->copies.minimum == 1) {
-    findings_.record(Cause::minimum_of_one);
+    findings_.record(cause_of_low_minimum(map->copies));
     findings_.excuse(Excuse::no_recent_old_directory);
     return false;
   }

@@ -45,6 +45,8 @@ class DiskRun {
       seeds_ += to_string(world_.cluster().address(place)) + ",";
     world_.on_unusable([this](std::size_t place) { check_end_of(place); });
     observer_.start();
+    await("automatic minimum", "the minimum does not rise to 2",
+          [this] { return world_.newest_map()->copies.minimum == 2; });
     clients_.add_ballast(dice_.percent(10) ? 0 : 20);
     clients_.start();
     inject(dice_.pick<Accident>({Accident::lie, Accident::lie, Accident::lie, Accident::rollback, Accident::rollback,
@@ -421,7 +423,7 @@ SimulationReport simulate_disks(const SimulationOptions& options) {
   Setting& setting = plan.setting;
   setting.durable = setting.group_commit = true;
   setting.node.replicas = 3;
-  setting.first_minimum = 2;
+  setting.first_minimum = options.seed % 3 == 1 ? 1 : 2;  // 1 leaves the minimum automatic
   setting.node.return_patience = *setting.node.lease * 30;
   plan.value_bytes /= 8;
   plan.large_entries = 0;

@@ -24,7 +24,8 @@ ExcuseRule rule_of(Excuse excuse) {
     case Excuse::second_cluster:
       return {.name = "second_cluster", .one_of = {low_expect, forced_recovery}};
     case Excuse::loss_after_forget:
-      return {.name = "loss_after_forget", .all_of = {forced_forget}, .one_of = {minimum_of_one, lost_copies}};
+      return {
+          .name = "loss_after_forget", .all_of = {forced_forget}, .one_of = {minimum_of_one, few_copies, lost_copies}};
     case Excuse::loss_beside_join:
       return {.name = "loss_beside_join", .all_of = {forced_forget}};
     case Excuse::loss_after_recovery:
@@ -38,7 +39,7 @@ ExcuseRule rule_of(Excuse excuse) {
     case Excuse::forked_maps:
       return {.name = "forked_maps", .all_of = {old_disk_state, absent_witnesses}};
     case Excuse::no_recent_old_directory:
-      return {.name = "no_recent_old_directory", .all_of = {minimum_of_one}};
+      return {.name = "no_recent_old_directory", .one_of = {minimum_of_one, few_copies}};
     case Excuse::damaged_last_copy:
       return {.name = "damaged_last_copy", .all_of = {flipped_bit}, .one_of = {single_copy, absent_copies}};
     case Excuse::undetected_wrong_value:
@@ -71,6 +72,8 @@ std::string_view name_of_cause(Cause cause) {
       return "low_expect";
     case Cause::minimum_of_one:
       return "minimum_of_one";
+    case Cause::few_copies:
+      return "few_copies";
     case Cause::single_copy:
       return "single_copy";
     case Cause::leavers_serve:

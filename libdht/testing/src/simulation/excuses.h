@@ -12,12 +12,15 @@
 #include <set>
 #include <string>
 
+#include <dht/cluster_map.h>
+
 namespace dht::testing::simulation {
 
 enum class Cause : std::uint8_t {
   // Options
   low_expect,
   minimum_of_one,
+  few_copies,
   single_copy,
   leavers_serve,
   no_syncs,
@@ -60,6 +63,11 @@ enum class Excuse : std::uint8_t {
   unreached_cluster,
   no_progress,
 };
+
+/// Why the minimum of copies is 1.
+inline Cause cause_of_low_minimum(const CopySettings& copies) {
+  return copies.is_automatic ? Cause::few_copies : Cause::minimum_of_one;
+}
 
 class Excuses {
  public:

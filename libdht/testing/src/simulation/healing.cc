@@ -195,8 +195,13 @@ std::optional<Finding> Healing::restlessness() {
     return Finding{Ending::stall, "progress", "a member is still stepping aside", {}};
   const std::vector<NodeStatus> members = this->members();
   if (auto reason = unrest(members)) return Finding{Ending::stall, "progress", std::move(*reason), {}};
-  if (auto reason = zone_violation(*members.front().map))
-    return Finding{Ending::stall, "zones apart", std::move(*reason), {}};
+  // A minimum of 1 excuses losses, so it must not stay without a reason.
+  const ClusterMap& map = *members.front().map;
+  const bool has_three_copies = members.size() >= 3 && map.replicas() >= 3;
+  if (map.copies.is_automatic && map.copies.minimum == 1 && has_three_copies &&
+      !setting_.faults.contains(Fault::unsynced))
+    return Finding{Ending::stall, "automatic minimum", "three members have all copies, but the minimum is 1", {}};
+  if (auto reason = zone_violation(map)) return Finding{Ending::stall, "zones apart", std::move(*reason), {}};
   if (auto reason = unevenness(members)) return Finding{Ending::stall, "even spread", std::move(*reason), {}};
   return std::nullopt;
 }

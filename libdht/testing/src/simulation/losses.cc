@@ -60,7 +60,7 @@ Losses::GivenUp Losses::word(const std::vector<std::size_t>& places) const {
 void Losses::follow(const ClusterMapPtr& map, const std::set<std::string>& keys,
                     const std::set<std::string>& arriving) {
   const ClusterMapPtr before = std::exchange(map_, map);
-  if (map->copies.minimum == 1) recorder_.findings().record(Cause::minimum_of_one);
+  if (map->copies.minimum == 1) recorder_.findings().record(cause_of_low_minimum(map->copies));
   if (!before) return follow_holders(*map);
   std::map<PartitionId, const GivenUp*> losses;
   std::optional<GivenUp> declared;

@@ -380,7 +380,7 @@ class RequestRun : StagedRun {
     repeat("a forced removal", [&] { return cluster_.force_forget(host_, name); });
     findings_.record(Cause::forced_forget);
     if (map->copies.minimum > 1) return;
-    findings_.record(Cause::minimum_of_one);
+    findings_.record(cause_of_low_minimum(map->copies));
     findings_.excuse(Excuse::loss_after_forget);
     transactions_.rounds().excuse(asked_at, cluster_.timeline().now());
     acknowledged_.clear();

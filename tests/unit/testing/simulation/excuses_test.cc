@@ -33,7 +33,7 @@ TEST_CASE("an excuse without its cause fails the run, even if the cause comes la
 TEST_CASE("an excuse needs all of its required causes, and one of its alternatives") {
   Excuses excuses;
   excuses.record(Cause::forced_forget);
-  CHECK(excuses.use(Excuse::loss_after_forget).value_or("").contains("minimum_of_one or lost_copies"));
+  CHECK(excuses.use(Excuse::loss_after_forget).value_or("").contains("few_copies or lost_copies"));
   excuses.record(Cause::lost_copies);
   CHECK_FALSE(excuses.use(Excuse::loss_after_forget));
 
