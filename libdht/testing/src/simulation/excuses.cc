@@ -62,6 +62,14 @@ ExcuseRule rule_of(Excuse excuse) {
       return {.name = "unreached_cluster", .all_of = {lost_addresses}};
     case Excuse::no_progress:
       return {.name = "no_progress", .all_of = {lost_majority}};
+    case Excuse::loss_in_memory:
+      return {.name = "loss_in_memory", .all_of = {lost_copies}};
+    case Excuse::empty_without_file:
+      return {.name = "empty_without_file", .all_of = {lost_member_file}};
+    case Excuse::empty_after_move:
+      return {.name = "empty_after_move", .all_of = {moved_cluster}};
+    case Excuse::empty_beside_lone_disk:
+      return {.name = "empty_beside_lone_disk", .all_of = {lone_disk}};
   }
   std::unreachable();
 }
@@ -106,6 +114,12 @@ std::string_view name_of_cause(Cause cause) {
       return "faulty_memory";
     case Cause::cloned_directory:
       return "cloned_directory";
+    case Cause::lost_member_file:
+      return "lost_member_file";
+    case Cause::moved_cluster:
+      return "moved_cluster";
+    case Cause::lone_disk:
+      return "lone_disk";
   }
   std::unreachable();
 }

@@ -39,6 +39,10 @@ enum class Cause : std::uint8_t {
   flipped_bit,
   faulty_memory,
   cloned_directory,
+  // What no node can decide
+  lost_member_file,
+  moved_cluster,
+  lone_disk,
 };
 
 enum class Excuse : std::uint8_t {
@@ -62,6 +66,10 @@ enum class Excuse : std::uint8_t {
   unserved_partition,
   unreached_cluster,
   no_progress,
+  loss_in_memory,
+  empty_without_file,
+  empty_after_move,
+  empty_beside_lone_disk,
 };
 
 /// Why the minimum of copies is 1.

@@ -64,6 +64,7 @@ class FoundingRun {
                                     : ", two addresses each, one is silent",
                 has_own_names_ ? ", each advertises a name" : "", has_one_name_ ? "one name" : "one list",
                 may_cut_ ? ", cuts" : "", may_crash_ ? ", crashes" : "");
+    if (node_.expect != 0 && node_.expect < count_) findings_.record(Cause::low_expect);
     plan();
     const Instant end = cluster_.timeline().now() + kFaultyTime;
     while (findings_.empty() && cluster_.timeline().now() < end) {
@@ -165,8 +166,10 @@ class FoundingRun {
     if (now != last_) trace_.line("clusters: {}", describe());
     if (last_.empty() && !now.empty() && keeps_entries()) check_founders();
     last_ = now;
-    // In memory a restarted majority founds another cluster if it does not find the survivors.
-    if (now.size() > 1 && keeps_entries()) {
+    // With a low `expect`, a restarted majority in memory founds another cluster if it does not find the survivors.
+    if (now.size() > 1 && !keeps_entries() && node_.expect != 0) {
+      findings_.excuse(Excuse::second_cluster);
+    } else if (now.size() > 1) {
       findings_.add({Ending::wrong_answer, "one cluster", "there are two clusters: " + describe(), {}});
     }
     findings_.add("one owner", owners_.look_at(cluster_));
@@ -349,7 +352,10 @@ class FoundingRun {
 SimulationReport simulate_founding(const SimulationOptions& options) {
   const SimulationReport report = FoundingRun(options).run();
   const bool goes_on = report.ending == Ending::clean && options.seed % kSeedsPerMajorityLoss == 0;
-  return goes_on ? simulate_majority_loss(options) : report;
+  if (!goes_on) return report;
+  SimulationReport later = simulate_majority_loss(options);
+  later.excuses.insert(report.excuses.begin(), report.excuses.end());
+  return later;
 }
 
 }  // namespace dht::testing::simulation

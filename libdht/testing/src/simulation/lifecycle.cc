@@ -288,7 +288,6 @@ void Lifecycle::restart(std::size_t place) {
     returning_[place] = world_.incarnation(place);
   const bool goes_on = is_durable_ && (workload_.take_up_stay(place) || world_.standing(place) == Standing::member);
   if (!goes_on) begin_stay(place);
-  if (may_return(place)) workload_.expect_return(place);
 }
 
 void Lifecycle::restart_in_order(std::size_t place, Duration downtime) {

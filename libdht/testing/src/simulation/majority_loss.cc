@@ -129,6 +129,10 @@ class MajorityLossRun {
   void restart(const Nodes& nodes) {
     for (const std::size_t i : nodes) {
       trace_.line("node{} crashes", i);
+      if (std::exchange(has_crashed_, true)) {
+        findings_.record(Cause::lost_majority);
+        findings_.record(Cause::lost_copies);
+      }
       cluster_.crash(i, dice_.percent(50) ? MemoryNetwork::Crash::process : MemoryNetwork::Crash::machine);
     }
     for (const std::size_t i : nodes) {
@@ -188,7 +192,8 @@ class MajorityLossRun {
     isolate({forced});
     pass(4 * kLease);
     trace_.line("an operator recovers the cluster by force, at node{}", forced);
-    allows_two_clusters_ = true;
+    findings_.record(Cause::forced_recovery);
+    findings_.excuse(Excuse::second_cluster);
     cluster_.recover(forced);
     await([this] { return serving().size() == count_; }, kFailoverTime, "not both sides of a forced recovery serve");
     isolate({});
@@ -243,7 +248,7 @@ class MajorityLossRun {
 
   /// Runs after every task.
   void check_safety() {
-    if (!allows_two_clusters_ && two_clusters_serve())
+    if (!findings_.has(Cause::forced_recovery) && two_clusters_serve())
       findings_.add("one cluster", "two clusters serve: " + describe());
     findings_.add("one owner", owners_.look_at(cluster_));
     for (const std::size_t i : denies_loss_) {
@@ -294,6 +299,7 @@ class MajorityLossRun {
     DeclaredLoss::Write write{.key = fmt::format("key{}", ++key_count_), .map = cluster_.node(i).map()};
     cluster_.node(i).put(write.key, "v", [this, i, write](std::error_code error, WriteResult) mutable {
       if (error) return;
+      if (write.map->copies.minimum == 1) findings_.record(Cause::minimum_of_one);
       write.acknowledged_ms = cluster_.scheduler(i).wall_ms();
       losses_.on_acknowledged(std::move(write));
     });
@@ -311,6 +317,7 @@ class MajorityLossRun {
     };
     for (int attempt = 0; attempt < 3 && !names_of_down().empty(); ++attempt) {
       trace_.line("an operator forgets {}", names_of_down());
+      findings_.record(Cause::forced_forget);
       const PendingStatus forget = cluster_.force_forget(0, names_of_down());
       await([&] { return forget.is_done(); }, kHealingTime, "a forget is not answered");
     }
@@ -325,21 +332,25 @@ class MajorityLossRun {
         findings_.add({Ending::stall, "progress", fmt::format("{} is not served: {}", key, error.message()), {}});
       } else if (!is_present && !losses_.covers(n, *cluster_.node(n % count_).map())) {
         findings_.add("declared loss", key + " was acknowledged and is absent, but nobody has declared its loss");
+      } else if (!is_present) {
+        const bool is_recovered = !cluster_.node(n % count_).map()->former.empty();
+        findings_.excuse(is_recovered || !findings_.has(Cause::forced_forget) ? Excuse::loss_after_recovery
+                                                                              : Excuse::loss_after_forget);
       }
     }
   }
 
   Dice dice_;
   std::size_t count_;
-  // Handlers in `cluster_` use the next two.
+  // Handlers in `cluster_` use the next three.
+  Findings findings_;
   DeclaredLoss losses_;
   Nodes denies_loss_;  ///< the nodes that have just logged that nothing is lost
   Cluster cluster_;
   Trace trace_;
-  Findings findings_;
   Owners owners_;
   std::size_t key_count_ = 0;
-  bool allows_two_clusters_ = false;
+  bool has_crashed_ = false;
 };
 
 }  // namespace

@@ -21,6 +21,7 @@
 #include "protocol_raise.h"
 #include "read_run.h"
 #include "request_run.h"
+#include "restart_run.h"
 #include "rollout_run.h"
 #include "room/room_run.h"
 #include "tcp_backoff.h"
@@ -202,6 +203,19 @@ SimulationReport simulate_any_kind(const SimulationOptions& options) {
   return simulate_chaos(options, has_default_sizes);
 }
 
+/// A restart run is short, so it precedes the run that the seed draws instead of replacing it.
+SimulationReport simulate_seed(const SimulationOptions& options) {
+  constexpr std::uint64_t kSeedsPerRestartRun = 3;
+  if (options.kind == RunKind::restarts) return simulate_restarts(options);
+  const bool is_plain = options.kind == RunKind::any && options.faults == FaultSet::all() && options.nodes == 0;
+  if (!is_plain || options.seed % kSeedsPerRestartRun != 0) return simulate_any_kind(options);
+  SimulationReport restarts = simulate_restarts(options);
+  if (restarts.ending != Ending::clean) return restarts;
+  SimulationReport report = simulate_any_kind(options);
+  report.excuses.merge(restarts.excuses);
+  return report;
+}
+
 }  // namespace
 }  // namespace simulation
 
@@ -215,7 +229,7 @@ SimulationReport simulate(const SimulationOptions& options) {
   };
   SimulationReport report;
   try {
-    report = simulation::simulate_any_kind(watched);
+    report = simulation::simulate_seed(watched);
   } catch (const std::system_error& error) {
     report = {.ending = Ending::stall, .property = "progress", .reason = error.what()};
   }

@@ -219,7 +219,6 @@ void Workload::begin_stay(std::size_t place) {
 std::optional<Target> Workload::choose_private(std::size_t place, NodeClient& stay) {
   if (!is_where_it_was(place, stay)) return std::nullopt;
   const std::size_t drawn = dice_.below(2 * kPrivateKeys);
-  if (stay.may_return) return Target{.place = place, .key = fleeting_key(stay, drawn / 2), .may_erase = false};
   if (drawn < kPrivateKeys) return Target{.place = place, .key = kept_key(stay, drawn), .may_erase = false};
   return Target{.place = place, .key = fleeting_key(stay, drawn - kPrivateKeys)};
 }
@@ -242,11 +241,6 @@ void Workload::pause_stay(std::size_t place) {
 void Workload::resume_stay(std::size_t place) {
   stays_.at(place).client->start();
   joiners_.resume(place);
-}
-
-void Workload::expect_return(std::size_t place) {
-  stays_.at(place).may_return = true;
-  joiners_.end_stay(place);
 }
 
 void Workload::suspend_stay(std::size_t place) {

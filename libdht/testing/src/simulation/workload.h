@@ -67,9 +67,6 @@ class Workload {
   bool take_up_stay(std::size_t place);
   /// The join has failed. Returns false if the node is not back in its former cluster: its stay is over.
   bool fail_attempt(std::size_t place);
-  /// The node may join by itself. Such a join replaces nothing that a failed one has left, and its own failures are not
-  /// seen here. So the client uses only fleeting keys, and erases none.
-  void expect_return(std::size_t place);
   /// The node has joined: its private keys now belong to the home cluster.
   void settle_stay(std::size_t place);
   void end_stay(std::size_t place);
@@ -88,7 +85,6 @@ class Workload {
     ClusterId outside{};      ///< the node's cluster of one
     bool was_home = false;    ///< the node was in the home cluster, and must stay there
     bool is_settled = false;  ///< its keys belong to the home cluster
-    bool may_return = false;
     std::unique_ptr<Client> client{};
   };
 

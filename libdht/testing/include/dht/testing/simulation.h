@@ -175,6 +175,13 @@
 // In a *read run* every member reads a few busy keys all the time. Copies move and change in number, while members get
 // their messages late, pause and restart. The properties of maps, answers and histories hold.
 //
+// In a *restart run* three or four nodes have the default options, with or without disks and seed addresses. They are
+// killed, stopped, paused and started in any order, and may lose their member files or one disk. Or a single node on
+// disk grows to three. Beside `progress`, without an operator:
+//
+//   no empty table       no node begins an empty table while it knows the address of a member
+//   no entry is dropped  each write stays in the table that has acknowledged it, and reaches no other one
+//
 // In three runs of ten each node has two event loops, as in dhtd: one for its membership and one for its data. They
 // fall behind independently. A member whose data loop stands still is failed over within four leases, or five if it
 // leads.
@@ -214,6 +221,7 @@ enum class RunKind : std::uint8_t {
   rollouts,   ///< nodes restart at new addresses behind cached names, and workers scale; always of small sizes
   skews,      ///< room runs with heavy tags that grow, shrink and vanish
   reads,      ///< backups answer reads of busy keys while they lose their roles, and hear of it late
+  restarts,   ///< nodes with the default options restart in any order; `any` begins every third seed with such a run
 };
 
 enum class RunSizes : std::uint8_t {
