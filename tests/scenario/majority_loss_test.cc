@@ -191,7 +191,7 @@ TEST_CASE("a restarted majority that reaches a survivor bootstraps no second clu
   SUBCASE("the survivor has other seeds") { of_survivor = "node3:9876,node4:9876"; }
   dht::testing::Cluster cluster{{.nodes = 0}};
   for (int i = 0; i < 5; ++i)
-    cluster.add_node({.join = i == 3 ? of_survivor : all, .partitions = 8});
+    cluster.add_node({.join = i == 3 ? of_survivor : all, .expect = 3, .partitions = 8});
   cluster.run_for(20s);
   REQUIRE(cluster.node(3).map()->voters.size() == 5);
   cluster.crash(4);  // the survivor waits for this address, and so does not recover

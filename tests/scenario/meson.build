@@ -10,7 +10,7 @@ scenario_names = ['catch_up', 'churn', 'client', 'clock', 'crash', 'deployment',
                   'large_transactions', 'background_writes',
                   'scrub', 'bad_disk', 'twins', 'restart_clock', 'static_membership', 'placement', 'discovery', 'wrong_parts',
                   'orderly_stop', 'sick_disk', 'empty_table', 'collection_cache', 'eligible_copies', 'private_copy',
-                  'move_progress', 'rollout', 'even_bytes', 'backup_reads', 'homecoming', 'two_tables',
+                  'move_progress', 'rollout', 'even_bytes', 'backup_reads', 'greeting', 'member_file', 'two_tables',
                   'automatic_minimum']
 scenario_sources = files('support/cluster_checks.cc', 'support/workload.cc')
 foreach name : scenario_names
@@ -18,7 +18,7 @@ foreach name : scenario_names
 endforeach
 
 # One program for all tests, so that several of its files are compiled together. Each file is a Meson test.
-scenario_exe = executable('scenario', scenario_sources, include_directories: dht_src, cpp_args: light_test_args,
+scenario_exe = executable('scenario', scenario_sources, include_directories: [dht_src, dht_testing_src], cpp_args: light_test_args,
                           dependencies: [dht_testing_dep, doctest_main_dep, fmt_dep], objects: optimized_objects,
                           override_options: in_units)
 # Under a sanitizer these take a minute each, so the step `asan_long` runs them.

@@ -101,67 +101,117 @@ TEST_CASE("what a leaver took along conflicts only if it has written it") {
   CHECK(found(cluster, 0, 100, "new") == 100);
 }
 
-/// Nodes 0 and 1 form the older cluster. Nodes 2 and 3 form another one behind a cut, which then heals.
+/// Nodes 0 and 1 form the first cluster. Nodes 2 to 4 form a larger one behind a cut, which then heals.
 struct SplitWorkers {
   explicit SplitWorkers(bool is_durable)
-      : cluster({.nodes = 0,
-                 .node = {.join = "node0:9876,node1:9876,node2:9876,node3:9876", .expect = 4, .partitions = 16},
-                 .durable = is_durable}) {
-    for (std::size_t node = 0; node < 4; ++node)
+      : cluster(
+            {.nodes = 0,
+             .node = {.join = "node0:9876,node1:9876,node2:9876,node3:9876,node4:9876", .expect = 5, .partitions = 16},
+             .durable = is_durable}) {
+    for (std::size_t node = 0; node < 5; ++node)
       cluster.add_node();
-    for (const std::size_t older : {0U, 1U}) {
-      for (const std::size_t younger : {2U, 3U})
-        cluster.network().cut(cluster.address(older), cluster.address(younger));
+    for (const std::size_t smaller : {0U, 1U}) {
+      for (const std::size_t larger : {2U, 3U, 4U})
+        cluster.network().cut(cluster.address(smaller), cluster.address(larger));
     }
-    found_cluster(0, "older");
-    found_cluster(2, "younger");
+    found_cluster(0, "smaller", 2);
+    found_cluster(2, "larger", 3);
     cluster.network().heal();
     cluster.run_for(1min);
   }
 
-  void found_cluster(std::size_t first, const std::string& name) {
+  void found_cluster(std::size_t first, const std::string& name, std::size_t size) {
     REQUIRE_FALSE(await(cluster, cluster.recover(first)));
     cluster.run_for(20s);
-    REQUIRE(cluster.node(first).map()->nodes.size() == 2);
+    REQUIRE(cluster.node(first).map()->nodes.size() == size);
     cluster.table(first).put("shared", name);
-    scenario::fill(cluster, first, name, 20);
+    cluster.table(first).put(name, "v");
+  }
+
+  void check_smaller_refuses() {
+    for (const std::size_t smaller : {0U, 1U}) {
+      std::error_code error;
+      cluster.table(smaller).get("shared", error);
+      CHECK(error == Errc::no_cluster);
+      CHECK(cluster.node(smaller).status().outage.contains("All entries are kept"));
+    }
   }
 
   Cluster cluster;
 };
 
-TEST_CASE("the younger of two clusters in memory joins the older one, whose values stay") {
-  SplitWorkers workers(/*is_durable=*/false);
-  CHECK(scenario::trouble(workers.cluster, {0, 1, 2, 3}) == "");
-  CHECK(read(workers.cluster, 3, "shared") == "older");
-  for (int key = 0; key < 20; ++key) {
-    CHECK(read(workers.cluster, 0, "younger" + std::to_string(key)) == "v");
-    CHECK(read(workers.cluster, 3, "older" + std::to_string(key)) == "v");
+TEST_CASE("the smaller of two used clusters refuses clients, and merges only on request") {
+  for (const bool is_durable : {false, true}) {
+    CAPTURE(is_durable);
+    SplitWorkers workers(is_durable);
+    Cluster& cluster = workers.cluster;
+    workers.check_smaller_refuses();
+    CHECK(read(cluster, 3, "shared") == "larger");
+    CHECK(read(cluster, 3, "smaller") == "nothing");
+    CHECK(cluster.node(3).status().other_cluster.contains("two clusters"));
+    for (const std::size_t smaller : {0U, 1U})
+      REQUIRE_FALSE(await(cluster, cluster.join(smaller, "node3:9876", JoinGoal::one_peer_by_force)));
+    cluster.run_for(30s);
+    CHECK(scenario::trouble(cluster, {0, 1, 2, 3, 4}) == "");
+    CHECK(read(cluster, 0, "smaller") == "v");
+    CHECK(read(cluster, 1, "larger") == "v");
   }
 }
 
-TEST_CASE("the younger of two durable clusters refuses clients, and serves again when the older one has ended") {
+TEST_CASE("a refusal outlasts a restart and the other cluster, and ends by a forced recovery") {
   SplitWorkers workers(/*is_durable=*/true);
   Cluster& cluster = workers.cluster;
-  CHECK(read(cluster, 1, "shared") == "older");
-  SUBCASE("as they run") {}
-  SUBCASE("after a restart of all nodes") {
-    for (std::size_t node = 0; node < cluster.size(); ++node) {
-      cluster.stop(node);
-      cluster.restart(node);
-    }
-    cluster.run_for(30s);
-  }
-  for (const std::size_t younger : {2U, 3U}) {
-    std::error_code error;
-    cluster.table(younger).get("shared", error);
-    CHECK(error == Errc::no_cluster);
-    CHECK(cluster.node(younger).status().outage.find("older cluster") != std::string::npos);
-  }
-  cluster.stop(0);
-  cluster.stop(1);
+  for (std::size_t node = 0; node < cluster.size(); ++node)
+    cluster.stop(node);
+  cluster.restart(0);
+  cluster.restart(1);
+  workers.check_smaller_refuses();
   cluster.run_for(1min);
-  CHECK(read(cluster, 3, "shared") == "younger");
+  workers.check_smaller_refuses();
+  for (const std::size_t smaller : {0U, 1U})
+    REQUIRE_FALSE(await(cluster, cluster.recover(smaller)));
+  CHECK(cluster.node(0).map()->former.empty());
+  for (const std::size_t larger : {2U, 3U, 4U})
+    cluster.restart(larger);
+  cluster.run_for(1min);
+  CHECK(read(cluster, 0, "shared") == "smaller");
+  CHECK(read(cluster, 1, "shared") == "smaller");
+}
+
+TEST_CASE("the larger cluster does not stop for a refusing one when it shrinks") {
+  SplitWorkers workers(/*is_durable=*/false);
+  Cluster& cluster = workers.cluster;
+  for (const std::size_t larger : {3U, 4U}) {
+    REQUIRE_FALSE(await(cluster, cluster.leave_for_good(larger)));
+    cluster.stop(larger);
+  }
+  cluster.run_for(1min);
+  CHECK(read(cluster, 2, "shared") == "larger");
+  workers.check_smaller_refuses();
+}
+
+TEST_CASE("a lone node on disk that gets the seeds of a cluster joins only if its table was never used") {
+  for (const bool is_used : {false, true}) {
+    CAPTURE(is_used);
+    std::string seeds;
+    Cluster cluster{{.durable = true, .on_new_process = [&seeds](const NewProcess& process) {
+                       process.options.join = seeds;
+                       return nullptr;
+                     }}};
+    cluster.table(0).put("lock", "held");
+    const std::size_t lone = cluster.add_node();
+    cluster.run_for(1s);
+    if (is_used) {
+      cluster.table(lone).put("lock", "held");
+      cluster.table(lone).erase("lock");
+    }
+    stop_in_order(cluster, lone);
+    seeds = "node0:9876";
+    cluster.restart(lone);
+    cluster.run_for(30s);
+    CHECK(cluster.node(lone).is_ready() == !is_used);
+    CHECK(cluster.node(0).map()->nodes.size() == (is_used ? 3U : 4U));
+  }
 }
 
 }  // namespace

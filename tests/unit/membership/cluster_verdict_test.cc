@@ -1,9 +1,7 @@
 // What the ClusterWatch makes of a node of another cluster.
 #include "membership/bootstrap/cluster_verdict.h"
 
-#include <chrono>
 #include <string>
-#include <utility>
 
 #include <doctest/doctest.h>
 
@@ -17,7 +15,7 @@ using namespace verdict_maps;
 
 /// An unused cluster of three sees a used one of two.
 struct Case {
-  OwnCluster own{.self = NodeId{2}, .map = ptr(even_map(3, 4)), .use = TableUse::unused};
+  OwnCluster own{.self = NodeId{2}, .map = ptr(even_map(3, 4)), .use = TableUse::unused, .seeds_digest = 1};
   FoundPeer peer{.node = NodeId{1}, .map = foreign(2), .holds_lease = true, .use = TableUse::used};
   FormerMembers former{};
 
@@ -26,12 +24,12 @@ struct Case {
     without.nodes = std::vector{node_record(2), node_record(3)};
     former.follow(*own.map, without);
   }
-  void be_alone() { own = {.self = NodeId{1}, .map = ptr(even_map(1, 4)), .use = TableUse::used}; }
-  /// Both clusters are in use, and come from the same seed addresses.
-  void be_younger() {
+  void be_alone() { own = {.self = NodeId{1}, .map = ptr(even_map(1, 4)), .use = TableUse::used, .seeds_digest = 1}; }
+  /// Both clusters are in use, and have the same seed addresses.
+  void be_smaller() {
     own.use = TableUse::used;
-    own.origin = {.founded_by = Instant{std::chrono::seconds(2)}, .is_exact = true, .is_from_seeds = true};
-    peer.origin = {.founded_by = Instant{std::chrono::seconds(1)}, .is_from_seeds = true};
+    peer.map = foreign(4);
+    peer.seeds_digest = own.seeds_digest;
   }
 };
 
@@ -64,18 +62,18 @@ TEST_CASE("the verdict of the ClusterWatch on another cluster") {
          c.peer.map = foreign(1);
        }},
       {"this node has left", report, [](Case& c) { c.own.has_left = true; }},
-      {"it has left to move", join, [](Case& c) { c.own.has_left = c.own.is_moving = true; }},
+      {"it has left to move", join, [](Case& c) { c.own.has_left = c.own.may_return = true; }},
       {"recovered by force", report, [](Case& c) { c.own.map = recovered(); }},
-      {"alone", report, [](Case& c) { c.be_alone(); }},
-      {"restarted alone", yield,
+      {"a refusing cluster", report,
        [](Case& c) {
-         c.be_alone();
-         c.own.restarted_with = c.own.map;
+         c.peer.holds_lease = false;
+         c.peer.is_refusing = true;
        }},
-      {"alone only since the restart", report,
+      {"alone beside a larger cluster", stop, [](Case& c) { c.be_alone(); }},
+      {"alone beside a lone node with other seeds", report,
        [](Case& c) {
          c.be_alone();
-         c.own.restarted_with = ptr(even_map(3, 4));
+         c.peer.map = foreign(1);
        }},
   };
   for (const auto& row : table) {
@@ -86,38 +84,49 @@ TEST_CASE("the verdict of the ClusterWatch on another cluster") {
   }
 }
 
-TEST_CASE("of two clusters at the same seed addresses, only one that is surely younger stops serving") {
+TEST_CASE("of two used clusters with the same seed addresses, the one with fewer running members stops serving") {
   using enum ClusterVerdict;
   const struct {
     std::string name;
     ClusterVerdict expected;
     void (*change)(Case&);
   } table[] = {
-      {"in memory", yield, [](Case&) {}},
-      {"with one data directory", stop,
+      {"smaller", stop, [](Case&) {}},
+      {"larger", report, [](Case& c) { c.peer.map = foreign(2); }},
+      {"members that are down do not count", report,
        [](Case& c) {
-         ClusterMap map = *c.own.map;
-         map.nodes.edit(2).is_durable = true;
-         c.own.map = ptr(map);
+         ClusterMap map = *c.peer.map;
+         map.nodes.edit(2).state = NodeState::down;
+         map.nodes.edit(3).state = NodeState::down;
+         c.peer.map = ptr(map);
        }},
-      {"the peer is a former member", yield, [](Case& c) { c.make_peer_former(); }},
-      {"the use of the older one is unknown", yield, [](Case& c) { c.peer.use = TableUse::unknown; }},
-      {"the older one is unused", report, [](Case& c) { c.peer.use = TableUse::unused; }},
-      {"the older one has no majority", ignore, [](Case& c) { c.peer.holds_lease = false; }},
-      {"older", report, [](Case& c) { std::swap(c.own.origin.founded_by, c.peer.origin.founded_by); }},
-      {"of the same age", report, [](Case& c) { c.own.origin.founded_by = c.peer.origin.founded_by; }},
-      {"perhaps older", report, [](Case& c) { c.own.origin.is_exact = false; }},
-      {"a user has moved this node", report, [](Case& c) { c.own.origin.is_from_seeds = false; }},
-      {"the peer has other seeds", report, [](Case& c) { c.peer.origin.is_from_seeds = false; }},
+      {"the peer is a former member", stop, [](Case& c) { c.make_peer_former(); }},
+      {"the own use is unknown", stop, [](Case& c) { c.own.use = TableUse::unknown; }},
+      {"the use of the larger one is unknown", report, [](Case& c) { c.peer.use = TableUse::unknown; }},
+      {"the larger one is unused", report, [](Case& c) { c.peer.use = TableUse::unused; }},
+      {"the larger one has no majority", ignore, [](Case& c) { c.peer.holds_lease = false; }},
+      {"the peer has other seeds", report, [](Case& c) { c.peer.seeds_digest = 3; }},
+      {"a user has ended the refusal", report, [](Case& c) { c.own.tolerated = c.peer.map->table(); }},
       {"recovered by force", report, [](Case& c) { c.own.map = recovered(); }},
   };
   for (const auto& row : table) {
     CAPTURE(row.name);
     Case c;
-    c.be_younger();
+    c.be_smaller();
     row.change(c);
     CHECK(judge_cluster(c.own, c.peer, c.former) == row.expected);
   }
+}
+
+TEST_CASE("of two clusters of one size, exactly one stops serving") {
+  Case one;
+  one.be_smaller();
+  one.peer.map = foreign(3);
+  Case other = one;
+  other.own.map = one.peer.map;
+  other.peer.map = one.own.map;
+  const auto stops = [](const Case& c) { return judge_cluster(c.own, c.peer, c.former) == ClusterVerdict::stop; };
+  CHECK(stops(one) != stops(other));
 }
 
 }  // namespace dht::testing::cluster_verdict_test

@@ -1,6 +1,7 @@
 # unit tests of libdht/src/membership
 unit_membership = executable('unit_membership',
   files(
+    'address_pass_test.cc',
     'cluster_verdict_test.cc',
     'data_plane_test.cc',
     'directory_verdict_test.cc',
@@ -14,6 +15,7 @@ unit_membership = executable('unit_membership',
     'map_history_test.cc',
     'local_member_test.cc',
     'recovery_verdict_test.cc',
+    'remembered_cluster_test.cc',
     'roll_call_verdict_test.cc',
     'rollback_detector_test.cc',
     'voter_driver_test.cc',

@@ -1,4 +1,4 @@
-// A member without seed addresses that restarts without its entries.
+// A member without seed addresses and without a member file, which restarts without its entries.
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
@@ -13,7 +13,7 @@
 #include "support/cluster_checks.h"
 #include "support/durable_cluster.h"
 
-namespace dht::testing::homecoming {
+namespace dht::testing::greeting {
 namespace {
 
 using namespace std::chrono_literals;
@@ -130,7 +130,7 @@ TEST_CASE("the greetings end after some minutes, and do not concern a node with 
   CHECK(is_alone(cluster, 2));
 }
 
-TEST_CASE("a node that is greeted late keeps its own keys, and the cluster its values") {
+TEST_CASE("a node that is greeted after a write refuses clients, and both tables keep their values") {
   Cluster cluster;
   cluster.table(0).put("shared", "of the cluster");
   cluster.crash(2);
@@ -139,10 +139,35 @@ TEST_CASE("a node that is greeted late keeps its own keys, and the cluster its v
   cluster.restart(2);
   cluster.table(2).put("shared", "of the node");
   cluster.table(2).put("own", "of the node");
+  SUBCASE("with its entries") {}
+  SUBCASE("whose entries are erased") {
+    cluster.table(2).erase("shared");
+    cluster.table(2).erase("own");
+  }
+  const std::string own = scenario::read(cluster, 2, "shared");
   cluster.network().heal();
   cluster.run_for(30s);
-  CHECK(scenario::read(cluster, 2, "shared") == "of the cluster");
-  CHECK(scenario::read(cluster, 0, "own") == "of the node");
+  CHECK(error_of_read(cluster, 2) == Errc::no_cluster);
+  CHECK(cluster.node(2).status().outage.contains("All entries are kept"));
+  CHECK(scenario::read(cluster, 0, "shared") == "of the cluster");
+  CHECK(scenario::read(cluster, 0, "own") == "nothing");
+  REQUIRE_FALSE(answer_to(cluster, cluster.recover(2)));
+  cluster.run_for(30s);
+  CHECK(scenario::read(cluster, 2, "shared") == own);
+}
+
+TEST_CASE("a node in memory at the address of a member with a disk does not take that member's place") {
+  bool is_scratch = false;
+  Cluster cluster{{.durable = true, .on_new_process = [&is_scratch](const NewProcess& process) {
+                     if (is_scratch) process.parts.storage = make_memory_storage();
+                     return nullptr;
+                   }}};
+  stop_in_order(cluster, 2);
+  is_scratch = true;
+  cluster.restart(2);
+  cluster.run_for(30s);
+  CHECK(is_alone(cluster, 2));
+  CHECK(error_of_read(cluster, 2) == Errc::no_cluster);
 }
 
 TEST_CASE("a node whose cluster has no majority refuses requests, until a user makes it a new cluster") {
@@ -182,4 +207,4 @@ TEST_CASE("a node does not wait for a cluster whose members have all been replac
 }
 
 }  // namespace
-}  // namespace dht::testing::homecoming
+}  // namespace dht::testing::greeting
