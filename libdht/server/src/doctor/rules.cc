@@ -46,14 +46,14 @@ constexpr MemberRule kMemberRules[] = {
      "A changed file of credentials is refused by {}, so the old content stays in use, and a restart may fail. Correct "
      "the file that the log names."},
     {"no_seeds", [](const MemberFacts& facts) { return facts.lacks_seeds; },
-     "After a late restart without data, or one at another address, {} would serve an empty table alone. Restart with "
-     "the members in --join."},
+     "After a restart without its data and its member file, or at another address, {} could serve an empty table alone. "
+     "Restart with the members in --join."},
     {"low_memory_limit", [](const MemberFacts& facts) { return facts.lacks_memory; },
      "The memory limit of {} is below the budgets, so the system may kill the process. Raise the limit, or lower the "
      "budgets that the log names at the start."},
     {"no_member_file", [](const MemberFacts& facts) { return facts.lacks_member_file; },
-     "The file of --member-file cannot be written on {}, so hosts without their data disks could bootstrap an empty "
-     "cluster. The log has the reason."},
+     "The file of --member-file cannot be written on {}, so a restart without the data could begin an empty table. "
+     "The log has the reason."},
     {"old_scrub", is_scrub_old,
      "The scrub is overdue on {}, so a damaged file may go unnoticed. Run 'dht verify'. If this finding returns, raise "
      "--scrub-rate, and check that --scrub-interval is not 0."}};
