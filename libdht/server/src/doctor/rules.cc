@@ -46,7 +46,8 @@ constexpr MemberRule kMemberRules[] = {
      "A changed file of credentials is refused by {}, so the old content stays in use, and a restart may fail. Correct "
      "the file that the log names."},
     {"no_seeds", [](const MemberFacts& facts) { return facts.lacks_seeds; },
-     "After a restart without its data and its member file, or at another address, {} could serve an empty table alone. "
+     "After a restart without its data and its member file, or at another address, {} could serve an empty table "
+     "alone. "
      "Restart with the members in --join."},
     {"low_memory_limit", [](const MemberFacts& facts) { return facts.lacks_memory; },
      "The memory limit of {} is below the budgets, so the system may kill the process. Raise the limit, or lower the "

@@ -38,8 +38,8 @@ class LeaverRun : StagedRun {
   }
 
  private:
-  /// Two or three groups bootstrap a cluster each. If one of these was used, the others must join that one. In memory
-  /// the second may be used, too, and the value of the first must stay.
+  /// Two or three groups bootstrap a cluster each. If one of these was used, the others must join that one. The second
+  /// may be used, too.
   void start_side_by_side() {
     const std::size_t groups = std::min(roles_.size(), dice_.between(2, 3));
     Places group_of;
@@ -57,20 +57,33 @@ class LeaverRun : StagedRun {
     if (!values_.empty()) {
       write(0, 0, "first");
       write(0, 0, std::nullopt);
-      if (!is_durable_ && dice_.percent(50)) write_in_both();
       home_ = cluster_.node(0).map()->table();
+      if (values_.size() > 1 && dice_.percent(50)) return merge_used_clusters();
       run_for(kLongestPause / 10);
     }
     heal();
     await_one_cluster();
   }
 
-  void write_in_both() {
-    write(0, 0, "of the older cluster");
-    const std::optional<std::string> kept = values_[0];
-    write(1, values_.size() - 1, "of the younger cluster");
-    write(1, 0, "dropped");
-    values_[0] = kept;
+  /// Neither cluster may join the other by itself. An operator keeps the one that still serves.
+  void merge_used_clusters() {
+    constexpr Duration kDetectionTime = std::chrono::seconds(60);
+    write(0, 0, "of the first cluster");
+    write(1, 1, "of the second cluster");
+    const ClusterId second = cluster_.node(1).map()->table();
+    run_for(kLongestPause / 10);
+    heal();
+    run_for(kDetectionTime);
+    if (!is_at_home(0) || cluster_.node(1).map()->table() != second)
+      return findings_.add("members stay", "a used cluster has joined another one unasked");
+    if (cluster_.node(0).is_ready() == cluster_.node(1).is_ready())
+      return findings_.add("one cluster", "not exactly one of two used clusters serves");
+    const std::size_t kept = cluster_.node(0).is_ready() ? 0 : 1;
+    home_ = cluster_.node(kept).map()->table();
+    for (std::size_t place = 0; place < roles_.size(); ++place) {
+      if (!is_at_home(place)) repeat("a merge", [&] { return cluster_.join(place, kept); });
+    }
+    await_one_cluster();
   }
 
   // The stages.

@@ -141,8 +141,9 @@
 //   one wrong clock      with three or more voters no entry expires early, and the time does not go back
 //
 // In a *leaver run* the table is empty or tiny, and all nodes have one `join` list. They may first bootstrap several
-// clusters, which must merge. Then members leave or are force-removed, and keep running. Others restart, or fail to
-// step aside. In the end all must be able to join again. Beside `linearizable`, `one owner` and `progress`:
+// clusters. Unused ones must join, and of two used ones exactly one must serve until an operator merges them.
+// Then members leave or are force-removed, and keep running. Others restart, or fail to step aside. In the end all must
+// be able to join again. Beside `linearizable`, `one owner` and `progress`:
 //
 //   members stay         no member leaves its cluster unasked, and no used cluster joins an unused one
 //   leavers stay alone   a node that has left stays alone until it is restarted or told to join
