@@ -193,7 +193,7 @@ bool ClusterSearch::has_proof() const {
   const bool had_disks =
       awaits_former() && std::ranges::any_of(former_->referral.members, &wire::KnownMember::has_disk);
   if (is_seeking() && member_.options().expect != 0 && !had_disks) return true;
-  return table_search_.has_proof(seeds_to_prove());
+  return peers_.members().empty() && table_search_.has_proof(seeds_to_prove());
 }
 
 /// For a node without a lease: true if the answers of a sample are not enough.
