@@ -2,6 +2,7 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <utility>
 
 #include <doctest/doctest.h>
 
@@ -26,7 +27,7 @@ TEST_CASE("with the defaults, a rolling restart and one lost disk lose no write"
     CAPTURE(seed);
     ClusterOptions options = durable(3, seed);
     options.node.move_bytes_per_s = 2000;
-    Cluster cluster(options);
+    Cluster cluster(std::move(options));
     REQUIRE(reaches_minimum(cluster, 2, 2));
     SteadyWriter writer(cluster, 2);
     writer.write_for(200ms);
@@ -69,7 +70,7 @@ TEST_CASE("a lone node grows to a minimum of two, and serves alone again after t
 TEST_CASE("a node that leaves a larger cluster serves its own table, and the others keep the minimum of two") {
   ClusterOptions options{.nodes = 4};
   options.node.refuse_after_leave = false;
-  Cluster cluster(options);
+  Cluster cluster(std::move(options));
   REQUIRE(reaches_minimum(cluster, 3, 2));
   REQUIRE_FALSE(cluster.leave_and_wait(3));
   CHECK(cluster.node(0).map()->copies.minimum == 2);

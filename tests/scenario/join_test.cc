@@ -260,7 +260,7 @@ TEST_CASE("a join does not follow a member that leaves meanwhile") {
     const auto join = cluster.join(joiner, 2);
     cluster.run_for(50ms);
     const dht::Status departure = joins_another ? cluster.join_and_wait(2, stranger) : cluster.leave_and_wait(2);
-    REQUIRE_FALSE(departure);
+    REQUIRE_FALSE(departure.code);
     REQUIRE(cluster.run_until([&] { return join.is_done(); }, 1min));
     CHECK_MESSAGE(join.status().message.find("Join through another member") != std::string::npos,
                   join.status().message);

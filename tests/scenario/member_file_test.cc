@@ -157,6 +157,29 @@ TEST_CASE("a waiting node passes its addresses on") {
   CHECK(read(site.cluster, 0, "key") == "value");
 }
 
+TEST_CASE("a waiting node keeps the addresses that a member's map has named") {
+  Site site;
+  site.terminate(0);
+  const std::size_t later = site.cluster.add_node();
+  REQUIRE_FALSE(site.cluster.join_and_wait(later, 1));
+  site.cluster.pause(later);
+  site.kill({2});
+  site.wait_long();
+  site.cluster.restart(0);
+  site.cluster.run_for(10s);
+  site.kill({1});
+  site.cluster.run_for(30s);
+  CHECK(site.why_not_ready(0).contains("node3:9876"));
+  CHECK(site.await(site.cluster.leave(0)).code == Errc::conflict);
+}
+
+TEST_CASE("a node with one seed address votes for the bootstrap of another node") {
+  Cluster cluster{{.nodes = 0}};
+  cluster.add_node({.join = "node0:9876,node1:9876", .partitions = 8});
+  cluster.add_node({.join = "node0:9876", .partitions = 8});
+  CHECK(cluster.run_until([&] { return is_whole(cluster); }, 1min));
+}
+
 TEST_CASE("a leave on request removes the node's file, and its address from the other files") {
   Site site;
   REQUIRE_FALSE(site.cluster.leave_and_wait(2));

@@ -16,7 +16,7 @@
 namespace sim {
 
 /// The values of `--kind`, in alphabetical order.
-inline constexpr std::array<std::pair<std::string_view, dht::testing::RunKind>, 12> kKinds{{
+inline constexpr std::array<std::pair<std::string_view, dht::testing::RunKind>, 13> kKinds{{
     {"chaos", dht::testing::RunKind::chaos},
     {"damage", dht::testing::RunKind::damage},
     {"disks", dht::testing::RunKind::disks},
@@ -24,8 +24,8 @@ inline constexpr std::array<std::pair<std::string_view, dht::testing::RunKind>, 
     {"leavers", dht::testing::RunKind::leavers},
     {"liveness", dht::testing::RunKind::liveness},
     {"reads", dht::testing::RunKind::reads},
-    {"restarts", dht::testing::RunKind::restarts},
     {"requests", dht::testing::RunKind::requests},
+    {"restarts", dht::testing::RunKind::restarts},
     {"rollouts", dht::testing::RunKind::rollouts},
     {"room", dht::testing::RunKind::room},
     {"skews", dht::testing::RunKind::skews},

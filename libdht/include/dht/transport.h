@@ -111,10 +111,10 @@ class TransportReceiver {
   /// - Errc::incompatible: the peer refused the connection because of its version, cluster or node. No frame was
   ///   delivered.
   /// - Errc::access_denied: the two nodes do not trust each other (dht/security.h). No frame was delivered.
-  /// - std::errc::connection_refused, std::errc::protocol_error: optional, in place of Errc::unreachable, and only for
-  /// a
-  ///   guest on the control lane. The machine has answered that nothing listens there, or another program has answered.
-  ///   A node without a cluster takes this as proof that no table is there, so never report it for silence.
+  /// - std::errc::connection_refused: the machine has answered that nothing listens there. std::errc::protocol_error:
+  ///   another program has answered. Both are optional, stand in place of Errc::unreachable, and are only for a guest
+  ///   on the control lane. A node without a cluster takes them as proof that no table is there, so never report them
+  ///   for silence.
   /// - Errc::outcome_unknown: all other cases, and whenever in doubt. After another reason the node takes a write as
   ///   not applied, so a wrong reason breaks linearizability.
   virtual void on_broken(const Peer& peer, Lane lane, ConnectionId connection, std::error_code reason) = 0;

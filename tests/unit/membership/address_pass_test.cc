@@ -90,5 +90,14 @@ TEST_CASE("two passes differ if another process has answered") {
   CHECK_FALSE(pass_with(NodeId{1}).equals(pass_with(NodeId{2})));
 }
 
+TEST_CASE("two passes are equal however their silence has ended") {
+  const auto pass_with = [](Errc error) {
+    AddressPass pass({"a", 1});
+    pass.note({"b", 1}, cluster::to_sighting(error, {}, make_error_code(error).message()));
+    return pass;
+  };
+  CHECK(pass_with(Errc::unreachable).equals(pass_with(Errc::outcome_unknown)));
+}
+
 }  // namespace
 }  // namespace dht::testing::address_pass_test

@@ -93,6 +93,12 @@ TEST_CASE("of two used clusters with the same seed addresses, the one with fewer
   } table[] = {
       {"smaller", stop, [](Case&) {}},
       {"larger", report, [](Case& c) { c.peer.map = foreign(2); }},
+      {"larger by now, but another member refuses", stop,
+       [](Case& c) {
+         c.peer.map = foreign(2);
+         c.own.has_refusing_member = true;
+       }},
+      {"the larger one has a refusing member", report, [](Case& c) { c.peer.is_refusing = true; }},
       {"members that are down do not count", report,
        [](Case& c) {
          ClusterMap map = *c.peer.map;

@@ -30,7 +30,10 @@ struct Sighting {
   ClusterId table{};    ///< of a member
   std::string fault{};  ///< for people
 
-  bool operator==(const Sighting&) const = default;
+  /// Ignores `fault`, because the same silence may end with either of two timeouts.
+  bool operator==(const Sighting& other) const noexcept {
+    return kind == other.kind && node == other.node && table == other.table;
+  }
 };
 
 /// `error` and `answer` are those of `ControlClient::Handler`.

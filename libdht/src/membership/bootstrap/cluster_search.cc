@@ -27,7 +27,7 @@ ClusterSearch::ClusterSearch(MembershipParts parts, Join join)
       member_(parts.member),
       join_(std::move(join)),
       peers_(member_.make_call(CallKind::hello).node, member_.options().join, member_.options().expect),
-      table_search_(member_, [this] { consider(); }),
+      table_search_(member_, [this] { on_table_news(); }),
       watch_(parts),
       bootstrap_(
           parts, peers_, [this] { return has_proof(); }, [this] { publish({}, {}); }),
@@ -89,12 +89,25 @@ void ClusterSearch::on_missed(const wire::Call& call) {
   }
   if (former_->referral.table != table) return;
   former_->missed = call.hello.missed;
-  std::vector<wire::KnownMember>& members = former_->referral.members;
-  if (!std::ranges::contains(members, call.node.address, &wire::KnownMember::address))
-    members.insert(members.begin(), {.address = call.node.address, .has_disk = call.node.is_durable});
+  learn_address(call.node);
   // Greetings repeat often, so the node joins soon after its cluster has elected a leader.
   if (former_->claim != FileClaim::stranger) ask_for_table();
   watch();
+}
+
+void ClusterSearch::learn_address(const NodeRecord& node) {
+  std::vector<wire::KnownMember>& members = former_->referral.members;
+  if (!std::ranges::contains(members, node.address, &wire::KnownMember::address))
+    members.insert(members.begin(), {.address = node.address, .has_disk = node.is_durable});
+}
+
+void ClusterSearch::on_table_news() {
+  // The answering member may end, and the table is then with the others in its map.
+  if (const auto& found = table_search_.member(); found && awaits_former()) {
+    for (const NodeRecord& node : found->peer.map->nodes)
+      learn_address(node);
+  }
+  consider();
 }
 
 void ClusterSearch::serve_alone(Function<void()> then) {
@@ -173,7 +186,7 @@ void ClusterSearch::look() {
 
 /// An explicit `expect` replaces the proof of the seeds.
 std::vector<SearchedAddress> ClusterSearch::seeds_to_prove() const {
-  const bool needs_proof = is_seeking() && member_.options().expect == 0 && peers_.may_found() && may_bootstrap();
+  const bool needs_proof = is_seeking() && member_.options().expect == 0 && may_bootstrap();
   return needs_proof && peers_.members().empty() ? peers_.counted_seeds() : std::vector<SearchedAddress>();
 }
 
@@ -341,7 +354,8 @@ void ClusterSearch::consider_former() {
   const NodeRecord* const missed = found->peer.map->find(former_->missed);
   if (missed != nullptr && missed->is_durable && !member_.is_durable()) former_->claim = FileClaim::stranger;
   if (former_->claim == FileClaim::stranger) return tell_former();
-  if (parts_.heartbeats.table_use() == TableUse::used) {
+  // A refusal lasts, so it needs a cluster that serves. Until then this node only waits.
+  if (found->peer.holds_lease && parts_.heartbeats.table_use() == TableUse::used) {
     former_.reset();
     table_search_.reset();
     return watch_.refuse_for(found->peer.map->table(), found->address);
@@ -356,10 +370,6 @@ void ClusterSearch::join(const FoundMember& host) {
     is_joining_ = false;
     table_search_.reset();
     if (!status) return;
-    if (is_waiting()) {
-      refused_join_ = status.message;
-      tell_former();
-    }
     const bool has_cluster = !is_seeking();
     if (!has_cluster) publish(fmt::format("The cluster refused the join: {}", status.message), {});
     // A copy that does not fit would keep the other cluster full.
@@ -371,6 +381,10 @@ void ClusterSearch::join(const FoundMember& host) {
         status.code == Errc::incompatible || status.code == Errc::invalid_argument || is_full || has_own_entries;
     const bool is_busy = status.code == Errc::conflict && !has_cluster;
     next_join_ = member_.scheduler().now() + (is_final  ? kSearchLogInterval
+    if (is_waiting()) {
+      refused_join_ = status.message;
+      tell_former();
+    }
                                               : is_busy ? 5 * kSearchInterval
                                                         : Duration{});
   });

@@ -92,6 +92,8 @@ class ClusterSearch {
   void look();
   std::vector<SearchedAddress> seeds_to_prove() const;
   void ask_for_table();
+  void on_table_news();
+  void learn_address(const NodeRecord& node);
   bool has_proof() const;
   /// Drops all answers if they came while this node was in another cluster. Returns true if so.
   bool forget_former_cluster();

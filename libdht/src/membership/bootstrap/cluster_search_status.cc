@@ -14,7 +14,7 @@ namespace {
 
 constexpr const char* kWasDamaged =
     "Waiting for its cluster. This node does not bootstrap one, because it has replaced a damaged data directory.";
-constexpr const char* kForceAdvice = "run 'dht recover --force' here, which begins an empty table.";
+constexpr const char* kForceAdvice = "run 'dht recover --force' here, which makes this node a cluster of its own.";
 
 std::string list_faults(const std::vector<SearchedAddress>& addresses) {
   constexpr std::size_t kMostListed = 16;
@@ -31,6 +31,12 @@ std::string list_faults(const std::vector<SearchedAddress>& addresses) {
 
 const char* why_not_serving(const FoundPeer& peer) {
   return peer.is_refusing ? "refuses requests for the sake of another cluster" : "has no majority of its voters";
+}
+
+const char* cure_for(const FoundPeer& peer) {
+  if (peer.is_refusing) return " The status there says what to do.";
+  return " Start the missing members. If they are lost for good, recover the cluster there ('dht recover', or POST "
+         "/dht/recover?force=true).";
 }
 
 }  // namespace
@@ -76,21 +82,20 @@ void ClusterSearch::tell_former() {
         to_string(found->address), kForceAdvice));
   }
   if (found && !found->peer.holds_lease) {
+    // An election may be all that is missing, so requests wait as they do at a member without a lease.
     return member_.set_misplaced(
-        fmt::format(
-            "This node was restarted without its entries, and waits for its cluster at {}, which {}. Start the "
-            "missing members. If they are lost for good, run 'dht recover' at a member that still runs. To give "
-            "that cluster up, {}",
-            to_string(found->address), why_not_serving(found->peer), kForceAdvice),
-        /*holds_requests=*/true);
+        fmt::format("This node was restarted without its entries, and waits for its cluster at {}, which {}.{} To give "
+                    "that cluster up, {}",
+                    to_string(found->address), why_not_serving(found->peer), cure_for(found->peer), kForceAdvice),
+        /*holds_requests=*/!found->peer.is_refusing);
   }
   if (!refused_join_.empty()) {
+    const bool retries_soon = next_join_ <= member_.scheduler().now() + kSearchInterval;
     return member_.set_misplaced(
-        fmt::format("This node was restarted without its entries, and refuses requests until "
-                    "it has joined its cluster, which has not worked yet: {} To give that "
-                    "cluster up, {}",
-                    refused_join_.ends_with('.') ? refused_join_ : refused_join_ + '.', kForceAdvice),
-        /*holds_requests=*/true);
+        fmt::format("This node was restarted without its entries, and serves when it has joined its cluster, which has "
+                    "not worked yet: {}{} To give that cluster up, {}",
+                    refused_join_, refused_join_.ends_with('.') ? "" : ".", kForceAdvice),
+        /*holds_requests=*/retries_soon);
   }
   if (found || !table_search_.has_result())
     return member_.set_misplaced("This node has been a member, and looks for its cluster.", /*holds_requests=*/true);
@@ -115,8 +120,7 @@ void ClusterSearch::tell_wait() {
     const NodeRecord* node = peer->map->find(peer->node);
     return publish(fmt::format("This node waits for cluster {} at {}, which {}.", to_string(peer->map->cluster),
                                node == nullptr ? to_string(address) : node->name, why_not_serving(*peer)),
-                   " Start the missing members. If they are lost for good, recover the cluster there ('dht recover', "
-                   "or POST /dht/recover?force=true).");
+                   cure_for(*peer));
   }
   const SearchView found = peers_.view();
   std::string silent = list_faults(found.addresses);

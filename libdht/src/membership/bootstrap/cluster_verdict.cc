@@ -18,6 +18,7 @@ bool may_join_unasked(const FoundPeer& peer, const OwnCluster& own) {
 bool must_stop_for(const FoundPeer& peer, const OwnCluster& own) {
   if (own.has_left || own.use == TableUse::unused || peer.use != TableUse::used) return false;
   if (own.tolerated == peer.map->table()) return false;
+  if (own.has_refusing_member) return true;  // the sizes may have changed since
   const std::size_t running = count_members(*own.map);
   const std::size_t running_there = count_members(*peer.map);
   if (peer.seeds_digest != own.seeds_digest) return is_alone(*own.map, own.self) && running_there > 1;
@@ -28,8 +29,10 @@ bool must_stop_for(const FoundPeer& peer, const OwnCluster& own) {
 
 ClusterVerdict judge_cluster(const OwnCluster& own, const FoundPeer& peer, const FormerMembers& former) {
   if (peer.map->cluster == own.map->cluster) return ClusterVerdict::ignore;
-  if (!peer.holds_lease) return peer.is_refusing ? ClusterVerdict::report : ClusterVerdict::ignore;
-  if (peer.map->table() == own.map->table()) return ClusterVerdict::split_brain;
+  if (peer.map->table() == own.map->table())
+    return peer.holds_lease ? ClusterVerdict::split_brain : ClusterVerdict::ignore;
+  if (peer.is_refusing) return ClusterVerdict::report;
+  if (!peer.holds_lease) return ClusterVerdict::ignore;
   const bool is_former = former.contains(peer.node);
   const bool is_lone = is_alone(*peer.map, peer.node);
   const bool has_left = peer.has_left || (is_former && is_lone);

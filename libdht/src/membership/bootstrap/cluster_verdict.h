@@ -19,7 +19,8 @@ struct OwnCluster {
   /// With `has_left`: it has left in order to join another cluster, or a user has started it again with its seeds.
   bool may_return = false;
   std::uint64_t seeds_digest = 0;
-  ClusterId tolerated{};  ///< see StoredMembership
+  bool has_refusing_member = false;  ///< another member of this cluster refuses clients for the sake of a cluster
+  ClusterId tolerated{};             ///< see StoredMembership
 };
 
 enum class ClusterVerdict {
@@ -32,7 +33,7 @@ enum class ClusterVerdict {
   ask_others,     ///< like `report`, but the answer of another node of that cluster may allow a join
 };
 
-/// `peer` must have a map.
+/// `peer` must have a map. It counts as refusing if any member of its cluster is.
 ClusterVerdict judge_cluster(const OwnCluster& own, const FoundPeer& peer, const FormerMembers& former);
 
 /// After a forced recovery, the list names the lost members. A join to one of them would bring deleted entries back.

@@ -35,8 +35,8 @@ void ClusterWatch::reset() {
 void ClusterWatch::refuse_for(ClusterId table, const std::optional<Address>& address) {
   member_.store().keep_refusal(table);
   member_.set_misplaced(fmt::format(
-      "This node refuses requests, because it belongs into the cluster with the table {}{}, but has taken writes in "
-      "another table. All entries are kept. To merge them into that cluster, run 'dht join' at each node that says "
+      "This node refuses requests, because it belongs to the cluster with the table {}{}, but has another table, "
+      "which is in use. All entries are kept. To merge them into that cluster, run 'dht join' at each node that says "
       "this. To serve them here again, run 'dht recover --force' instead.",
       to_string(table), address ? " at " + to_string(*address) : ""));
 }
@@ -83,13 +83,21 @@ void ClusterWatch::end_split_brain() {
   member_.data().notify([](MembershipCallbacks& node) { node.on_lease(); });
 }
 
-ClusterVerdict ClusterWatch::judge(const FoundPeer& peer, const FoundPeers& peers) const {
+ClusterVerdict ClusterWatch::judge(FoundPeer peer, const FoundPeers& peers) const {
+  // Each member decides at its own time, but a cluster refuses as a whole.
+  const auto has_refusing_member = [members = peers.members()](ClusterId cluster) {
+    return std::ranges::any_of(members, [cluster](const FoundMember& member) {
+      return member.second->is_refusing && member.second->map->cluster == cluster;
+    });
+  };
+  peer.is_refusing = has_refusing_member(peer.map->cluster);
   const OwnCluster own{.self = member_.id(),
                        .map = member_.map(),
                        .use = parts_.heartbeats.table_use(),
                        .has_left = member_.store().has_left(),
                        .may_return = may_return_,
                        .seeds_digest = peers.digest(),
+                       .has_refusing_member = has_refusing_member(member_.map()->cluster),
                        .tolerated = member_.store().tolerated()};
   return judge_cluster(own, peer, member_.former_members());
 }

@@ -55,7 +55,7 @@ class ClusterWatch {
   void look_for_split_brain(const FoundPeers& peers, bool holds_lease);
   void end_split_brain();
   std::optional<FoundMember> look_for_other_origin(const FoundPeers& peers, bool are_fresh);
-  ClusterVerdict judge(const FoundPeer& peer, const FoundPeers& peers) const;
+  ClusterVerdict judge(FoundPeer peer, const FoundPeers& peers) const;
   std::string describe_other_origin(const FoundMember& other, bool is_leaver) const;
   void warn_of_other_origin(const std::string& warning, Instant seen_at);
 

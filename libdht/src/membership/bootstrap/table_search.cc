@@ -8,9 +8,8 @@
 namespace dht::cluster {
 
 void TableSearch::ask(Question question) {
-  if (running_) return;
-  question_ = std::move(question);
-  begin_pass();
+  next_question_ = std::move(question);
+  if (!running_) begin_pass();
 }
 
 void TableSearch::reset() {
@@ -33,6 +32,7 @@ bool TableSearch::has_proof(const std::vector<SearchedAddress>& seeds) const {
 }
 
 void TableSearch::begin_pass() {
+  question_ = next_question_;
   running_.emplace(member_.options().address);
   for (const SearchedAddress& seed : question_.seeds) {
     running_->add_seed(seed.address);
@@ -70,11 +70,6 @@ void TableSearch::on_greeted(const Greeting& greeting) {
     in_flight_ = 0;
     return end_pass();
   }
-  // That member's map may name members that this node has never heard of.
-  wire::Referral listed{.table = sighting.table};
-  for (const NodeRecord& node : found_->peer.map->nodes)
-    listed.members.push_back({.address = node.address, .has_disk = node.is_durable});
-  running_->add(listed);
   on_news_();
   if (running_) continue_pass();
 }

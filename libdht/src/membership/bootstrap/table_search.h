@@ -31,10 +31,10 @@ class TableSearch {
     FoundPeer peer{};
   };
 
-  /// `on_news` is called when a member of the former cluster has answered, and at the end of each pass.
+  /// `on_news` is called when a member of the former cluster has answered, and when two passes were equal.
   TableSearch(LocalMember& member, Function<void()> on_news) : member_(member), on_news_(std::move(on_news)) {}
 
-  /// Begins a pass, unless one is running.
+  /// Begins a pass. If one is running, the question is for the next one.
   void ask(Question question);
   /// Drops all answers.
   void reset();
@@ -57,7 +57,8 @@ class TableSearch {
   LocalMember& member_;
   Function<void()> on_news_;
   Survey survey_{member_};
-  Question question_;
+  Question question_;  ///< of the running or last pass
+  Question next_question_;
   std::optional<AddressPass> running_;
   std::optional<AddressPass> last_;
   std::vector<SearchedAddress> last_seeds_;

@@ -1,5 +1,6 @@
 #include "membership/member/remembered_members.h"
 
+#include <chrono>
 #include <utility>
 
 #include "map/node_roles.h"
@@ -57,6 +58,11 @@ void RememberedMembers::when_written(Function<void()> then) {
   waiting_.push_back(std::move(then));
 }
 
+void RememberedMembers::on_tick() {
+  constexpr Duration kPauseAfterFailure = std::chrono::seconds(2);
+  if (failed_at_ && !is_writing_ && member_.scheduler().now() >= *failed_at_ + kPauseAfterFailure) write();
+}
+
 void RememberedMembers::stop() {
   is_stopped_ = true;
   waiting_.clear();
@@ -65,7 +71,7 @@ void RememberedMembers::stop() {
 
 void RememberedMembers::want(std::optional<std::string> text) {
   wanted_ = std::move(text);
-  if (!is_writing_ && !is_stopped_ && (wanted_ != written_ || has_failed_)) write();
+  if (!is_writing_ && !is_stopped_ && wanted_ != written_) write();
 }
 
 void RememberedMembers::write() {
@@ -79,13 +85,13 @@ void RememberedMembers::write() {
 void RememberedMembers::on_written(const Status& status) {
   if (is_stopped_) return;
   is_writing_ = false;
-  if (status && !has_failed_) {
+  if (status && !failed_at_) {
     member_.log(LogLevel::warning,
                 status.message +
                     ". This node serves, but after a restart it could begin an empty table beside its cluster. Choose "
                     "another --member-file, or none");
   }
-  has_failed_ = static_cast<bool>(status);
+  failed_at_ = status ? std::optional(member_.scheduler().now()) : std::nullopt;
   if (wanted_ != written_) return write();
   for (Function<void()>& then : std::exchange(waiting_, {}))
     then();

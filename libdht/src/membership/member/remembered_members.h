@@ -36,6 +36,8 @@ class RememberedMembers {
   void forget();
   /// Calls `then` when all changes so far are on disk or have failed, perhaps before this function returns.
   void when_written(Function<void()> then);
+  /// Repeats a failed write from time to time.
+  void on_tick();
   void stop();
 
  private:
@@ -51,7 +53,7 @@ class RememberedMembers {
   std::optional<std::string> written_;  ///< what the last write was given
   bool is_own_ = false;                 ///< this node may remove the file
   bool is_writing_ = false;
-  bool has_failed_ = false;
+  std::optional<Instant> failed_at_;  ///< set if the last write has failed
   bool is_stopped_ = false;
   std::vector<Function<void()>> waiting_;
 };

@@ -74,7 +74,18 @@ void RollCall::greet_unlisted_members() {
     const bool is_asked = own->is_voter(node.id) || is_member(&node);
     if (is_asked && node.id != member_.id() && !is_accounted_for(node, answers_)) greet(node.address);
   }
-  survey_.when_done([this] { greet_remembered(); });
+  survey_.when_done([this] {
+    skip_replaced_members();
+    greet_remembered();
+  });
+}
+
+/// A member whose name another process has taken has ended, even if its address is silent.
+void RollCall::skip_replaced_members() {
+  const ClusterMapPtr own = member_.map();
+  for (const NodeRecord& node : own->nodes) {
+    if (is_accounted_for(node, answers_)) remembered_.note(node.address, {.kind = Sighting::Kind::no_cluster});
+  }
 }
 
 /// The cluster may have moved on to former members. Their addresses need only prove that it is not there.

@@ -47,6 +47,7 @@ class RollCall {
   void begin_pass();
   void greet_seeds();
   void greet_unlisted_members();
+  void skip_replaced_members();
   void greet_remembered();
   void greet(const Address& address);
   /// Returns the node that has answered, if one has.
