@@ -37,8 +37,8 @@ class AdviceTest(ToolTest):
         node = self.node()
         for name, text, options, keys in (
                 ("mongo", '{"_id":{"$oid":"65a1"}}\n{"_id":{"$oid":"65a2"}}\n', "", "65a1 65a2"),
-                ("plans", "plan,name\nfree,anna\nfree,bert\n", "", "anna bert"),
-                ("-size", "-short,name\na,x\nb,x\n", "", "a b"),
+                ("plans", "plan,name\n1,anna\n1,bert\n", "", "anna bert"),
+                ("-size", "-short,size\na,1\nb,1\n", "", "a b"),
                 ("notes", "id\tnote\n1\tx\\ny\n2\t\\N\n", "--format=copy", "1 2")):
             with self.subTest(name):
                 path = self.directory / name

@@ -85,11 +85,9 @@ class JsonFormat final : public EntryFormat {
       refuse_records(parse(unkeyed_object_),
                      ". If the names in these objects are the keys, merge the objects instead: jq -s add FILE");
     }
+    // A merge with jq is no cure, because it keeps only the last of several arrays with one name.
     if (has_ended_)
-      refuse_file(
-          "line {} follows an object with many entries. Import one such object at a time, or merge them: jq -s add "
-          "FILE",
-          line());
+      refuse_file("line {} follows an object with many entries. Import one such object at a time", line());
     if (export_ && !sink_.wants_entries() && text.starts_with(R"({"key)")) {
       ++sink_.report.entries;
       return export_->add_text(text);

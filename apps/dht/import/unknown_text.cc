@@ -87,6 +87,12 @@ bool looks_like_data(std::string_view field) noexcept {
   return field.contains('@') || (field.find_first_of("0123456789") < 2 && field.find_first_of("+-.0123456789") == 0);
 }
 
+/// In a table of words, only a name such as "id" tells titles from an entry.
+bool looks_like_titles(const CsvLayout& layout) {
+  if (std::ranges::any_of(layout.titles, looks_like_data)) return false;
+  return find_usual_key_field(layout.names()) || std::ranges::any_of(layout.next_row, looks_like_data);
+}
+
 [[noreturn]] void refuse_other_titles(const CsvLayout& layout, std::string_view beginning, FileReading reading,
                                       const RecordOptions& options) {
   require_utf8(layout.titles, layout.title_line);
@@ -101,11 +107,12 @@ bool looks_like_data(std::string_view field) noexcept {
         layout.title_line);
   }
   // A command with an entry's field as --key-field would succeed, and lose that entry.
-  if (const auto data = std::ranges::find_if(layout.titles, looks_like_data); data != layout.titles.end()) {
+  if (!looks_like_titles(layout)) {
     refuse_file(
-        "line {} may be an entry or the title row, because it has '{}'. If it is an entry, put a title row above it, "
-        "with key and value for plain values. If it has the titles, name the unique column with --key-field",
-        layout.title_line, printable(data->substr(0, 100)));
+        "line {} may be an entry or the title row: it has {}. If it is an entry, put a title row above it, with key "
+        "and "
+        "value for plain values. If it has the titles, name the unique column with --key-field",
+        layout.title_line, list_field_names(layout.names()));
   }
   refuse_file(
       "it is CSV. If line {0} is an entry, put a title row above it. Otherwise it has the columns {1}. {2}. For plain "

@@ -102,7 +102,7 @@ TEST_CASE("a file that could be misread is refused with the cause") {
       {R"({"a":null})", "no value"},
       {R"({"op":"delete","key":"a"})", "/batch"},
       {R"({"a":"1"} {"b":"2"})", "jq -s add"},
-      {R"({"header":{"cluster_id":1},"kvs":[]} {"header":{"cluster_id":1}})", "one such object"},
+      {R"({"header":{"cluster_id":1},"kvs":[]} {"header":{"cluster_id":1}})", "one such object at a time."},
       {R"([{"key":"a","value":"1"},)", "cut off"},
       {join({kFirst, R"({"next":"1","error":"not_applied","message":"down"})"}), "could not finish"},
       {join({kHeader, kFirst, kSecond}), "--no-checksum"},

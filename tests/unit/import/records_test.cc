@@ -255,9 +255,10 @@ TEST_CASE("no command is advised that would fail, or take an entry for the title
   const std::pair<std::string, std::string> files[] = {
       {",score\nanna,12\nbert,7\n", "series of pandas"},
       {"anna,12\nbert,7\n", "line 1 may be an entry or the title row"},
+      {"anna,free\nbert,team\n", "line 1 may be an entry or the title row"},
       {"name,\nanna,12\nbert,7\n", "line 2 may be an entry or the title row"},
-      {"mail,by\nanna,post,\nbert,phone,\ncara,post,\n", "But with --key-field mail, line 2 has 3 fields"},
-      {"code,name\na,ID,Indonesia\nb,IE,Ireland\nc,IL,Israel\n", "as in a file of R"},
+      {"mail,by\na@x,post,\nb@x,phone,\nc@x,post,\n", "But with --key-field mail, line 2 has 3 fields"},
+      {"code,name\n1,ID,Indonesia\n2,IE,Ireland\n3,IL,Israel\n", "as in a file of R"},
       {"id,a\n1,x\n1,x\n", "But with --key-field id, line 3 has the key '1' a second time"},
       {"id\ta\n1\tx\\ny\n", "--format copy"},
       {R"([{"id":{"a":1},"b":true}])", "neither text nor a number"},
@@ -266,7 +267,7 @@ TEST_CASE("no command is advised that would fail, or take an entry for the title
     const std::string error = read(file.first).error;
     CHECK_MESSAGE((has_part(error, file.second) && !has_part(error, "dht import")), file.first, error);
   }
-  CHECK(has_part(read("plan,name\nfree,a\nfree,b\n").error, "dht import - --key-field name "));
+  CHECK(has_part(read("plan,name\n1,a\n1,b\n").error, "dht import - --key-field name "));
   CHECK(has_part(read(R"([{"id":null,"name":"a"}])").error, "dht import - --key-field name "));
   CHECK(has_part(read("id\ta\n1\tx\\ny\n", 7, true, FileReading::copy).error, "record: --format copy\n"));
 }
