@@ -381,12 +381,12 @@ void ClusterSearch::join(const FoundMember& host) {
         status.code == Errc::incompatible || status.code == Errc::invalid_argument || is_full || has_own_entries;
     const bool is_busy = status.code == Errc::conflict && !has_cluster;
     next_join_ = member_.scheduler().now() + (is_final  ? kSearchLogInterval
+                                              : is_busy ? 5 * kSearchInterval
+                                                        : Duration{});
     if (is_waiting()) {
       refused_join_ = status.message;
       tell_former();
     }
-                                              : is_busy ? 5 * kSearchInterval
-                                                        : Duration{});
   });
 }
 
