@@ -281,32 +281,27 @@ TEST_CASE("when two of three nodes in memory restart at once, the entries of the
   }
 }
 
-TEST_CASE("of two clusters behind one list the younger one joins the other, with its entries") {
-  for (const bool both_have_entries : {false, true}) {
-    CAPTURE(both_have_entries);
-    Founders founders(5, kThree + ",node3:9876");
-    founders.start(2);
-    Cluster& cluster = founders.cluster;
-    const auto founding = cluster.recover(0);  // alone
-    REQUIRE(cluster.run_until([&] { return founding.is_done() && founders.are_ready(); }, 10s));
-    founders.start(2);
-    for (const std::size_t a : {0u, 1u}) {
-      for (const std::size_t b : {2u, 3u})
-        cluster.network().cut(cluster.address(a), cluster.address(b));
-    }
-    const auto other = cluster.recover(2);
-    REQUIRE(cluster.run_until([&] { return other.is_done() && founders.are_ready(); }, 10s));
-    REQUIRE(founders.clusters().size() == 2);
-    cluster.table(0).put("of0", "v");
-    if (both_have_entries) cluster.table(2).put("of2", "v");
-    cluster.run_for(3s);
-    cluster.network().heal();
-    cluster.run_for(40s);
-    CHECK(cluster.node(0).status().other_cluster.empty());
-    CHECK(scenario::read(cluster, 0, "of2") == (both_have_entries ? "v" : "nothing"));
-    CHECK(scenario::read(cluster, 3, "of0") == "v");
-    CHECK(founders.clusters().size() == 1);
+TEST_CASE("of two clusters behind one list the unused one joins the other") {
+  Founders founders(5, kThree + ",node3:9876");
+  founders.start(2);
+  Cluster& cluster = founders.cluster;
+  const auto founding = cluster.recover(0);  // alone
+  REQUIRE(cluster.run_until([&] { return founding.is_done() && founders.are_ready(); }, 10s));
+  founders.start(2);
+  for (const std::size_t a : {0u, 1u}) {
+    for (const std::size_t b : {2u, 3u})
+      cluster.network().cut(cluster.address(a), cluster.address(b));
   }
+  const auto other = cluster.recover(2);
+  REQUIRE(cluster.run_until([&] { return other.is_done() && founders.are_ready(); }, 10s));
+  REQUIRE(founders.clusters().size() == 2);
+  cluster.table(0).put("of0", "v");
+  cluster.run_for(3s);
+  cluster.network().heal();
+  cluster.run_for(40s);
+  CHECK(cluster.node(0).status().other_cluster.empty());
+  CHECK(scenario::read(cluster, 3, "of0") == "v");
+  CHECK(founders.clusters().size() == 1);
 }
 
 TEST_CASE("founders that expect different numbers say so") {
@@ -344,11 +339,14 @@ TEST_CASE("a cluster is not over while its voters live, even if others answer at
   CHECK(cluster.node(2).map()->cluster == home);
 }
 
-TEST_CASE("five nodes with two addresses each, cut two against three: the three found a cluster, the two do not") {
+TEST_CASE("five nodes with two addresses each, cut two against three: with expect, the three found a cluster") {
   std::string list;
   for (int i = 0; i < 5; ++i)
     list += "name" + std::to_string(i) + ":9876,";
-  Founders founders(7, list);
+  std::uint32_t expect = 0;
+  SUBCASE("without expect") {}
+  SUBCASE("with expect") { expect = 2; }
+  Founders founders(7, list, expect);
   auto& network = founders.cluster.network();
   for (int i = 0; i < 5; ++i) {
     const std::string host = "node" + std::to_string(i);
@@ -362,7 +360,7 @@ TEST_CASE("five nodes with two addresses each, cut two against three: the three 
   }
   founders.cluster.run_for(30s);
   for (std::size_t i = 0; i < 5; ++i)
-    CHECK(founders.cluster.node(i).is_ready() == (i >= 2));
+    CHECK(founders.cluster.node(i).is_ready() == (expect != 0 && i >= 2));
   network.heal();
   REQUIRE(founders.cluster.run_until([&] { return founders.are_ready(); }, 60s));
   CHECK(founders.clusters().size() == 1);

@@ -205,7 +205,7 @@ TEST_CASE("a restarted majority that reaches a survivor bootstraps no second clu
 }
 
 TEST_CASE("a survivor does not merge its entries into a cluster that a restarted majority has founded") {
-  SeededCluster three(0);
+  SeededCluster three(2);
   auto& cluster = three.cluster;
   three.isolate(2);
   three.restart({0, 1});

@@ -165,7 +165,9 @@ TEST_CASE("a refusal outlasts a restart and the other cluster, and ends by a for
     cluster.stop(node);
   cluster.restart(0);
   cluster.restart(1);
-  workers.check_smaller_refuses();
+  std::error_code error;
+  cluster.table(0).get("shared", error);
+  CHECK(error == Errc::no_cluster);
   cluster.run_for(1min);
   workers.check_smaller_refuses();
   for (const std::size_t smaller : {0U, 1U})
@@ -188,6 +190,28 @@ TEST_CASE("the larger cluster does not stop for a refusing one when it shrinks")
   cluster.run_for(1min);
   CHECK(read(cluster, 2, "shared") == "larger");
   workers.check_smaller_refuses();
+}
+
+TEST_CASE("no cluster refuses clients because a user has moved a seed into another cluster") {
+  for (const std::size_t others : {1U, 4U}) {
+    CAPTURE(others);
+    Cluster cluster{{.nodes = 0, .node = {.partitions = 16}, .durable = true}};
+    for (std::size_t node = 0; node < 4; ++node)
+      cluster.add_node({.join = "node0:9876,node1:9876,node2:9876,node3:9876", .partitions = 16});
+    cluster.run_for(10s);
+    cluster.table(0).put("key", "first");
+    cluster.table(cluster.add_node()).put("other", "second");
+    for (std::size_t node = 1; node < others; ++node)
+      REQUIRE_FALSE(cluster.join_and_wait(cluster.add_node(), 4));
+    REQUIRE_FALSE(cluster.join_and_wait(3, 4));
+    for (std::size_t node = 0; node < 4; ++node) {
+      stop_in_order(cluster, node);
+      cluster.restart(node);
+      cluster.run_for(20s);
+    }
+    CHECK(read(cluster, 0, "key") == "first");
+    CHECK(read(cluster, 3, "other") == "second");
+  }
 }
 
 TEST_CASE("a lone node on disk that gets the seeds of a cluster joins only if its table was never used") {

@@ -199,7 +199,7 @@ class ClusterMembership final : public Membership {
   void begin(Request request);
   void start_procedure(const Request& request);
   /// Ends the running request, which has begun in the cluster `from`.
-  void on_finished(ClusterId from, const Status& status);
+  void on_finished(const ClusterMap& from, const Status& status);
   void answer_running(const Status& status);
   /// Recovers the cluster from `verdict.base`, then removes the members in `verdict.ended`.
   void recover_without(const RollCallVerdict& verdict);

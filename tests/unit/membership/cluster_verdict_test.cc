@@ -106,7 +106,7 @@ TEST_CASE("of two used clusters with the same seed addresses, the one with fewer
          map.nodes.edit(3).state = NodeState::down;
          c.peer.map = ptr(map);
        }},
-      {"the peer is a former member", stop, [](Case& c) { c.make_peer_former(); }},
+      {"the peer is a former member", report, [](Case& c) { c.make_peer_former(); }},
       {"the own use is unknown", stop, [](Case& c) { c.own.use = TableUse::unknown; }},
       {"the use of the larger one is unknown", report, [](Case& c) { c.peer.use = TableUse::unknown; }},
       {"the larger one is unused", report, [](Case& c) { c.peer.use = TableUse::unused; }},

@@ -73,8 +73,10 @@ class ClusterSearch {
   /// Shows `state` and `details` in the view. Logs them when `state` changes, and every 30 s.
   void publish(const std::string& state, const std::string& details, LogLevel level = LogLevel::info);
   const FoundPeers& peers() const noexcept { return peers_; }
-  /// Zero if this node has no seeds.
-  std::uint64_t seeds_digest() const { return member_.options().join.empty() ? 0 : peers_.digest(); }
+  /// Zero if this node has no seeds, or if a user has chosen its cluster. No cluster then stops for having its seeds.
+  std::uint64_t seeds_digest() const {
+    return member_.options().join.empty() || member_.store().tolerated() ? 0 : peers_.digest();
+  }
   const ClusterWatch& cluster_watch() const noexcept { return watch_; }
   ClusterWatch& cluster_watch() noexcept { return watch_; }
   Bootstrap& bootstrap() noexcept { return bootstrap_; }

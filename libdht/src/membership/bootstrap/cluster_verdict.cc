@@ -36,8 +36,8 @@ ClusterVerdict judge_cluster(const OwnCluster& own, const FoundPeer& peer, const
   const bool is_former = former.contains(peer.node);
   const bool is_lone = is_alone(*peer.map, peer.node);
   const bool has_left = peer.has_left || (is_former && is_lone);
-  if (!is_recovered(*own.map, own.self) && !has_left) {
-    if (!is_former && may_join_unasked(peer, own)) return ClusterVerdict::join;
+  if (!is_recovered(*own.map, own.self) && !has_left && !is_former) {
+    if (may_join_unasked(peer, own)) return ClusterVerdict::join;
     if (must_stop_for(peer, own)) return ClusterVerdict::stop;
   }
   // A node that has left is a second cluster only if it serves entries. Directories of 0.5.0 record no leave.

@@ -8,7 +8,8 @@
 //   entries. So does a lone node beside a larger cluster. The refusal is stored, and only a user ends it.
 // - No table that was used joins another one unasked, because a join keeps only one of two values of a key, and brings
 //   deleted keys back. The exception is a node that has left and has only marked copies, which replace nothing.
-// - A node never follows a node that has left, or a former member that a user has moved into another cluster.
+// - A node never follows or stops for a node that has left, or a former member that a user has moved into another
+// cluster.
 //
 // Thread rule: the membership's strand; `refuses_requests`, `resumed_at` and `add_to` from any thread.
 #pragma once
