@@ -15,6 +15,8 @@ namespace {
 
 sim::Report simulate_and_count(const dht::testing::SimulationOptions& options) {
   sim::Report report = dht::testing::simulate(options);
+  // These runs have only plain puts and gets.
+  if (options.kind == dht::testing::RunKind::restarts) return report;
   report.coverage["backup_reads"] = report.backup_reads;
   report.coverage["cross_partition_commits"] = report.transactions.commits;
   report.coverage["wounds"] = report.transactions.wounds;
