@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <chrono>
 #include <cstddef>
+#include <cstdint>
 #include <map>
 #include <optional>
 #include <set>
@@ -67,6 +68,7 @@ class RestartRun {
     SimulationReport report = findings_.report();
     report.virtual_time = now().since_start;
     report.operations = writes_.size();
+    report.fingerprint = first_.value ^ static_cast<std::uint64_t>(report.virtual_time.count());
     return report;
   }
 
