@@ -31,7 +31,7 @@ endforeach
 if dht_rocksdb_dep.found()
   test('tool_damage', python, args: ['-B', files('damage_test.py'), 'FlippedBits', 'LastCopy'], env: tool_env,
        depends: [dht_exe, dhtd_exe], suite: 'tool', timeout: 300)
-  foreach name : ['replacement', 'slips']
+  foreach name : ['member_file', 'replacement', 'slips']
     test('tool_' + name, python, args: ['-B', files(name + '_test.py')], env: tool_env,
          depends: [dht_exe, dhtd_exe], suite: 'tool', timeout: 300)
   endforeach

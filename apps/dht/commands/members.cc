@@ -14,6 +14,7 @@
 
 #include <dht/cluster_map.h>
 
+#include "base/refusal_notice.h"
 #include "cluster_status.h"
 #include "commands/commands.h"
 #include "file.h"
@@ -254,11 +255,13 @@ void run_recover(const Invocation& call) {
   HttpClient client(call.server);
   const ClusterStatus status = ClusterStatus::fetch(client);
   const bool is_apart = status.members().size() == 1 && !status.json().value("ready", true);
-  if (status.has_majority() && !is_apart)
+  const bool is_refusing = status.json().value("outage", "").starts_with(dht::base::kRefusalNotice);
+  if (status.has_majority() && !is_apart && !is_refusing)
     throw CommandError(ExitCode::refused, "Nothing was changed: the cluster has a majority, and needs no recovery.");
   if (!call.force) {
     const char* const effect =
         status.members().empty() ? "would bootstrap an empty cluster. If the data of all members is lost for good"
+        : is_refusing            ? "would serve its entries again, beside the other cluster. If you want that"
         : status.has_majority()
             ? "would serve as a cluster of its own, without the entries of its former one. If you want that"
             : "would decide alone, and writes that it has missed would be lost. If the missing voters can never run "

@@ -6,6 +6,7 @@
 
 #include <fmt/format.h>
 
+#include "base/refusal_notice.h"
 #include "map/node_roles.h"
 
 namespace dht::cluster {
@@ -35,10 +36,10 @@ void ClusterWatch::reset() {
 void ClusterWatch::refuse_for(ClusterId table, const std::optional<Address>& address) {
   member_.store().keep_refusal(table);
   member_.set_misplaced(fmt::format(
-      "This node refuses requests, because it belongs to the cluster with the table {}{}, but has another table, "
-      "which is in use. All entries are kept. To merge them into that cluster, run 'dht join' at each node that says "
-      "this. To serve them here again, run 'dht recover --force' instead.",
-      to_string(table), address ? " at " + to_string(*address) : ""));
+      "{} with the table {}{}, but has another table, which is in use. All entries are kept. To merge them into that "
+      "cluster, run 'dht join' at each node that says this. To serve them here again, run 'dht recover --force' "
+      "instead.",
+      base::kRefusalNotice, to_string(table), address ? " at " + to_string(*address) : ""));
 }
 
 void ClusterWatch::add_to(MembershipView& view) const {

@@ -12,6 +12,7 @@
 
 #include "admin/key_locator.h"
 #include "base/assert.h"
+#include "base/refusal_notice.h"
 #include "base/url_scheme.h"
 #include "http/target.h"
 #include "http/text.h"
@@ -42,6 +43,8 @@ const char* const kFoundedAlone =
     "This node had no cluster, and has founded a new one alone. It is empty, and the other nodes that look for a "
     "cluster join it.";
 const char* const kSettledAlone = "This node is a cluster of its own now, with the entries that it has.";
+const char* const kRefusalEnded =
+    "This node serves its entries again, beside the other cluster. Repeat this at each member that still refuses.";
 const char* const kRecovered =
     "This node decides alone now. The other members that run follow it within seconds, with their copies: see 'dht "
     "status'. When all of them are ready, remove the members that are lost for good: 'dht forget NAME NAME', or POST "
@@ -229,7 +232,8 @@ void ClusterHandler::recover(const http::Request& request, Responder responder) 
   if (!is_forced) return;
   if (!*is_forced) return responder.fail({400, "bad_request", kRecoverUsage});
   const dht::NodeStatus status = admin_.status();
-  const char* const done = status.search ? kFoundedAlone : status.members.size() == 1 ? kSettledAlone : kRecovered;
+  const char* done = status.search ? kFoundedAlone : status.members.size() == 1 ? kSettledAlone : kRecovered;
+  if (status.outage.starts_with(dht::base::kRefusalNotice)) done = kRefusalEnded;
   admin_.recover(audited("recover", request, answer_with(std::move(responder), done, describe_cluster_error)));
 }
 
