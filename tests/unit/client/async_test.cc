@@ -11,7 +11,6 @@
 
 #include <asio/bind_cancellation_slot.hpp>
 #include <asio/cancellation_signal.hpp>
-#include <asio/deferred.hpp>
 #include <doctest/doctest.h>
 
 #include <dht/async.h>
@@ -100,7 +99,7 @@ TEST_CASE("a failed condition is a result of compare_and_set and try_transact, a
   CHECK_FALSE(applied.take());
 }
 
-TEST_CASE("steps and options from a reused string reach a prefixed table later") {
+TEST_CASE("steps and options from a reused string reach a prefixed table") {
   testing::FakeTable inner;
   PrefixedTable table(inner, "shop/");
   const TypedTable<int> stock{table, "stock:"};
@@ -115,16 +114,14 @@ TEST_CASE("steps and options from a reused string reach a prefixed table later")
   text = "other:";
 
   Outcome<TransactionResult> applied;
-  auto transact = async_transact(table, steps, asio::deferred);
+  async_transact(table, steps, applied.handler());
   steps.clear();
-  std::move(transact)(applied.handler());
   CHECK(applied.take().steps.size() == 3);
   for (int item = 1; item <= 3; ++item)
     CHECK(stock.get(std::to_string(item)) == item);
 
   Outcome<TablePage> page;
-  auto list = async_list(table, 0, ListOptions(options), asio::deferred);
-  std::move(list)(page.handler());
+  async_list(table, 0, options, page.handler());
   CHECK(page.take().entries.size() == 3);
 }
 
