@@ -113,7 +113,7 @@ void check_same(const T& actual, const T& expected) {
   } else if constexpr (requires { *actual; }) {
     REQUIRE(static_cast<bool>(actual) == static_cast<bool>(expected));
     if (actual) check_same(*actual, *expected);
-  } else if constexpr (std::same_as<T, std::vector<TransactionStep>>) {
+  } else if constexpr (requires { fields(actual.front()); }) {
     REQUIRE(actual.size() == expected.size());
     for (std::size_t i = 0; i < actual.size(); ++i)
       check_same(actual[i], expected[i]);
