@@ -29,10 +29,10 @@ ClusterOptions with_seeds(std::uint32_t nodes) {
   return options;
 }
 
-bool is_join_call(Lane lane, Frame frame) {
+bool is_call(wire::CallKind kind, Lane lane, Frame frame) {
   if (lane != Lane::control || frame.type != static_cast<std::uint16_t>(wire::MessageType::call)) return false;
   const std::optional<wire::Call> call = wire::decode_call(frame.payload);
-  return call && call->kind == wire::CallKind::join;
+  return call && call->kind == kind;
 }
 
 /// Node 0 is a used cluster with the entry "lock". The other nodes are an unused cluster, whose first request to join
@@ -50,13 +50,20 @@ struct UnusedClusterJoins {
     unused_table = cluster.node(1).map()->table();
     cluster.table(0).put("lock", "first");
 
-    cluster.network().set_filter([this](const Address& from, const Address& to, Lane lane, Frame frame) {
-      if (!joiner && to == cluster.address(0) && is_join_call(lane, frame)) joiner = from == cluster.address(1) ? 1 : 2;
+    cluster.network().heal();
+    joiner = await_call(wire::CallKind::join);
+  }
+
+  /// Runs until a call of this kind from node 1 or 2 arrives, and returns its sender.
+  std::size_t await_call(wire::CallKind kind) {
+    std::size_t sender = 0;
+    cluster.network().set_filter([&](const Address& from, const Address&, Lane lane, Frame frame) {
+      if (sender == 0 && is_call(kind, lane, frame)) sender = from == cluster.address(1) ? 1 : 2;
       return true;
     });
-    cluster.network().heal();
-    REQUIRE(cluster.run_until([this] { return joiner.has_value(); }, 1min));
+    REQUIRE(cluster.run_until([&] { return sender != 0; }, 1min));
     cluster.network().set_filter({});
+    return sender;
   }
 
   bool is_in_unused_table(std::size_t node) { return cluster.node(node).map()->table() == unused_table; }
@@ -71,7 +78,7 @@ struct UnusedClusterJoins {
 
   Cluster cluster;
   ClusterId unused_table;
-  std::optional<std::size_t> joiner;
+  std::size_t joiner = 0;
 };
 
 TEST_CASE("a write during an automatic join either stops the join, or waits and goes to the cluster") {
@@ -104,7 +111,7 @@ TEST_CASE("a write stays in a cluster whose members are leaving it for an automa
     CAPTURE(delay.count());
     UnusedClusterJoins nodes(3);
     Cluster& cluster = nodes.cluster;
-    const std::size_t other_member = 3 - nodes.joiner.value();
+    const std::size_t other_member = 3 - nodes.joiner;
     cluster.run_for(delay);
     std::error_code error;
     const bool is_private = nodes.is_in_unused_table(other_member);
@@ -121,8 +128,7 @@ TEST_CASE("a write stays in a cluster whose members are leaving it for an automa
 TEST_CASE("a member refuses its clients from before it leaves its unused cluster, until it has joined") {
   UnusedClusterJoins nodes(3);
   Cluster& cluster = nodes.cluster;
-  const std::size_t joiner = nodes.joiner.value();
-  cluster.run_for(2ms);  // the answer to the trial join arrives
+  const std::size_t joiner = nodes.await_call(wire::CallKind::leave);
   REQUIRE(nodes.is_in_unused_table(joiner));
   std::error_code error;
   cluster.table(joiner).put("lock", "second", error);
