@@ -9,6 +9,12 @@ bool Senders::is_usable(std::size_t place) {
   return (!rules_.needs_ready || cluster_.node(place).is_ready()) && rules_.is_member(place);
 }
 
+bool Senders::may_refuse(std::size_t place) {
+  if (!is_usable(place) || cluster_.node(place).has_left()) return true;
+  // A lone node with a used table refuses clients after its former cluster has greeted it.
+  return has_recorder() && rules_.recorder->world().is_outside(place);
+}
+
 std::vector<std::size_t> Senders::usable_places() {
   std::vector<std::size_t> places;
   for (std::size_t place = 0; place < cluster_.size(); ++place) {

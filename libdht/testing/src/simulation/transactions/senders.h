@@ -44,6 +44,8 @@ class Senders {
   Instant now() { return cluster_.timeline().now(); }
 
   bool is_usable(std::size_t place);
+  /// True if the node may answer with Errc::no_cluster.
+  bool may_refuse(std::size_t place);
   std::vector<std::size_t> usable_places();
   const std::vector<Table*>& remotes() const noexcept { return rules_.remotes; }
   /// Nullopt if no node is usable.

@@ -166,10 +166,7 @@ bool TransactionClient::is_lawful(const Sent& sent, const StepAnswer& answer) {
   if (error == Errc::outcome_unknown) return has_write(steps);
   if (error == Errc::out_of_memory) return habits_.may_lack_room && has_write(steps);
   if (error == Errc::unreachable || error == Errc::conflict) return is_remote;
-  if (error == Errc::no_cluster) {
-    Cluster& cluster = senders_.cluster();
-    return is_remote || !senders_.is_usable(sent.sender.place) || cluster.node(sent.sender.place).has_left();
-  }
+  if (error == Errc::no_cluster) return is_remote || senders_.may_refuse(sent.sender.place);
   return error == Errc::not_applied || error == Errc::overloaded || error == Errc::cancelled || error == Errc::stopped;
 }
 
