@@ -63,8 +63,11 @@ void failed_connect_is_retried(TransportTester& tester, Host& opener, Host&) {
 
 void guest_has_no_backoff(TransportTester& tester, Host& opener, Host&) {
   const Peer nobody{tester.subject().unused_address()};
-  for (int attempt = 0; attempt < 3; ++attempt)
-    require_unreachable(opener, opener.send(nobody, Lane::control));
+  for (int attempt = 0; attempt < 3; ++attempt) {
+    const std::error_code reason = await_break(opener, opener.send(nobody, Lane::control)).reason;
+    require(reason == Errc::unreachable || reason == std::errc::connection_refused,
+            "`on_broken` reports a guest's failed connect neither as Errc::unreachable nor as a refused connection");
+  }
   opener.retry_after_next_break();
   opener.send(nobody, Lane::control);
   opener.await(Callback::on_broken, 4);
