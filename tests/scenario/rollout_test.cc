@@ -169,10 +169,13 @@ TEST_CASE_FIXTURE(Workers, "a seed that has bootstrapped behind a network partit
     cluster.run_for(30s);
     CHECK(cluster.table(0).get("key"));
   }
-  SUBCASE("a used one joins the older cluster, with its entries") {
+  SUBCASE("a used one refuses clients, and brings its entries on request") {
     cluster.table(0).put("other", "value");
     cluster.network().heal();
     cluster.run_for(50s);
+    CHECK_FALSE(cluster.node(0).is_ready());
+    CHECK_FALSE(cluster.table(1).get("other"));
+    REQUIRE_FALSE(cluster.join_and_wait(0, 1));
     CHECK(cluster.table(0).get("key"));
     CHECK(cluster.table(1).get("other"));
   }
