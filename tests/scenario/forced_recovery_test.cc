@@ -193,6 +193,7 @@ TEST_CASE("a partition of a forgotten member goes on with the newest of its old 
   ClusterOptions options = durable(5);
   options.node.partitions = 1;
   options.node.replicas = 3;
+  options.node.min_copies = 1;  // so that the last write is on one copy
   options.node.return_patience = 1h;
   Cluster cluster(std::move(options));
   const PartitionRecord record = cluster.node(0).map()->partitions[0];

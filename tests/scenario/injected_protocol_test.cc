@@ -308,8 +308,13 @@ TEST_CASE_FIXTURE(InjectedCluster, "a static list of one begins raised only with
   }
 }
 
+TEST_CASE("a static list with the newest version has the one that release 0.8.0 compares") {
+  const auto membership = make_static_membership_with_protocol(ClusterId{7}, {}, static_nodes(2), kNewestProtocol);
+  CHECK(membership->map()->least_protocol == kTransactionsProtocol);
+}
+
 TEST_CASE_FIXTURE(InjectedCluster, "a static membership refuses an impossible version") {
-  for (const int protocol : {0, 3, 5, 7})
+  for (const int protocol : {0, 3, 5, 8})
     CHECK_THROWS_AS(
         make_static_membership_with_protocol(ClusterId{7}, {}, static_nodes(1), static_cast<std::uint16_t>(protocol)),
         std::invalid_argument);

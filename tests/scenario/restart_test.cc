@@ -300,6 +300,7 @@ struct LastCopies {
   static ClusterOptions make_options() {
     ClusterOptions options = durable(5);
     options.node.replicas = 3;
+    options.node.min_copies = 1;  // so that the last writes are on one copy
     options.node.return_patience = 10min;
     return options;
   }

@@ -128,6 +128,7 @@ TEST_CASE("a pass that could compare nothing keeps the age, and is repeated") {
 TEST_CASE("a damaged member hands over, keeps its vote and its copies, and may then be replaced") {
   ClusterOptions options = durable(3);
   options.node.scrub_interval = 20s;
+  options.node.min_copies = 1;  // otherwise the missing member's copies are named before its vote
   Cluster cluster(std::move(options));
   put_all(cluster, 0, 100, "v");
   SUBCASE("the scrub finds it on a backup") { flip_on(cluster, 1, 0); }

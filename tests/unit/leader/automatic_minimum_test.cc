@@ -12,8 +12,9 @@
 namespace dht::testing {
 namespace {
 
+/// The leader is the primary of the only partition, so that no test needs a failover.
 ClusterMap automatic_map(std::uint32_t members, std::uint32_t replicas = 3) {
-  ClusterMap map = durable(copied_map(members, replicas));
+  ClusterMap map = durable(copied_map(members, replicas, 1));
   map.least_protocol = kAutomaticMinimumProtocol;
   cluster::set_first_minimum(map, std::nullopt);
   return map;
@@ -96,6 +97,7 @@ TEST_CASE("a departure lowers an automatic minimum only if fewer than three runn
         bench.leave(4);
       }
       bench.choose_all();
+      REQUIRE((!bench.lists(4) || bench.state(4) == NodeState::leaving));
       CHECK(bench.map().copies.minimum == (is_one_down ? 1 : 2));
     }
   }
@@ -112,6 +114,8 @@ TEST_CASE("an automatic minimum falls when a leave begins, and rises again if th
   ClusterMap cancelled = bench.map();
   cancelled.nodes.edit(cancelled.index_of(NodeId{3})).state = NodeState::active;
   LeaderBench next{std::move(cancelled)};
+  next.know_newest_map = true;
+  next.pass(LeaderBench::kLease);
   CHECK(settled_minimum(next) == 2);
 }
 
