@@ -390,7 +390,7 @@ void Leader::change_all(const LeaderContext& at, MapChange& change) {
       grants_, members_, exclusions_, ineligible, suspects_.partitions(), at.now, is_departing_ ? self_ : NodeId{}};
   remove_backups_without_copy(at, change);
   suspects_.resolve(at, change);
-  fail_over(at, exclusions_, at.now < wants_to_depart_until_, return_patience_, change);
+  fail_over(at, exclusions_, return_patience_, change);
   hand_over_to_backups_ahead(at, change);
   moves_.finish(*map_, inputs, change);
   takeover_.take_over(at, ineligible, return_patience_, change);

@@ -8,7 +8,6 @@
 #include <vector>
 
 #include "leader/moves/absence.h"
-#include "leader/requests/step_aside.h"
 
 namespace dht::cluster {
 namespace {
@@ -41,13 +40,6 @@ void drop_outliers_ahead(PartitionId partition, const MemberTracker& members, st
   std::erase_if(left, [&](const Sealed& one) { return members.outliers().contains(one.backup) && one.at > best->at; });
 }
 
-bool are_all_stopping(const LeaderContext& context, bool leader_departs) {
-  return leader_departs && std::ranges::all_of(context.map->nodes, [&context](const NodeRecord& node) {
-           if (node.id == context.self || !is_member(&node) || !context.is_alive(node.id)) return true;
-           return is_stepping_aside(context.members.of(node.id), context.now);
-         });
-}
-
 }  // namespace
 
 void remove_backups_without_copy(const LeaderContext& context, MapChange& change) {
@@ -62,12 +54,10 @@ void remove_backups_without_copy(const LeaderContext& context, MapChange& change
   }
 }
 
-void fail_over(const LeaderContext& context, const Exclusions& exclusions, bool leader_departs, Duration patience,
-               MapChange& change) {
+void fail_over(const LeaderContext& context, const Exclusions& exclusions, Duration patience, MapChange& change) {
   const auto sealed = context.members.sealed_backups(*context.map);
   std::map<NodeId, std::int64_t> loads;
   if (sealed.empty()) return;
-  const bool is_whole_stop = are_all_stopping(context, leader_departs);
   for (const PartitionRecord& record : change.map().partitions)
     ++loads[record.primary];
   for (const auto& [partition, spoken] : sealed) {
@@ -81,7 +71,6 @@ void fail_over(const LeaderContext& context, const Exclusions& exclusions, bool 
     const bool may_return = context.map->is_durable(record.primary) &&
                             !is_overdue(record.primary, *context.map, context.members, context.now, patience);
     if (may_return && std::ranges::all_of(left, is_worse)) continue;
-    if (may_return && is_whole_stop) continue;
     // One uncompared copy is not enough; see suspect_partitions.h.
     if (left.size() == 1 && context.members.of(left.front().backup).find(partition)->uncompared) continue;
     // Of the backups with the greatest position, take one that is no outlier, then one that is not excluded, and then

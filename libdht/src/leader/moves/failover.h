@@ -10,9 +10,6 @@
 // An outlier (`MemberTracker::outliers`) takes over only if no other backup can, and only after the patience with a
 // durable primary. The others would return as old copies, and their catch-up could overwrite their right entries.
 //
-// While all members stop, a durable primary keeps its partitions. A failover removes it from the holders, so the
-// partition could end up only on the member that stops last.
-//
 // Thread rule: pure functions.
 #pragma once
 
@@ -27,9 +24,7 @@ namespace dht::cluster {
 void remove_backups_without_copy(const LeaderContext& context, MapChange& change);
 
 /// Chooses a new primary for each partition whose primary is down and whose living backups have all reported.
-/// `leader_departs` is true while the leader itself waits to stop or to leave.
-void fail_over(const LeaderContext& context, const Exclusions& exclusions, bool leader_departs, Duration patience,
-               MapChange& change);
+void fail_over(const LeaderContext& context, const Exclusions& exclusions, Duration patience, MapChange& change);
 
 /// Gives each partition whose primary has lost changes in a restart to the living backup that has them. Such a primary
 /// has not opened in its term and never will, so it need not be stopped. All holders stay.
