@@ -87,7 +87,8 @@ TEST_CASE("a member file is read as it was written, also as an editor saves it, 
     std::mt19937_64 random(seed);
     RememberedCluster written{.table = ClusterId{random() | 1U}, .owner = {.name = "node of " + std::to_string(seed)}};
     if (random() % 2 == 0) written.owner.directory = random() % 2 == 0 ? "" : "/my data/ü";
-    for (std::uint16_t port = 1; port < random() % 6; ++port) {
+    const auto count = static_cast<std::uint16_t>(random() % 6);
+    for (std::uint16_t port = 1; port <= count; ++port) {
       const bool has_disk = random() % 2 == 0;
       written.members.push_back({.address = {"::1", port}, .has_disk = has_disk, .may_return = !has_disk});
       written.former.push_back(address_of(port));
