@@ -20,11 +20,11 @@
 #include "node/session/replication/suspect_copies.h"
 #include "node/session/routing/peer_server.h"
 #include "node/session/routing/request_router.h"
-#include "node/session/sweeps/background_writes.h"
 #include "node/session/sweeps/evictor.h"
 #include "node/session/sweeps/expiry_sweep.h"
 #include "node/session/sweeps/index_sweep.h"
 #include "node/session/sweeps/journal_sweep.h"
+#include "node/session/table/background_writes.h"
 #include "node/session/transactions/coordinator.h"
 #include "node/session/transactions/ledger_sweep.h"
 

@@ -7,7 +7,7 @@
 #include <cstdint>
 #include <vector>
 
-#include "node/session/sweeps/background_writes.h"
+#include "node/session/table/background_writes.h"
 #include "node/session/table/partition_set.h"
 #include "node/session/table/partition_table.h"
 #include "node/session/table/session_host.h"

@@ -6,7 +6,7 @@
 
 #include <set>
 
-#include "node/session/sweeps/background_writes.h"
+#include "node/session/table/background_writes.h"
 #include "node/session/table/partition_table.h"
 
 namespace dht::node {

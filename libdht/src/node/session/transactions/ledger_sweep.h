@@ -11,7 +11,7 @@
 #include <dht/node.h>
 
 #include "base/mutex.h"
-#include "node/session/sweeps/background_writes.h"
+#include "node/session/table/background_writes.h"
 #include "node/session/table/session_host.h"
 #include "node/session/transactions/resolver.h"
 
