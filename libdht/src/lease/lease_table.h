@@ -64,6 +64,8 @@ class LeaseTable {
   bool is_heard(NodeId node, Instant now) const;
   /// When the node last proved that it is alive; the smallest Instant if it never has.
   Instant heard_at(NodeId node) const { return entry_of(node).heard_at; }
+  /// True for the leader itself, and for a node that has asked this leader for a lease.
+  bool has_asked(NodeId node) const { return node == self_ || entry_of(node).first_answered != 0; }
   /// Identifies the process of the node that asked last; zero if none has.
   std::uint64_t boot_of(NodeId node) const { return entry_of(node).boot; }
 

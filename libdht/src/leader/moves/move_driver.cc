@@ -320,12 +320,15 @@ void MoveDriver::order(const ClusterMap& chosen, const ClusterMap* proposal, con
     if (record.learners.empty() && !is_complete(record, target) && !must_hand_over) continue;
     const PartitionStatus at = look_at(p, report_on(p, reports), inputs, chosen);
     if (at.has_stopped || !at.is_served) continue;
-    const bool is_ready = at.is_direct() ? !at.level.empty()
-                                         : successor_of(at, inputs, chosen) ||
-                                               (target.primary != record.primary && record.learners.empty() &&
-                                                is_target(chosen, target.primary, inputs) &&
-                                                is_complete(record, target) && have_answered(p, inputs) &&
-                                                !(awaits_weights_ && is_target(chosen, record.primary, inputs)));
+    // A member that has drained under the former leader asks for no lease any more. As a primary it would cause a
+    // failover, which removes it from the holders.
+    const bool can_take_over = is_target(chosen, target.primary, inputs) && inputs.grants.has_asked(target.primary);
+    const bool is_ready = at.is_direct()
+                              ? !at.level.empty()
+                              : successor_of(at, inputs, chosen) ||
+                                    (target.primary != record.primary && record.learners.empty() && can_take_over &&
+                                     is_complete(record, target) && have_answered(p, inputs) &&
+                                     !(awaits_weights_ && is_target(chosen, record.primary, inputs)));
     if (!is_ready || (inputs.keeps_from(record.primary, target.primary) && !successor_of(at, inputs, chosen))) continue;
     last_orders_[p] = {record.epoch, inputs.now};
     due[record.primary].push_back({p, record.epoch});

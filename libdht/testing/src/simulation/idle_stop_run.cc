@@ -50,6 +50,8 @@ class IdleStopRun {
     ClusterOptions drawn{.nodes = kNodes, .seed = dice_.roll(), .durable = true};
     drawn.node = {.partitions = 16, .replicas = dice_.percent(50) ? 2U : 3U};
     drawn.node.lease = kLease;
+    // With a minimum of 2, a removed backup can still take over, which would hide its removal.
+    if (dice_.percent(75)) drawn.node.min_copies = 1;
     drawn.sync_delay_max = std::chrono::milliseconds(dice_.below(5));
     drawn.partitioner = options.partitioner;
     drawn.on_new_process = [sink = options.trace, of_user = options.on_new_process](const NewProcess& process) {
