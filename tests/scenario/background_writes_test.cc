@@ -40,13 +40,17 @@ TEST_CASE_FIXTURE(StoppedBackup, "a home forgets its decisions only when its sto
 }
 
 TEST_CASE_FIXTURE(StoppedBackup, "a home that waits to stop does not forget its decisions") {
-  REQUIRE_FALSE(run(0, transfer(a, b)).error);
-  cluster.run_for(50ms);
-  for (std::size_t node = 0; node < 3; ++node)
-    cluster.step_aside(node);
-  cluster.run_for(10s);
-  CHECK(has_all_holders());
-  CHECK(reserved_entries(0) == 1);
+  const std::size_t home = (leader_of(cluster, 0) + 1) % 3;
+  REQUIRE_FALSE(run(home, transfer(key_of(home, "from"), key_of((home + 1) % 3, "to"))).error);
+  cluster.run_for(700ms);
+  REQUIRE(reserved_entries(home) == 1);
+  // The hand-over cannot begin, and the home serves until its lease ends.
+  cluster.network().set_filter([&](const dht::Address& from, const dht::Address& /*to*/, dht::Lane lane, dht::Frame) {
+    return lane != dht::Lane::control || from != cluster.address(home);
+  });
+  cluster.step_aside(home);
+  cluster.run_for(600ms);
+  CHECK(reserved_entries(home) == 1);
 }
 
 TEST_CASE_FIXTURE(StoppedBackup, "an expiry that nobody waits for spares a stopped backup for a while") {

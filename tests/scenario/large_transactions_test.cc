@@ -106,13 +106,18 @@ struct LittleRequestMemory : Accounts {
 };
 
 TEST_CASE_FIXTURE(LittleRequestMemory, "intents take request memory until they are applied") {
-  const std::vector<std::string> across{key_of(0, "home"), key_of(1, "participant")};
+  const std::string elsewhere = key_where("elsewhere", [this](const std::string& key) {
+    return is_primary(cluster, 1, key) && partition_of(key) != partition_of(b);
+  });
+  const std::vector<std::string> across{elsewhere, key_beside(b, "participant")};
   const std::vector<std::string> together{key_beside(b, "first"), key_beside(b, "second")};
-  commit_without_apply();
-  REQUIRE_FALSE(pad(cluster.table(0), {key_of(0, "earlier home"), key_of(1, "earlier participant")}));
-  CHECK(pad(cluster.table(0), across) == Errc::overloaded);
-  CHECK(pad(cluster.table(0), together) == Errc::overloaded);
-  CHECK_FALSE(run(0, transfer(key_of(0, "small"), key_of(1, "small"))).error);
+  break_frames([](const dht::Address& /*from*/, MessageType type) {
+    return type == MessageType::finish || type == MessageType::push;
+  });
+  REQUIRE_FALSE(pad(cluster.table(0), {a, b}));
+  CHECK(pad(cluster.table(1), across) == Errc::overloaded);
+  CHECK(pad(cluster.table(1), together) == Errc::overloaded);
+  CHECK_FALSE(run(1, transfer(key_beside(elsewhere, "small"), key_beside(b, "small"))).error);
   heal();
   check_nothing_is_left();
   for (const std::string& key : {across[0], across[1], together[0], together[1]})

@@ -108,6 +108,15 @@ class OverloadTest(AttackTest):
         with self.under_attack(node), node.redis() as client, in_background(client.send, pipeline):
             self.assertEqual(client.stream.read(5 * count).count(b"+OK\r\n"), count)
 
+    def test_small_exec_that_makes_large_values(self):
+        node = self.start(*OPTIONS)
+        commands = [("SETBIT", f"day{number}", 8_000_000, 1) for number in range(1000)]
+        with self.assert_memory_grows_less(node, 512), node.redis() as client:
+            replies = client.pipeline([("MULTI",), *commands, ("EXEC",)])[-1]
+            self.assertRegex(str(replies[0]), "ERR the command was not carried out.*128 MiB")
+            self.assertEqual(client.call("DBSIZE"), 0)
+            self.assertEqual(client.pipeline([("MULTI",), *commands[:50], ("EXEC",)])[-1], [0] * 50)
+
     def test_pipelines_on_a_hot_key_cost_no_lease(self):
         lease_seconds, depth = 4, 100
         cluster = self.start_cluster(3, *OPTIONS, f"--lease={lease_seconds * 1000}")
