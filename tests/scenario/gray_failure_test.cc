@@ -243,9 +243,15 @@ TEST_CASE("a member with a broken link stays down when the leader crashes") {
 }
 
 TEST_CASE("the last copies of an excluded member move without waiting for a crashed member") {
+  std::optional<std::uint32_t> minimum;
+  Duration limit = 3s;
+  SUBCASE("with a minimum of one") { minimum = 1; }
+  // The minimum needs the excluded member, so a write waits until the primary has given up that backup.
+  SUBCASE("with the automatic minimum") { limit += 1s; }
   for (std::uint64_t seed = 1; seed <= 12; ++seed) {
     CAPTURE(seed);
     ClusterOptions options = durable(5, seed);
+    options.node.min_copies = minimum;
     options.node.partitions = 128;
     SickCluster sick(std::move(options));
     Cluster& cluster = sick.cluster;
@@ -267,7 +273,7 @@ TEST_CASE("the last copies of an excluded member move without waiting for a cras
     }
     REQUIRE_FALSE(keys.empty());
     cluster.crash(victim, MemoryNetwork::Crash::machine);
-    CHECK(sick.time_to_put(3 - excluded, keys) < (victim == 0 ? 5s : 3s));
+    CHECK(sick.time_to_put(3 - excluded, keys) < (victim == 0 ? limit + 2s : limit));
   }
 }
 
