@@ -548,8 +548,9 @@ CommandFunction ToolParser::parse(int argc, const char* const* argv) {
   const std::string name = refuse_ambiguous_arguments(app_, arguments).get_name();
   std::vector<std::string> words(arguments.begin(), arguments.end());
   if (name == "help") {
-    words.erase(std::ranges::find(words, name));
-    words.emplace_back("--help");
+    // As the last word, --help could become a key or an option's value, and the command would run.
+    *std::ranges::find(words, name) = "--help";
+    std::erase(words, "--");
   }
   // CLI11 would change some arguments of the locked command, such as [a,b].
   if (const auto dashes = std::ranges::find(words, "--"); name == "lock" && dashes != words.end()) {

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <iterator>
+#include <ranges>
 #include <string_view>
 #include <utility>
 #include <vector>
@@ -96,13 +97,13 @@ CommandError missing_dashes(const std::string& program) {
 /// What a command line has before its --, except the names of commands and the values of options.
 struct SeenArguments {
   std::size_t operands = 0;
-  bool has_unknown_option = false;
+  std::size_t unknown_options = 0;  ///< CLI11 takes some of them for operands, such as -5
   std::string help_flag{};
   std::string program_flag{};  ///< such as --version
 
   void add(const CLI::Option* option, const std::string& argument) {
     if (option == nullptr && argument.size() > 1 && argument.starts_with('-')) {
-      has_unknown_option = true;
+      ++unknown_options;
     } else if (option == nullptr) {
       ++operands;
     } else if (option->check_lname("help")) {
@@ -113,20 +114,40 @@ struct SeenArguments {
   }
 };
 
+/// For example "dht plan join".
+std::string path_of(const CLI::App& command) {
+  if (command.get_parent() == nullptr) return command.get_name();
+  return path_of(*command.get_parent()) + ' ' + command.get_name();
+}
+
 /// These flags print a text and exit with 0, so a script would believe that its command has run.
 void refuse_flags_that_print(const CLI::App& command, const SeenArguments& seen) {
   if (command.get_parent() == nullptr) return;
-  const bool has_arguments = command.get_name() != "help" && (seen.operands > 0 || seen.has_unknown_option);
+  const bool has_arguments = command.get_name() != "help" && (seen.operands > 0 || seen.unknown_options > 0);
   if (seen.program_flag.empty() && (seen.help_flag.empty() || !has_arguments)) return;
-  std::string path;
-  for (const CLI::App* level = &command; level != nullptr; level = level->get_parent())
-    path.insert(0, level->get_name() + ' ');
   const bool is_help = seen.program_flag.empty();
   throw CommandError(
       ExitCode::bad_usage,
       fmt::format("Nothing was done, because '{}' goes with no {}. If it is a key or a value, write '--' before it. "
-                  "See '{}--help'.",
-                  is_help ? seen.help_flag : seen.program_flag, is_help ? "arguments" : "command", path));
+                  "See '{} --help'.",
+                  is_help ? seen.help_flag : seen.program_flag, is_help ? "arguments" : "command", path_of(command)));
+}
+
+/// If the command has all its operands before --, CLI11 reads the words after -- as options again.
+void refuse_options_after_dashes(const CLI::App& command, const SeenArguments& seen,
+                                 std::span<const char* const> words) {
+  if (command.get_name() == "lock") return;
+  const auto operands = command.get_options([](const CLI::Option* option) { return option->get_positional(); });
+  const std::size_t given = std::min(operands.size(), seen.operands + seen.unknown_options);
+  const std::size_t missing = operands.size() - given;
+  if (missing > 0 && operands.back()->get_allow_extra_args()) return;
+  for (const std::string word : words | std::views::drop(missing)) {
+    if (find_option(&command, word) == nullptr && !would_be_misread(word) && word != "--") continue;
+    throw CommandError(ExitCode::bad_usage,
+                       fmt::format("Nothing was done, because '{}' is not understood after '--'. Write options before "
+                                   "'--', and all other arguments after it. See '{} --help'.",
+                                   word, path_of(command)));
+  }
 }
 
 }  // namespace
@@ -137,7 +158,8 @@ const CLI::App& refuse_ambiguous_arguments(const CLI::App& program, std::span<co
   const CLI::App* command = &program;
   std::string awaits_value;
   SeenArguments seen;
-  for (const std::string argument : arguments) {
+  for (std::size_t position = 0; position < arguments.size(); ++position) {
+    const std::string argument = arguments[position];
     if (would_be_misread(argument)) {
       throw CommandError(
           ExitCode::bad_usage,
@@ -146,7 +168,10 @@ const CLI::App& refuse_ambiguous_arguments(const CLI::App& program, std::span<co
     const CLI::Option* const option = find_option(command, argument);
     if (option != nullptr && !awaits_value.empty()) throw missing_value(awaits_value);
     if (!std::exchange(awaits_value, {}).empty()) continue;
-    if (argument == "--") break;
+    if (argument == "--") {
+      refuse_options_after_dashes(*command, seen, arguments.subspan(position + 1));
+      break;
+    }
     if (argument == "--force=" || argument == "--no-checksum=") throw missing_value(argument);
     if (option != nullptr && option->get_expected_max() > 0) {
       if (argument.find('=') == argument.size() - 1) throw missing_value(argument);
@@ -158,7 +183,7 @@ const CLI::App& refuse_ambiguous_arguments(const CLI::App& program, std::span<co
     }
     seen.add(option, argument);
     // A word after an unknown option may be its value. CLI11 reports that option.
-    if (command->get_name() == "lock" && seen.operands > 1 && !seen.has_unknown_option) throw missing_dashes(argument);
+    if (command->get_name() == "lock" && seen.operands > 1 && seen.unknown_options == 0) throw missing_dashes(argument);
   }
   if (!awaits_value.empty()) throw missing_value(awaits_value);
   refuse_flags_that_print(*command, seen);

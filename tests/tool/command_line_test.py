@@ -42,6 +42,28 @@ class CommandLine(ToolTest):
         self.dht(node, "put", "k", "--", "--version")
         self.assertEqual(self.dht(node, "get", "k"), b"--version")
 
+    def test_no_word_after_the_dashes_is_an_option(self):
+        for line in ("put k v -- --version", "del k -- --version", "put k v -- -h", "put k v -- -q", "put k v -- ++",
+                     "put k v -- --", "get k -- x --man", "del k -- --timeout=5", "add k -5 -- --version",
+                     "put k -- v --help", "status -- --help", "-- put k --version", "plan -- join --version",
+                     "plan leave a -- --version"):
+            with self.subTest(line):
+                self.assertEqual(self.dht(NOWHERE, *line.split(), code=BAD_USAGE, says="understood after '--'"), b"")
+        self.dht(NOWHERE, "put", "k", "--tll=5", "--", "-v", code=BAD_USAGE, says="'--ttl'")
+        node = self.node()
+        self.dht(node, "put", "--", "--help", "-q")
+        self.dht(node, "put", "k", "v", "--")
+        self.assertEqual(self.entries(node), {b"--help\t-q", b"k\tv"})
+        self.dht(node, "plan", "leave", "--", "a", "--version", code=REFUSED, says="No member")
+
+    def test_help_runs_no_command(self):
+        node = self.node()
+        self.dht(node, "put", "--", "--help", "v")
+        for line in ("help put -- k", "help -- put"):
+            self.assertTrue(self.dht(node, *line.split()).startswith(b"Store a value"), line)
+        self.dht(node, "help", "del", "--prefix", code=BAD_USAGE, says="--prefix")
+        self.assertEqual(self.entries(node), {b"--help\tv"})
+
     def test_a_mistyped_flag_gets_a_suggestion(self):
         for line, meant in {"get k --jsno": "json", "put k v --tll=5": "ttl", "--sever x status": "server",
                             "backup d --allow": "allow-fewer", "plan join --hlep": "help"}.items():
