@@ -37,9 +37,9 @@ class AdviceTest(ToolTest):
         node = self.node()
         for name, text, options, keys in (
                 ("mongo", '{"_id":{"$oid":"65a1"}}\n{"_id":{"$oid":"65a2"}}\n', "", "65a1 65a2"),
-                ("plans", "plan,name\n1,anna\n1,bert\n", "", "anna bert"),
-                ("-size", "-short,size\na,1\nb,1\n", "", "a b"),
-                ("notes", "id\tnote\n1\tx\\ny\n2\t\\N\n", "--format=copy", "1 2")):
+                ("plans", "id,name,plan\n1,anna,a\n1,bert,a\n", "", "anna bert"),
+                ("-size", "-short,id,size\na,1,1\nb,1,1\n", "", "a b"),
+                ("notes", "id\tnote\tby\n1\tx\\ny\ta\n2\t\\N\tb\n", "--format=copy", "1 2")):
             with self.subTest(name):
                 path = self.directory / name
                 path.write_text(text, encoding="utf-8")
@@ -55,6 +55,13 @@ class AdviceTest(ToolTest):
             self.dht(node, "import", "-", stdin=text.encode(), code=BAD_FILE, says=advice)
         self.dht(node, "import", "-", stdin=f"key,value\n{rows}".encode())
         self.assertEqual(self.entries(node), {b"anna\t12", b"bert\t7"})
+
+    def test_the_advised_title_row_keeps_a_first_entry_without_a_value(self):
+        node = self.node()
+        rows = b"alice,\nbob,42\n"
+        self.dht(node, "import", "-", stdin=rows, code=BAD_FILE, says="first entry, which may be in an earlier line")
+        self.dht(node, "import", "-", stdin=b"key,value\n" + rows)
+        self.assertEqual(self.entries(node), {b"alice\t", b"bob\t42"})
 
     def test_the_advised_format_imports_wrapped_entries(self):
         node = self.node()

@@ -43,7 +43,7 @@ class CsvFormat final : public CsvTable {
 
   void take_row(const CsvRow& row, std::uint64_t line) override {
     const auto has = [&row](std::string_view title) { return std::ranges::count(row, title, plain_title) > 0; };
-    if (has("key") && has("value")) doubt_title_row(line);
+    if (has("key") && has("value")) refuse_second_title_row(line);
     require_all_columns(row, line);
     require_utf8(row[key_], line);
     require_utf8(row[value_], line);

@@ -22,7 +22,6 @@ std::vector<CsvLayout> candidate_layouts(std::string_view beginning, char separa
     for (CsvLayout& above : layouts) {
       if (above.titles.size() == row.size()) ++above.fitting_rows;
     }
-    if (!layouts.empty()) layouts.back().next_row = row;
     layouts.push_back({.separator = separator,
                        .title_line = rows.line(),
                        .titles = row,

@@ -20,7 +20,6 @@ struct CsvLayout {
   CsvRow titles{};
   bool has_padded_titles = false;  ///< as in "id, name". `titles` lacks these blanks
   std::size_t fitting_rows = 0;    ///< the first rows below the title row that have as many fields
-  CsvRow next_row{};
 
   std::vector<std::string_view> names() const { return {titles.begin(), titles.end()}; }
 };

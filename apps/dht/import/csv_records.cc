@@ -15,6 +15,10 @@
 namespace dht_tool {
 namespace {
 
+bool is_same_title(std::string_view field, std::string_view other) {
+  return dht::base::equal_ignoring_case(dht::base::trim(field, " \t\""), dht::base::trim(other, " \t\""));
+}
+
 class CsvRecords final : public CsvTable {
  public:
   CsvRecords(EntrySink& sink, const CsvLayout& layout, FileReading reading, const RecordOptions& options)
@@ -38,16 +42,15 @@ class CsvRecords final : public CsvTable {
   }
 
   void take_row(const CsvRow& row, std::uint64_t line) override {
-    if (may_be_other_titles(row)) doubt_title_row(line);
-    if (!is_format_chosen() && may_be_decoration(row))
-      refuse_file("line {} may be a rule or a count of an SQL client. Remove it, or add --format csv to store it",
-                  line);
+    if (has_all_titles(row)) refuse_second_title_row(line);
+    if (key_ < row.size() && row[key_] == titles()[key_])
+      doubt_entry(line, "the title row of another file", "Import one file at a time");
+    if (may_be_decoration(row)) doubt_entry(line, "a rule or a count of an SQL client", "Remove it");
     require_all_columns(row, line);
     require_utf8(row, line);
     if (dht::base::trim(row[key_]).empty())
       refuse_file("line {} has an empty key in the column '{}'", line, printable(titles()[key_]));
-    if (!is_format_chosen() && may_be_sums(row))
-      refuse_file("line {} may be a row of sums. Remove it, or add --format csv to store it", line);
+    if (may_be_sums(row)) doubt_entry(line, "a row of sums", "Remove it");
     for (std::size_t column = 0; column < row.size(); ++column) {
       if (titles()[column].empty() && !row[column].empty()) leave_out(column, line);
     }
@@ -56,10 +59,9 @@ class CsvRecords final : public CsvTable {
                line);
   }
 
-  bool may_be_other_titles(const CsvRow& row) const {
-    const bool has_key_title = key_ < row.size() && row[key_] == titles()[key_];
-    if (row.size() > 1 && std::ranges::equal(row, titles(), dht::base::equal_ignoring_case)) return true;
-    return has_key_title || (std::ranges::count(row, titles()[key_]) > 0 && std::ranges::is_permutation(row, titles()));
+  /// True for the titles in any order and letter case. In a single column, a key may well be the title's word.
+  bool has_all_titles(const CsvRow& row) const {
+    return row.size() > 1 && std::ranges::is_permutation(row, titles(), is_same_title);
   }
 
   /// SQL clients write dashes below the titles, and a line such as "(2 rows)" at the end.

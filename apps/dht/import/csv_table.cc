@@ -42,6 +42,13 @@ bool is_caption_row(const CsvRow& row) {
   return is_comment_row(row) || std::ssize(row) - std::ranges::count(row, "") < 2;
 }
 
+void refuse_second_title_row(std::uint64_t line) {
+  refuse_file(
+      "line {} may be the title row of another file. Import one file at a time. If the line is an entry, remove it, "
+      "and import it as JSON",
+      line);
+}
+
 void require_utf8(std::string_view field, std::uint64_t line) {
   if (!dht::is_utf8(field)) refuse_file("line {} is not UTF-8. Save the file as CSV in UTF-8", line);
 }
@@ -62,11 +69,7 @@ void CsvTable::finish() {
   rows_.finish(std::bind_front(&CsvTable::take, this));
   if (titles_.empty()) refuse_file("its title row is inside quotes");
   if (!is_format_chosen()) refuse_other_readings();
-  // The user may have chosen the format because of another doubt.
-  if (may_have_escapes()) {
-    sink_.report.notices.insert(fmt::format(
-        "Backslashes are stored as they are, as in line {}. --format copy would decode them.", escape_line_));
-  }
+  report_other_readings();
 }
 
 void CsvTable::require_all_columns(const CsvRow& row, std::uint64_t line) const {
@@ -83,11 +86,12 @@ void CsvTable::require_all_columns(const CsvRow& row, std::uint64_t line) const 
               titles_.size(), advice);
 }
 
-void CsvTable::doubt_title_row(std::uint64_t line) const {
-  if (is_format_chosen()) return;
-  refuse_file(
-      "line {} may be the title row of another file. Import one file at a time, or add --format csv to store the line",
-      line);
+void CsvTable::doubt_entry(std::uint64_t line, std::string_view other_meaning, std::string_view advice) {
+  if (!is_format_chosen())
+    refuse_file("line {} may be {}. {}, or add --format csv to store the line", line, other_meaning, advice);
+  const bool is_first = reported_meanings_.emplace(other_meaning).second;
+  if (is_first)
+    sink_.report.notices.insert(fmt::format("Line {} is read as an entry, but may be {}.", line, other_meaning));
 }
 
 void CsvTable::leave_out(std::size_t column, std::uint64_t line) {
@@ -105,8 +109,8 @@ void CsvTable::take(const CsvRow& row) {
     return;
   }
   ++entries_;
-  if (reading_ == FileReading::copy) return take_row(decoded(row), rows_.line());
   note_other_readings(row);
+  if (reading_ == FileReading::copy) return take_row(decoded(row), rows_.line());
   take_row(row, rows_.line());
 }
 
@@ -137,6 +141,7 @@ void CsvTable::note_other_readings(const CsvRow& row) {
   if (comment_line_ == 0 && is_plain && row.front().starts_with('#')) comment_line_ = rows_.line();
   if (titles_.size() == 1 && is_plain && row.front().find_first_of(",;\t") != std::string::npos)
     ++entries_with_separator_;
+  if (reading_ == FileReading::copy) return;
   for (const std::string& field : row)
     note_backslashes(field);
 }
@@ -174,7 +179,7 @@ void CsvTable::refuse_other_readings() const {
         "the top, or add --format csv to leave out the lines above line {1}",
         above->second, title_line_));
   }
-  if (entries_ > 0 && entries_with_separator_ == entries_) {
+  if (may_lack_titles()) {
     doubts.push_back(fmt::format(
         "line {0} has one title, but each line below it has a comma, semicolon or tab. Give each column a title, or "
         "remove line {0} if it is a caption. To store each line as one field, add --format csv",
@@ -199,6 +204,19 @@ void CsvTable::refuse_other_readings() const {
                     escape_line_));
   }
   if (!doubts.empty()) refuse_file("{}", fmt::join(doubts, ". Also, "));
+}
+
+/// The user may have chosen the format because of another doubt.
+void CsvTable::report_other_readings() {
+  std::set<std::string>& notices = sink_.report.notices;
+  if (may_lack_titles())
+    notices.insert(fmt::format("Each line is read as one field, because line {} has one title.", title_line_));
+  if (comment_line_ != 0)
+    notices.insert(fmt::format("Line {} is read as an entry, but may be a comment.", comment_line_));
+  if (may_have_escapes()) {
+    notices.insert(fmt::format("Backslashes are stored as they are, as in line {}. --format copy would decode them.",
+                               escape_line_));
+  }
 }
 
 }  // namespace dht_tool

@@ -7,6 +7,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <map>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -31,6 +32,8 @@ bool is_caption_row(const CsvRow& row);
 constexpr bool may_be_of_one_table(std::size_t fields, std::size_t other_fields) noexcept {
   return fields <= other_fields + 1 && other_fields <= fields + 1;
 }
+/// No --format turns such a row into an entry, because all rows below it might be misread.
+[[noreturn]] void refuse_second_title_row(std::uint64_t line);
 void require_utf8(std::string_view field, std::uint64_t line);
 void require_utf8(const CsvRow& row, std::uint64_t line);
 
@@ -49,27 +52,29 @@ class CsvTable : public EntryFormat {
 
   EntrySink& sink() const noexcept { return sink_; }
   char separator() const noexcept { return separator_; }
-  /// True if --format has said that each row below the title row is an entry.
-  bool is_format_chosen() const noexcept { return names_rows(reading_); }
   /// True if this field of the present row is a database's NULL. Its text is then empty.
   bool is_null(std::size_t column) const noexcept { return column < nulls_.size() && nulls_[column]; }
   const CsvRow& titles() const noexcept { return titles_; }
   void trim_fields() noexcept { rows_.trim_fields(); }
   void require_all_columns(const CsvRow& row, std::uint64_t line) const;
-  /// Refuses a row that looks like titles, unless --format has made it an entry.
-  void doubt_title_row(std::uint64_t line) const;
+  /// Refuses a row that may be `other_meaning`, such as "a row of sums". With --format, it only gives a notice.
+  void doubt_entry(std::uint64_t line, std::string_view other_meaning, std::string_view advice);
   /// For a filled field that is not imported.
   void leave_out(std::size_t column, std::uint64_t line);
 
  private:
+  /// True if --format has said that each row below the title row is an entry.
+  bool is_format_chosen() const noexcept { return names_rows(reading_); }
   void take(const CsvRow& row);
   void take_above_entries(const CsvRow& row);
   bool is_repeated_title_row(const CsvRow& row) const;
   CsvRow decoded(const CsvRow& row);
   void note_other_readings(const CsvRow& row);
   void note_backslashes(std::string_view field);
+  bool may_lack_titles() const noexcept { return entries_ > 0 && entries_with_separator_ == entries_; }
   bool may_have_escapes() const noexcept { return escape_line_ != 0 && !has_other_backslash_ && !are_titles_quoted_; }
   void refuse_other_readings() const;
+  void report_other_readings();
 
   EntrySink& sink_;
   const char separator_;
@@ -84,6 +89,7 @@ class CsvTable : public EntryFormat {
   std::uint64_t entries_ = 0;
   std::uint64_t entries_with_separator_ = 0;  ///< counted only in a single column
   std::vector<bool> nulls_;                   ///< by column
+  std::set<std::string> reported_meanings_;   ///< `doubt_entry` gives one notice for each
   /// For each number of fields, the first line above the title row that may be an entry.
   std::map<std::size_t, std::uint64_t> lines_by_width_;
 };

@@ -87,18 +87,25 @@ bool looks_like_data(std::string_view field) noexcept {
   return field.contains('@') || (field.find_first_of("0123456789") < 2 && field.find_first_of("+-.0123456789") == 0);
 }
 
-/// In a table of words, only a name such as "id" tells titles from an entry.
+/// Only a name such as "id" tells titles from an entry. Two columns may be a list of settings, with "id" as a key.
 bool looks_like_titles(const CsvLayout& layout) {
-  if (std::ranges::any_of(layout.titles, looks_like_data)) return false;
-  return find_usual_key_field(layout.names()) || std::ranges::any_of(layout.next_row, looks_like_data);
+  if (layout.titles.size() <= 2 || std::ranges::any_of(layout.titles, looks_like_data)) return false;
+  return find_usual_key_field(layout.names()).has_value();
+}
+
+/// The layout has skipped captions, but an entry with an empty value looks the same.
+std::string advise_title_row(const CsvLayout& layout) {
+  if (layout.title_line == 1) return "put a title row above it";
+  return "put a title row above the first entry, which may be in an earlier line";
 }
 
 [[noreturn]] void refuse_other_titles(const CsvLayout& layout, std::string_view beginning, FileReading reading,
                                       const RecordOptions& options) {
   require_utf8(layout.titles, layout.title_line);
   if (!options.key_field.empty()) {
-    refuse_file("it has no column '{}'. The columns in line {} are {}", printable(options.key_field), layout.title_line,
-                list_field_names(layout.names()));
+    refuse_file("it has no column '{}'. The columns in line {} are {}. If that line is an entry, {}",
+                printable(options.key_field), layout.title_line, list_field_names(layout.names()),
+                advise_title_row(layout));
   }
   if (is_title_row_of_series(layout.titles)) {
     refuse_file(
@@ -109,15 +116,15 @@ bool looks_like_titles(const CsvLayout& layout) {
   // A command with an entry's field as --key-field would succeed, and lose that entry.
   if (!looks_like_titles(layout)) {
     refuse_file(
-        "line {} may be an entry or the title row: it has {}. If it is an entry, put a title row above it, with key "
-        "and "
-        "value for plain values. If it has the titles, name the unique column with --key-field",
-        layout.title_line, list_field_names(layout.names()));
+        "line {} may be an entry or the title row: it has {}. If it is an entry, {}, with key and value for plain "
+        "values. If it has the titles, name the unique column with --key-field, or rename two columns to key and "
+        "value for plain values",
+        layout.title_line, list_field_names(layout.names()), advise_title_row(layout));
   }
   refuse_file(
-      "it is CSV. If line {0} is an entry, put a title row above it. Otherwise it has the columns {1}. {2}. For plain "
-      "values, rename two columns to key and value instead",
-      layout.title_line, list_field_names(layout.names()),
+      "it is CSV. If line {} is an entry, {}. Otherwise it has the columns {}. {}. For plain values, rename two "
+      "columns to key and value instead",
+      layout.title_line, advise_title_row(layout), list_field_names(layout.names()),
       advise_key_field(layout.names(), beginning, reading, options));
 }
 

@@ -258,7 +258,6 @@ TEST_CASE("a file with two readings is refused, and the named --format chooses")
       {"key\tvalue\na\t\"x\nb\ty\"\n", "tsv", FileReading::tsv, {{"a", "\"x"}, {"b", "y\""}}},
       {"key\tvalue\na\tx\\ny\n", "copy", FileReading::copy, {{"a", "x\ny"}}},
       {"key\tvalue\na\tx\\ny\n", "tsv", FileReading::tsv, {{"a", "x\\ny"}}},
-      {"key,value\nKey,Value\n", "csv", FileReading::csv, {{"Key", "Value"}}},
       {R"({"n":1,"items":[{"id":1}]})", "object", FileReading::object, {{"n", "1"}, {"items", R"([{"id":1}])"}}},
       {"key,value\n#a,1\nb,2\n", "csv", FileReading::csv, {{"#a", "1"}, {"b", "2"}}},
       {"a,1\nkey,value\nz,2\n", "csv", FileReading::csv, {{"z", "2"}}},
@@ -275,6 +274,17 @@ TEST_CASE("a file with two readings is refused, and the named --format chooses")
     CHECK((chosen.entries == doubt.meant));
     CHECK(fmt::format("{}", fmt::join(chosen.report.notices, "")).find("Warning") == std::string::npos);
   }
+}
+
+TEST_CASE("no --format stores a second title row, or swaps the keys and values below it") {
+  for (const char* titles : {"Key\tValue", "value\tkey", "VALUE\t Key"}) {
+    for (const FileReading reading : {FileReading::by_look, FileReading::csv, FileReading::tsv, FileReading::copy}) {
+      const std::string error = read(fmt::format("key\tvalue\na\t1\n{}\n2\tb\n", titles), 7, true, reading).error;
+      CHECK_MESSAGE(error.contains("line 3 may be the title row of another file"), titles, error);
+      CHECK_FALSE(error.contains("--format"));
+    }
+  }
+  CHECK((read(R"({"key":"Key","value":"Value"})").entries == Entries{{"Key", "Value"}}));
 }
 
 TEST_CASE("a refusal names all that --format csv would decide") {

@@ -182,6 +182,35 @@ TEST_CASE("--format decides the doubts about a table of records") {
          Hashes{{"c:1", {{"id", "1"}, {"a", "\"x\""}}}}));
 }
 
+TEST_CASE("a row that only --format makes an entry gets a notice") {
+  const std::pair<std::string, std::string> files[] = {
+      {"id\ta\n1\tx\nid\tb\n", "Line 3 is read as an entry, but may be the title row of another file."},
+      {"id\ta\n#1\tx\n#2\ty\n", "Line 2 is read as an entry, but may be a comment."},
+      {"id\ta\n1\t5\nTotal\t\n", "Line 3 is read as an entry, but may be a row of sums."},
+      {"id\n--\n(0 rows)\n", "Line 2 is read as an entry, but may be a rule or a count of an SQL client."},
+      {"id\n1;x\n2;y\n", "Each line is read as one field, because line 1 has one title."},
+  };
+  for (const auto& file : files) {
+    for (const FileReading reading : {FileReading::csv, FileReading::tsv, FileReading::copy}) {
+      CAPTURE(file.first);
+      const Outcome outcome = read_records(file.first, RecordForm::json, reading);
+      CHECK(outcome.entries.size() == 2);
+      CHECK(fmt::to_string(fmt::join(outcome.report.notices, "")) == file.second);
+    }
+  }
+}
+
+TEST_CASE("no --format reads records below a row with the titles in another order or letter case") {
+  for (const char* titles : {"a,id", "A,ID", "ID,A", "a, \"id\""}) {
+    for (const FileReading reading : {FileReading::by_look, FileReading::csv}) {
+      const std::string error =
+          read_records(fmt::format("id,a\n1,x\n{}\ny,2\n", titles), RecordForm::json, reading).error;
+      CHECK_MESSAGE(has_part(error, "line 3 may be the title row"), titles, error);
+      CHECK_FALSE(has_part(error, "--format"));
+    }
+  }
+}
+
 TEST_CASE("a doubtful table is refused, and each way out that the error names gives the records") {
   struct Doubt {
     std::string file;
@@ -204,7 +233,13 @@ TEST_CASE("a doubtful table is refused, and each way out that the error names gi
       {"by,the,id\nid,a\n1,id\n2,x\n", "line 1 is a caption", "id,a\n1,id\n2,x\n", FileReading::by_look, two},
       {"Sales, as of, May\nid,a\n1,id\n2,x\n", "--format csv", "", FileReading::csv, two},
       {"id\nSmith, Jo\n", "--format csv", "", FileReading::csv, {{"c:Smith, Jo", {{"id", "Smith, Jo"}}}}},
-      {"id,a\nId,A\n", "--format csv", "", FileReading::csv, {{"c:Id", {{"id", "Id"}, {"a", "A"}}}}},
+      {"id,a\nId,A\n",
+       "as JSON",
+       R"({"id":"Id","a":"A"})",
+       FileReading::by_look,
+       {{"c:Id", {{"id", "Id"}, {"a", "A"}}}}},
+      {"id,a\nid,b\n", "--format csv", "", FileReading::csv, {{"c:id", {{"id", "id"}, {"a", "b"}}}}},
+      {"1,y\n", "put a title row above it", "id,a\n1,y\n", FileReading::by_look, {{"c:1", {{"id", "1"}, {"a", "y"}}}}},
       {"id,a\n--,--\n", "--format csv", "", FileReading::csv, {{"c:--", {{"id", "--"}, {"a", "--"}}}}},
       {escaped,
        "--format copy",
@@ -257,19 +292,24 @@ TEST_CASE("no command is advised that would fail, or take an entry for the title
       {"anna,12\nbert,7\n", "line 1 may be an entry or the title row"},
       {"anna,free\nbert,team\n", "line 1 may be an entry or the title row"},
       {"name,\nanna,12\nbert,7\n", "line 2 may be an entry or the title row"},
-      {"mail,by\na@x,post,\nb@x,phone,\nc@x,post,\n", "But with --key-field mail, line 2 has 3 fields"},
-      {"code,name\n1,ID,Indonesia\n2,IE,Ireland\n3,IL,Israel\n", "as in a file of R"},
-      {"id,a\n1,x\n1,x\n", "But with --key-field id, line 3 has the key '1' a second time"},
-      {"id\ta\n1\tx\\ny\n", "--format copy"},
+      {"host,localhost\nport,8080\n", "line 1 may be an entry or the title row"},
+      {"host,localhost,text\nport,8080,number\n", "line 1 may be an entry or the title row"},
+      {"id,main\nport,8080\n", "line 1 may be an entry or the title row"},
+      {"alice,\nbob,42\ncarl,7\n", "above the first entry, which may be in an earlier line"},
+      {"a,1,x,y\nb,2\nc,3\n", "above the first entry, which may be in an earlier line"},
+      {"id,by,at\na@x,post,1,\nb@x,phone,2,\n", "But with --key-field id, line 2 has 4 fields"},
+      {"id,code,name\n1,7,ID,Indonesia\n2,8,IE,Ireland\n", "as in a file of R"},
+      {"id,a,b\n1,x,y\n1,x,y\n", "But with --key-field id, line 3 has the key '1' a second time"},
+      {"id\ta\tb\n1\tx\\ny\tz\n", "--format copy"},
       {R"([{"id":{"a":1},"b":true}])", "neither text nor a number"},
   };
   for (const auto& file : files) {
     const std::string error = read(file.first).error;
     CHECK_MESSAGE((has_part(error, file.second) && !has_part(error, "dht import")), file.first, error);
   }
-  CHECK(has_part(read("plan,name\n1,a\n1,b\n").error, "dht import - --key-field name "));
+  CHECK(has_part(read("id,name,plan\n1,a,x\n1,b,x\n").error, "dht import - --key-field name "));
   CHECK(has_part(read(R"([{"id":null,"name":"a"}])").error, "dht import - --key-field name "));
-  CHECK(has_part(read("id\ta\n1\tx\\ny\n", 7, true, FileReading::copy).error, "record: --format copy\n"));
+  CHECK(has_part(read("id\ta\tb\n1\tx\\ny\tz\n", 7, true, FileReading::copy).error, "record: --format copy\n"));
 }
 
 TEST_CASE("a random table gives one entry for each row below its first, or is refused") {
@@ -323,7 +363,7 @@ TEST_CASE("without a key field the error lists the fields and shows the command"
 TEST_CASE("a file with a command of Redis in each line is sent to redis-cli") {
   for (const char* file : {"HSET book:1 title \"A, B\"\nHSET book:2 title \"C, D\"\n", "set a 1\r\n\r\nset b 2\r\n"})
     CHECK_MESSAGE(has_part(read(file).error, "redis-cli -p PORT <FILE\n"), read(file).error);
-  CHECK(has_part(read("Set name,price\nCastle,10\n").error, "columns 'Set name' and 'price'"));
+  CHECK(has_part(read("Set name,price\nCastle,10\n").error, "it has 'Set name' and 'price'"));
 }
 
 std::string random_field(std::mt19937_64& random) {
