@@ -17,6 +17,10 @@ endforeach
 if not is_sanitized
   # A false notice of a loss, when an eligible copy won a comparison after a power cut.
   test('sim_seed_7101426', sim, args: ['--kind', 'disks', '--first', '7101426', '--runs', '1'], suite: 'sim')
+  # A failed sync ends the only member after the faults.
+  test('sim_seed_last_sync', sim, suite: 'sim',
+       args: ['--kind', 'chaos', '--only', 'disk,old_directory,pause,two_way_cut,restart,process_crash',
+              '--first', '2141', '--runs', '1'])
   # An exchange of which only the light half succeeds, and members in memory that begin to help a full disk.
   test('sim_seed_7216709', sim, args: ['--first', '7216709', '--runs', '1'], suite: 'sim')
   foreach seed : ['7003182', '743044902612', '743044902942']

@@ -163,6 +163,7 @@ bool Healing::come_to_rest() {
       recorder_.findings().excuse(Excuse::no_progress);
       return false;
     }
+    if (!world_.newest_map() && !lifecycle_.awaits_orderly_end()) restart_ended();
     missing = restlessness();
     if (!missing) break;
     if (glances % kGlancesPerAttempt == 0) {
@@ -204,6 +205,11 @@ std::optional<Finding> Healing::restlessness() {
   if (auto reason = zone_violation(map)) return Finding{Ending::stall, "zones apart", std::move(*reason), {}};
   if (auto reason = unevenness(members)) return Finding{Ending::stall, "even spread", std::move(*reason), {}};
   return std::nullopt;
+}
+
+void Healing::restart_ended() {
+  for (const std::size_t place : world_.all(Standing::gone))
+    lifecycle_.restart(place);
 }
 
 void Healing::bring_home() {

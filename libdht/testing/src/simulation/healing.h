@@ -46,6 +46,8 @@ class Healing {
 
   /// Why the cluster is not at rest.
   std::optional<Finding> restlessness();
+  /// A sync that a fault has set to fail may end the last member after the faults.
+  void restart_ended();
   void bring_home();
   std::vector<NodeStatus> members();
   Duration patience() const;
