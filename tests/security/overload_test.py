@@ -117,6 +117,15 @@ class OverloadTest(AttackTest):
             self.assertEqual(client.call("DBSIZE"), 0)
             self.assertEqual(client.pipeline([("MULTI",), *commands[:50], ("EXEC",)])[-1], [0] * 50)
 
+    def test_small_exec_that_makes_large_copies_in_the_server(self):
+        node = self.start(*OPTIONS)
+        commands = [command for number in range(1000)
+                    for command in (("INCRBYFLOAT", f"day{number}", 1), ("SETBIT", f"day{number}", 8_000_000, 1))]
+        with self.assert_memory_grows_less(node, 512), node.redis() as client:
+            replies = client.pipeline([("MULTI",), *commands, ("EXEC",)])[-1]
+            self.assertRegex(str(replies), "ERR the command was not carried out")
+            self.assertEqual(client.call("DBSIZE"), 0)
+
     def test_pipelines_on_a_hot_key_cost_no_lease(self):
         lease_seconds, depth = 4, 100
         cluster = self.start_cluster(3, *OPTIONS, f"--lease={lease_seconds * 1000}")

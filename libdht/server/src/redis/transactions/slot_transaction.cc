@@ -6,6 +6,7 @@
 #include <string_view>
 #include <utility>
 
+#include "model/transaction_cost.h"
 #include "model/transaction_parts.h"
 #include "model/transaction_run.h"
 #include "redis/protocol/arguments.h"
@@ -166,6 +167,9 @@ SlotTransaction::Progress SlotTransaction::decide_next() {
   const bool is_script = decision.next < added_.size() && added_[decision.next].command->script;
   if (!is_script) choose_script_writes();
   if (!limits_.allow(decision.computed)) return fail(dht::Errc::too_large);
+  // A short command can make a large copy. No commit takes more than the values that it has read, and those it touches.
+  constexpr std::size_t kMostCopiedBytes = dht::kMaxTotalTransactionBytes + dht::base::kMaxTotalTouchedBytes;
+  if (decision.attempt.entries().bytes() > kMostCopiedBytes) return fail(dht::Errc::too_large);
   if (is_script) return Progress::needs_interpreter;
   if (decision.next == added_.size()) return follow(decision.attempt.commit(watch_checks(), steps_));
   const std::size_t first = decision.next;
