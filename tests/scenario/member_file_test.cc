@@ -204,6 +204,15 @@ TEST_CASE("the survivor of a cluster without seeds recovers when the others are 
   CHECK(read(site.cluster, 0, "key") == "value");
 }
 
+TEST_CASE("a restarted member that has seen the last lease of its cluster soon names the lost majority") {
+  Site site;
+  site.kill({0, 1});
+  site.cluster.restart(0);
+  site.cluster.run_for(3s);
+  CHECK(site.why_not_ready(0).contains("has no majority of its voters"));
+  CHECK_FALSE(site.await(site.cluster.recover(0)));
+}
+
 TEST_CASE("a survivor does not recover while a former member is silent, which may have the table") {
   Site site({.nodes = 4});
   site.terminate(3);

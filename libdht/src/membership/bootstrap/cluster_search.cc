@@ -342,7 +342,7 @@ void ClusterSearch::consider_former() {
   // Another node may have joined this one before a greeting came.
   if (!is_alone(*member_.map(), member_.id())) return end_wait([] {});
   if (has_proof()) {
-    member_.log(LogLevel::info, "no member of the former cluster runs, so this node serves a table of its own");
+    tell_own_table();
     return end_wait([] {});
   }
   if (parts_.lifecycle.runs_request()) return;

@@ -119,6 +119,8 @@ class ClusterSearch {
   void tell_wait();
   /// Makes a waiting node refuse or hold its requests, with the reason.
   void tell_former();
+  /// Logs that a waiting node has its proof.
+  void tell_own_table() const;
   std::string describe_gaps() const;
   std::string describe_lost_directory() const;
 

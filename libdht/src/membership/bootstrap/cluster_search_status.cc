@@ -14,7 +14,8 @@ namespace {
 
 constexpr const char* kWasDamaged =
     "Waiting for its cluster. This node does not bootstrap one, because it has replaced a damaged data directory.";
-constexpr const char* kForceAdvice = "run 'dht recover --force' here, which makes this node a cluster of its own.";
+constexpr const char* kForceAdvice =
+    "run 'dht recover --force' at one waiting node, which makes it a cluster of its own, and let the others join it.";
 
 std::string list_faults(const std::vector<SearchedAddress>& addresses) {
   constexpr std::size_t kMostListed = 16;
@@ -65,8 +66,7 @@ std::string ClusterSearch::describe_gaps() const {
   const bool is_from_file = awaits_former() && member_.remembered().claim() != FileClaim::none;
   return fmt::format(
       "{} It cannot tell whether a cluster exists at {}. Start these nodes, or repair the network. If they are gone "
-      "for "
-      "good, {}",
+      "for good, {}",
       is_from_file ? fmt::format(" This node has been a member, as {} says.", member_.options().member_file->path())
                    : "",
       list_faults(table_search_.gaps()), kForceAdvice);
@@ -77,9 +77,10 @@ void ClusterSearch::tell_former() {
   if (found && former_->claim == FileClaim::stranger) {
     return member_.set_misplaced(fmt::format(
         "This node refuses requests, because its name and address belong to a member with a data directory, whose "
-        "cluster answers at {}. Start it with that --data-dir, or on another port. To take that member's place without "
-        "a disk, run 'dht join'. To serve beside that cluster, {}",
-        to_string(found->address), kForceAdvice));
+        "cluster answers at {0}. Start it with that --data-dir, or on another port. To take that member's place "
+        "without "
+        "a disk, run 'dht join {0}'. To serve beside that cluster, run 'dht recover --force' here.",
+        to_string(found->address)));
   }
   if (found && !found->peer.holds_lease) {
     // An election may be all that is missing, so requests wait as they do at a member without a lease.
@@ -103,13 +104,24 @@ void ClusterSearch::tell_former() {
   member_.set_misplaced("Waiting for its cluster." + describe_gaps());
 }
 
+void ClusterSearch::tell_own_table() const {
+  const FileClaim claim = member_.remembered().claim();
+  if (claim != FileClaim::other_directory && claim != FileClaim::stranger)
+    return member_.log(LogLevel::info, "no member of the former cluster runs, so this node serves a table of its own");
+  member_.log(
+      LogLevel::warning,
+      fmt::format("this node serves a table of its own. As {} says, the last member at this address had another "
+                  "--data-dir, and no member of its cluster runs. If this node should be that member, correct "
+                  "the option",
+                  member_.options().member_file->path()));
+}
+
 std::string ClusterSearch::describe_lost_directory() const {
   if (!awaits_former() || former_->claim != FileClaim::same_directory) return kWasDamaged;
   return fmt::format(
       "Waiting for its cluster. This node has been a member, as {} says, but its data directory is empty. Mount the "
-      "data "
-      "disk, and restart the node. If all disks are lost for good, {} See \"Recover from a total loss\" in "
-      "recovery.md.",
+      "data disk, and restart the node. To start over, delete that file, and restart the node. If all disks are lost "
+      "for good, {} See \"Recover from a total loss\" in recovery.md.",
       member_.options().member_file->path(), kForceAdvice);
 }
 
@@ -138,11 +150,13 @@ void ClusterSearch::tell_wait() {
         "expected number of nodes (--expect).",
         silent);
   }
-  if (found.found >= found.needed && !has_proof() && table_search_.has_result() && !table_search_.gaps().empty()) {
-    const bool would_expect_help = member_.options().expect == 0 && !awaits_former();
-    return publish(
-        "Waiting to bootstrap.",
-        describe_gaps() + (would_expect_help ? " At a first start without them, pass --expect instead." : ""));
+  const bool lacks_proof = found.found >= found.needed && !has_proof();
+  if (lacks_proof && !bootstrap_.is_listening() && table_search_.has_result() && !table_search_.gaps().empty()) {
+    std::string details = describe_gaps();
+    if (member_.options().expect == 0 && !awaits_former())
+      details +=
+          fmt::format(" At a first start without them, give each running node --expect {} instead.", found.found);
+    return publish("Waiting to bootstrap.", details);
   }
   if (!bootstrap_.last_refusal().empty()) {
     return publish(fmt::format("Cannot bootstrap a cluster: {}.", bootstrap_.last_refusal()), silent);
@@ -153,6 +167,8 @@ void ClusterSearch::tell_wait() {
     return publish(fmt::format("Waiting to bootstrap: {} of {} required nodes reachable.", found.found, found.needed),
                    silent);
   }
+  if (lacks_proof && !silent.empty())
+    return publish("Waiting to bootstrap: looking for a cluster at the seeds.", silent);
   if (silent.empty() || !bootstrap_.waits_for_silent())
     return publish("Waiting to bootstrap: the reachable nodes have not yet agreed on a new cluster.", silent);
   publish(fmt::format("Ready to bootstrap, but waiting {} seconds for unreachable seed addresses.",

@@ -36,10 +36,10 @@ void ClusterWatch::reset() {
 void ClusterWatch::refuse_for(ClusterId table, const std::optional<Address>& address) {
   member_.store().keep_refusal(table);
   member_.set_misplaced(fmt::format(
-      "{} with the table {}{}, but has another table, which is in use. All entries are kept. To merge them into that "
-      "cluster, run 'dht join' at each node that says this. To serve them here again, run 'dht recover --force' "
-      "instead.",
-      base::kRefusalNotice, to_string(table), address ? " at " + to_string(*address) : ""));
+      "{} with the table {}, but has another table, which is in use. All entries are kept. To merge them into that "
+      "cluster, run 'dht join {}' at each node that says this, with --force unless it is the last one. To serve them "
+      "here again, run 'dht recover --force' at each of these nodes instead.",
+      base::kRefusalNotice, to_string(table), address ? to_string(*address) : "MEMBER"));
 }
 
 void ClusterWatch::add_to(MembershipView& view) const {

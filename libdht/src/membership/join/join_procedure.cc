@@ -146,6 +146,10 @@ std::optional<JoinProcedure::Outcome> JoinProcedure::judge(const FoundCluster& f
         Errc::not_applied,
         fmt::format("the peer has left its cluster during the join. {} Join through another member.", kept())};
   }
+  // The search begins the next join as soon as that makes sense. Meanwhile a user may recover this node.
+  if (running_->only_table && !found.holds_lease && !running_->has_left)
+    return Status{Errc::not_applied,
+                  fmt::format("the cluster has no majority of its voters at the moment. {}", kept())};
   if (is_elsewhere(*own, found)) {
     return Status{
         Errc::incompatible,

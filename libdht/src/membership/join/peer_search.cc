@@ -35,6 +35,7 @@ FoundCluster find_cluster(const std::vector<Greeting>& greetings, const ClusterM
       result.cluster = map;
       result.peer = greeting.answer.hello.who;
       result.has_left = greeting.answer.hello.has_left;
+      result.holds_lease = greeting.answer.hello.holds_lease;
       result.is_busy = greeting.answer.try_later;
     }
   }

@@ -22,9 +22,10 @@ bool is_preferred(const ClusterMap& cluster, const ClusterMap& over) noexcept;
 struct FoundCluster {
   /// The cluster to join, or null.
   ClusterMapPtr cluster{};
-  NodeId peer{};          ///< the peer that answered from that cluster
-  bool is_busy = false;   ///< `peer` is itself joining a cluster
-  bool has_left = false;  ///< `peer` has founded that cluster when it left another one
+  NodeId peer{};             ///< the peer that answered from that cluster
+  bool holds_lease = false;  ///< of `peer`
+  bool is_busy = false;      ///< `peer` is itself joining a cluster
+  bool has_left = false;     ///< `peer` has founded that cluster when it left another one
   /// The newest map of this node's own cluster that the peers know; null if no peer is in that cluster.
   ClusterMapPtr home{};
   std::string unreached{};  ///< for people: which peers did not answer, and why

@@ -97,10 +97,9 @@ std::string find_rival(const RollCallAnswers& answers, const FoundPeer& self) {
   for (const auto& [id, peer] : answers.nodes) {
     if (peer.holds_lease && !peer.map->is_or_was(self.map->cluster)) {
       return fmt::format(
-          "This node's cluster {} has no leader, and {} serves in another cluster, {}. Restart this node to let it "
-          "join that cluster without its entries. To keep them, send it three requests: POST "
-          "/dht/recover?force=true, POST /dht/forget with the other members of its cluster, and POST /dht/join. "
-          "Deleted keys may then return.",
+          "This node's cluster {} has no leader, and {} serves in another cluster, {}. Kill this node, and start it "
+          "with a member of that cluster in --join: it joins without its entries. To keep them, see \"Rejoin a node "
+          "whose cluster was replaced\" in recovery.md.",
           to_string(self.map->cluster), name_of_peer(peer), to_string(peer.map->cluster));
     }
     if (id != self.node && (peer.recovers || peer.is_joining)) {
