@@ -78,8 +78,7 @@ void ClusterSearch::tell_former() {
     return member_.set_misplaced(fmt::format(
         "This node refuses requests, because its name and address belong to a member with a data directory, whose "
         "cluster answers at {0}. Start it with that --data-dir, or on another port. To take that member's place "
-        "without "
-        "a disk, run 'dht join {0}'. To serve beside that cluster, run 'dht recover --force' here.",
+        "without a disk, run 'dht join {0}'. To serve beside that cluster, run 'dht recover --force' here.",
         to_string(found->address)));
   }
   if (found && !found->peer.holds_lease) {
