@@ -131,6 +131,34 @@ TEST_CASE("once all members in memory have ended, each new process serves an emp
   }
 }
 
+TEST_CASE("a join waits for a restarted peer that still looks for its cluster") {
+  Site site({.nodes = 2});
+  site.kill({0, 1});
+  // The passes of node 0 last until this cut has ended.
+  site.cluster.network().cut(site.cluster.address(0), site.cluster.address(1));
+  site.cluster.restart(0);
+  const PendingStatus join = site.cluster.join(site.cluster.add_node(), 0);
+  site.cluster.run_for(2s);
+  site.cluster.network().heal();
+  CHECK_FALSE(site.await(join));
+}
+
+TEST_CASE("a node with a damaged member file begins no table, and joins when it is greeted") {
+  Site site;
+  site.kill({2});
+  site.cluster.pause(0);
+  site.cluster.pause(1);
+  site.files.text_of(2) = "tab";
+  site.cluster.restart(2);
+  site.cluster.run_for(5s);
+  CHECK(site.error_of_read(2) == Errc::no_cluster);
+  CHECK(site.why_not_ready(2).contains("/state/member is damaged"));
+  site.cluster.resume(0);
+  site.cluster.resume(1);
+  site.cluster.run_for(30s);
+  CHECK(read(site.cluster, 2, "key") == "value");
+}
+
 TEST_CASE("the table is found at a member that had stopped and has returned") {
   Site site;
   site.terminate(1);

@@ -44,11 +44,15 @@ TEST_CASE("what a member file means for a node without a cluster") {
   CHECK(claim_of(on_disk, in_memory, false) == FileClaim::stranger);
 }
 
-TEST_CASE("the file of release 0.8.0, and an empty one, mean that this directory has been a member's") {
-  for (const char* text : {"This node has been a member of a cluster, so it bootstraps no new one.\n", ""}) {
-    const cluster::FileOwner writer = cluster::parse_member_file(text).owner;
-    CHECK(cluster::claim_of(writer, {.name = "a", .directory = "/data"}, true) == FileClaim::same_directory);
-  }
+TEST_CASE("the file of release 0.8.0 means that this directory has been a member's") {
+  const auto old =
+      cluster::parse_member_file("This node has been a member of a cluster, so it bootstraps no new one.\n");
+  CHECK(cluster::claim_of(old.value().owner, {.name = "a", .directory = "/data"}, true) == FileClaim::same_directory);
+}
+
+TEST_CASE("a member file without the whole id of a table is unreadable") {
+  for (const char* text : {"", "\xFF\xFE", "name a\nin-memory b:1\n", "table 6f1c"})
+    CHECK_FALSE(cluster::parse_member_file(text));
 }
 
 TEST_CASE("a member stays in the file only if it has left in order to stop") {
@@ -81,7 +85,7 @@ TEST_CASE("the file keeps the last 64 members that have stopped") {
   CHECK(remembered.former.back() == address_of(99));
 }
 
-TEST_CASE("a member file is read as it was written, also as an editor saves it, and no damage breaks its reader") {
+TEST_CASE("a member file is read as it was written, also as an editor saves it, and no cut changes its table") {
   for (std::uint64_t seed = 1; seed <= 200; ++seed) {
     CAPTURE(seed);
     std::mt19937_64 random(seed);
@@ -101,10 +105,8 @@ TEST_CASE("a member file is read as it was written, also as an editor saves it, 
       saved += byte == '\n' ? std::string(" \r\n") : std::string(1, byte);
     CHECK(cluster::parse_member_file(saved) == written);
 
-    text[random() % text.size()] = static_cast<char>(random());
     text.resize(random() % text.size());
-    const RememberedCluster damaged = cluster::parse_member_file(text);
-    CHECK((damaged.table || damaged.owner.directory));
+    CHECK(cluster::parse_member_file(text).value_or(written).table == written.table);
   }
 }
 

@@ -3,11 +3,15 @@
 #include <algorithm>
 #include <utility>
 
+#include <dht/error.h>
+
 namespace dht::cluster {
 
 Sighting to_sighting(std::error_code error, const wire::Answer& answer, std::string fault) {
   using enum Sighting::Kind;
-  if (error == std::errc::connection_refused) return {.kind = refusal, .fault = std::move(fault)};
+  if (error == std::errc::connection_refused) return {.kind = refusal, .fault = "nothing listens there"};
+  // The same silence ends with either of two timeouts, and its message should not change.
+  if (error == Errc::unreachable || error == Errc::outcome_unknown) return {.fault = "no answer"};
   if (error == std::errc::protocol_error) return {.kind = other_program, .fault = std::move(fault)};
   if (error || answer.error || (!answer.map && !answer.hello.seeker)) return {.fault = std::move(fault)};
   if (!answer.map) return {.kind = no_cluster, .node = answer.hello.who};

@@ -30,7 +30,7 @@ struct Sighting {
   ClusterId table{};    ///< of a member
   std::string fault{};  ///< for people
 
-  /// Ignores `fault`, because the same silence may end with either of two timeouts.
+  /// Ignores `fault`, because each kind of silence proves as little.
   bool operator==(const Sighting& other) const noexcept {
     return kind == other.kind && node == other.node && table == other.table;
   }

@@ -46,13 +46,14 @@ void ClusterSearch::add_to(MembershipView& view) const {
 
 void ClusterSearch::add_to(wire::Answer& greeting) const {
   bootstrap_.add_to(greeting);
+  greeting.hello.has_seeds = is_seeking();
   if (awaits_former() && former_->claim == FileClaim::in_memory) greeting.hello.referral = former_->referral;
 }
 
 bool ClusterSearch::may_bootstrap() const {
   const ReplacementStatus replacement = member_.replacement();
   if (replacement.is_unreadable || replacement.has_old_files) return false;
-  return !awaits_former() || former_->claim != FileClaim::same_directory;
+  return !awaits_former() || (former_->claim != FileClaim::same_directory && former_->claim != FileClaim::unreadable);
 }
 
 void ClusterSearch::start() {
@@ -87,6 +88,7 @@ void ClusterSearch::on_missed(const wire::Call& call) {
                .claim = is_stranger ? FileClaim::stranger : FileClaim::in_memory};
     tell_former();
   }
+  if (!former_->referral.table) former_->referral.table = table;  // the file has named none
   if (former_->referral.table != table) return;
   former_->missed = call.hello.missed;
   learn_address(call.node);

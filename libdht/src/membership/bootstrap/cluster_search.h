@@ -56,7 +56,7 @@ class ClusterSearch {
   bool is_seeking() const { return parts_.lifecycle.is_in(MemberState::bootstrapping); }
   bool is_waiting() const { return member_.options().join.empty() && awaits_former(); }
   bool has_cluster() const { return !is_seeking() && !is_waiting(); }
-  /// False for a node that has lost the contents of its data directory.
+  /// False for a node that has lost the contents of its data directory, or cannot read its member file.
   bool may_bootstrap() const;
   /// Makes a waiting or refusing node serve its own table, whatever other cluster it has been waiting for.
   void serve_alone(Function<void()> then);
@@ -122,7 +122,7 @@ class ClusterSearch {
   /// Logs that a waiting node has its proof.
   void tell_own_table() const;
   std::string describe_gaps() const;
-  std::string describe_lost_directory() const;
+  std::string why_never_bootstrap() const;
 
   MembershipParts parts_;
   LocalMember& member_;

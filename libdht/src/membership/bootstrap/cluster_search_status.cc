@@ -99,7 +99,7 @@ void ClusterSearch::tell_former() {
   }
   if (found || !table_search_.has_result())
     return member_.set_misplaced("This node has been a member, and looks for its cluster.", /*holds_requests=*/true);
-  if (!may_bootstrap()) return member_.set_misplaced(describe_lost_directory());
+  if (!may_bootstrap()) return member_.set_misplaced(why_never_bootstrap());
   member_.set_misplaced("Waiting for its cluster." + describe_gaps());
 }
 
@@ -115,7 +115,13 @@ void ClusterSearch::tell_own_table() const {
                   member_.options().member_file->path()));
 }
 
-std::string ClusterSearch::describe_lost_directory() const {
+std::string ClusterSearch::why_never_bootstrap() const {
+  if (awaits_former() && former_->claim == FileClaim::unreadable) {
+    return fmt::format(
+        "Waiting for its cluster. This node may have been a member, but {} is damaged or cannot be read. Let the node "
+        "join its cluster ('dht join'). If there is none, delete that file, and restart the node.",
+        member_.options().member_file->path());
+  }
   if (!awaits_former() || former_->claim != FileClaim::same_directory) return kWasDamaged;
   return fmt::format(
       "Waiting for its cluster. This node has been a member, as {} says, but its data directory is empty. Mount the "
@@ -136,7 +142,7 @@ void ClusterSearch::tell_wait() {
   const SearchView found = peers_.view();
   std::string silent = list_faults(found.addresses);
   if (!silent.empty()) silent = " Unreachable: " + silent + ".";
-  if (!may_bootstrap()) return publish(describe_lost_directory(), silent, LogLevel::warning);
+  if (!may_bootstrap()) return publish(why_never_bootstrap(), silent, LogLevel::warning);
   if (bootstrap_.is_called()) {
     return publish("This node does not bootstrap a cluster, because a running cluster has its address as a seed.",
                    fmt::format(" To join that cluster, give this node the same seed addresses (--join), and make sure "

@@ -47,7 +47,11 @@ Task<Status> JoinProcedure::repeat_attempts(std::vector<NamedAddress> peers) {
   for (;;) {
     const FoundCluster found = co_await search_.run(peers, running_->goal);
     if (!found.cluster && !found.home && !found.unreached.empty()) {
-      if (++unanswered_rounds >= kHelloRounds || member_.scheduler().now() - began >= kHelloPatience) {
+      ++unanswered_rounds;
+      const Duration waited = member_.scheduler().now() - began;
+      // A join waits for the passes of a restarted peer, as the requests of that peer's clients do.
+      const bool awaits_peer = found.is_undecided && waited < member_.options().step_timeout;
+      if (!awaits_peer && (unanswered_rounds >= kHelloRounds || waited >= kHelloPatience)) {
         co_return Status{Errc::unreachable,
                          fmt::format("no peer can be joined ({}). {} Check the addresses, and that a dhtd runs there.",
                                      found.unreached, kept())};

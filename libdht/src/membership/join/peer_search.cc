@@ -23,6 +23,8 @@ FoundCluster find_cluster(const std::vector<Greeting>& greetings, const ClusterM
   for (const Greeting& greeting : greetings) {
     const ClusterMapPtr map = greeting.map();
     if (!map) {
+      if (!greeting.error && greeting.answer.hello.seeker && !greeting.answer.hello.has_seeds)
+        result.is_undecided = true;
       if (!result.unreached.empty()) result.unreached += "; ";
       result.unreached += fmt::format("{}: {}", to_string(greeting.address), greeting.fault());
     } else if (map->cluster == own->cluster) {

@@ -28,7 +28,8 @@ struct FoundCluster {
   bool has_left = false;     ///< `peer` has founded that cluster when it left another one
   /// The newest map of this node's own cluster that the peers know; null if no peer is in that cluster.
   ClusterMapPtr home{};
-  std::string unreached{};  ///< for people: which peers did not answer, and why
+  bool is_undecided = false;  ///< a peer without seeds looks for its former cluster, and will soon have a table
+  std::string unreached{};    ///< for people: which peers did not answer, and why
 };
 
 class PeerSearch {

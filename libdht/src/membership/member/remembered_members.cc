@@ -22,11 +22,16 @@ RememberedMembers::RememberedMembers(const MemberContext& member)
   written_ = file_->read();
   wanted_ = written_;
   if (!written_) return;
-  RememberedCluster found = parse_member_file(*written_);
-  claim_ = claim_of(found.owner, as_file_owner(member), !member.options().join.empty());
+  std::optional<RememberedCluster> found = parse_member_file(*written_);
+  if (!found) {
+    claim_ = FileClaim::unreadable;
+    is_own_ = true;
+    return;
+  }
+  claim_ = claim_of(found->owner, as_file_owner(member), !member.options().join.empty());
   is_own_ = claim_ == FileClaim::in_memory || claim_ == FileClaim::same_directory;
-  if (found.table == member.map()->table()) is_own_ = true;
-  if (is_own_ || claim_ != FileClaim::none) remembered_ = std::move(found);
+  if (found->table == member.map()->table()) is_own_ = true;
+  if (is_own_ || claim_ != FileClaim::none) remembered_ = *std::move(found);
 }
 
 void RememberedMembers::follow(const ClusterMap& map) {

@@ -16,7 +16,9 @@ namespace {
 
 void parse_member_line(std::string_view word, std::string_view value, RememberedCluster& remembered) {
   constexpr int kHexadecimal = 16;
-  if (word == "table") std::from_chars(value.data(), value.data() + value.size(), remembered.table.value, kHexadecimal);
+  // A part of an id would make the cluster seem another one.
+  if (word == "table" && value.size() == to_string(ClusterId{}).size())
+    std::from_chars(value.data(), value.data() + value.size(), remembered.table.value, kHexadecimal);
   if (word == "name") remembered.owner.name = value;
   if (word == "directory") remembered.owner.directory = value;
   const std::optional<Address> address = parse_address(value);
@@ -99,14 +101,15 @@ std::string to_text(const RememberedCluster& remembered) {
   return text;
 }
 
-RememberedCluster parse_member_file(std::string_view text) {
+std::optional<RememberedCluster> parse_member_file(std::string_view text) {
+  if (text.contains("so it bootstraps no new one")) return RememberedCluster{.owner = {.directory = ""}};
   RememberedCluster remembered;
   for (const auto part : std::views::split(text, '\n')) {
     const std::string_view line = base::trim(std::string_view(part), " \t\r");
     const std::string_view word = line.substr(0, line.find(' '));
     parse_member_line(word, base::trim(line.substr(word.size())), remembered);
   }
-  if (!remembered.table) return {.owner = {.directory = ""}};
+  if (!remembered.table) return std::nullopt;
   return remembered;
 }
 

@@ -32,6 +32,7 @@ enum class FileClaim {
   same_directory,   ///< the directory has lost its contents, so the node never bootstraps
   other_directory,  ///< refused connections prove that the table is gone, so that tests can use the ports again
   stranger,         ///< the same, and the node never joins by itself: it has no disk, and is not meant to replace one
+  unreadable,       ///< the file says nothing that makes sense, so no proof is possible
 };
 
 FileClaim claim_of(const FileOwner& writer, const FileOwner& reader, bool has_seeds);
@@ -62,8 +63,8 @@ struct RememberedCluster {
 };
 
 std::string to_text(const RememberedCluster& remembered);
-/// A text without a table's id means that some node with a disk has been a member. Lines that make no sense are
-/// skipped.
-RememberedCluster parse_member_file(std::string_view text);
+/// Skips lines that make no sense. Returns nullopt if the text names no table, unless it is that of release 0.8.0,
+/// which means that some node with a disk has been a member.
+std::optional<RememberedCluster> parse_member_file(std::string_view text);
 
 }  // namespace dht::cluster

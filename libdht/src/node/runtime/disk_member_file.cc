@@ -88,7 +88,8 @@ std::shared_ptr<DiskMemberFile> DiskMemberFile::open(const std::string& option, 
 std::optional<std::string> DiskMemberFile::read() {
   std::error_code unknown;
   if (!fs::is_regular_file(path_, unknown)) return std::nullopt;
-  return base::read_file(path_);
+  constexpr std::size_t kMostBytes = std::size_t{4} * 1024 * 1024;  // far more than the largest cluster needs
+  return base::read_file(path_, unknown, kMostBytes);
 }
 
 void DiskMemberFile::replace(std::optional<std::string> text, Function<void(Status)> done) {
