@@ -68,6 +68,24 @@ TEST_CASE("survivors recover in the order of their ids when a majority of the vo
   CHECK(bench.judge(5).rank == 2);
 }
 
+TEST_CASE("a recovery that loses a partition also removes a member in memory that was down without a role") {
+  RollCallBench bench;
+  bench.map.nodes.edit(4).state = NodeState::down;
+  bench.map.copies = {.minimum = 2, .wanted_minimum = 2};
+  PartitionRecord record{.primary = NodeId{1}, .backups = roll_ids({2})};
+  std::vector<NodeId> ended = roll_ids({1, 2});
+  SUBCASE("it is silent") { ended = roll_ids({1, 2, 5}); }
+  SUBCASE("but not if it answers") { bench.members({5}); }
+  SUBCASE("or has a disk") { bench.map.nodes.edit(4).is_durable = true; }
+  SUBCASE("or has a role") { record.backups = roll_ids({2, 5}); }
+  SUBCASE("or may have the last copy of a short partition") { record.backups.clear(); }
+  SUBCASE("or if no partition is lost") { record.backups = roll_ids({3}); }
+  bench.map.partitions = std::vector<PartitionRecord>{record};
+  bench.members({3, 4});
+  bench.seekers({11, 12});
+  CHECK(bench.judge(3, 0).ended == ended);
+}
+
 TEST_CASE("a roll call waits while any process may have been missed") {
   LostMajorityBench bench;
   CHECK(bench.waits_for(3, "only 5 of 6 expected nodes", 6));

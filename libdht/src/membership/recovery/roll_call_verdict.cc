@@ -8,6 +8,7 @@
 #include <fmt/format.h>
 
 #include "agreement/quorum.h"
+#include "map/copy_rules.h"
 #include "map/node_roles.h"
 
 namespace dht::cluster {
@@ -110,6 +111,16 @@ std::string find_rival(const RollCallAnswers& answers, const FoundPeer& self) {
   return {};
 }
 
+/// True if a forget of `ended` would wait for the old copies of members that are down, although these need no rescue.
+/// Only a short partition has acknowledged writes on fewer holders than the minimum.
+bool would_wait_in_vain(const ClusterMap& base, const std::vector<NodeId>& ended) {
+  const auto survives = [&ended](NodeId node) { return !std::ranges::contains(ended, node); };
+  const auto is_lost = [&](const PartitionRecord& record) { return count_holders(record, survives) == 0; };
+  const auto needs_old_copy = [&](const PartitionRecord& record) { return is_lost(record) && base.is_short(record); };
+  return has_had_minimum(base) && std::ranges::any_of(base.partitions, is_lost) &&
+         std::ranges::none_of(base.partitions, needs_old_copy);
+}
+
 std::vector<NodeId> ended_members(const ClusterMap& base, const RollCallAnswers& answers) {
   std::vector<NodeId> ended;
   for (const NodeRecord& node : base.nodes) {
@@ -117,6 +128,11 @@ std::vector<NodeId> ended_members(const ClusterMap& base, const RollCallAnswers&
     const auto found = answers.nodes.find(node.id);
     if (found == answers.nodes.end() ? is_accounted_for(node, answers) : !may_take_part(found->second, base))
       ended.push_back(node.id);
+  }
+  if (!would_wait_in_vain(base, ended)) return ended;
+  for (const NodeRecord& node : base.nodes) {
+    if (node.is_durable || node.state != NodeState::down || is_accounted_for(node, answers)) continue;
+    if (is_removable(base, node.id)) ended.push_back(node.id);
   }
   return ended;
 }
