@@ -11,6 +11,7 @@
 #include "leader/refusal.h"
 #include "leader/requests/step_aside.h"
 #include "leader/room/room.h"
+#include "map/copy_rules.h"
 
 namespace dht::cluster {
 
@@ -20,6 +21,8 @@ void Leader::on_heartbeat(Ticket ticket, const wire::Call& call, Instant now, Le
   if (forgets_.await_reports() || takeover_.awaits_reports() || !suspects_.partitions().empty() ||
       members_.of(call.node.id).suspect_since)
     note_news();
+  // The leave may wait for this report of old copies.
+  if (waiting_.has(wire::CallKind::leave, call.node.id) && count_short_partitions(*map_) != 0) note_news();
   // A leader without a lease may have been replaced. The error makes the caller look for another leader.
   wire::Answer answer = holds_lease(now) ? wire::Answer{} : no_majority();
   wire::HeartbeatAnswer& told = answer.heartbeat;

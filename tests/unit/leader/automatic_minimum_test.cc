@@ -119,7 +119,52 @@ TEST_CASE("an automatic minimum falls when a leave begins, and rises again if th
   CHECK(settled_minimum(next) == 2);
 }
 
-TEST_CASE("an automatic minimum refuses no leave") {
+TEST_CASE("a crash during a leave lowers an automatic minimum only if the leave could not finish otherwise") {
+  ClusterMap map = automatic_map(4);
+  map.partitions.edit(0).backups = {NodeId{2}, NodeId{4}};
+  cluster::set_automatic_minimum(map.copies, 2);
+  LeaderBench bench{std::move(map)};
+  bench.know_newest_map = true;
+  bench.leave(4);
+  bench.choose_all();
+  std::uint32_t expected = 2;
+  bench.silent.push_back(3);
+  SUBCASE("two members remain") {}
+  SUBCASE("one member remains") {
+    bench.silent.push_back(2);
+    expected = 1;
+  }
+  REQUIRE(bench.lists(4));
+  bench.pass(LeaderBench::kLease + milliseconds(100));
+  bench.choose_all();
+  REQUIRE(bench.state(3) == NodeState::down);
+  CHECK(settled_minimum(bench) == expected);
+  CHECK(settled_minimum(bench) == expected);
+  CHECK_FALSE(bench.lists(4));
+}
+
+TEST_CASE("with an automatic minimum, an unserved partition refuses only the leave of a member with an old copy") {
+  for (const bool has_old_copy : {false, true}) {
+    CAPTURE(has_old_copy);
+    ClusterMap map = automatic_map(5);
+    map.partitions.edit(0).primary = NodeId{5};
+    map.partitions.edit(0).backups.clear();
+    cluster::set_automatic_minimum(map.copies, 2);
+    LeaderBench bench{std::move(map)};
+    bench.let_die(5);
+    const Ticket leave = bench.leave(4);
+    bench.choose_all();
+    CHECK(bench.state(4) == NodeState::active);  // its report is too old
+    if (has_old_copy) bench.reports[4].old_copies = {{.partition = 0}};
+    bench.know_newest_map = true;
+    for (int round = 0; round < 3; ++round)
+      CHECK(settled_minimum(bench) == 2);
+    CHECK(bench.lists(4) == has_old_copy);
+    CHECK(says(bench.answer(leave), "last copy") == has_old_copy);
+  }
+}
+
+TEST_CASE("an automatic minimum refuses no leave for lack of members") {
   LeaderBench bench{automatic_map(3)};
   REQUIRE(settled_minimum(bench) == 2);
   bench.let_die(3);

@@ -54,4 +54,12 @@ void fit_minimum_to_departure(const LeaderContext& context, MapChange& change) {
     change.set_automatic_minimum(1);
 }
 
+void fit_minimum_to_stalled_leave(const LeaderContext& context, MapChange& change) {
+  const ClusterMap& map = change.map();
+  if (!map.copies.is_automatic || !std::ranges::contains(map.nodes, NodeState::leaving, &NodeRecord::state)) return;
+  std::set<NodeId> takers = remaining_members(map, context);
+  std::erase_if(takers, [&context](NodeId node) { return context.members.of(node).is_damaged(); });
+  if (takers.size() < map.copies.minimum) change.set_automatic_minimum(1);
+}
+
 }  // namespace dht::cluster

@@ -14,7 +14,10 @@ namespace dht::cluster {
 /// Does nothing if the minimum is fixed. Call this after all other changes of members and roles.
 void fit_automatic_minimum(const LeaderContext& context, MapChange& change);
 
-/// Lowers an automatic minimum if too few running members stay. Call this when a member leaves or is forgotten.
+/// Lowers an automatic minimum if too few running members stay. Call this when a leave begins, or for a forget.
 void fit_minimum_to_departure(const LeaderContext& context, MapChange& change);
+
+/// Lowers an automatic minimum if a leave that is in flight could not finish otherwise.
+void fit_minimum_to_stalled_leave(const LeaderContext& context, MapChange& change);
 
 }  // namespace dht::cluster

@@ -20,6 +20,25 @@ using wire::CallKind;
 
 namespace {
 
+/// The short partitions that hold a leave back: all of them if the minimum is fixed, and otherwise those of which the
+/// leaving member has a copy.
+std::vector<PartitionId> short_partitions_of(const ClusterMap& map, NodeId leaving, const LeaderContext& context) {
+  const TrackedMember& member = context.members.of(leaving);
+  std::vector<PartitionId> found;
+  for (PartitionId p = 0; p < map.partitions.size(); ++p) {
+    const PartitionRecord& record = map.partitions[p];
+    if (!map.is_short(record)) continue;
+    if (!map.copies.is_automatic || member.old_copy(p) || holds_or_learns(record, leaving)) found.push_back(p);
+  }
+  return found;
+}
+
+/// True if the member's last report may lack an old copy that `short_partitions_of` must see.
+bool awaits_old_copies(const ClusterMap& map, NodeId leaving, const LeaderContext& context) {
+  return map.copies.is_automatic && !context.members.of(leaving).has_reported_since(context.map->revision) &&
+         count_short_partitions(map) != 0;
+}
+
 /// Returns why the member cannot leave, or an empty text.
 std::string why_needed(const ClusterMap& map, NodeId leaving, const LeaderContext& context) {
   const auto others = std::ranges::count_if(map.nodes, [&](const NodeRecord& node) {
@@ -33,10 +52,8 @@ std::string why_needed(const ClusterMap& map, NodeId leaving, const LeaderContex
         "set-copies'",
         map.copies.wanted_minimum);
   }
-  const auto is_at_risk = [&](const PartitionRecord& record) {
-    return map.is_short(record) && is_down(map, record.primary);
-  };
-  if (map.copies.minimum == 1 || std::ranges::none_of(map.partitions, is_at_risk)) return {};
+  const auto is_at_risk = [&map](PartitionId p) { return is_down(map, map.partitions[p].primary); };
+  if (std::ranges::none_of(short_partitions_of(map, leaving, context), is_at_risk)) return {};
   return "it may have the last copy of partitions whose other members are down. Start or forget these members first";
 }
 
@@ -100,6 +117,7 @@ void LeaveRequests::adopt(const ClusterMap& map, Instant now) {
 }
 
 void LeaveRequests::begin(const LeaderContext& context, MapChange& change) {
+  bool has_begun = false;
   std::erase_if(queue_, [&](const Leave& leave) {
     const NodeRecord* node = change.map().find(leave.node);
     if (leave.removed_at || node == nullptr) return false;
@@ -111,16 +129,16 @@ void LeaveRequests::begin(const LeaderContext& context, MapChange& change) {
     if (node->state != NodeState::active || !context.is_alive(leave.node)) return false;
     const bool awaits_reports = context.members.of(leave.node).leave_checks_room.value_or(false) &&
                                 !context.members.have_reported(staying_members(change.map(), context));
-    if (!awaits_reports) change.begin_leave(leave.node);
+    if (awaits_reports || awaits_old_copies(change.map(), leave.node, context)) return false;
+    change.begin_leave(leave.node);
+    has_begun = true;
     return false;
   });
-  if (std::ranges::contains(change.map().nodes, NodeState::leaving, &NodeRecord::state))
-    fit_minimum_to_departure(context, change);
+  if (has_begun) fit_minimum_to_departure(context, change);
+  fit_minimum_to_stalled_leave(context, change);
 }
 
 void LeaveRequests::remove(const LeaderContext& context, MapChange& change) const {
-  // A leaving member may have kept a copy of a short partition.
-  if (queue_.empty() || count_short_partitions(change.map()) != 0) return;
   for (const Leave& leave : queue_) {
     if (leave.removed_at) continue;
     // Wait until the member has no role in the chosen map. So the member learns that it has no role before it is
@@ -129,6 +147,9 @@ void LeaveRequests::remove(const LeaderContext& context, MapChange& change) cons
     if (node == nullptr || node->state != NodeState::leaving || !is_removable(*context.map, leave.node)) continue;
     const NodeRecord* still = change.map().find(leave.node);
     if (still == nullptr || still->state != NodeState::leaving) continue;
+    // A leaving member may have kept a copy of a short partition.
+    if (awaits_old_copies(change.map(), leave.node, context)) continue;
+    if (!short_partitions_of(change.map(), leave.node, context).empty()) continue;
     if (is_removable(change.map(), leave.node)) change.remove_node(leave.node);
   }
 }

@@ -23,12 +23,17 @@ inline std::optional<std::string> wrong_change_of_minimum(const ClusterMap& befo
     if (std::ranges::all_of(map.partitions, has_three)) return std::nullopt;
     return fmt::format("map {} raises the minimum, although a partition has fewer than three holders", map.revision);
   }
-  const bool has_departure = std::ranges::any_of(before.nodes, [&map](const NodeRecord& node) {
+  if (map.replicas() < 3 || map.nodes.size() < 3) return std::nullopt;
+  const bool begins_departure = std::ranges::any_of(before.nodes, [&map](const NodeRecord& node) {
     const NodeRecord* const after = map.find(node.id);
-    return node.state != NodeState::joining && (after == nullptr || after->state == NodeState::leaving);
+    if (after == nullptr) return node.state == NodeState::down;
+    return node.state != NodeState::leaving && after->state == NodeState::leaving;
   });
-  if (has_departure || map.replicas() < 3) return std::nullopt;
-  return fmt::format("map {} lowers the minimum, although no member leaves or is removed", map.revision);
+  const auto remaining = std::ranges::count(map.nodes, NodeState::active, &NodeRecord::state);
+  if (begins_departure && remaining < 3) return std::nullopt;
+  const bool has_leave = std::ranges::contains(map.nodes, NodeState::leaving, &NodeRecord::state);
+  if (has_leave && remaining < 2) return std::nullopt;
+  return fmt::format("map {} lowers the minimum, although no leave and no forget needs that", map.revision);
 }
 
 }  // namespace dht::testing::simulation
