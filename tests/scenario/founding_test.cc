@@ -84,6 +84,20 @@ TEST_CASE("three nodes with one list found one cluster, and refuse their clients
   }
 }
 
+TEST_CASE("the option of any founder fixes the minimum of copies") {
+  for (std::size_t with_option = 0; with_option <= 3; ++with_option) {
+    CAPTURE(with_option);
+    Founders founders(1, kThree);
+    for (std::size_t node = 0; node < 3; ++node) {
+      founders.options.min_copies.reset();
+      if (node == with_option) founders.options.min_copies = 1;
+      founders.start();
+    }
+    REQUIRE(founders.cluster.run_until([&] { return founders.are_ready(); }, 5s));
+    CHECK(founders.cluster.node(0).map()->copies.is_automatic == (with_option == 3));
+  }
+}
+
 TEST_CASE("a write that is acknowledged just after the founding survives the crash of any node") {
   for (std::uint64_t seed = 1; seed <= dht::testing::seeds(60); ++seed) {
     CAPTURE(seed);

@@ -91,6 +91,8 @@ class Bootstrap {
   std::optional<agreement::FoundingRound> round_;
   FoundPeers::Seekers asked_;  ///< the seekers that this node has asked in its last attempt
   std::uint64_t counter_ = 0;  ///< the highest counter of a ballot that this node has used or seen
+  /// The `--min-copies` of this node, or of one that has promised in the last attempt.
+  std::optional<std::uint32_t> fixed_minimum_;
 };
 
 }  // namespace dht::cluster
