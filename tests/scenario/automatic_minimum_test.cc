@@ -12,6 +12,7 @@
 #include "support/cluster_checks.h"
 #include "support/durable_cluster.h"
 #include "support/steady_writer.h"
+#include "wire/stream.h"
 
 namespace dht::testing {
 namespace {
@@ -48,6 +49,29 @@ TEST_CASE("with the defaults, a rolling restart and one lost disk lose no write"
     REQUIRE(cluster.run_until([&] { return cluster.node(0).status().unserved == 0; }, 5min));
     CHECK(writer.count_lost(0) == 0);
   }
+}
+
+TEST_CASE("a forget that lowers the minimum reports the loss by the minimum from before") {
+  Cluster cluster(durable(3, 1));
+  REQUIRE(reaches_minimum(cluster, 2, 2));
+  cluster.crash(0);
+  REQUIRE(cluster.run_until([&] { return scenario::is_down(cluster, 2, 0); }, 1min));
+  put_all(cluster, 2, 100, "value");
+  // Node 0 votes again, but gets no copy. So node 2 becomes the only holder.
+  cluster.network().set_filter([&](const Address&, const Address& to, Lane lane, Frame frame) {
+    if (lane != Lane::replication || to != cluster.address(0)) return true;
+    const auto piece = wire::decode_stream_piece(frame.payload);
+    return !piece || piece->index == 1;
+  });
+  cluster.restart(0);
+  cluster.crash(1);
+  cluster.run_for(10s);
+  cluster.crash(2);
+  cluster.restart(1);
+  REQUIRE(cluster.run_until([&] { return cluster.node(1).is_ready() && scenario::is_down(cluster, 0, 2); }, 1min));
+  const Status forgotten = outcome_of(cluster, cluster.force_forget(0, "node2"));
+  CHECK(cluster.node(0).map()->copies.minimum == 1);
+  CHECK_MESSAGE(forgotten.message.contains("lost only if 2 members"), forgotten.message);
 }
 
 TEST_CASE("a lone node grows to a minimum of two, and serves alone again after the others have left") {

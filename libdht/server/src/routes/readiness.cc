@@ -215,9 +215,10 @@ std::string why_not_applied(const ClusterAdmin& admin, KeyGroup group) {
     const std::string no_room = why_copies_wait(*admin.recent_status());
     return fmt::format(
         "The request was not carried out and may be sent again: this key has fewer copies than the minimum of {} "
-        "(--min-copies). It is served again when another member has a copy. Start any members that are down, and keep "
-        "\"{}\" running.{}",
-        map->copies.minimum, holder.name, no_room.empty() ? "" : " " + no_room);
+        "({}). It is served again when another member has a copy. Start any members that are down, and keep \"{}\" "
+        "running.{}",
+        map->copies.minimum, map->copies.is_automatic ? "automatic" : "--min-copies", holder.name,
+        no_room.empty() ? "" : " " + no_room);
   }
   if (holder.state != dht::NodeState::down) return kNoPrimary;
   if (const std::string fork = why_forked(*admin.recent_status(), holder.id); !fork.empty())
