@@ -137,6 +137,15 @@ TEST_CASE("the time until the raise goes on across a change of the leader") {
   CHECK(left > 24h - 4min);
 }
 
+TEST_CASE("a member drops the time until the raise with the map that raises the version") {
+  UpgradedCluster upgraded;
+  Cluster& cluster = upgraded.cluster;
+  REQUIRE(cluster.node(2).status().protocol_raise_in);
+  cluster.node(0).raise_protocol([](const dht::Status&) {});
+  REQUIRE(cluster.run_until([&] { return least_protocol(cluster, 2) > dht::kCopiesProtocol; }, 1min));
+  CHECK_FALSE(cluster.node(2).status().protocol_raise_in);
+}
+
 TEST_CASE("a node that has left an upgraded cluster does not count towards a raise of its own") {
   UpgradedCluster upgraded;
   Cluster& cluster = upgraded.cluster;

@@ -121,6 +121,7 @@ TEST_CASE_FIXTURE(GateBench, "each version has a day of its own, and a member of
   SUBCASE("one runs the last release") { member.protocol = kTransactionsProtocol; }
   CHECK(after(hours(0)) == kCopiesProtocol);
   CHECK(after(hours(24)) == kTransactionsProtocol);
+  CHECK_FALSE(gate.time_left(now));  // a new leader would go on from this time
   set_protocol(kTransactionsProtocol);
   CHECK(after(hours(0)) == kTransactionsProtocol);
   CHECK(after(hours(23)) == kTransactionsProtocol);

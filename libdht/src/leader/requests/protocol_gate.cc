@@ -99,7 +99,10 @@ void ProtocolGate::raise(const LeaderContext& context, MapChange& change) {
   const bool opens = confirmed != 0 && find_protocol_obstacles(confirmed, context).is_empty();
   // Members of release 0.7.0 refuse watches and exports of one instant below kCopiesProtocol.
   const std::uint16_t version = opens ? confirmed : kCopiesProtocol;
-  if (version > context.map->least_protocol) change.raise_protocol(version);
+  if (version <= context.map->least_protocol) return;
+  change.raise_protocol(version);
+  // The members must not hear the old time with the new map, because a new leader goes on from that time.
+  if (opens) due_.reset();
 }
 
 std::optional<Duration> ProtocolGate::time_left(Instant now) const {
