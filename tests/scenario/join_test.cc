@@ -307,6 +307,23 @@ TEST_CASE("the versions of erased keys from a wrong clock do not spread to the c
   CHECK(cluster.table(0).put("lock", "held again").version < wrong);
 }
 
+TEST_CASE("a joiner does not send a wrong clock to a cluster that may have members of the last release") {
+  Cluster cluster{{.nodes = 0}};
+  dht::NodeOptions options{.partitions = 16};
+  options.keep_protocol = true;
+  const std::size_t host = cluster.add_node(options);
+  const std::size_t joiner = cluster.add_node(options);
+  cluster.scheduler(joiner).set_wall_offset(24h);
+  const dht::Version wrong = cluster.table(joiner).put("lock", "held").version;
+  cluster.table(joiner).erase("lock");
+  // With this wall clock the host would adopt the joiner's clock, as release 0.8.0 does.
+  cluster.scheduler(host).set_wall_offset(24h);
+  REQUIRE_FALSE(cluster.join_and_wait(joiner, host));
+  cluster.scheduler(host).set_wall_offset(0s);
+  cluster.scheduler(joiner).set_wall_offset(0s);
+  CHECK(cluster.table(host).put("lock", "held again").version < wrong);
+}
+
 TEST_CASE("a delete through the joiner does not remove a key that only the other cluster has") {
   Cluster cluster{{.nodes = 1}};
   const std::size_t joiner = cluster.add_node();

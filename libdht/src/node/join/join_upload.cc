@@ -9,6 +9,7 @@
 
 #include "base/assert.h"
 #include "base/random_id.h"
+#include "model/hybrid_clock.h"
 
 namespace dht::node {
 namespace {
@@ -26,6 +27,14 @@ wire::MergeMode mode_of(JoinConflicts conflicts) noexcept {
 }
 
 bool is_marked_copy(const ScannedEntry& scanned) noexcept { return static_cast<bool>(scanned.entry.copy_of); }
+
+/// True if `clock` is implausible, and the primary may be of release 0.8.0. Later releases ignore such a clock.
+bool may_spread_wrong_clock(const ClusterMap& map, PartitionId partition, Version clock, std::uint64_t now_ms) {
+  if (map.least_protocol >= kAutomaticMinimumProtocol) return false;
+  base::HybridClock of_primary;
+  of_primary.raise_floor(map.partitions[partition].floor);
+  return of_primary.wrong_versions(now_ms).contains(clock);
+}
 
 }  // namespace
 
@@ -320,8 +329,9 @@ void JoinUpload::raise_clocks() {
     clocks[source] = own_.join_source().clock(source);
   // With another number of partitions, a partition of the target may get keys from any of this table.
   if (clocks.size() != targets_.size()) clocks = std::vector<Version>(targets_.size(), std::ranges::max(clocks));
+  const std::uint64_t now_ms = in_target_time(own_.table().cluster_time(scheduler_.now()).now_ms);
   for (PartitionId target = 0; target < targets_.size(); ++target) {
-    if (clocks[target] == 0) continue;
+    if (clocks[target] == 0 || may_spread_wrong_clock(*target_.map(), target, clocks[target], now_ms)) continue;
     Batch batch;
     batch.changes.push_back(
         {.kind = StorageChange::Kind::erase, .key = std::string(wire::kMergeClockKey), .version = clocks[target]});
