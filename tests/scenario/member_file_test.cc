@@ -241,6 +241,16 @@ TEST_CASE("a restarted member that has seen the last lease of its cluster soon n
   CHECK_FALSE(site.await(site.cluster.recover(0)));
 }
 
+TEST_CASE("a node that waits for a cluster without a majority keeps naming the same member") {
+  Site site({.nodes = 5});
+  site.kill({0, 1, 2});
+  site.cluster.restart(0);
+  site.cluster.run_for(10s);
+  const std::string reason = site.why_not_ready(0);
+  REQUIRE(reason.contains("has no majority of its voters"));
+  CHECK_FALSE(site.cluster.run_until([&] { return site.why_not_ready(0) != reason; }, 10s));
+}
+
 TEST_CASE("a survivor does not recover while a former member is silent, which may have the table") {
   Site site({.nodes = 4});
   site.terminate(3);

@@ -50,7 +50,7 @@ inline bool has_had_minimum(const ClusterMap& map) noexcept {
   return map.copies.minimum > 1 || map.copies.former_minimums >= bit_of_count(2);
 }
 
-/// The minimum that somebody has chosen, or else 1. Only this one may refuse a leave, or a node that does not sync.
+/// The minimum that somebody has chosen, or else 1. Only it refuses a leave for lack of members, or an unsynced node.
 inline std::uint32_t fixed_minimum(const ClusterMap& map) noexcept {
   return map.copies.is_automatic ? 1 : map.copies.wanted_minimum;
 }

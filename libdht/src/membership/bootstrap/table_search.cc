@@ -18,6 +18,7 @@ void TableSearch::reset() {
   running_.reset();
   last_.reset();
   found_.reset();
+  found_in_pass_.reset();
   has_result_ = false;
 }
 
@@ -64,7 +65,7 @@ void TableSearch::on_greeted(const Greeting& greeting) {
   const bool is_fellow = sighting.kind == Sighting::Kind::no_cluster && !question_.seeds.empty();
   if (referral && (is_former(referral->table) || is_fellow)) running_->add(*referral);
   if (sighting.kind != Sighting::Kind::member || !is_former(sighting.table)) return continue_pass();
-  found_ = Member{.address = greeting.address, .peer = *to_found_peer(greeting.answer, greeting.asked_at)};
+  note_member({.address = greeting.address, .peer = *to_found_peer(greeting.answer, greeting.asked_at)});
   if (found_->peer.holds_lease) {
     survey_.cancel();
     in_flight_ = 0;
@@ -74,11 +75,19 @@ void TableSearch::on_greeted(const Greeting& greeting) {
   if (running_) continue_pass();
 }
 
+/// Status and log name the member. So one without a lease replaces another only if that has missed a whole pass.
+void TableSearch::note_member(Member member) {
+  const bool replaces =
+      !found_ || found_->address == member.address || found_->peer.holds_lease || member.peer.holds_lease;
+  if (replaces) found_ = member;
+  if (replaces || !found_in_pass_) found_in_pass_ = std::move(member);
+}
+
 void TableSearch::end_pass() {
   const std::optional<AddressPass> before = std::exchange(last_, std::exchange(running_, std::nullopt));
   last_seeds_ = question_.seeds;
   has_result_ = before && before->equals(*last_);
-  if (!last_->has_member()) found_.reset();
+  found_ = std::exchange(found_in_pass_, std::nullopt);
   if (!has_result_ && !last_->has_member()) return begin_pass();
   on_news_();
 }

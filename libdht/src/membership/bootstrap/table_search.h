@@ -52,6 +52,7 @@ class TableSearch {
   void begin_pass();
   void continue_pass();
   void on_greeted(const Greeting& greeting);
+  void note_member(Member member);
   void end_pass();
 
   LocalMember& member_;
@@ -64,6 +65,7 @@ class TableSearch {
   std::vector<SearchedAddress> last_seeds_;
   std::size_t in_flight_ = 0;
   std::optional<Member> found_;
+  std::optional<Member> found_in_pass_;
   bool has_result_ = false;
 };
 
