@@ -283,8 +283,10 @@ void Lifecycle::note_lost_time(std::size_t place) {
 void Lifecycle::restart(std::size_t place) {
   note_lost_time(place);
   const NodeId former = world_.id(place);
+  // A node that has not come back yet is still at the address of a member.
+  const bool is_expected = returning_.erase(place) != 0;
   world_.restart(place);
-  if (world_.id(place) != former && world_.standing(place) == Standing::alone)
+  if ((is_expected || world_.id(place) != former) && world_.standing(place) == Standing::alone)
     returning_[place] = world_.incarnation(place);
   const bool goes_on = is_durable_ && (workload_.take_up_stay(place) || world_.standing(place) == Standing::member);
   if (!goes_on) begin_stay(place);
