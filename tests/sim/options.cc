@@ -18,7 +18,7 @@ const std::string_view kUsage =
     "  --only FAULTS      injects none but these, a list separated by commas\n"
     "  --without FAULTS   injects all but these\n"
     "  --kind KIND        only runs of this kind: chaos, liveness, room, damage, disks, twins, leavers, requests,\n"
-    "                     failovers, rollouts, skews or reads (default: a mix)\n"
+    "                     failovers, rollouts, skews, reads or restarts (default: a mix)\n"
     "  --frozen FAULT     only liveness runs with this fault\n"
     "  --sizes SIZES      small, or default: 1024 partitions, default timers and limits (default: one in a hundred)\n"
     "\n"

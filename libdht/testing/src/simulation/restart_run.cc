@@ -201,6 +201,7 @@ class RestartRun {
   void end(std::size_t i, MemoryNetwork::Crash kind) {
     trace_.line("node{} is killed{}", i, kind == MemoryNetwork::Crash::machine ? " with its machine" : "");
     if (!has_disks_ && places_[i].holds_since && !is_healthy(kSeeds)) allow_losses();
+    has_killed_ = true;
     cluster_.crash(i, kind);
     note_end(i);
   }
@@ -393,6 +394,7 @@ class RestartRun {
       const PendingStatus recover = cluster_.recover(reader);
       cluster_.run_until([&] { return recover.is_done(); }, kHealingTime);
     }
+    if (has_wiped_ && has_killed_ && readers.contains(first_)) forget_lost_disk(readers.at(first_));
     for (const Write& write : std::vector(writes_)) {
       if (!readers.contains(write.table) && !write.may_be_lost)
         findings_.add("no entry is dropped", "no node has the table of " + write.key + ": " + describe());
@@ -400,6 +402,21 @@ class RestartRun {
         if (findings_.empty() && serves(reader)) read(write, reader);
       }
     }
+  }
+
+  /// The lost disk may have been the only holder of a short partition. The old copy of a killed member is in doubt, so
+  /// it takes over only on request. It has every acknowledged write, so nothing is excused.
+  void forget_lost_disk(std::size_t asked) {
+    const ClusterMapPtr map = cluster_.node(asked).map();
+    const auto is_stranded = [&map](const PartitionRecord& record) {
+      return record.backups.empty() && cluster::is_down(*map, record.primary);
+    };
+    const auto stranded = std::ranges::find_if(map->partitions, is_stranded);
+    if (stranded == map->partitions.end()) return;
+    const std::string name = map->find(stranded->primary)->name;
+    trace_.line("an operator force-removes {}", name);
+    const PendingStatus forget = cluster_.force_forget(asked, name);
+    cluster_.run_until([&] { return forget.is_done(); }, kHealingTime);
   }
 
   void read(const Write& write, std::size_t reader) {
@@ -432,6 +449,7 @@ class RestartRun {
   std::size_t loss_count_ = 0;
   bool has_ended_ = false;  ///< no process has the first table any more, so a new one may begin
   bool has_wiped_ = false;
+  bool has_killed_ = false;
   bool has_minimum_of_two_ = false;
   Findings findings_;
   Cluster cluster_;

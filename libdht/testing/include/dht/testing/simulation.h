@@ -117,9 +117,9 @@
 // Members then restart, pause, drain, join and leave, one fault at a time, or several stop together. In the end the
 // disk is replaced:
 //
-//   no wrong value             no read and no new copy gets one, except for a lease after the wrong copy had to take
-//   over a difference stays listed  the status names the member as long as it has a wrong copy differences block
-//   nothing  all copies return, and backups answer reads again after the replacement
+//   no wrong value   no read and no new copy gets one, except for a lease after the wrong copy had to take over
+//   a difference stays listed   the status names the member as long as it has a wrong copy
+//   differences block nothing   all copies return, and backups answer reads again after the replacement
 //
 // A *disk run* has three copies, a minimum of two, and one arbitrary disk. This disk loses synced writes, returns to an
 // earlier state, flips a bit, or becomes unreadable or slow. All nodes lose power, and some boot late. Histories are
