@@ -51,7 +51,7 @@ inline auto fields(const request::ReadChanges& m) {
   return std::tie(q.prefix, q.cursor, q.token, q.with_values, q.catches_up, q.wait);
 }
 inline auto fields(const TransactionStep& m) {
-  return std::tie(m.action, m.key, m.value, m.amount, m.condition, m.skips, m.ttl, m.only_if, m.returns);
+  return std::tie(m.action, m.key, m.value, m.amount, m.condition, m.skips, m.ttl, m.only_if, m.returns, m.flags);
 }
 inline auto fields(const request::ListPartition& m) {
   return std::tie(m.from, m.page_bytes, m.page_entries, m.with_values, m.only_counts, m.prefix);

@@ -12,6 +12,7 @@
 #include "model/collection_query.h"
 #include "model/sorted_set.h"
 #include "redis/scripts/script_messages.h"
+#include "request/transact.h"
 #include "samples.h"
 
 namespace dht::wire {
@@ -102,7 +103,7 @@ void add_collection_queries(WireSamples& all) {
   const std::string query = base::encode_query({by_score, true, 2, -3, 4, {-1.5, 1e300}, "text"});
   all["collection.query"] = {
       query, [](std::string_view bytes) { CHECK(base::encode_query(base::decode_query(bytes).value()) == bytes); }};
-  all["collection.query.amount"] = {std::to_string(base::kReadHasQuery)};
+  all["collection.query.amount"] = {std::to_string(request::amount_on_wire(base::query_step("key", query)))};
   for (const auto kind : {summary, names, matching, sample, rank, count_scores, by_rank, by_score})
     all["enum.CollectionQueryKind"].bytes += static_cast<char>(kind);
   const base::Excerpt excerpt{ValueType::sorted_set, 300, 7, all.at("sorted_set.stored").bytes};

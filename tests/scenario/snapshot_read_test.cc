@@ -51,7 +51,7 @@ TEST_CASE("the values of snapshots count as request memory") {
 TEST_CASE_FIXTURE(ThreeCopies, "an absence mark holds only while its key stays absent") {
   const std::string key = key_beside(b, "absent");
   Step marked = Step::read(key);
-  dht::base::add_flag(marked, dht::base::kMarksAbsence);
+  marked.flags = dht::base::kMarksAbsence;
   const dht::Version mark = run(2, {marked}).result.steps.at(0).version;
   REQUIRE(dht::base::is_absence_mark(mark));
   std::error_code expected = Errc::precondition_failed;

@@ -74,6 +74,7 @@ struct TransactionStep {
   Ttl ttl{};
   OnlyIf only_if = OnlyIf::always;
   Returns returns = Returns::nothing;  ///< which value goes into `StepResult::value`
+  std::uint8_t flags = 0;              ///< only libdht and its server set these; a copy of the step must keep them
   detail::SharedBuffer buffer{};       ///< owns the key and the value that a factory has copied
 
   /// False for a read, and for an edit that only searches, such as that of `Hash::get`.

@@ -67,8 +67,7 @@ std::string encode_excerpt(const Excerpt& excerpt);
 
 /// The step borrows both arguments.
 inline TransactionStep query_step(std::string_view key, std::string_view encoded_query) noexcept {
-  return {
-      .key = key, .value = encoded_query, .amount = kReadHasQuery, .returns = TransactionStep::Returns::value_after};
+  return {.key = key, .value = encoded_query, .returns = TransactionStep::Returns::value_after, .flags = kReadHasQuery};
 }
 inline bool has_query(const TransactionStep& step) noexcept {
   return has_flag(step, kReadHasQuery) && step.action == TransactionStep::Action::read;

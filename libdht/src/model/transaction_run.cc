@@ -276,10 +276,10 @@ std::error_code TransactionRun::run_step(const TransactionStep& step, KeyState& 
 }
 
 std::uint64_t TransactionRun::expiry_of_put(const TransactionStep& step, std::uint64_t by_ttl_ms) noexcept {
-  if (!has_flags(step)) return by_ttl_ms;
+  if (step.flags == 0) return by_ttl_ms;
   if (has_flag(step, kAbsoluteExpiry)) return expiry_after(step.ttl, 0, by_ttl_ms);
   const auto next = static_cast<std::size_t>(&step - steps_.data()) + 1;
-  if (step.amount != kExpiryOfNextKey || next == steps_.size()) return by_ttl_ms;
+  if (!has_flag(step, kExpiryOfNextKey) || next == steps_.size()) return by_ttl_ms;
   const std::optional<StoredEntry>& source = state_of_step(next).entry;
   return source ? source->expires_at_ms : by_ttl_ms;
 }

@@ -11,6 +11,20 @@
 
 namespace dht::request {
 
+/// A step has no field for its flags on the wire. Only an `add` needs its amount, so the others carry them there.
+constexpr std::int64_t amount_on_wire(const TransactionStep& step) noexcept {
+  return step.flags == 0 || step.action == TransactionStep::Action::add ? step.amount : INT64_MIN + step.flags;
+}
+/// The step must have its action.
+constexpr void take_amount(TransactionStep& step, std::int64_t on_wire) noexcept {
+  const bool is_flags = on_wire > INT64_MIN && on_wire <= INT64_MIN + base::kAllStepFlags;
+  if (is_flags && step.action != TransactionStep::Action::add) {
+    step.flags = static_cast<std::uint8_t>(on_wire - INT64_MIN);
+  } else {
+    step.amount = on_wire;
+  }
+}
+
 struct Transact {
   static constexpr Traits kTraits{MessageType::transact, MessageType::transact_reply};
   using Result = TransactionResult;
@@ -48,7 +62,7 @@ struct Transact {
       out.put(step.only_if);
       out.put(step.returns);
       out.put(step.condition.version);
-      out.put(step.amount);
+      out.put(amount_on_wire(step));
       wire::put_ttl(out, step.ttl);
       out.put_bytes(step.key);
       out.put_bytes(step.value);
@@ -66,7 +80,7 @@ struct Transact {
       step.only_if = in.get_enum(TransactionStep::OnlyIf::earlier);
       step.returns = in.get_enum(TransactionStep::Returns::string_before);
       step.condition.version = in.get<std::uint64_t>();
-      step.amount = in.get<std::int64_t>();
+      take_amount(step, in.get<std::int64_t>());
       step.ttl = wire::get_ttl(in);
       step.key = wire::get_key(in);
       step.value = in.get_bytes();

@@ -185,7 +185,7 @@ TEST_CASE_FIXTURE(ServedCluster, "renames and copies between nodes keep the expi
   const std::string far = key_at(2);
   const std::string third = key_at(0);
   const auto expiry_of = [this](std::string_view key) {
-    const dht::TransactionStep step{.key = key, .amount = dht::base::kAbsoluteExpiry};
+    const dht::TransactionStep step{.key = key, .flags = dht::base::kAbsoluteExpiry};
     return cluster.table(1).transact({&step, 1}).steps.at(0).ttl.value();
   };
   ask(plain, "SET " + near + " v PX 50000");

@@ -44,7 +44,7 @@ class TableWithoutQueries final : public dht::TableDecorator {
                                dht::TransactionHandler handler) override {
     std::vector<dht::TransactionStep> plain(steps.begin(), steps.end());
     for (dht::TransactionStep& step : plain) {
-      if (step.action == dht::TransactionStep::Action::read) step.amount = 0;
+      if (step.action == dht::TransactionStep::Action::read) step.flags = 0;
     }
     return TableDecorator::do_transact(plain, options, std::move(handler));
   }

@@ -52,6 +52,20 @@ TEST_CASE("steps are decoded as they were encoded") {
   CHECK(steps.at(4).only_if == TransactionStep::OnlyIf::later);
 }
 
+TEST_CASE("flags travel in the amount, and the amount of an addition is never read as flags") {
+  const std::vector<TransactionStep> steps{{.key = "k", .flags = base::kMarksAbsence | base::kAsksPrimary},
+                                           TransactionStep::add("k", INT64_MIN + 20)};
+  CHECK(amount_on_wire(steps[0]) == INT64_MIN + 20);
+  const std::string bytes = bytes_of(steps);
+  const auto message = decode_request<Transact>(bytes);
+  REQUIRE(message);
+  const std::vector<TransactionStep>& decoded = message->body.owned;
+  CHECK(decoded.at(0).flags == steps[0].flags);
+  CHECK(decoded.at(0).amount == 0);
+  CHECK(decoded.at(1).flags == 0);
+  CHECK(decoded.at(1).amount == INT64_MIN + 20);
+}
+
 TEST_CASE("steps without a key, with an impossible time to live, or of another length are refused") {
   CHECK_FALSE(decode_request<Transact>(bytes_of(std::vector{TransactionStep::read("")})));
   CHECK_FALSE(decode_request<Transact>(bytes_of(std::vector{TransactionStep::expire("k", -1s)})));

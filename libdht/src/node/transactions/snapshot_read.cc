@@ -19,7 +19,7 @@ constexpr int kMostSnapshotConflicts = 2;
 std::vector<TransactionStep> with_absence_marks(std::span<const TransactionStep> steps) {
   std::vector<TransactionStep> marked(steps.begin(), steps.end());
   for (TransactionStep& step : marked)
-    base::add_flag(step, base::kMarksAbsence);
+    step.flags |= base::kMarksAbsence;
   return marked;
 }
 

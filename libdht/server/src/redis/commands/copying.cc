@@ -40,7 +40,7 @@ Translation put_copy(std::string_view key, const dht::StepResult& source, const 
   Translation translation = replace_value(key, std::string(value_of(source)), std::move(reply));
   translation.steps.front().ttl =
       source.ttl ? dht::Ttl(std::clamp(*source.ttl, std::chrono::milliseconds(1), dht::Ttl::kLongest)) : dht::Ttl();
-  translation.steps.front().amount = dht::base::kExpiryOfNextKey;
+  translation.steps.front().flags = dht::base::kExpiryOfNextKey;
   translation.steps.push_back(on_source);
   return translation;
 }

@@ -388,7 +388,7 @@ bool watch(const CommandCall& call, Replier& replier) {
   }
   if (call.service.has_cross_partition_transactions()) {
     for (Step& step : steps)
-      dht::base::add_flag(step, dht::base::kMarksAbsence);
+      step.flags = dht::base::kMarksAbsence;
   }
   call.table().transact(
       steps, {call.service.deadline()},

@@ -61,7 +61,7 @@ void Redirector::begin_probe(const CommandCall& call, std::span<const SlotOwner>
   Translation reads{.reply = reply_existed_count};
   for (const SlotOwner& owner : owners) {
     if (owner.is_self || owner.ranges.empty()) continue;
-    reads.steps.push_back({.key = owner.sample_key, .amount = dht::base::kAsksPrimary});
+    reads.steps.push_back({.key = owner.sample_key, .flags = dht::base::kAsksPrimary});
   }
   run_key_job({call.service, call.host, call.service.unchecked_table}, std::move(reads), RespVersion::two,
               [this](const JobResult& result) { probe_->outcome = result.error; });

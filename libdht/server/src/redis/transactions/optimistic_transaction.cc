@@ -70,7 +70,7 @@ OptimisticTransaction::Next OptimisticTransaction::take(std::error_code error, d
   if (error || commits_ > 0) return end(error);
   for (std::size_t i = 0; i < result.steps.size(); ++i) {
     dht::StepResult& read = result.steps[i];
-    if (steps_[i].amount != dht::base::kAbsoluteExpiry) {
+    if (!dht::base::has_flag(steps_[i], dht::base::kAbsoluteExpiry)) {
       read_size_.add(value_of(read).size());
       entries_.add(steps_[i].key, std::move(read));
     } else if (read.ttl > milliseconds(0) && read.ttl < dht::Ttl::kLongest) {  // a later expiry was cut off

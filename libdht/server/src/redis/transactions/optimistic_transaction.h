@@ -71,7 +71,7 @@ class OptimisticTransaction {
   void need(std::string_view key);
   /// Adds the key's `EntryCopies::absolute_expiry` to the read that has its entry.
   void need_absolute_expiry(std::string_view key) {
-    steps_.push_back({.key = key, .amount = dht::base::kAbsoluteExpiry});
+    steps_.push_back({.key = key, .flags = dht::base::kAbsoluteExpiry});
   }
   /// May be called again for keys that the computation finds.
   Next read() const noexcept { return steps_.empty() ? Next::compute : Next::send; }

@@ -32,9 +32,9 @@ std::optional<Translation> try_command(Translation& translation, std::span<const
 /// Makes a put with kExpiryOfNextKey independent of the next key, which may be in another partition. Without an
 /// absolute expiry the put keeps its TTL, which is exact if the same transaction has set it.
 void detach_expiry(Step& put, std::optional<std::chrono::milliseconds> absolute_expiry, EntryCopies& copies) {
-  put.amount = 0;
+  put.flags = 0;
   if (!absolute_expiry || put.ttl.kind() != dht::Ttl::Kind::after) return;
-  put.amount = dht::base::kAbsoluteExpiry;
+  put.flags = dht::base::kAbsoluteExpiry;
   put.ttl = *absolute_expiry;
   copies.set_absolute_expiry(put.key, absolute_expiry);
 }
