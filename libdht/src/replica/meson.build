@@ -12,6 +12,7 @@ dht_replica_sources = files(
   'partition_copy.cc',
   'patched_changes.cc',
   'prefix_index.cc',
+  'primary/abort_cause.cc',
   'primary/chunk_reader.cc',
   'primary/comparison.cc',
   'primary/decisions.cc',

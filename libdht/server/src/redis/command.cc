@@ -108,7 +108,7 @@ bool prefers_one_transaction(const KeyCall& call) {
 bool must_not_be_split(const KeyCall& call) { return call.command.name == "mset" && prefers_one_transaction(call); }
 
 void require_one_transaction(const KeyCall& call) {
-  if (has_scattered_keys(call) && !may_span_slots(call)) throw CommandError(cross_slot_text(call.service.admin));
+  if (has_scattered_keys(call) && !may_span_slots(call)) throw CrossSlotError(cross_slot_text(call.service.admin));
 }
 
 access::Database to_database(std::string_view argument) {

@@ -39,7 +39,7 @@ void Decisions::abort_all(ReplicaActions& effects) {
   effects.unblocks |= is_full();
   for (OpenTransaction& open : std::exchange(open_, {})) {
     participants_ -= open.participants;
-    effects.done.push_back({std::move(open.on_abort), kRouteAgain});
+    effects.done.push_back({std::move(open.on_abort), AbortCause::route_again});
   }
 }
 
@@ -50,7 +50,7 @@ request::Push::Result Decisions::push(const request::Push& request, Duration pat
   if (open == open_.end()) return State::aborted;
   const Duration allowed = patience * (1U << std::min(open->earlier_attempts, kMostDoublings));
   if (!request.wounds && std::chrono::milliseconds(request.waited_ms) < allowed) return State::open;
-  effects.done.push_back({std::move(open->on_abort), kTryAgain});
+  effects.done.push_back({std::move(open->on_abort), AbortCause::try_again});
   close(request.id, effects);
   return State::aborted;
 }

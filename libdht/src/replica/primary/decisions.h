@@ -14,22 +14,18 @@
 #include <dht/scheduler.h>
 
 #include "replica/ledger_format.h"
+#include "replica/primary/abort_cause.h"
 #include "replica/replica_actions.h"
 #include "request/two_phase.h"
 #include "wire/data.h"
 
 namespace dht::replica {
 
-/// Ends an attempt that a push has aborted, or whose prepare is in doubt. The next attempt may begin at once.
-inline constexpr Errc kTryAgain = Errc::cancelled;
-/// Ends an attempt whose home has stopped serving. Its sender routes it again, like a write of a former term.
-inline constexpr Errc kRouteAgain = wire::kWrongTerm;
-
 struct OpenTransaction {
   wire::TransactionId id = 0;
   std::uint32_t earlier_attempts = 0;
   std::size_t participants = 0;
-  DoneHandler on_abort{};  ///< gets kTryAgain or kRouteAgain, unless the id is committed or closed
+  DoneHandler on_abort{};  ///< gets an AbortCause, unless the id is committed or closed
 };
 
 struct Decision {
@@ -50,7 +46,7 @@ class Decisions {
   void open(OpenTransaction transaction);
   /// Returns false if the id was not open.
   bool close(wire::TransactionId id, ReplicaActions& effects);
-  /// Aborts all open transactions with kRouteAgain.
+  /// Aborts all open transactions with AbortCause::route_again.
   void abort_all(ReplicaActions& effects);
   /// Aborts an open transaction for a wound, or if it has blocked a request for `patience`. That time doubles with each
   /// attempt, so that a slow transaction can finish.

@@ -179,7 +179,7 @@ std::optional<TransactionOutcome> Transactions::run_steps(TransactionJob& job, T
   if (!sequencer_.may_answer()) return TransactionOutcome{.error = Errc::not_applied};
   if (const auto refusal = sequencer_.refusal_of(job.attempt)) return TransactionOutcome{.error = *refusal};
   if (job.commit && !ledger_.decisions().is_open(job.commit->decision.stored.id))
-    return TransactionOutcome{.error = kTryAgain};
+    return TransactionOutcome{.error = AbortCause::try_again};
   expiry_.note_lease(job.time.cluster);
   if (job.run.read_bytes() >= base::LargeValues::kLeastBytes) {
     for (const base::TransactionRun::KeyState& state : job.run.keys())

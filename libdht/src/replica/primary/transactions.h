@@ -84,8 +84,8 @@ class Transactions {
   /// Like `transact`, but locks the keys, and stores the changes in an intent. No intent may block it.
   std::optional<TransactionOutcome> prepare(const request::Prepare& request, const OperationTime& time,
                                             TransactionHandler& handler, ReplicaActions& effects, Shortage shortage);
-  /// Like `transact`, but also stores the decision, and gives the whole result. Fails with kTryAgain if the id is not
-  /// open. After any error but Errc::outcome_unknown there is no decision.
+  /// Like `transact`, but also stores the decision, and gives the whole result. Fails with AbortCause::try_again if the
+  /// id is not open. After any error but Errc::outcome_unknown there is no decision.
   std::optional<TransactionOutcome> commit(Commit commit, const OperationTime& time, TransactionHandler& handler,
                                            ReplicaActions& effects, Shortage shortage, wire::WriteAttempt attempt);
   /// For an operation that already has the turn of the keys. Answers through `effects`. `attempt` is that of a write.

@@ -23,10 +23,10 @@ constexpr const char* kBusyKeyAdvice =
 /// `decide` gets the results for the source and for the destination.
 Translation read_both(const KeyCall& call, std::function<Translation(StepResults)> decide) {
   if (slots_of(call).is_several() && !may_span_slots(call)) {
-    throw CommandError(std::string(kCrossSlot) +
-                       ". This command has changed nothing. It takes keys of two slots only outside of MULTI, on the "
-                       "plain port of a node without --redis-exec=one-slot. " +
-                       std::string(kHashTagAdvice));
+    throw CrossSlotError(std::string(kCrossSlot) +
+                         ". This command has changed nothing. It takes keys of two slots only outside of MULTI, on the "
+                         "plain port of a node without --redis-exec=one-slot. " +
+                         std::string(kHashTagAdvice));
   }
   require_one_transaction(call);  // a custom partitioner may spread one slot
   return {.steps = {borrowed::read(call[1]), read_without_value(call[2])},

@@ -128,13 +128,13 @@ class Renewal : public std::enable_shared_from_this<Renewal> {
       return has_conflicted_ ? stop(dht::Errc::conflict) : refuse(error_reply(kLateScript));
     if (!used) return add_keys();
     if (run_.outcome().was_stopped) return refuse(std::move(run_.outcome().reply));
-    if (!run_.messages().empty()) return refuse(error_reply(refusal_));
+    if (!run_.messages().empty()) return refuse_as_no_renewal();
     // A primary adds the uncertainty of its clock to an expiry, which is at most a lease.
     const std::chrono::milliseconds lease(service_.admin.map()->settings.lease_ms);
     std::map<KeyGroup, std::vector<Step>> steps;
     for (const Step& step : used->guarded_steps()) {
       const KeyGroup group = locator_.group_of(step.key);
-      if (!slots_.at(group).allows(step, lease)) return refuse(error_reply(refusal_));
+      if (!slots_.at(group).allows(step, lease)) return refuse_as_no_renewal();
       steps[group].push_back(step);
     }
     needs_run_ = false;
@@ -176,6 +176,11 @@ class Renewal : public std::enable_shared_from_this<Renewal> {
     stop_reply_ = std::move(reply);
   }
 
+  void refuse_as_no_renewal() {
+    refuse(error_reply(refusal_));
+    rerun_ = Rerun::as_transaction;
+  }
+
   void finish() {
     context_.host.memory().release_collected(collected_bytes_);
     note_refusal(context_.host, run_.outcome());
@@ -185,7 +190,8 @@ class Renewal : public std::enable_shared_from_this<Renewal> {
                                               "slots. It ran again after a conflict, and that run failed: " +
                                               stop_reply_.substr(1, stop_reply_.find('\r') - 1))});
     }
-    if (is_stopped_) return handler_({.error = dht::Errc::not_applied, .stop_reply = std::move(stop_reply_)});
+    if (is_stopped_)
+      return handler_({.error = dht::Errc::not_applied, .stop_reply = std::move(stop_reply_), .rerun = rerun_});
     run_.outcome().has_written = may_have_written_;
     handler_(script_result(context_.host.memory(), std::move(run_.outcome())));
   }
@@ -214,6 +220,7 @@ class Renewal : public std::enable_shared_from_this<Renewal> {
   bool is_stopped_ = false;  ///< no further read or run begins
   std::error_code error_;
   std::string stop_reply_;
+  Rerun rerun_ = Rerun::none;
 };
 
 }  // namespace

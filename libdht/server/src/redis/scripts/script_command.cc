@@ -16,7 +16,7 @@ constexpr std::size_t kUncountedReplyBytes = std::size_t{64} * 1024;
 
 JobResult script_result(listener::MemoryShare& memory, ScriptOutcome&& outcome) {
   if (outcome.was_stopped && !outcome.error)
-    return {.error = dht::Errc::not_applied, .stop_reply = std::move(outcome.reply)};
+    return {.error = dht::Errc::not_applied, .stop_reply = std::move(outcome.reply), .rerun = outcome.rerun};
   const std::size_t bytes = outcome.reply.size();
   if (bytes > kUncountedReplyBytes) {
     if (!memory.collect(bytes)) outcome.error = dht::Errc::overloaded;
@@ -25,7 +25,8 @@ JobResult script_result(listener::MemoryShare& memory, ScriptOutcome&& outcome) 
   return {.error = outcome.error,
           .has_written = outcome.has_written,
           .is_only_reply_dropped = outcome.has_written,
-          .replies = std::move(outcome.reply)};
+          .replies = std::move(outcome.reply),
+          .rerun = outcome.rerun};
 }
 
 void run_script(const JobContext& context, access::Account& account, ScriptRequest&& request, JobHandler handler) {

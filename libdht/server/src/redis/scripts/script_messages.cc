@@ -55,6 +55,25 @@ dht::wire::TaggedWriter begin_question(ScriptQuestion::Kind kind, const Script* 
   return out;
 }
 
+// An outcome has no field for its Rerun on the wire, because release 0.8.0 reads none. No script fails with this error
+// for another reason than Rerun::as_renewal, and none is stopped with CROSSSLOT but for Rerun::in_any_slots.
+constexpr dht::Errc kRenewalOnWire = dht::Errc::precondition_failed;
+
+dht::Errc error_on_wire(const ScriptOutcome& outcome) {
+  if (outcome.rerun == Rerun::as_renewal) return kRenewalOnWire;
+  const bool is_errc = outcome.error.category() == dht::error_category();
+  return is_errc || !outcome.error ? dht::Errc{outcome.error.value()} : dht::Errc::outcome_unknown;
+}
+
+void restore_rerun(ScriptOutcome& outcome) {
+  if (outcome.error == kRenewalOnWire) {
+    outcome.error = dht::Errc::conflict;
+    outcome.rerun = Rerun::as_renewal;
+  } else if (outcome.was_stopped && outcome.reply.starts_with("-CROSSSLOT ")) {
+    outcome.rerun = Rerun::in_any_slots;
+  }
+}
+
 }  // namespace
 
 bool is_script_question(std::string_view bytes) noexcept { return bytes.starts_with(char{question_tag::kind}); }
@@ -118,10 +137,8 @@ std::optional<ScriptQuestion> decode_script_question(std::string_view bytes) {
 }
 
 std::string encode_script_outcome(const ScriptOutcome& outcome) {
-  const bool is_errc = outcome.error.category() == make_error_code(dht::kLastErrc).category();
-  const dht::Errc error = is_errc || !outcome.error ? dht::Errc{outcome.error.value()} : dht::Errc::outcome_unknown;
   dht::wire::TaggedWriter out;
-  out.put_enum(outcome_tag::error, error);
+  out.put_enum(outcome_tag::error, error_on_wire(outcome));
   out.put_bytes(outcome_tag::reply, outcome.reply);
   out.put_bool(outcome_tag::has_written, outcome.has_written);
   out.put_bool(outcome_tag::was_refused, outcome.was_refused);
@@ -154,7 +171,9 @@ std::optional<ScriptOutcome> decode_script_outcome(std::string_view bytes) {
     if (tag == outcome_tag::written_key || tag == outcome_tag::erased_key)
       outcome.changes.push_back({in.string(), tag == outcome_tag::erased_key});
   }
-  return in.ok() ? std::optional(std::move(outcome)) : std::nullopt;
+  if (!in.ok()) return std::nullopt;
+  restore_rerun(outcome);
+  return outcome;
 }
 
 }  // namespace dhtd::redis

@@ -120,8 +120,10 @@ class ScriptQueues::Round : public std::enable_shared_from_this<Round> {
   void go_on(Next next, dht::Instant now, bool has_failed) {
     for (const ScriptJobPtr& job : jobs_) {
       if (job->state == State::open && job->error == dht::Errc::conflict && job->run.yields_at_conflict() &&
-          next == Next::end)
-        job->fail(kRenewalConflict);
+          next == Next::end) {
+        job->fail(dht::Errc::conflict);
+        job->rerun = Rerun::as_renewal;
+      }
       job->is_admitted |= is_admitted_ && job->error == dht::Errc::conflict;
       // The clients' slow requests tell what the round has waited for.
       const auto& client = job->run.request().client;
@@ -153,7 +155,8 @@ class ScriptQueues::Round : public std::enable_shared_from_this<Round> {
       return job->handler({.error = job->error,
                            .reply = job->error ? "" : error_reply(kLateScript),
                            .was_stopped = !job->error,
-                           .run_time = run.outcome().run_time});
+                           .run_time = run.outcome().run_time,
+                           .rerun = job->rerun});
     }
     if (job->foreign && run.outcome().has_written && service_.admin.map()->cluster != job->foreign->cluster())
       return job->handler({.error = dht::Errc::outcome_unknown});  // it may have changed this node's own copy

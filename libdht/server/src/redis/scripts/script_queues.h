@@ -32,6 +32,7 @@ struct ScriptJob : Participant {
   ScriptRun run;
   ScriptHandler handler;
   std::shared_ptr<ForeignCall> foreign;  ///< set if another member has sent the job
+  Rerun rerun = Rerun::none;             ///< set if the job has failed for this reason
   bool is_admitted = false;              ///< see `Round::take_commit`
 };
 using ScriptJobPtr = std::unique_ptr<ScriptJob>;

@@ -75,10 +75,11 @@ class ScriptRun::Attempt final : public ScriptHost {
       run_command(
           {find_script_command(service_, words), words, service_, request_.database, !request_.may_span_slots, ++seed},
           out);
-    } catch (const CommandError& error) {
+    } catch (const CrossSlotError&) {
       // In a renewal, a command such as RENAME can have keys of two slots. `pcall` must not hide that.
-      if (std::string_view(error.what()).starts_with(kCrossSlot))
-        abort_text = cross_slot_script_text(request_.database);
+      abort_for_slot(cross_slot_script_text(request_.database));
+      out.error(abort_text);
+    } catch (const CommandError& error) {
       out.error(error.what());
     }
     return may_go_on();
@@ -87,6 +88,7 @@ class ScriptRun::Attempt final : public ScriptHost {
   EntryCopies used;
   std::uint64_t seed;
   std::string abort_text;
+  Rerun rerun = Rerun::none;  ///< belongs to `abort_text`
 
   bool has_found_keys() const noexcept { return request_.found_keys.size() > found_before_; }
 
@@ -95,6 +97,11 @@ class ScriptRun::Attempt final : public ScriptHost {
   bool may_go_on() const noexcept {
     const std::size_t found = request_.found_keys.size() - found_before_;
     return abort_text.empty() && (found == 0 || (had_slot_ && found < std::max(kFoundAtOnce, found_before_)));
+  }
+
+  void abort_for_slot(std::string text) {
+    abort_text = std::move(text);
+    rerun = Rerun::in_any_slots;
   }
 
   void run_command(const KeyCall& call, ReplyWriter& out) {
@@ -155,7 +162,7 @@ class ScriptRun::Attempt final : public ScriptHost {
     const std::uint32_t slot = request_.database.slot_of(key);
     const bool is_in_other_slot = slot != run_.slot_.value_or(slot);
     if (!request_.may_span_slots && (is_in_other_slot || is_in_other_partition(key)) && !is_in_declared_slot(key)) {
-      abort_text = is_in_other_slot ? cross_slot_script_text(request_.database) : cross_slot_text(service_.admin);
+      abort_for_slot(is_in_other_slot ? cross_slot_script_text(request_.database) : cross_slot_text(service_.admin));
       return;
     }
     if (!run_.slot_) run_.slot_ = slot;
@@ -281,8 +288,11 @@ std::optional<EntryCopies> ScriptRun::attempt(Interpreter& interpreter, RedisSer
     return std::nullopt;
   } else if (end == ScriptEnd::past_deadline) {
     outcome_.reply = error_reply(kLateScript);
+  } else if (end == ScriptEnd::stopped_by_host) {
+    outcome_.reply = error_reply(attempt.abort_text);
+    outcome_.rerun = attempt.rerun;
   } else {
-    outcome_.reply = error_reply(end == ScriptEnd::stopped_by_host ? attempt.abort_text : aborted_text(limit_of(end)));
+    outcome_.reply = error_reply(aborted_text(limit_of(end)));
   }
   outcome_.was_stopped = true;
   return EntryCopies();

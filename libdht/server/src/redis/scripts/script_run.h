@@ -27,8 +27,13 @@ class ReceiverCounts;
 /// A task begins no further script after this time, so that other slots get their turn.
 inline constexpr std::chrono::milliseconds kScriptTaskTime{5};
 
-/// See `ScriptRequest::yields_renewal`. No script fails with this error for another reason.
-inline constexpr dht::Errc kRenewalConflict = dht::Errc::precondition_failed;
+/// Why a script has ended without an effect, although it may succeed if it runs in another way.
+enum class Rerun : std::uint8_t {
+  none,
+  in_any_slots,    ///< it has met a key of another slot, without `ScriptRequest::may_span_slots`
+  as_renewal,      ///< see `ScriptRequest::yields_renewal`
+  as_transaction,  ///< it has run as a renewal (renewal.h), but does more than lengthen expiries
+};
 
 struct ScriptRequest {
   ScriptPtr script{};
@@ -39,7 +44,7 @@ struct ScriptRequest {
   std::string prefix{};  ///< of the client's token, whose role must allow `is_read_only`
   bool is_read_only = false;
   bool may_span_slots = false;
-  /// True: if the script only replaces expiries and its commit meets a conflict, it fails with kRenewalConflict.
+  /// True: if the script only replaces expiries and its commit meets a conflict, it fails with Rerun::as_renewal.
   bool yields_renewal = false;
   bool reports_changes = false;
   bool only_compiles = false;
@@ -78,6 +83,7 @@ struct ScriptOutcome {
   bool was_stopped = false;             ///< by the server, and not by an error of the script itself
   dht::Duration run_time{};             ///< of all attempts
   std::list<std::string> found_keys{};  ///< see `ScriptRequest::found_keys`
+  Rerun rerun = Rerun::none;
 };
 
 class ScriptRun {

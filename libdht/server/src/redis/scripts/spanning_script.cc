@@ -20,7 +20,7 @@ void take_over_renewal(const JobContext& context, access::Account& account, Scri
   ScriptRequest renewal = request;
   auto take = [context, &account, request = std::move(request), began,
                handler = std::move(handler)](JobResult result) mutable {
-    if (result.stop_reply != error_reply(kNoRenewal)) return handler(std::move(result));
+    if (result.rerun != Rerun::as_transaction) return handler(std::move(result));
     request.time_used = context.service.now() - began;
     run_script(context, account, std::move(request), std::move(handler));
   };
@@ -45,8 +45,7 @@ void run_script_in_order(const CommandCall& call, ScriptRequest&& request, Repli
   first.may_span_slots = false;
   auto take = [context = call.context(), &account = call.account, request = std::move(request),
                replier = std::move(replier)](JobResult result) mutable {
-    const bool has_found_other_slot = result.stop_reply.starts_with("-CROSSSLOT ");
-    if (!has_found_other_slot) return replier.send_owned(std::move(result).to_reply(replier.admin()));
+    if (result.rerun != Rerun::in_any_slots) return replier.send_owned(std::move(result).to_reply(replier.admin()));
     start_over_alone(context, account, std::move(request), std::move(replier));
   };
   run_script(call.context(), call.account, std::move(first), std::move(take));
@@ -58,7 +57,7 @@ void run_script_or_renewal(const JobContext& context, access::Account& account, 
   first.yields_renewal = true;
   auto take = [context, &account, request = std::move(request), began = context.service.now(),
                handler = std::move(handler)](JobResult result) mutable {
-    if (result.error != kRenewalConflict) return handler(std::move(result));
+    if (result.rerun != Rerun::as_renewal) return handler(std::move(result));
     take_over_renewal(context, account, std::move(request), began, std::move(handler));
   };
   run_script(context, account, std::move(first), std::move(take));

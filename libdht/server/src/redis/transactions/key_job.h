@@ -59,6 +59,7 @@ struct JobResult {
   bool is_only_reply_dropped = false;  ///< true if all commands were applied, and the error is about their replies
   bool has_watched_key_changed = false;
   std::string replies{};  ///< without an error: one reply for each command
+  Rerun rerun = Rerun::none;
 
   /// Returns the replies, or the reply that describes the error.
   std::string to_reply(const ClusterAdmin& admin) &&;

@@ -46,7 +46,7 @@ class RetryList {
     Duration time_left{0};  // none if the operation has not kept its request
     operations_.visit(id, [&, now = table_.now()](const Operation& one) {
       // Only the client that has made an attempt may repeat it.
-      const bool is_routed_again = error == replica::kRouteAgain && !one.is_repeatable() && !one.is_relayed;
+      const bool is_routed_again = error == wire::kWrongTerm && !one.is_repeatable() && !one.is_relayed;
       is_repeated = one.is_tried_again_after(error) || (is_routed_again && !one.facts.key.empty());
       partition = one.partition;
       if (!one.facts.key.empty()) time_left = one.deadline - now;

@@ -14,6 +14,8 @@
 namespace dht::node {
 namespace {
 
+using replica::AbortCause;
+
 /// What the attempts of one transaction share.
 struct CoordinatedTransaction {
   CoordinatedTransaction(const Coordinators::Parts& of_session, OwnedSteps all)
@@ -23,7 +25,8 @@ struct CoordinatedTransaction {
   std::span<const base::TransactionPart> participants() const noexcept { return parts.get().subspan(1); }
   /// The sender repeats a read after Errc::not_applied, and expects no other doubt.
   void answer(std::error_code error, TransactionResult result = {}) {
-    const bool is_in_doubt = error == replica::kRouteAgain || error == Errc::outcome_unknown;
+    if (error == AbortCause::route_again) error = wire::kWrongTerm;  // the sender routes such a write again
+    const bool is_in_doubt = error == wire::kWrongTerm || error == Errc::outcome_unknown;
     if (is_in_doubt && base::only_reads(steps.get())) error = Errc::not_applied;
     std::exchange(handler, nullptr)(error, std::move(result));
   }
@@ -55,7 +58,7 @@ class TransactionAttempt final : public std::enable_shared_from_this<Transaction
   void commit();
   void run_commit(Primary& home);
   void on_commit(std::error_code error, TransactionResult result);
-  /// Call it only if the commit has certainly no number. With kTryAgain, the next attempt follows.
+  /// Call it only if the commit has certainly no number. With AbortCause::try_again, the next attempt follows.
   void abort(std::error_code error, TransactionResult failure = {});
   /// Returns true if the id was still open, and so has no decision.
   bool close();
@@ -120,7 +123,7 @@ void TransactionAttempt::begin() {
     is_open = home.open({ref_.id, earlier_attempts_, transaction_->participants().size(), on_abort});
   };
   with_primary(session_.primaries, ref_.home, open, [](PartitionSlot&) {});
-  if (!is_open) return transaction_->answer(replica::kRouteAgain);
+  if (!is_open) return transaction_->answer(AbortCause::route_again);
   for (const base::TransactionPart& part : transaction_->participants())
     prepare(part);
 }
@@ -143,7 +146,7 @@ void TransactionAttempt::on_vote(const base::TransactionPart& part, std::error_c
   if (!error && vote.steps.size() != part.steps.size()) error = Errc::outcome_unknown;
   const bool may_have_intent = !error || error == Errc::outcome_unknown;
   // A prepare in doubt is never repeated under its id, because it could arrive after the release.
-  if (error == Errc::outcome_unknown) error = replica::kTryAgain;
+  if (error == Errc::outcome_unknown) error = AbortCause::try_again;
   TransactionResult failure = part.failure(vote);
   bool is_late = false;
   {
@@ -207,7 +210,7 @@ void TransactionAttempt::on_commit(std::error_code error, TransactionResult resu
 }
 
 void TransactionAttempt::abort(std::error_code error, TransactionResult failure) {
-  const bool is_wounded = error == replica::kTryAgain;
+  const bool is_wounded = error == AbortCause::try_again;
   std::vector<PartitionId> prepared;
   bool has_all_votes = false;
   {

@@ -7,7 +7,6 @@
 #include <dht/partitioner.h>
 
 #include "admin/key_locator.h"
-#include "base/integer_text.h"
 #include "model/transaction_run.h"
 
 namespace dhtd::redis {
@@ -85,17 +84,21 @@ class SlicedCommand : public std::enable_shared_from_this<SlicedCommand> {
     }
     CommandCall part = call_;
     part.arguments = slice;
-    run_key_job(call_.context(), call_.command.translate(part), replier_.version(),
+    Translation translation = call_.command.translate(part);
+    translation.reply = [this](ReplyWriter& /*unused*/, StepResults results) {
+      existing_in_slice_ = std::ranges::count(results, true, &dht::StepResult::existed);
+    };
+    run_key_job(call_.context(), std::move(translation), replier_.version(),
                 [self = shared_from_this()](JobResult result) { self->take(std::move(result)); });
   }
 
   void take(JobResult result) {
     result.has_written = has_written_ = has_written_ || result.has_written;
-    const bool is_count = result.replies.starts_with(':');
-    if (is_count) count_ += dht::base::parse_integer(result.replies.substr(1, result.replies.size() - 3)).value_or(0);
-    if (!result.error && next_ < words_.size()) return run_slice();
-    if (is_count) return replier_.send([this](ReplyWriter& out) { out.integer(count_); });
-    replier_.send_raw(std::move(result).to_reply(replier_.admin()));
+    if (result.error) return replier_.send_raw(std::move(result).to_reply(replier_.admin()));
+    existing_ += existing_in_slice_;
+    if (next_ < words_.size()) return run_slice();
+    const bool has_values = call_.command.keys.stride() > 1;
+    replier_.send([&](ReplyWriter& out) { has_values ? out.ok() : out.integer(existing_); });
   }
 
   const OwnedArguments arguments_;
@@ -104,7 +107,8 @@ class SlicedCommand : public std::enable_shared_from_this<SlicedCommand> {
   std::vector<std::uint32_t> words_;  ///< the indexes of the keys among the arguments, sorted by slot
   std::vector<std::size_t> slot_ends_ = std::vector<std::size_t>(dht::kHashSlots);  ///< positions in `words_`
   std::size_t next_ = 0;
-  std::int64_t count_ = 0;
+  std::int64_t existing_ = 0;
+  std::int64_t existing_in_slice_ = 0;
   bool has_written_ = false;
 };
 

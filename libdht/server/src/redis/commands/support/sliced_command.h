@@ -10,7 +10,7 @@
 namespace dhtd::redis {
 
 /// For `Command::run`. Returns false if the command has few keys, or if it may fit into one transaction. The command's
-/// reply must be OK or a count of keys.
+/// reply must be OK if it has values, and otherwise the number of keys that existed.
 bool run_in_slices(const CommandCall& call, Replier& replier);
 
 }  // namespace dhtd::redis
