@@ -101,19 +101,6 @@ std::expected<TransactionMemory::Reservation, Errc> Transactions::reserve(const 
   return memory->take(job.commit ? job.commit->decision.stored.id : job.prepares, bytes);
 }
 
-/// Sets `memory`, or returns the reason to refuse the transaction. `result` is that of this partition's steps.
-[[gnu::noinline]] std::error_code Transactions::reserve_for_changes(const TransactionJob& job,
-                                                                    const TransactionResult& result,
-                                                                    std::size_t changed_bytes,
-                                                                    TransactionMemory::Reservation& memory) const {
-  const std::size_t bytes = job.uses_ledger() ? base::counted_bytes(job.run.steps(), result) : changed_bytes;
-  if (job.commit && job.commit->counted_bytes + bytes > base::kMaxTotalTouchedBytes) return Errc::too_large;
-  auto reserved = reserve(job, bytes);
-  if (!reserved) return reserved.error();
-  memory = *std::move(reserved);
-  return {};
-}
-
 std::optional<TransactionOutcome> Transactions::read_entries(TransactionJob& job, TransactionHandler& handler,
                                                              ReplicaActions& effects) {
   if (job.next == 0 && copy_.collections.fill(job.run)) job.next = 1;
@@ -174,80 +161,133 @@ std::optional<TransactionOutcome> Transactions::end_entries(TransactionJob& job,
   return std::nullopt;
 }
 
+/// What the steps of a job have computed, until that is stored.
+struct Transactions::Computed {
+  std::optional<ShortageCheck> check;
+  std::vector<PatchBase> bases;
+  CollectionCache::Loan loan;
+  TransactionOutcome outcome;
+  std::span<const StorageChange> changes;
+  std::size_t changed_bytes = 0;
+  TransactionMemory::Reservation memory;
+};
+
 std::optional<TransactionOutcome> Transactions::run_steps(TransactionJob& job, TransactionHandler& handler,
                                                           ReplicaActions& effects) {
-  if (!sequencer_.may_answer()) return TransactionOutcome{.error = Errc::not_applied};
-  if (const auto refusal = sequencer_.refusal_of(job.attempt)) return TransactionOutcome{.error = *refusal};
-  if (job.commit && !ledger_.decisions().is_open(job.commit->decision.stored.id))
-    return TransactionOutcome{.error = AbortCause::try_again};
+  if (const Refusal refusal = begin_run(job)) return TransactionOutcome{.error = *refusal};
+  Computed computed;
+  compute(job, computed);
+  count_bytes(job, computed, effects);
+  if (const Refusal refusal = check_limits(job, computed)) return TransactionOutcome{.error = *refusal};
+  if (computed.changes.empty() && (computed.outcome.error || !job.uses_ledger()))
+    return answer_unchanged(job, std::move(computed.outcome), handler);
+  return store_and_answer(job, computed, handler, effects);
+}
+
+/// The job may have waited, so this checks again what held at its start.
+inline Transactions::Refusal Transactions::begin_run(const TransactionJob& job) {
+  if (!sequencer_.may_answer()) return Errc::not_applied;
+  if (const auto refusal = sequencer_.refusal_of(job.attempt)) return *refusal;
+  if (job.commit && !ledger_.decisions().is_open(job.commit->decision.stored.id)) return AbortCause::try_again;
   expiry_.note_lease(job.time.cluster);
   if (job.run.read_bytes() >= base::LargeValues::kLeastBytes) {
     for (const base::TransactionRun::KeyState& state : job.run.keys())
       copy_.options.note_value(state.key, state.entry ? state.entry->value.view() : "");
   }
-  if (job.shortage.exists && job.run.has_read_too_much()) return TransactionOutcome{.error = Errc::out_of_memory};
-  std::optional<ShortageCheck> check;
-  if (job.shortage.exists) check.emplace(job.shortage, job.run);
-  const bool has_large_value = job.run.read_bytes() + job.base_bytes >= base::kLeastPatchedBytes;
-  const std::vector<PatchBase> bases = has_large_value ? take_bases(job) : std::vector<PatchBase>();
-  CollectionCache::Loan loan = has_large_value ? copy_.collections.note_read(job.run) : CollectionCache::Loan();
-  const std::error_code error = job.run.run(
+  if (job.shortage.exists && job.run.has_read_too_much()) return Errc::out_of_memory;
+  return std::nullopt;
+}
+
+/// Runs the steps on the entries that were read. Nothing is stored yet.
+inline void Transactions::compute(TransactionJob& job, Computed& computed) {
+  if (job.shortage.exists) computed.check.emplace(job.shortage, job.run);
+  if (job.run.read_bytes() + job.base_bytes >= base::kLeastPatchedBytes) {
+    computed.bases = take_bases(job);
+    computed.loan = copy_.collections.note_read(job.run);
+  }
+  computed.outcome.error = job.run.run(
       upper_bound_ms(job.time.cluster), copy_.options.max_value_bytes,
       [&] { return copy_.clock.next(job.time.wall_ms); }, &copy_.erases);
-  if (loan) CollectionCache::store_value(job.run);
+  if (computed.loan) CollectionCache::store_value(job.run);
   // The index is as good as before if nothing has changed.
-  if (loan && !job.run.keys().front().is_changed) copy_.collections.take_back(std::exchange(loan, nullptr), job.run);
-  TransactionOutcome outcome{error, std::move(job.run.result())};
-  const std::span<const StorageChange> changes = error ? std::span<const StorageChange>() : job.run.changes();
-  std::size_t changed_bytes = 0;
-  for (const StorageChange& change : changes) {
-    changed_bytes += change.value.size();
+  if (computed.loan && !job.run.keys().front().is_changed)
+    copy_.collections.take_back(std::exchange(computed.loan, nullptr), job.run);
+  computed.outcome.result = std::move(job.run.result());
+  if (!computed.outcome.error) computed.changes = job.run.changes();
+}
+
+inline void Transactions::count_bytes(const TransactionJob& job, Computed& computed, ReplicaActions& effects) const {
+  for (const StorageChange& change : computed.changes) {
+    computed.changed_bytes += change.value.size();
     copy_.options.note_value(change.key, change.value);
   }
-  outcome.result.touched_bytes = job.run.read_bytes() + changed_bytes;
+  TransactionResult& result = computed.outcome.result;
+  result.touched_bytes = job.run.read_bytes() + computed.changed_bytes;
   // A cached collection gives its answer without a read.
-  if (outcome.result.touched_bytes == 0) outcome.result.touched_bytes = base::value_bytes_in(outcome.result);
-  effects.touched_bytes += outcome.result.touched_bytes;
-  if (copy_.storage.must_refuse(changed_bytes)) return TransactionOutcome{.error = Errc::overloaded};
+  if (result.touched_bytes == 0) result.touched_bytes = base::value_bytes_in(result);
+  effects.touched_bytes += result.touched_bytes;
+}
+
+inline Transactions::Refusal Transactions::check_limits(TransactionJob& job, Computed& computed) const {
+  if (copy_.storage.must_refuse(computed.changed_bytes)) return Errc::overloaded;
   // A change of one key is not counted: it keeps one value, as the reply to a read does.
-  TransactionMemory::Reservation memory;
-  if (!error && (job.uses_ledger() || changes.size() > 1)) {
-    if (const std::error_code refusal = reserve_for_changes(job, outcome.result, changed_bytes, memory))
-      return TransactionOutcome{.error = refusal};
-  }
-  if (job.commit && !error) {
-    job.commit->part.add_result(std::move(outcome.result), job.commit->whole);
-    outcome.result = std::move(job.commit->whole);
-    if (base::value_bytes_in(outcome.result) > kMaxTotalTransactionBytes)
-      return TransactionOutcome{.error = Errc::too_large};
-  }
-  if (changes.empty() && (error || !job.uses_ledger())) return answer_unchanged(job, std::move(outcome), handler);
-  if (check && !check->admits(job.run, upper_bound_ms(job.time.cluster)))
+  if (computed.outcome.error || (!job.uses_ledger() && computed.changes.size() <= 1)) return std::nullopt;
+  return reserve_for_changes(job, computed);
+}
+
+/// For a commit this also adds the results of the participants.
+[[gnu::noinline]] Transactions::Refusal Transactions::reserve_for_changes(TransactionJob& job,
+                                                                          Computed& computed) const {
+  TransactionResult& result = computed.outcome.result;
+  const std::size_t bytes = job.uses_ledger() ? base::counted_bytes(job.run.steps(), result) : computed.changed_bytes;
+  if (job.commit && job.commit->counted_bytes + bytes > base::kMaxTotalTouchedBytes) return Errc::too_large;
+  auto reserved = reserve(job, bytes);
+  if (!reserved) return reserved.error();
+  computed.memory = *std::move(reserved);
+  if (!job.commit) return std::nullopt;
+  job.commit->part.add_result(std::move(result), job.commit->whole);
+  result = std::move(job.commit->whole);
+  if (base::value_bytes_in(result) > kMaxTotalTransactionBytes) return Errc::too_large;
+  return std::nullopt;
+}
+
+inline std::optional<TransactionOutcome> Transactions::store_and_answer(TransactionJob& job, Computed& computed,
+                                                                        TransactionHandler& handler,
+                                                                        ReplicaActions& effects) {
+  if (computed.check && !computed.check->admits(job.run, upper_bound_ms(job.time.cluster)))
     return TransactionOutcome{.error = Errc::out_of_memory};
   sequencer_.set_time(job.time.cluster);
+  TransactionOutcome& outcome = computed.outcome;
   const wire::EncodedMessage record([&](auto& out) {
     if (job.attempt.id == 0) return;
     job.is_write ? put_record<request::Write>(out, job.attempt.id, as_write_result(outcome.result))
                  : put_record<request::Transact>(out, job.attempt.id, outcome.result);
   });
-  const auto written = store(job, changes, bases, record.bytes(), effects);
+  const auto written = store(job, computed.changes, computed.bases, record.bytes(), effects);
   if (written && written->error) {
     const bool is_intent_too_large = job.prepares && written->error == Errc::too_large;
     return TransactionOutcome{.error = is_intent_too_large ? Errc::too_large : Errc::not_applied};
   }
-  if (Intent* const intent = job.prepares ? ledger_.intents().find(*job.prepares) : nullptr)
-    intent->memory = std::move(memory);
-  if (loan && !job.prepares) copy_.collections.take_back(std::exchange(loan, nullptr), job.run);
-  for (const base::TransactionRun::KeyState& state : job.run.keys()) {
-    if (state.is_changed && !job.prepares) sequencer_.note_written(state.key, state.version_before, effects);
-  }
+  note_stored(job, computed, effects);
   if (!sequencer_.may_answer()) return TransactionOutcome{.error = Errc::outcome_unknown};
-  if (written && !sequencer_.pending().contains(copy_.history.seq())) return outcome;
-  if (memory) handler = with_reservation(std::move(memory), std::move(handler));
+  if (written && !sequencer_.pending().contains(copy_.history.seq())) return std::move(outcome);
+  if (computed.memory) handler = with_reservation(std::move(computed.memory), std::move(handler));
   sequencer_.pending().hold(copy_.history.seq(), ReplicaActions::Transaction{std::move(handler), std::move(outcome),
                                                                              true, job.time.cluster.at});
   if (!written) sequencer_.await_change(job.scope());
   return std::nullopt;
+}
+
+/// A prepare has changed no entry yet, and its intent keeps the memory.
+inline void Transactions::note_stored(const TransactionJob& job, Computed& computed, ReplicaActions& effects) {
+  if (job.prepares) {
+    if (Intent* const intent = ledger_.intents().find(*job.prepares)) intent->memory = std::move(computed.memory);
+    return;
+  }
+  if (computed.loan) copy_.collections.take_back(std::exchange(computed.loan, nullptr), job.run);
+  for (const base::TransactionRun::KeyState& state : job.run.keys()) {
+    if (state.is_changed) sequencer_.note_written(state.key, state.version_before, effects);
+  }
 }
 
 inline std::optional<StorageWriteResult> Transactions::store(TransactionJob& job,

@@ -96,6 +96,9 @@ class Transactions {
   bool end_expired(const OperationTime& time, std::size_t most, ReplicaActions& effects);
 
  private:
+  struct Computed;
+  using Refusal = std::optional<std::error_code>;
+
   std::optional<TransactionOutcome> start(TransactionJob& job, TransactionHandler& handler, ReplicaActions& effects);
   std::optional<TransactionOutcome> read_entries(TransactionJob& job, TransactionHandler& handler,
                                                  ReplicaActions& effects);
@@ -104,8 +107,14 @@ class Transactions {
   std::optional<TransactionOutcome> run_steps(TransactionJob& job, TransactionHandler& handler,
                                               ReplicaActions& effects);
   std::expected<TransactionMemory::Reservation, Errc> reserve(const TransactionJob& job, std::size_t bytes) const;
-  std::error_code reserve_for_changes(const TransactionJob& job, const TransactionResult& result,
-                                      std::size_t changed_bytes, TransactionMemory::Reservation& memory) const;
+  Refusal begin_run(const TransactionJob& job);
+  void compute(TransactionJob& job, Computed& computed);
+  void count_bytes(const TransactionJob& job, Computed& computed, ReplicaActions& effects) const;
+  Refusal check_limits(TransactionJob& job, Computed& computed) const;
+  Refusal reserve_for_changes(TransactionJob& job, Computed& computed) const;
+  std::optional<TransactionOutcome> store_and_answer(TransactionJob& job, Computed& computed,
+                                                     TransactionHandler& handler, ReplicaActions& effects);
+  void note_stored(const TransactionJob& job, Computed& computed, ReplicaActions& effects);
   bool makes_patches(const TransactionJob& job) const { return job.prepares || sequencer_.sends_patches(); }
   bool needs_value(TransactionJob& job) const;
   std::vector<PatchBase> take_bases(TransactionJob& job) const;
