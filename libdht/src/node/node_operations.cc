@@ -1,4 +1,4 @@
-// Node::Impl: the operations of clients, and the timer for their deadlines.
+// Node::Impl: the operations of clients.
 
 #include <algorithm>
 #include <utility>
@@ -11,13 +11,9 @@
 #include "node/node_impl.h"
 #include "node/takeover_wait.h"
 #include "node/transactions/snapshot_read.h"
-#include "table/blocking_call.h"
 
 namespace dht {
 namespace {
-
-/// The time between two runs of `evict`, while members must evict.
-constexpr Duration kEvictionInterval = std::chrono::milliseconds(10);
 
 /// Until the protocol version is raised, a node refuses what release 0.7.0 does.
 std::error_code check_placement(std::span<const TransactionStep> steps, bool is_cross_partition, bool is_raised) {
@@ -163,96 +159,6 @@ void Node::Impl::hold(ClusterId cluster, request::Hold request, node::PartitionH
 void Node::Impl::cancel(OperationId id) {
   const base::HandlerScope scope;
   if (auto operation = operations_.take(id)) operation->fail(operation->given_up(Errc::cancelled));
-}
-
-void Node::Impl::run_housekeeping() {
-  const Instant now = strand_.now();
-  for (const node::OperationPtr& operation : operations_.take_expired(now)) {
-    if (operation->is_forwarded_write() && operation->counts_as_doubt()) ++metrics_.writes_in_doubt.unknown;
-    operation->fail(operation->given_up(Errc::not_applied));
-  }
-  const SessionPtr session = current();
-  if (joining_) joining_->retry();
-  if (!has_cluster() && !joining_) checked_.check_waiting_node(session->cluster());
-  if (former_) {
-    former_->retry();
-    const auto is_former = [this](const node::Operation& one) { return one.in_cluster == former_->cluster(); };
-    if (!needs_former_ && !operations_.has(is_former)) forget_former();
-  }
-  hot_keys_.run(now);
-  broker_->run();
-  scrubber_.run();
-  const Instant wake_at = session->tick(now);
-  // Set the flag before looking for work. A thread that adds work later finds the flag set and wakes this function.
-  housekeeping_sleeps_ = true;
-  const bool is_busy = operations_.size() > 0 || joining_ || former_ || session->has_put_off() || broker_->needs_run();
-  if (is_busy) housekeeping_sleeps_ = false;
-  // The leader tells a new map at once only to members.
-  if (is_busy && broker_->has_departed()) membership_->report_within(node::kHouseInterval);
-  const Duration pause = std::min(wake_at - strand_.now(), is_busy ? node::kHouseInterval : Duration::max());
-  housekeeping_due_ = now + std::min<Duration>(pause, kLongestTime);
-  house_timer_ = strand_.call_later(pause, [this] { run_housekeeping(); });
-}
-
-void Node::Impl::wake_housekeeping() {
-  if (!housekeeping_sleeps_ || !housekeeping_sleeps_.exchange(false)) return;
-  housekeeping_due_ = std::min(housekeeping_due_.load(), strand_.now());
-  strand_.post([this] { run_housekeeping(); });
-}
-
-bool Node::Impl::is_stalled() const {
-  return housekeeping_due_.load() < strand_.now() - base::BlockingCall::kGrace / 2;
-}
-
-void Node::Impl::on_view(const MembershipView& view) {
-  view_.disk_allowance = view.disk_allowance;
-  view_.stops.draining = view.draining;
-  view_.excluded.clear();
-  for (const Symptom& symptom : view.symptoms) {
-    if (symptom.kind == Symptom::Kind::excluded) view_.excluded.insert(symptom.node);
-  }
-  is_excluded_ = view_.excluded.contains(id_);
-  if (view.is_misplaced) standing_.set_holding(view.holds_requests);
-  if (view.is_misplaced != standing_.is_misplaced()) {
-    standing_.set_misplaced(view.is_misplaced);
-    end_listening_if_due();
-    placement_.wake();
-  }
-  update_broker();
-  // Until the repair, no failover brings these keys into the reach of an excluded member.
-  std::set<NodeId> cut_off;
-  for (const Symptom& symptom : view.symptoms) {
-    if (is_excluded_ && symptom.is_of_link() && symptom.involves(id_))
-      cut_off.insert(symptom.node == id_ ? symptom.peer : symptom.node);
-  }
-  current()->forwarder().set_cut_off_peers(cut_off);
-  const std::uint64_t pace = node::write_bytes_per_s(std::max(view.write_pressure, parts_.storage->write_pressure()));
-  admission_.pace_writes(pace);
-  copies_.set_pace(pace);
-  current()->suspects().on_view(view);
-  scrubber_.on_view(view);
-  memory_.set_view(view, map()->nodes.size());
-  if (!memory_.parts_of_members().empty()) wake_eviction();
-}
-
-void Node::Impl::wake_read_grants() {
-  strand_.post([this] { run_read_grants(); });
-}
-
-void Node::Impl::run_read_grants() {
-  const std::optional<Instant> next = current()->read_grants().run(strand_.now());
-  const auto wait = [&] { return std::max(*next - strand_.now(), Duration{0}); };
-  read_grants_timer_ = next ? strand_.call_later(wait(), [this] { run_read_grants(); }) : nullptr;
-}
-
-void Node::Impl::wake_eviction() {
-  if (is_evicting_ || is_evicting_.exchange(true)) return;
-  strand_.post([this] { evict(); });
-}
-
-void Node::Impl::evict() {
-  is_evicting_ = current()->evictor().evict(strand_.now());
-  if (is_evicting_) eviction_timer_ = strand_.call_later(kEvictionInterval, [this] { evict(); });
 }
 
 }  // namespace dht

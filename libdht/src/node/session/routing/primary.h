@@ -8,6 +8,7 @@
 #include <span>
 #include <string_view>
 #include <type_traits>
+#include <utility>
 
 #include "node/runtime/memory_limit.h"
 #include "node/session/routing/transaction_host.h"
@@ -132,7 +133,19 @@ class Primary {
   /// A request that waits for the storage stays in the replica beyond its deadline, for as long as a disk hangs. So its
   /// handler gets a reservation, which ends with the handler. Returns false if there is no memory left for that.
   template <typename Handler>
-  bool reserve_for_wait(std::size_t bytes, Handler& handler);
+  bool reserve_for_wait(std::size_t bytes, Handler& handler) {
+    constexpr std::size_t kBytesOfWait = 512;  // about what a request takes beside its keys and values
+    RequestMemory::Reservation memory = parts_.waiting_memory.take(kBytesOfWait + bytes);
+    if (!memory) return false;
+    handler = [memory = std::move(memory), inner = std::move(handler)](std::error_code error, auto result) mutable {
+      inner(error, std::move(result));
+    };
+    return true;
+  }
+  template <typename Handler>
+  static replica::DoneHandler without_result(Handler handler) {
+    return [handler = std::move(handler)](std::error_code error) mutable { handler(error, {}); };
+  }
   /// True if this node and the backups have memory for a client's write.
   bool has_room(std::uint64_t added_bytes) const;
   /// `rewrites` is true if the write stores entries again, even if it adds nothing.
@@ -140,6 +153,7 @@ class Primary {
   /// Returns `write()`, and sets `ReplicaActions::grown_bytes`. `added_bytes` ignores the entries that are replaced.
   template <typename Write>
   auto measure_growth(std::uint64_t added_bytes, Write write);
+  // In primary_listing.cc.
   void count_in_page(PageHandler handler);
   std::uint32_t count_at_once();
   /// `read` has the entries from `request.from` up to `read.next`, where the scan begins.
