@@ -11,7 +11,7 @@
 #include <dht/mirror.h>
 
 #include "base/handler_scope.h"
-#include "coordination/change_request.h"
+#include "coordination/cancellable_query.h"
 #include "coordination/watch_state.h"
 #include "net/thread_scheduler.h"
 
@@ -321,7 +321,7 @@ class Mirror::Impl final : public base::TableUser, public std::enable_shared_fro
   /// Guards the members below, and is held while a handler runs. Recursive, because a table may answer inside the call.
   std::recursive_mutex mutex_;
   std::optional<client::WatchState> watch_{std::in_place, watch_options_, clock_};
-  client::ChangeRequest request_;
+  client::CancellableQuery request_;
   std::shared_ptr<ChangeHandler> on_change_;
   std::vector<SyncHandler> syncs_;       ///< wait for the next `synced`
   std::vector<SyncHandler> next_syncs_;  ///< came after the watch was told to catch up

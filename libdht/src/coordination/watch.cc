@@ -4,7 +4,7 @@
 #include <dht/watch.h>
 
 #include "base/handler_scope.h"
-#include "coordination/change_request.h"
+#include "coordination/cancellable_query.h"
 #include "coordination/watch_state.h"
 #include "table/table_user.h"
 
@@ -59,7 +59,7 @@ class Watch::Impl final : public base::TableUser, public std::enable_shared_from
   }
 
   client::WatchState state_;
-  client::ChangeRequest request_;
+  client::CancellableQuery request_;
   std::vector<WatchEvent> events_;
   std::size_t taken_ = 0;
   std::string refusal_;

@@ -13,7 +13,7 @@
 #include <dht/error.h>
 
 #include "access/account.h"
-#include "coordination/change_request.h"
+#include "coordination/cancellable_query.h"
 #include "coordination/watch_state.h"
 #include "listener/protocol.h"
 #include "pubsub/subscriber_table.h"
@@ -47,7 +47,7 @@ class KeyspaceWatch final : public std::enable_shared_from_this<KeyspaceWatch> {
   listener::SessionHost& host_;
   const KeyRange range_;
   dht::client::WatchState state_;
-  dht::client::ChangeRequest request_;
+  dht::client::CancellableQuery request_;
   dht::pubsub::SubscriberTable topics_;
   Handlers handlers_;
   bool is_synced_ = false;

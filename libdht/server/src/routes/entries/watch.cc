@@ -7,7 +7,7 @@
 
 #include <dht/export_format.h>
 
-#include "coordination/change_request.h"
+#include "coordination/cancellable_query.h"
 #include "coordination/watch_state.h"
 #include "http/text.h"
 #include "routes/entries/entry_json.h"
@@ -64,7 +64,7 @@ class WatchSource final : public http::BodySource {
   bool is_endless() const noexcept override { return true; }
   void cancel() override { request_.cancel(); }
   /// A copy cancels the same queries.
-  dht::client::ChangeRequest request() const { return request_; }
+  dht::client::CancellableQuery request() const { return request_; }
 
  private:
   http::BodyPiece take(std::error_code error, dht::ChangePage page) {
@@ -112,7 +112,7 @@ class WatchSource final : public http::BodySource {
   const bool is_resumed_;
   const bool had_left_ = admin_.has_left();
   dht::client::WatchState watch_;
-  dht::client::ChangeRequest request_;
+  dht::client::CancellableQuery request_;
   std::vector<dht::WatchEvent> events_;
   bool has_begun_ = false;
 };

@@ -1,4 +1,4 @@
-// ChangeRequest: sends the queries of one watch to its table, one at a time. Another thread can cancel them at any
+// CancellableQuery: sends the queries of one watch to its table, one at a time. Another thread can cancel them at any
 // moment, also before the id of the operation is known.
 //
 // Thread rule: `cancel` from any thread; the other methods from one thread at a time.
@@ -15,9 +15,9 @@
 
 namespace dht::client {
 
-class ChangeRequest {
+class CancellableQuery {
  public:
-  explicit ChangeRequest(Table& table) : table_(&table) {}
+  explicit CancellableQuery(Table& table) : table_(&table) {}
 
   /// The handler may destroy this object.
   void send(const ChangeQuery& query, ChangePageHandler handler) {
