@@ -192,7 +192,6 @@ void print_copies_in_memory(const ClusterStatus& status) {
 void print_protocol(const ClusterStatus& status) {
   print_paragraph(fmt::format("The cluster uses protocol version {}.", status.json().at("protocol").get<int>()));
   if (const std::string raise = status.describe_protocol_raise(); !raise.empty()) print_wrapped(raise);
-  if (status.json().contains("not_atomic")) print_wrapped(status.json().value("not_atomic", ""));
 }
 
 void print_advice(const ClusterStatus& status) {

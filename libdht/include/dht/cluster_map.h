@@ -177,12 +177,8 @@ struct ClusterMap {
   bool is_voter(NodeId id) const noexcept;
   /// True if the node is in the map and has durable storage.
   bool is_durable(NodeId id) const noexcept;
+  /// If false, a member of release 0.8.0 refuses such transactions with Errc::different_slots. Other members take them.
   bool has_cross_partition_transactions() const noexcept { return least_protocol >= kTransactionsProtocol; }
-  /// The version to which the leader raises `least_protocol` when nobody asks for a raise. It skips no step, because a
-  /// leader of an older release counts its day towards the lower one, and the next leader goes on with that count.
-  std::uint16_t next_protocol() const noexcept {
-    return has_cross_partition_transactions() ? kNewestProtocol : kTransactionsProtocol;
-  }
   /// Returns the cluster's first id. Nodes store entries under this id, because a forced recovery does not change it.
   ClusterId table() const noexcept { return former.empty() ? cluster : former.front(); }
   /// True if `id` is the cluster's present id or an earlier one.

@@ -89,7 +89,7 @@ class Database {
   void malformed_entry();
   /// Like `parse_entry_value`, but reports a failure: kBrokenEntry to `damage()`, any other to `failure()`.
   std::optional<EntryValueView> parse_entry(std::string_view bytes);
-  /// Call this when the directory has kPatchesFormat.
+  /// Call this when the directory has kFormat, because an older release cannot read a patch.
   void allow_patches() noexcept { allows_patches_ = true; }
   /// False after damage, because the base of a patch could be unreadable.
   bool takes_patches() const noexcept { return allows_patches_ && !damage_.is_found(); }

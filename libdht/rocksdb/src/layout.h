@@ -27,10 +27,8 @@ namespace dht::rocks {
 /// Formats 4 to 8 have one layout, to which 7 adds patches. Every later release must open each of them, unchanged or by
 /// a tested migration.
 inline constexpr std::uint32_t kOldestFormat = 4;
-/// The newest format that release 0.7.0 opens. A storage writes at least this one.
-inline constexpr std::uint32_t kFormat = 6;
-/// For a cluster with kTransactionsProtocol. The newest format that release 0.8.0 opens.
-inline constexpr std::uint32_t kPatchesFormat = 7;
+/// The newest format that release 0.8.0 opens. A storage writes at least this one.
+inline constexpr std::uint32_t kFormat = 7;
 /// For a cluster with kAutomaticMinimumProtocol. Release 0.8.0 would drop a field of its map, and store the rest.
 inline constexpr std::uint32_t kNewestFormat = 8;
 

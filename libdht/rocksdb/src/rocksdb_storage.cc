@@ -190,11 +190,8 @@ void RocksdbStorage::divide_cache() {
 
 std::error_code RocksdbStorage::raise_format_for(std::uint16_t protocol) {
   try {
-    std::uint32_t needed = kFormat;
-    if (protocol >= kTransactionsProtocol) needed = kPatchesFormat;
-    if (protocol >= kAutomaticMinimumProtocol) needed = kNewestFormat;
-    const std::uint32_t format = raise_format_of(directory_, needed);
-    if (format >= kPatchesFormat) database_.allow_patches();
+    raise_format_of(directory_, protocol >= kAutomaticMinimumProtocol ? kNewestFormat : kFormat);
+    database_.allow_patches();
   } catch (const OpenError& error) {
     return error.code();
   }

@@ -48,7 +48,7 @@ class RocksdbStorage final : public Storage, public base::KeptAfterFork<RocksdbS
   std::uint64_t cache_bytes() const noexcept override { return cache_bytes_; }
   std::uint32_t write_pressure() const noexcept override { return write_pressure_; }
   void on_failure(Function<void(std::string)> handler) override;
-  std::error_code raise_format() override { return raise_format_for(kCopiesProtocol); }
+  std::error_code raise_format() override { return raise_format_for(kTransactionsProtocol); }
   std::error_code raise_format_for(std::uint16_t protocol) override;
   bool syncs_answers() const noexcept override { return database_.syncs_answers(); }
   std::uint64_t free_disk_bytes() const noexcept override { return meter_.room_bytes(); }

@@ -48,9 +48,8 @@ class ErrorCategory final : public std::error_category {
       case Errc::unchanged:
         return "the entry did not change while the request waited";
       case Errc::different_slots:
-        return "the keys are in different hash slots or partitions, and the cluster still uses the protocol of release "
-               "0.7.0; nothing was changed, upgrade all members and run 'dht raise-protocol' or call "
-               "Node::raise_protocol";
+        return "the keys are in different partitions, and a member of release 0.8.0 takes that only with protocol "
+               "version 6; nothing was changed, upgrade all members or run 'dht raise-protocol' at that member";
       case Errc::not_an_integer:
         return "the value is not a decimal integer of 64 bits; nothing was changed";
       case Errc::out_of_range:

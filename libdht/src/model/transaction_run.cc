@@ -112,7 +112,7 @@ std::error_code check_steps(std::span<const TransactionStep> steps, std::size_t 
       return Errc::too_large;
     size.add(step);
   }
-  return size.is_too_large() && size.bytes() > kMaxTotalTransactionBytes ? Errc::too_large : std::error_code();
+  return size.exceeds_total() ? Errc::too_large : std::error_code();
 }
 
 std::optional<std::chrono::milliseconds> ttl_at(std::uint64_t now_ms, std::uint64_t expires_at_ms) noexcept {

@@ -90,6 +90,8 @@ class TransactionSize {
   }
   std::size_t bytes() const noexcept { return largest_ + others_; }
   bool is_too_large() const noexcept { return others_ > kMaxTransactionBytes; }
+  /// True if the entries are too large even for a transaction over several partitions.
+  bool exceeds_total() const noexcept { return is_too_large() && bytes() > kMaxTotalTransactionBytes; }
 
  private:
   std::size_t largest_ = 0;

@@ -11,7 +11,6 @@ namespace {
 
 /// This node's own partitions answer inside the call, so other work gets a turn after this many.
 constexpr int kQuestionsOfTask = 16;
-constexpr std::uint16_t kCountProtocol = 6;
 
 }  // namespace
 
@@ -33,7 +32,7 @@ void ListCall::begin() {
     const base::Lock lock(mutex_);
     if (listing_.counts_all()) counted = listing_.partitions();
   }
-  if (!counted || only_own_ || session_->map()->least_protocol < kCountProtocol) return go_on();
+  if (!counted || only_own_) return go_on();
   // A node that does not answer must leave time for the questions to each partition.
   const Instant now = parts_.strand.now();
   count_partitions(session_, parts_.operations, counted->first, counted->second, now + (late_at_ - now) / 2,

@@ -13,20 +13,6 @@
 #include "node/transactions/snapshot_read.h"
 
 namespace dht {
-namespace {
-
-/// Until the protocol version is raised, a node refuses what release 0.7.0 does.
-std::error_code check_placement(std::span<const TransactionStep> steps, bool is_cross_partition, bool is_raised) {
-  if (is_raised && is_cross_partition) return {};
-  if (!base::fits_one_partition(steps)) return Errc::too_large;
-  if (is_raised) return {};
-  const auto is_in_slot = [slot = hash_slot(steps.front().key)](const TransactionStep& step) {
-    return hash_slot(step.key) == slot;
-  };
-  return is_cross_partition || !std::ranges::all_of(steps, is_in_slot) ? Errc::different_slots : std::error_code();
-}
-
-}  // namespace
 
 // Each check returns the reason to refuse a new request, or no error.
 
@@ -72,7 +58,7 @@ OperationId Node::Impl::transact(std::span<const TransactionStep> steps, const T
   const node::PartitionTable& table = session->table();
   std::error_code error = check_steps(steps);
   const bool is_cross_partition = !error && !table.share_partition(steps);
-  if (!error && steps.size() > 1) error = check_placement(steps, is_cross_partition, table.allows_cross_partition());
+  if (!error && !is_cross_partition && steps.size() > 1 && !base::fits_one_partition(steps)) error = Errc::too_large;
   error = check_node(error, scope);
   if (!error && is_cross_partition) {
     if (base::only_reads(steps))

@@ -34,8 +34,6 @@ class ReplicaRunner {
   virtual void reenter(PartitionId partition, Step step) = 0;
   /// See `Transport::is_congested`. Called under the replica's lock.
   virtual bool has_congested_backup(PartitionId /*partition*/) { return false; }
-  /// True if the follower speaks protocol 6. Called under the replica's lock.
-  virtual bool takes_patches(NodeId /*follower*/) { return false; }
   /// False if a learner must end its incomplete copy instead of storing the changes. Called under the replica's lock.
   virtual bool admits_to_copy(const PartitionCopy& /*copy*/, const wire::Changes& /*changes*/) { return true; }
 

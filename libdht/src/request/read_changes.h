@@ -18,7 +18,7 @@ struct ReadChanges {
   Facts facts() const { return {Effect::reads, Label::watch, query.prefix, true}; }
 
   void put(auto& out) const {
-    constexpr bool kMayRaiseProtocol = true;  // only a server of release 0.7.0 reads it
+    constexpr bool kMayRaiseProtocol = true;  // a server of release 0.8.0 expects this byte
     for (const bool flag : {query.with_values, query.catches_up, kMayRaiseProtocol})
       out.put(static_cast<std::uint8_t>(flag));
     out.put(to_wire_ms(query.wait));

@@ -11,7 +11,7 @@
 namespace dht::wire {
 namespace {
 
-/// Precedes the terms. Without it, a client of release 0.7.0 does not ask for the outcomes of its writes.
+/// Precedes the terms. A client of release 0.8.0 rejects a reply without it.
 constexpr std::uint16_t kTermsMark = 5;
 
 constexpr std::size_t kLeastRoutedMemberBytes = 14;

@@ -131,7 +131,7 @@ static void visit_fields(FieldVisitor visit, Call& call) {
 }
 
 static void visit_fields(FieldVisitor visit, Answer& answer) {
-  // Never use 7, 8, 34 and 53 again.
+  // Never use 7, 8, 30, 34 and 53 again.
   visit({
       {1, answer.id, kAlways},
       {2, answer.error, NonZeroErrc{}},
@@ -160,7 +160,6 @@ static void visit_fields(FieldVisitor visit, Answer& answer) {
       {20, answer.hello.has_entries},
       {21, answer.cluster_time_ns},
       {29, answer.hello.is_padded, Padding{}},
-      {30, answer.heartbeat.checks_process},
       {31, answer.heartbeat.symptoms, KnownKinds{}},
       {32, answer.heartbeat.sync_median_ms, CappedMs{}},
       {35, answer.heartbeat.expiring_elsewhere},

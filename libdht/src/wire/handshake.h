@@ -22,9 +22,9 @@
 
 namespace dht::wire {
 
-/// The newest version of the wire format, and the oldest that a node speaks: that of release 0.7.0.
+/// The newest version of the wire format, and the oldest that a node speaks: that of release 0.8.0.
 inline constexpr std::uint16_t kProtocolVersion = kNewestProtocol;
-inline constexpr std::uint16_t kMinProtocolVersion = 5;
+inline constexpr std::uint16_t kMinProtocolVersion = kTransactionsProtocol;
 
 inline constexpr std::uint16_t kHelloType = kFirstTransportType + 1;
 inline constexpr std::uint16_t kHelloReplyType = kFirstTransportType + 2;

@@ -29,8 +29,6 @@ struct HeartbeatAnswer {
   NodeNumbers member_claims{};          ///< the counts that the caller must store; see RollbackDetector
   std::uint64_t entries_elsewhere = 0;  ///< the number of entries of all members except the caller
   std::optional<LeaseGrant> grant{};
-  /// Always true. Without it, a durable node of release 0.7.0 discards the leases of some answers.
-  bool checks_process = false;
   std::vector<Symptom> symptoms{};                  ///< of all members
   std::uint64_t sync_median_ms = 0;                 ///< the median of the members' `NodeReport::sync_recent_ms`
   std::uint32_t write_pressure = 0;                 ///< see MembershipView

@@ -15,7 +15,7 @@ std::uint64_t primaries_digest(const ClusterMap& map) {
 
 std::uint64_t list_digest(const ClusterMap& map) {
   const std::uint64_t digest = base::SeededHash(primaries_digest(map))(map.settings.partitioner);
-  // In the digest, because release 0.7.0 compares nothing else.
+  // In the digest, because peers of release 0.8.0 compare it.
   return map.has_cross_partition_transactions() ? digest ^ map.least_protocol : digest;
 }
 

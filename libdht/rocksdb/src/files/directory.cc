@@ -243,10 +243,8 @@ void remove_staged_files(const std::string& directory) {
   }
 }
 
-std::uint32_t raise_format_of(const std::string& directory, std::uint32_t format) {
-  const std::uint32_t present = read_format(directory).value_or(0);
-  if (present < format) write_format(directory, format);
-  return std::max(present, format);
+void raise_format_of(const std::string& directory, std::uint32_t format) {
+  if (read_format(directory).value_or(0) < format) write_format(directory, format);
 }
 
 DirectoryState prepare_directory(const std::string& directory) {

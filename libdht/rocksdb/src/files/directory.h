@@ -24,8 +24,8 @@ DirectoryState prepare_directory(const std::string& directory);
 /// The files that belong to one database. That excludes the format, the reserve, and files of other programs.
 std::vector<std::filesystem::path> data_files_in(const std::string& directory, std::error_code& error);
 
-/// Gives a prepared directory at least this format, and returns the format that it then has. Throws OpenError.
-std::uint32_t raise_format_of(const std::string& directory, std::uint32_t format);
+/// Gives a prepared directory at least this format. Throws OpenError.
+void raise_format_of(const std::string& directory, std::uint32_t format);
 
 /// For files of one line, which damage may have made huge.
 inline constexpr std::size_t kLongestLineBytes = 1024;

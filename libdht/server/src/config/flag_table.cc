@@ -185,7 +185,7 @@ void FlagTable::add_cluster() {
   app_.add_flag("--keep-protocol", options_.keep_protocol,
                 "Keep the way back to the previous release: while this node is a member,\n"
                 "the cluster does not raise its protocol version, neither on request\n"
-                "nor a day after an upgrade. A new cluster begins with version 4");
+                "nor a day after an upgrade. A new cluster begins with version 6");
   add_seconds("--stop-timeout", options_.stop_timeout,
               "Time limit for the hand-over after SIGTERM (default: none while it makes\n"
               "progress, and 60 s without progress)")

@@ -37,12 +37,10 @@ class WriteQueue {
 
   explicit WriteQueue(dht::base::Flow& flow) noexcept : flow_(flow) {}
 
-  /// Call this before each write to an entry. Returns false if the write must go to `add`, and not to the table. No
-  /// write waits while the cluster has no transactions over several partitions.
-  bool try_begin(const ClusterAdmin& admin) {
+  /// Call this before each write to an entry. Returns false if the write must go to `add`, and not to the table.
+  bool try_begin() noexcept {
     flow_.is_write_ordered = false;
-    if (!waiting_.empty()) return false;
-    return awaited_ == kNone || !admin.map()->has_cross_partition_transactions();
+    return waiting_.empty() && awaited_ == kNone;
   }
   void add(Write write) { waiting_.push_back(std::move(write)); }
 

@@ -174,8 +174,8 @@ class NativeSession final : public listener::ProtocolSession, public dht::client
                                             2 * parts_.limits.max_value_bytes + dht::kMaxTransactionBytes +
                                             dht::kMaxTransactionSteps * kStepOverheadBytes;
     if (frame.frame_bytes <= one_partition_bytes) return true;
-    if (dht::wire::MessageType{frame.type} != dht::wire::MessageType::transact) return false;
-    return frame.frame_bytes <= kLargestTransactionFrame && parts_.admin.map()->has_cross_partition_transactions();
+    return dht::wire::MessageType{frame.type} == dht::wire::MessageType::transact &&
+           frame.frame_bytes <= kLargestTransactionFrame;
   }
 
   /// Returns false if `input` does not begin with a whole frame.

@@ -75,9 +75,8 @@ http::HttpFailure describe_table_error(std::error_code error, const ClusterAdmin
   }
   if (error == dht::Errc::different_slots) {
     return {400, "different_slots",
-            "Nothing was changed: the keys are in different hash slots or partitions, and the cluster still uses the "
-            "protocol of release 0.7.0. Upgrade all members, and run 'dht raise-protocol'. Until then, give all keys "
-            "of a transaction the same tag in braces, such as {cart7}items and {cart7}total."};
+            "Nothing was changed: the keys are in different partitions, and a member of release 0.8.0 takes that only "
+            "with protocol version 6. Upgrade all members, or run 'dht raise-protocol' at that member."};
   }
   if (error == dht::Errc::invalid_argument) {
     return {400, "invalid_argument",

@@ -22,7 +22,7 @@ struct ProtocolObstacles {
   bool is_empty() const noexcept { return old.empty() && keeping.empty() && down.empty() && !lacks_reports; }
 };
 
-ProtocolObstacles find_protocol_obstacles(std::uint16_t version, const LeaderContext& context) {
+ProtocolObstacles find_protocol_obstacles(const LeaderContext& context) {
   // A node that waits to be admitted is not in the map yet, and may be older.
   ProtocolObstacles found{.lacks_reports = !context.waiting.nodes(wire::CallKind::join).empty()};
   for (const NodeRecord& node : context.map->nodes) {
@@ -31,7 +31,7 @@ ProtocolObstacles find_protocol_obstacles(std::uint16_t version, const LeaderCon
       found.down.push_back(node.name);
     } else if (member.protocol == 0) {
       found.lacks_reports = true;
-    } else if (member.protocol < version) {
+    } else if (member.protocol < kNewestProtocol) {
       found.old.push_back(node.name);
     } else if (member.keeps_protocol) {
       found.keeping.push_back(node.name);
@@ -40,12 +40,12 @@ ProtocolObstacles find_protocol_obstacles(std::uint16_t version, const LeaderCon
   return found;
 }
 
-wire::Answer refusal_for(std::uint16_t version, const ProtocolObstacles& obstacles) {
+wire::Answer refusal_for(const ProtocolObstacles& obstacles) {
   if (obstacles.lacks_reports)
     return refusal_for_now(Errc::not_applied, "a member has not told its protocol version yet");
   return refusal(Errc::incompatible,
-                 fmt::format("Nothing was changed: not all members are ready for protocol version {}.{}{}{}", version,
-                             advice_on("Upgrade these members", obstacles.old),
+                 fmt::format("Nothing was changed: not all members are ready for protocol version {}.{}{}{}",
+                             kNewestProtocol, advice_on("Upgrade these members", obstacles.old),
                              advice_on("Restart these members without --keep-protocol", obstacles.keeping),
                              advice_on("Start or forget these members, which are down", obstacles.down)));
 }
@@ -60,49 +60,46 @@ wire::Answer ProtocolGate::ask(std::uint16_t version, const LeaderContext& conte
   if (context.map->least_protocol >= version) return {.map = context.map};
   if (version > kNewestProtocol)
     return refusal(Errc::incompatible, "Nothing was changed: the leader runs an older release. Upgrade all members.");
-  // A member of release 0.7.0 asks for the version of its watches, which must not open the gate.
-  if (version >= kTransactionsProtocol) {
-    const ProtocolObstacles obstacles = find_protocol_obstacles(version, context);
-    if (!obstacles.is_empty()) return refusal_for(version, obstacles);
-    confirm_reports(version, context);
+  // A member of release 0.8.0 asks for version 6, which needs no request, and must not open the gate.
+  if (version == kNewestProtocol) {
+    const ProtocolObstacles obstacles = find_protocol_obstacles(context);
+    if (!obstacles.is_empty()) return refusal_for(obstacles);
+    confirm_reports(context);
   }
   return refusal_for_now(Errc::not_applied, "the protocol version is being raised");
 }
 
 bool ProtocolGate::update(const LeaderContext& context) {
-  if (context.map->least_protocol >= kNewestProtocol) {
+  // Below version 6, a leader of release 0.8.0 has counted its day towards that version.
+  if (context.map->least_protocol != kTransactionsProtocol) {
     due_.reset();
-    return false;
+    return context.map->least_protocol < kTransactionsProtocol;
   }
-  const std::uint16_t version = context.map->next_protocol();
-  if (std::exchange(due_version_, version).value_or(version) != version) due_.reset();
   // A member that is only down begins no new day. One with an older release or the option does.
-  const ProtocolObstacles obstacles = find_protocol_obstacles(version, context);
+  const ProtocolObstacles obstacles = find_protocol_obstacles(context);
   if (!obstacles.old.empty() || !obstacles.keeping.empty()) due_.reset();
   if (!due_ && obstacles.is_empty()) due_ = context.now + kUntilProtocolIsRaised;
   const bool is_due = time_left(context.now) == Duration::zero() && obstacles.is_empty();
-  return (is_due && confirm_reports(version, context)) || context.map->least_protocol < kCopiesProtocol;
+  return is_due && confirm_reports(context);
 }
 
-bool ProtocolGate::confirm_reports(std::uint16_t version, const LeaderContext& context) {
+bool ProtocolGate::confirm_reports(const LeaderContext& context) {
   const std::chrono::milliseconds lease(context.map->settings.lease_ms);
   if (!confirming_since_ || context.now - *confirming_since_ > lease) confirming_since_ = context.now;
-  const bool is_confirmed = std::ranges::all_of(context.map->nodes, [&](const NodeRecord& node) {
+  is_confirmed_ = std::ranges::all_of(context.map->nodes, [&](const NodeRecord& node) {
     return node.state == NodeState::joining || context.members.of(node.id).reported_time > *confirming_since_;
   });
-  confirmed_version_ = is_confirmed ? std::max(confirmed_version_, version) : std::uint16_t{0};
-  return is_confirmed;
+  return is_confirmed_;
 }
 
 void ProtocolGate::raise(const LeaderContext& context, MapChange& change) {
-  const std::uint16_t confirmed = std::exchange(confirmed_version_, 0);
-  const bool opens = confirmed != 0 && find_protocol_obstacles(confirmed, context).is_empty();
-  // Members of release 0.7.0 refuse watches and exports of one instant below kCopiesProtocol.
-  const std::uint16_t version = opens ? confirmed : kCopiesProtocol;
+  const bool opens = std::exchange(is_confirmed_, false) && find_protocol_obstacles(context).is_empty();
+  // Each member speaks version 6, so that raise ends no way back.
+  const std::uint16_t version = opens ? kNewestProtocol : kTransactionsProtocol;
   if (version <= context.map->least_protocol) return;
   change.raise_protocol(version);
   // The members must not hear the old time with the new map, because a new leader goes on from that time.
-  if (opens) due_.reset();
+  due_.reset();
 }
 
 std::optional<Duration> ProtocolGate::time_left(Instant now) const {

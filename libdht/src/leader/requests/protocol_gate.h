@@ -1,6 +1,6 @@
 // ProtocolGate: decides when the map's least protocol version is raised. That ends the option of going back to an older
-// release, so the leader does it on request, or a day after the last member was upgraded (`next_protocol`), and only
-// while every node of the map is known to be ready for it.
+// release, so the leader does it on request, or a day after the last member was upgraded, and only while every node of
+// the map is known to be ready for it. A version below 6 is raised to 6 at once.
 //
 // Thread rule: that of the Leader.
 #pragma once
@@ -35,12 +35,11 @@ class ProtocolGate {
  private:
   /// Repeat this while a raise is wanted. Returns true when every member has reported since the first call, because a
   /// process that has just ended still counts as alive, and an older release may replace it.
-  bool confirm_reports(std::uint16_t version, const LeaderContext& context);
+  bool confirm_reports(const LeaderContext& context);
 
   std::optional<Instant> confirming_since_;
-  std::uint16_t confirmed_version_ = 0;
+  bool is_confirmed_ = false;
   std::optional<Instant> due_;
-  std::optional<std::uint16_t> due_version_;  ///< the version towards which the day is counted
 };
 
 }  // namespace dht::cluster

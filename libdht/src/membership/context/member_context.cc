@@ -26,7 +26,7 @@ ClusterMapPtr founded(const MemberOptions& options, bool is_durable, Scheduler& 
   if (!options.requested.partitioner.empty()) settings.partitioner = options.requested.partitioner;
   ClusterMap map = found_cluster(cluster, settings, options.id, options.name, options.address, is_durable);
   // Nobody uses the cluster of a node with seeds, and that node may have to join a cluster of any version.
-  map.least_protocol = options.join.empty() ? options.allowed_protocol() : kCopiesProtocol;
+  map.least_protocol = options.join.empty() ? options.allowed_protocol() : kTransactionsProtocol;
   set_first_minimum(map, options.requested.min_copies);
   // The node serves before its first heartbeat has told the metadata.
   NodeRecord self = map.nodes[0];

@@ -69,7 +69,7 @@ struct MemberOptions {
   std::shared_ptr<detail::MemberFile> member_file{};  ///< may be null
 
   /// The highest `least_protocol` of a cluster that this node bootstraps.
-  std::uint16_t allowed_protocol() const noexcept { return keeps_protocol ? kCopiesProtocol : kNewestProtocol; }
+  std::uint16_t allowed_protocol() const noexcept { return keeps_protocol ? kTransactionsProtocol : kNewestProtocol; }
 };
 
 /// In a cluster of up to this size, each node greets all other nodes and stores their counts of claims. In a larger

@@ -200,7 +200,6 @@ void LeaderDriver::on_heartbeat(wire::Call call, Answerer answer) {
   answer = [this, caller, must_wait, answer = std::move(answer)](wire::Answer given) mutable {
     if (must_wait && given.heartbeat.grant) given.heartbeat.grant->length_ms = 0;
     given.heartbeat.member_claims = claims_to_store(caller);
-    given.heartbeat.checks_process = true;
     answer(std::move(given));
   };
   const auto known = claimants_.find(caller);

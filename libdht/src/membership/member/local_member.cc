@@ -69,7 +69,7 @@ void LocalMember::adopt(const ClusterMapPtr& map) {
   }
   data_.apply([map](MembershipCallbacks& node) { node.on_map(map); });
   // Each version has a day of its own, and a new leader goes on from the time in the view.
-  if (map->least_protocol > std::max(before->least_protocol, kCopiesProtocol)) {
+  if (map->least_protocol > before->least_protocol) {
     MembershipView current = view();
     if (std::exchange(current.protocol_raise_in, std::nullopt)) set_view(std::move(current));
   }

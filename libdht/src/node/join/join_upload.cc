@@ -405,11 +405,6 @@ void JoinUpload::refuse(const Batch& conflicting) {
 void JoinUpload::fail(std::error_code error) {
   if (phase_ == Phase::done) return;
   phase_ = Phase::done;
-  if (error == Errc::invalid_argument && options_.conflicts != JoinConflicts::newer_wins) {
-    return end({Errc::incompatible,
-                "a member of release 0.7.0 cannot compare this node's entries with its own. Upgrade all members. To "
-                "keep the newer value of each key, repeat the request with force=true (dht: --force)"});
-  }
   if (error == Errc::out_of_memory) {
     return end({error,
                 "the cluster has no room for all entries of this node, and may now refuse puts. Give its full members "

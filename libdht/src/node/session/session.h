@@ -129,7 +129,6 @@ class ClusterSession final : public std::enable_shared_from_this<ClusterSession>
   void after_unlock(ReplicaActions& effects) override;
   void rerun(Parked parked) override;
   bool has_congested_backup(PartitionId partition) override { return streams_.has_congested_backup(partition); }
-  bool takes_patches(NodeId follower) override { return streams_.takes_patches(follower); }
   bool admits_to_copy(const replica::PartitionCopy& copy, const wire::Changes& changes) override {
     return gate_.admits(copy, changes);
   }

@@ -24,7 +24,6 @@ class CutFinder final : public std::enable_shared_from_this<CutFinder> {
       if (map_->find(record.primary)->state == NodeState::down) return finish(Errc::not_applied);
       nodes_.insert(record.primary);
     }
-    if (!map_->has_cross_partition_transactions()) return ask_all({id_}, &CutFinder::on_held);
     ask_all({.id = id_, .drains = true}, &CutFinder::on_drained);
   }
 

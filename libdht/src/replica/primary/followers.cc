@@ -94,8 +94,7 @@ bool Followers::are_counted_level() const noexcept {
 
 /// A learner may lack the base, or may have it from a later chunk.
 bool Followers::takes_patches(const StreamSender& stream) const {
-  return stream.is_backup() && stream.is_flowing() && copy_.options.patched_memory != nullptr &&
-         copy_.storage.runner().takes_patches(stream.follower());
+  return stream.is_backup() && stream.is_flowing() && copy_.options.patched_memory != nullptr;
 }
 
 bool Followers::takes_patches() const {

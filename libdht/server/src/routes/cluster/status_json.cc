@@ -18,10 +18,6 @@ namespace {
 
 using Json = nlohmann::ordered_json;
 
-constexpr const char* kNotAtomic =
-    "Commands and transactions over several hash slots are not yet atomic. To make them atomic, upgrade all members, "
-    "and run 'dht raise-protocol'.";
-
 /// A member's name, or its id if the map does not list the member.
 std::string name_of(const dht::ClusterMap& map, dht::NodeId id) {
   const auto* node = map.find(id);
@@ -292,10 +288,12 @@ std::string to_json(dht::NodeStatus status, const dht::ClusterStatistics& statis
     json["lease_ms"] = map.settings.lease_ms;
     json["protocol"] = map.least_protocol;
     if (map.least_protocol < dht::kNewestProtocol && !status.search) {
-      json["protocol_raise"] = {{"to", map.next_protocol()}, {"in_s", nullptr}};
+      // Only a leader of release 0.8.0 stays below version 6.
+      const std::uint16_t next =
+          map.has_cross_partition_transactions() ? dht::kNewestProtocol : dht::kTransactionsProtocol;
+      json["protocol_raise"] = {{"to", next}, {"in_s", nullptr}};
       if (const auto left = status.protocol_raise_in) json["protocol_raise"]["in_s"] = *left / std::chrono::seconds(1);
     }
-    if (!map.has_cross_partition_transactions() && !status.search) json["not_atomic"] = kNotAtomic;
   }
   json["ready"] = status.ready;
   json["health"] = health_to_json(doctor::assess_health(status, statistics, observed));

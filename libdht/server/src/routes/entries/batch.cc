@@ -75,31 +75,11 @@ struct AtomicBatch {
   }
 };
 
-/// The limits of an atomic batch as a whole. The table checks those of each partition.
-class AtomicLimits {
- public:
-  explicit AtomicLimits(const dht::ClusterMap& map) noexcept
-      : takes_any_keys_(map.has_cross_partition_transactions()) {}
-
-  std::size_t max_lines() const noexcept {
-    return takes_any_keys_ ? dht::kMaxTotalTransactionSteps : dht::kMaxTransactionSteps;
-  }
-  bool allow(const dht::base::TransactionSize& size) const noexcept {
-    return !size.is_too_large() || (takes_any_keys_ && size.bytes() <= dht::kMaxTotalTransactionBytes);
-  }
-  http::HttpFailure too_large() const {
-    const std::string_view limits =
-        takes_any_keys_ ? "64 MiB, and has at most 1024 lines and 8 MiB in one partition" : "8 MiB";
-    return {
-        413, "too_large",
-        fmt::format(
-            "Nothing was changed: an atomic batch reads or writes at most {}. Send it without 'atomic', or in parts.",
-            limits)};
-  }
-
- private:
-  bool takes_any_keys_;
-};
+http::HttpFailure atomic_batch_too_large() {
+  return {413, "too_large",
+          "Nothing was changed: an atomic batch reads or writes at most 64 MiB, and has at most 1024 lines and 8 MiB "
+          "in one partition. Send it without 'atomic', or in parts."};
+}
 
 /// The group of the first key whose partition is not served, or else of the first key.
 KeyGroup group_to_blame(const ClusterAdmin& admin, access::Database database, std::span<const BatchLine> lines) {
@@ -130,43 +110,42 @@ bool is_json_array(std::string_view body) noexcept {
 void run_atomic_batch(dht::Table& table, const ClusterAdmin& admin, const http::Limits& limits,
                       access::Database database, std::string_view body, http::Responder responder) {
   auto batch = std::make_unique<AtomicBatch>(AtomicBatch{.lines = {}, .responder = std::move(responder)});
-  const AtomicLimits atomic_limits(*admin.map());
   dht::base::TransactionSize size;
   for (skip_blank_lines(body); !body.empty(); skip_blank_lines(body)) {
-    if (batch->lines.size() == atomic_limits.max_lines()) {
+    if (batch->lines.size() == dht::kMaxTotalTransactionSteps) {
       return batch->responder.fail(
           {413, "too_large",
            fmt::format("Nothing was changed: with 'atomic' a batch has at most {} lines. Send it without 'atomic', or "
                        "in several parts.",
-                       atomic_limits.max_lines())});
+                       dht::kMaxTotalTransactionSteps)});
     }
     if (auto failure = parse_batch_line(take_line(body), limits, batch->lines.emplace_back())) {
       failure->message.insert(0, "Nothing was changed: ");
       return batch->fail(*std::move(failure), batch->lines.size() - 1);
     }
     size.add(batch->lines.back().step());
-    if (!atomic_limits.allow(size)) return batch->responder.fail(atomic_limits.too_large());
+    // The table checks the limits of each partition.
+    if (size.exceeds_total()) return batch->responder.fail(atomic_batch_too_large());
   }
   if (batch->lines.empty()) return batch->responder.send({200, http::ContentType::json_lines, 0, {}, {}});
   std::vector<dht::TransactionStep> steps;
   for (const BatchLine& line : batch->lines)
     steps.push_back(line.step());
-  table.transact(steps, {admin.deadline()},
-                 [&admin, database, atomic_limits, batch = std::move(batch)](std::error_code error,
-                                                                             const dht::TransactionResult& result) {
-                   if (error) {
-                     const KeyGroup group = group_to_blame(admin, database, batch->lines);
-                     const http::HttpFailure failure = error == dht::Errc::too_large
-                                                           ? atomic_limits.too_large()
-                                                           : describe_table_error(error, admin, group);
-                     if (result.failed_step) return batch->fail(failure, *result.failed_step);
-                     return send_failure(batch->responder, failure);
-                   }
-                   std::string answer;
-                   for (std::size_t i = 0; i < result.steps.size(); ++i)
-                     append_batch_answer(answer, batch->lines[i].action, result.steps[i]);
-                   batch->responder.send({200, http::ContentType::json_lines, 0, {}, answer});
-                 });
+  table.transact(
+      steps, {admin.deadline()},
+      [&admin, database, batch = std::move(batch)](std::error_code error, const dht::TransactionResult& result) {
+        if (error) {
+          const KeyGroup group = group_to_blame(admin, database, batch->lines);
+          const http::HttpFailure failure =
+              error == dht::Errc::too_large ? atomic_batch_too_large() : describe_table_error(error, admin, group);
+          if (result.failed_step) return batch->fail(failure, *result.failed_step);
+          return send_failure(batch->responder, failure);
+        }
+        std::string answer;
+        for (std::size_t i = 0; i < result.steps.size(); ++i)
+          append_batch_answer(answer, batch->lines[i].action, result.steps[i]);
+        batch->responder.send({200, http::ContentType::json_lines, 0, {}, answer});
+      });
 }
 
 /// Carries out the lines of `POST /batch`, and produces a line of JSON for each.

@@ -170,7 +170,7 @@ void EntryHandler::handle(const http::Request& request, Responder&& responder) {
     if (!precondition) return read_then_write(table, step, std::move(conditions), context, std::move(responder));
     step.condition = *precondition;
   }
-  if (request.write_queue->try_begin(admin_)) return write(table, step, context, std::move(responder));
+  if (request.write_queue->try_begin()) return write(table, step, context, std::move(responder));
   queue(*request.write_queue, table, step, context, std::move(responder));
 }
 

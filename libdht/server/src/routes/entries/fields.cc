@@ -144,7 +144,7 @@ void serve_elements(std::string_view key, const ClusterAdmin& admin, std::size_t
     if (error) return send_failure(late, describe_table_error(error, admin));
     send_edited(edited, method, is_sum, late);
   };
-  if (!request.write_queue->try_begin(admin)) {
+  if (!request.write_queue->try_begin()) {
     const KeyGroup keys = KeyLocator(admin, request.database.value_or(access::Database())).group_of(key);
     return request.write_queue->add({table, admin, keys, dht::OwnedSteps({&step, 1}), std::move(responder), answer});
   }

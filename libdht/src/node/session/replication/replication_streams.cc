@@ -13,11 +13,6 @@
 #include "wire/message_type.h"
 
 namespace dht::node {
-namespace {
-
-constexpr std::uint16_t kPatchesProtocol = 6;
-
-}  // namespace
 
 void ReplicationStreams::send_pieces(PartitionSlot& slot, ReplicaActions& effects) {
   watch_followers(slot.replica->partition());
@@ -59,15 +54,6 @@ bool ReplicationStreams::has_congested_backup(PartitionId partition) const {
   return std::ranges::any_of(map->partitions[partition].backups, [&](NodeId backup) {
     return transport_.is_congested({map->find(backup)->address, map->cluster, backup}, Lane::replication);
   });
-}
-
-/// If an older process has replaced the follower since, it closes the connection, and the stream begins again.
-bool ReplicationStreams::takes_patches(NodeId follower) const {
-  const ClusterMapPtr map = table_.map();
-  if (map->least_protocol >= kPatchesProtocol) return true;
-  const NodeRecord* const record = map->find(follower);
-  return record != nullptr &&
-         transport_.protocol_of({record->address, map->cluster, follower}, Lane::replication) >= kPatchesProtocol;
 }
 
 void ReplicationStreams::watch_followers(PartitionId partition) {

@@ -30,8 +30,6 @@ class ReplicationStreams {
   void send_pieces(PartitionSlot& slot, ReplicaActions& effects);
   /// See `Transport::is_congested`.
   bool has_congested_backup(PartitionId partition) const;
-  /// See `ReplicaRunner::takes_patches`.
-  bool takes_patches(NodeId follower) const;
   void send_ack(LinkId link, const wire::StreamAck& ack);
   /// Returns false if the piece is malformed.
   bool on_piece(const LinkInfo& from, std::string_view payload);

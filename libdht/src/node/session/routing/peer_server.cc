@@ -132,7 +132,7 @@ bool PeerServer::serve(const LinkInfo& from, Frame frame, RequestMemory::Reserva
       fate = may_be_late ? Fate::sender_down : Fate::taken;
       if (may_be_late) return;
       const Instant arrived = parked ? parked->since : primary.now();
-      if (primary.must_wait(message->body, {arrived, header.revision})) {
+      if (primary.must_wait(message->body, arrived)) {
         if (!parked) primary.count_wait();
         return park_in(primary.slot(), base::DelayCause::queue);
       }

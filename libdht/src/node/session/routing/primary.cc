@@ -50,7 +50,7 @@ std::optional<replica::ReadOutcome> Primary::get(std::string_view key, std::opti
 std::optional<replica::WriteOutcome> Primary::write(const WriteRequest& request, const WriteOptions& options,
                                                     WriteHandler& handler) {
   ++slot_.operations;
-  // A member of release 0.7.0 forwards any key.
+  // No sender may reach the ledger, whatever it has checked.
   if (base::is_reserved_key(request.key)) return replica::WriteOutcome{.error = Errc::invalid_argument};
   if (role_.waits_for_storage() &&
       !reserve_for_wait(request.key.size() + request.value.size() + options.precondition.value.size(), handler))
@@ -92,8 +92,6 @@ std::optional<replica::TransactionOutcome> Primary::transact(std::span<const Tra
 std::optional<replica::TransactionOutcome> Primary::coordinate(std::span<const TransactionStep> steps,
                                                                const wire::WriteAttempt& attempt, Duration wait,
                                                                TransactionHandler& handler) {
-  // The node that began the transaction may have joined another cluster since.
-  if (!table_.allows_cross_partition()) return replica::TransactionOutcome{.error = Errc::different_slots};
   if (!reserve_for_wait(base::memory_of_steps(steps), handler))
     return replica::TransactionOutcome{.error = Errc::overloaded};
   const Instant deadline = now_ + before_refusal(wait + kWaitMargin);
@@ -113,7 +111,6 @@ bool Primary::open(replica::OpenTransaction transaction) {
 
 std::optional<replica::TransactionOutcome> Primary::prepare(const request::Prepare& request,
                                                             TransactionHandler& handler) {
-  if (!table_.allows_cross_partition()) return replica::TransactionOutcome{.error = Errc::different_slots};
   if (request.transaction.home >= table_.size() || !table_.share_partition(request.steps()))
     return replica::TransactionOutcome{.error = Errc::invalid_argument};
   return run_steps(request.steps(), handler, [&](const replica::OperationTime& time, replica::Shortage shortage) {

@@ -21,12 +21,6 @@ namespace dht::node {
 
 using PageHandler = request::Handler<request::ListPartition>;
 
-/// How a request has come to a primary.
-struct Arrival {
-  Instant at{};           ///< before it was parked
-  Revision revision = 0;  ///< of the sender's map; zero for a request of this node
-};
-
 class Primary {
  public:
   struct Parts {
@@ -58,11 +52,11 @@ class Primary {
   void set_operation(OperationId id) noexcept { operation_ = id; }
 
   /// True if a transaction blocks the request, which must then be parked. Ask this before each request runs. A request
-  /// that is blocked also claims its keys, and may wound that transaction.
+  /// that is blocked also claims its keys, and may wound that transaction. It `arrived` before it was parked.
   template <typename Kind>
-  bool must_wait(const Kind& request, const Arrival& arrival) {
+  bool must_wait(const Kind& request, Instant arrived) {
     const bool may_be_blocked = std::is_base_of_v<request::Transact, Kind> || has_locks();
-    return may_be_blocked && is_blocked(request, arrival);
+    return may_be_blocked && is_blocked(request, arrived);
   }
   /// The same for the commit of the home's own `steps`.
   bool must_wait(const wire::TransactionRef& transaction, std::span<const TransactionStep> steps);
@@ -107,21 +101,20 @@ class Primary {
   bool has_locks() noexcept { return !ledger().intents().empty() || !ledger().claims().empty(); }
   bool may_open() noexcept { return !table_.is_draining() && !ledger().decisions().is_full(); }
   // In primary_waits.cc.
-  bool is_blocked(const request::Get& request, const Arrival& arrival);
-  bool is_blocked(const request::Write& request, const Arrival& arrival);
-  bool is_blocked(const request::Transact& request, const Arrival& arrival);
-  bool is_blocked(const request::Prepare& request, const Arrival& arrival);
-  bool is_blocked(const request::ListPartition& request, const Arrival& arrival);
-  bool is_blocked(const request::Poll& request, const Arrival& arrival);
-  bool is_blocked(const request::GroupPoll& request, const Arrival& arrival);
-  bool is_blocked(const request::Merge& request, const Arrival& arrival);
-  static bool is_blocked(const auto& /*other*/, const Arrival& /*arrival*/) noexcept { return false; }
-  bool waits_for_keys(std::span<const TransactionStep> steps, const Arrival& arrival);
-  bool waits_for_prefix(std::string_view prefix, const Arrival& arrival);
+  bool is_blocked(const request::Get& request, Instant arrived);
+  bool is_blocked(const request::Write& request, Instant arrived);
+  bool is_blocked(const request::Transact& request, Instant arrived);
+  bool is_blocked(const request::Prepare& request, Instant arrived);
+  bool is_blocked(const request::ListPartition& request, Instant arrived);
+  bool is_blocked(const request::Poll& request, Instant arrived);
+  bool is_blocked(const request::GroupPoll& request, Instant arrived);
+  bool is_blocked(const request::Merge& request, Instant arrived);
+  static bool is_blocked(const auto& /*other*/, Instant /*arrived*/) noexcept { return false; }
+  bool waits_for_keys(std::span<const TransactionStep> steps, Instant arrived);
+  bool waits_for_prefix(std::string_view prefix, Instant arrived);
   /// Returns false if `intent` is null. Otherwise calls `Intent::block`, and sends its push.
   bool meets(replica::Intent* intent, const wire::TransactionRef* waiter = nullptr);
   void claim(const wire::TransactionRef& transaction, std::span<const TransactionStep> steps);
-  bool awaits_raise(const Arrival& arrival) const noexcept;
 
   std::optional<replica::TransactionOutcome> coordinate(std::span<const TransactionStep> steps,
                                                         const wire::WriteAttempt& attempt, Duration wait,

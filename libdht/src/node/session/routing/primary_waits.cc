@@ -23,37 +23,32 @@ void Primary::claim(const wire::TransactionRef& transaction, std::span<const Tra
   effects_.has_ledger_work = true;
 }
 
-/// The sender may know of a raised protocol version before this node does.
-bool Primary::awaits_raise(const Arrival& arrival) const noexcept {
-  return !table_.allows_cross_partition() && arrival.revision > slot_.revision;
-}
-
-bool Primary::is_blocked(const request::Get& request, const Arrival& /*arrival*/) {
+bool Primary::is_blocked(const request::Get& request, Instant /*arrived*/) {
   return meets(ledger().intents().blocker_of(request.key, false));
 }
 
-bool Primary::is_blocked(const request::Write& request, const Arrival& /*arrival*/) {
+bool Primary::is_blocked(const request::Write& request, Instant /*arrived*/) {
   return meets(ledger().intents().blocker_of(request.request.key, true));
 }
 
 /// A transaction over several partitions meets intents only with its parts. It does not begin while a participant is
 /// down, because it would lock the other keys in vain.
-bool Primary::is_blocked(const request::Transact& request, const Arrival& arrival) {
+bool Primary::is_blocked(const request::Transact& request, Instant arrived) {
   const std::span<const TransactionStep> steps = request.steps();
-  const bool may_begin = steps.size() == 1 || (may_open() && !awaits_raise(arrival) && !table_.lacks_primary(steps));
+  const bool may_begin = steps.size() == 1 || (may_open() && !table_.lacks_primary(steps));
   if (may_begin && !has_locks()) return false;
-  return table_.share_partition(steps) ? waits_for_keys(steps, arrival) : !may_begin;
+  return table_.share_partition(steps) ? waits_for_keys(steps, arrived) : !may_begin;
 }
 
 /// A request for several keys takes part in wound-wait, with the time of its arrival as its priority.
-bool Primary::waits_for_keys(std::span<const TransactionStep> steps, const Arrival& arrival) {
+bool Primary::waits_for_keys(std::span<const TransactionStep> steps, Instant arrived) {
   replica::Intent* const intent = ledger().intents().blocker_of(steps);
   if (steps.size() <= 1) return meets(intent);
   if (intent == nullptr) {
     if (!ledger().claims().empty()) effects_.unblocks |= ledger().claims().erase(replica::Claims::id_of(steps));
     return false;
   }
-  const auto waited_ms = static_cast<std::uint64_t>((now_ - arrival.at) / std::chrono::milliseconds(1));
+  const auto waited_ms = static_cast<std::uint64_t>((now_ - arrived) / std::chrono::milliseconds(1));
   const std::uint64_t arrived_ms = table_.cluster_time(now_).now_ms - waited_ms;
   const wire::TransactionRef waiter{replica::Claims::id_of(steps), slot_.replica->partition(),
                                     wire::priority_at(arrived_ms + 1) - 1};
@@ -61,8 +56,7 @@ bool Primary::waits_for_keys(std::span<const TransactionStep> steps, const Arriv
   return meets(intent, &waiter);
 }
 
-bool Primary::is_blocked(const request::Prepare& request, const Arrival& arrival) {
-  if (awaits_raise(arrival)) return true;
+bool Primary::is_blocked(const request::Prepare& request, Instant /*arrived*/) {
   const bool waits = meets(ledger().intents().blocker_of_prepare(request.steps()), &request.transaction) ||
                      ledger().claims().has_older(request.transaction, request.steps());
   if (waits) claim(request.transaction, request.steps());
@@ -77,30 +71,30 @@ bool Primary::must_wait(const wire::TransactionRef& transaction, std::span<const
   return waits;
 }
 
-bool Primary::waits_for_prefix(std::string_view prefix, const Arrival& arrival) {
+bool Primary::waits_for_prefix(std::string_view prefix, Instant arrived) {
   const auto is_listed = [prefix](std::string_view key) { return key.starts_with(prefix); };
-  return meets(ledger().intents().blocker_of_listing(is_listed, arrival.at));
+  return meets(ledger().intents().blocker_of_listing(is_listed, arrived));
 }
 
-bool Primary::is_blocked(const request::ListPartition& request, const Arrival& arrival) {
-  return waits_for_prefix(request.prefix, arrival);
+bool Primary::is_blocked(const request::ListPartition& request, Instant arrived) {
+  return waits_for_prefix(request.prefix, arrived);
 }
 
-bool Primary::is_blocked(const request::Poll& request, const Arrival& arrival) {
-  return waits_for_prefix(request.query.prefix, arrival);
+bool Primary::is_blocked(const request::Poll& request, Instant arrived) {
+  return waits_for_prefix(request.query.prefix, arrived);
 }
 
-bool Primary::is_blocked(const request::GroupPoll& request, const Arrival& arrival) {
+bool Primary::is_blocked(const request::GroupPoll& request, Instant arrived) {
   const auto is_watched = [&](std::string_view key) { return slot_.replica->journal().covers(request.query, key); };
-  return meets(ledger().intents().blocker_of_listing(is_watched, arrival.at));
+  return meets(ledger().intents().blocker_of_listing(is_watched, arrived));
 }
 
-bool Primary::is_blocked(const request::Merge& request, const Arrival& arrival) {
+bool Primary::is_blocked(const request::Merge& request, Instant arrived) {
   std::vector<TransactionStep> writes;
   writes.reserve(request.batch.changes.size());
   for (const wire::Change& change : request.batch.changes)
     writes.push_back(borrowed::put(change.key, {}));
-  return waits_for_keys(writes, arrival);
+  return waits_for_keys(writes, arrived);
 }
 
 }  // namespace dht::node

@@ -54,7 +54,7 @@ class RequestOperation : public Operation {
     answer(reply->header.error_code(), std::move(reply->result), cost);
     return true;
   }
-  bool must_wait(Primary& primary) const override { return primary.must_wait(request_, {timing.began}); }
+  bool must_wait(Primary& primary) const override { return primary.must_wait(request_, timing.began); }
   void run(Primary& primary, RetryList& retries) override {
     if constexpr (Kind::kTraits.target != request::Traits::Target::node)
       primary.run(request_, deadline - primary.now() - kWaitMargin, ender(retries, id));

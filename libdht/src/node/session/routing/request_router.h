@@ -203,7 +203,7 @@ OperationId RequestRouter::run_or_dispatch(const Call<Kind>& call, std::chrono::
   bool is_ordered = false;
   const auto serve = [&](Primary& primary) {
     has_run = stall_of(call, primary.now()) == Duration{0} && !needs_operation(call.request) &&
-              !primary.must_wait(call.request, {primary.now()});
+              !primary.must_wait(call.request, primary.now());
     if (!has_run) return;
     primary.set_operation(call.id);
     outcome = call.request.run(primary, time, later);

@@ -63,7 +63,6 @@ void PartitionTable::set_map(ClusterMapPtr map) {
 }
 
 void PartitionTable::note_map(const ClusterMap& map) noexcept {
-  allows_cross_partition_ = map.has_cross_partition_transactions();
   has_down_members_ =
       std::ranges::any_of(map.nodes, [](const NodeRecord& node) { return node.state == NodeState::down; });
 }

@@ -90,7 +90,6 @@ class EffectRunner {
   virtual void after_unlock(ReplicaActions& effects) = 0;
   virtual void rerun(Parked parked) = 0;
   virtual bool has_congested_backup(PartitionId partition) = 0;
-  virtual bool takes_patches(NodeId follower) = 0;
   virtual bool admits_to_copy(const replica::PartitionCopy& copy, const wire::Changes& changes) = 0;
 
  protected:
@@ -164,8 +163,6 @@ class PartitionTable final : public replica::ReplicaRunner {
   bool lacks_primary(std::span<const TransactionStep> steps) const {
     return has_down_members_.load(std::memory_order_relaxed) && has_down_primary(steps);
   }
-  /// See `ClusterMap::has_cross_partition_transactions`.
-  bool allows_cross_partition() const noexcept { return allows_cross_partition_.load(std::memory_order_relaxed); }
 
   /// Calls `visit(slot)` under the slot's lock, and returns its result.
   template <typename Visit>
@@ -201,7 +198,6 @@ class PartitionTable final : public replica::ReplicaRunner {
   }
   void reenter(PartitionId partition, replica::Step run) override;
   bool has_congested_backup(PartitionId partition) override { return runner_.has_congested_backup(partition); }
-  bool takes_patches(NodeId follower) override { return runner_.takes_patches(follower); }
   bool admits_to_copy(const replica::PartitionCopy& copy, const wire::Changes& changes) override {
     return runner_.admits_to_copy(copy, changes);
   }
@@ -321,7 +317,6 @@ class PartitionTable final : public replica::ReplicaRunner {
   std::atomic<bool> is_paused_ = false;
   std::atomic<bool> is_held_ = false;
   std::atomic<unsigned> drains_ = 0;
-  std::atomic<bool> allows_cross_partition_ = false;
   std::atomic<bool> has_down_members_ = false;
   std::atomic<bool> is_detached_ = false;
   std::atomic<bool> is_retired_ = false;
