@@ -124,6 +124,8 @@ inline constexpr std::uint16_t kNewestProtocol = 7;
 inline constexpr std::uint16_t kTransactionsProtocol = 6;
 /// The `least_protocol` that an automatic minimum of copies needs. A leader of release 0.8.0 would never lower it.
 inline constexpr std::uint16_t kAutomaticMinimumProtocol = 7;
+/// The `least_protocol` for kMaxPartitionSteps. A home of release 0.8.0 would refuse so many steps.
+inline constexpr std::uint16_t kLargeTransactionsProtocol = 7;
 
 /// The settings that `Node::set_copies` changes. Other values than the defaults need kCopiesProtocol.
 struct CopySettings {

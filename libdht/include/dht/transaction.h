@@ -28,11 +28,13 @@
 
 namespace dht {
 
-/// The most steps that a transaction has in one partition.
+/// The most steps that a transaction has in one partition, if the cluster has kLargeTransactionsProtocol.
+inline constexpr std::size_t kMaxPartitionSteps = 8192;
+/// The same for an older protocol version. So every cluster takes this many steps, wherever their keys are.
 inline constexpr std::size_t kMaxTransactionSteps = 1024;
 /// The most bytes of keys and values that a transaction has in one partition, not counting its largest entry. The limit
-/// holds separately for the steps, for the values that they read, for the values in the result, and for the changed
-/// entries. Above it the error is Errc::too_large.
+/// holds separately for the steps, and for the changed entries. Above it the error is Errc::too_large. The values that
+/// the steps read in one partition may also have kMaxTotalTransactionBytes, and so may those in the result.
 inline constexpr std::size_t kMaxTransactionBytes = 8 * 1024 * 1024;
 /// The limits of a transaction over several partitions as a whole. The bytes count separately for the keys and values
 /// of the steps, and for the values in the result. If it writes, the values that it reads and writes have at most twice

@@ -43,9 +43,10 @@ TransactionParts::TransactionParts(std::span<const TransactionStep> steps,
   }
 }
 
-bool TransactionParts::are_within_limits() const noexcept {
+bool TransactionParts::are_within_limits(std::size_t max_steps) const noexcept {
   if (parts_.size() > 1 && !fits_several_partitions(steps_)) return false;
-  return std::ranges::all_of(parts_, fits_one_partition, &TransactionPart::steps);
+  return std::ranges::all_of(
+      parts_, [max_steps](const TransactionPart& part) { return fits_one_partition(part.steps, max_steps); });
 }
 
 }  // namespace dht::base

@@ -4,11 +4,13 @@
 // Thread rule: plain values and pure functions.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <span>
 #include <string_view>
 #include <vector>
 
+#include <dht/cluster_map.h>
 #include <dht/function.h>
 #include <dht/transaction.h>
 #include <dht/types.h>
@@ -36,13 +38,17 @@ class TransactionParts {
   /// The part of the first step comes first.
   std::span<const TransactionPart> get() const noexcept { return parts_; }
   std::size_t step_count() const noexcept { return steps_.size(); }
-  /// False if a part exceeds the limits for one partition, or the whole exceeds the limits for several.
-  bool are_within_limits() const noexcept;
+  /// False if a part exceeds `max_steps` or the bytes for one partition, or the whole exceeds the limits for several.
+  bool are_within_limits(std::size_t max_steps) const noexcept;
 
  private:
   std::vector<TransactionStep> steps_;
   std::vector<std::uint32_t> places_;
   std::vector<TransactionPart> parts_;
 };
+
+inline std::size_t max_partition_steps(const ClusterMap& map) noexcept {
+  return map.least_protocol >= kLargeTransactionsProtocol ? kMaxPartitionSteps : kMaxTransactionSteps;
+}
 
 }  // namespace dht::base

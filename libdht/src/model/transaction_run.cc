@@ -91,8 +91,8 @@ OperationId write_as_transaction(dht::Table& table, const WriteRequest& request,
                         });
 }
 
-bool fits_one_partition(std::span<const TransactionStep> steps) noexcept {
-  return steps.size() <= kMaxTransactionSteps && !size_of_steps(steps).is_too_large();
+bool fits_one_partition(std::span<const TransactionStep> steps, std::size_t max_steps) noexcept {
+  return steps.size() <= max_steps && !size_of_steps(steps).is_too_large();
 }
 
 bool fits_several_partitions(std::span<const TransactionStep> steps) noexcept {
@@ -183,7 +183,7 @@ std::error_code TransactionRun::run(std::uint64_t now_ms, std::size_t max_value_
     std::error_code error = run_step(steps_[i], state_of_step(i), result_.steps[i], now_ms, next_version);
     if (KeyState& state = state_of_step(i); state.editor && state.last_edit == i) close_editor(state);
     if (result_.steps[i].value) returned.add(result_.steps[i].value->size());
-    if (returned.is_too_large()) error = Errc::too_large;
+    if (returned.exceeds_total()) error = Errc::too_large;
     if (!error) continue;
     result_ = {.failed_step = i};
     return error;
@@ -284,17 +284,27 @@ std::uint64_t TransactionRun::expiry_of_put(const TransactionStep& step, std::ui
   return source ? source->expires_at_ms : by_ttl_ms;
 }
 
+/// Returns the next step with the key of `step`, or else the number of steps.
+std::size_t TransactionRun::next_on_key(std::size_t step) {
+  if (next_on_key_.empty()) {
+    next_on_key_.resize(steps_.size());
+    std::vector<std::uint32_t> later(keys().size(), static_cast<std::uint32_t>(steps_.size()));
+    for (std::size_t i = steps_.size(); i-- > 0;)
+      next_on_key_[i] = std::exchange(later[key_of_step(i)], static_cast<std::uint32_t>(i));
+  }
+  return next_on_key_[step];
+}
+
 /// Lets one editor do the following edits of the key, too, up to a step that needs the value itself. The further edits
 /// are together no larger than the value, so that an editor that is closed early has cost little.
 void TransactionRun::open_editor(std::size_t first_step) {
   KeyState& state = state_of_step(first_step);
   const std::optional<ValueType> type = CollectionEditor::type_for(steps_[first_step].value);
-  if (!type || !state.entry) return;
+  if (!type || !state.entry || !repeats_a_key(steps_, keys())) return;
   std::vector<std::string_view> edits;
   std::size_t further_bytes = 0;
-  for (std::size_t i = first_step; i < steps_.size(); ++i) {
+  for (std::size_t i = first_step; i < steps_.size(); i = next_on_key(i)) {
     const TransactionStep& step = steps_[i];
-    if (&state_of_step(i) != &state) continue;
     const bool is_edit = step.action == Action::edit && CollectionEditor::type_for(step.value) == type;
     const bool keeps_value =
         (step.action == Action::expire || step.action == Action::read) && step.returns == Returns::nothing;

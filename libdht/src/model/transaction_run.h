@@ -39,8 +39,8 @@ inline std::error_code check_key(std::string_view key, std::size_t max_key_bytes
   if (key.empty() || is_reserved_key(key)) return Errc::invalid_argument;
   return key.size() > max_key_bytes ? Errc::too_large : std::error_code();
 }
-/// True if the steps are within kMaxTransactionSteps and kMaxTransactionBytes.
-bool fits_one_partition(std::span<const TransactionStep> steps) noexcept;
+/// True if the steps are within `max_steps` and kMaxTransactionBytes.
+bool fits_one_partition(std::span<const TransactionStep> steps, std::size_t max_steps) noexcept;
 /// True if the steps are within kMaxTotalTransactionSteps and kMaxTotalTransactionBytes.
 bool fits_several_partitions(std::span<const TransactionStep> steps) noexcept;
 /// Returns the reason to refuse these steps wherever their keys are, or no error. See also
@@ -171,8 +171,8 @@ class TransactionRun {
 
   /// Takes the present entry of `keys()[index]`. Call this for each key before `run`.
   void set_entry(std::size_t index, std::optional<StoredEntry> entry) noexcept;
-  /// True if the values that were read exceed kMaxTransactionBytes. `run` then fails, so read no further entries.
-  bool has_read_too_much() const noexcept { return read_.is_too_large(); }
+  /// True if the values that were read exceed their limit. `run` then fails, so read no further entries.
+  bool has_read_too_much() const noexcept { return read_.exceeds_total(); }
   std::size_t read_bytes() const noexcept { return read_.bytes(); }
 
   /// Carries out all steps at the cluster time `now_ms`. `next_version` gives the version of each change. After an
@@ -191,6 +191,7 @@ class TransactionRun {
   std::uint64_t expiry_of_put(const TransactionStep& step, std::uint64_t by_ttl_ms) noexcept;
   bool edit(const TransactionStep& step, KeyState& state, StepResult& result, std::uint64_t now_ms);
   EditResult edit_value(const TransactionStep& step, KeyState& state);
+  std::size_t next_on_key(std::size_t step);
   void open_editor(std::size_t first_step);
   static void close_editor(KeyState& state);
   static std::error_code add(const TransactionStep& step, std::optional<StoredEntry>& entry, std::uint64_t now_ms);
@@ -201,6 +202,7 @@ class TransactionRun {
   KeyState only_key_;
   std::vector<KeyState> keys_;              ///< empty if there is one step
   std::vector<std::uint32_t> key_of_step_;  ///< empty if there is one step
+  std::vector<std::uint32_t> next_on_key_;  ///< empty until the first `next_on_key`
   StorageChange only_change_;
   std::vector<StorageChange> changes_;
   TransactionSize read_;

@@ -58,7 +58,9 @@ OperationId Node::Impl::transact(std::span<const TransactionStep> steps, const T
   const node::PartitionTable& table = session->table();
   std::error_code error = check_steps(steps);
   const bool is_cross_partition = !error && !table.share_partition(steps);
-  if (!error && !is_cross_partition && steps.size() > 1 && !base::fits_one_partition(steps)) error = Errc::too_large;
+  if (!error && !is_cross_partition && steps.size() > 1 &&
+      !base::fits_one_partition(steps, table.max_partition_steps()))
+    error = Errc::too_large;
   error = check_node(error, scope);
   if (!error && is_cross_partition) {
     if (base::only_reads(steps))

@@ -39,7 +39,7 @@ std::error_code FakeEntries::read(std::string_view key, std::optional<Version> c
 std::error_code FakeEntries::transact(std::span<const TransactionStep> steps, std::size_t max_value_bytes,
                                       TransactionResult& result) {
   const base::TransactionParts parts(steps, default_partition_of);
-  if (!parts.are_within_limits()) return Errc::too_large;
+  if (!parts.are_within_limits(kMaxPartitionSteps)) return Errc::too_large;
   std::vector<base::TransactionRun> runs;
   TransactionResult whole{.steps = std::vector<StepResult>(steps.size())};
   std::size_t counted_bytes = 0;

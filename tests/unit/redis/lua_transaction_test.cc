@@ -177,7 +177,7 @@ TEST_CASE_FIXTURE(Counted, "after repeated conflicts no attempt begins whose com
 
 TEST_CASE("a read that had hardly any time does not hide the conflict before it") {
   for (const auto left : {1ms, 3000ms}) {
-    redis::Participant loser{.deadline = dht::Instant{left}, .error = dht::Errc::conflict};
+    redis::ClientWork loser{.deadline = dht::Instant{left}, .error = dht::Errc::conflict};
     redis::OptimisticTransaction attempt(100);
     dht::TransactionResult none;
     REQUIRE(attempt.join(loser, {}));

@@ -5,9 +5,9 @@ endif
 
 unit_redis = executable('unit_redis',
   files('access_test.cc', 'any_keys_test.cc', 'audit_test.cc', 'cluster_view_test.cc', 'collection_reads_test.cc',
-        'cross_slot_copy_test.cc', 'database_test.cc', 'entry_copies_test.cc', 'glob_pattern_test.cc',
+        'database_test.cc', 'entry_copies_test.cc', 'glob_pattern_test.cc',
         'hidden_errors_test.cc', 'in_cluster_test.cc', 'notification_test.cc', 'partitioner_test.cc', 'pubsub_test.cc',
-        'script_test.cc', 'sentinel_port_test.cc', 'sentinel_test.cc', 'session_test.cc', 'slot_batch_test.cc',
+        'script_test.cc', 'sentinel_port_test.cc', 'sentinel_test.cc', 'session_test.cc', 'command_batch_test.cc',
         'transaction_test.cc', 'unsupported_test.cc', 'write_order_test.cc'),
   lua_dep.found() ? files('lua_any_keys_test.cc', 'lua_cluster_test.cc', 'lua_order_test.cc', 'lua_publish_test.cc',
                           'lua_renewal_test.cc', 'lua_test.cc', 'lua_transaction_test.cc') : [],

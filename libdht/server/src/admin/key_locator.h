@@ -1,5 +1,5 @@
-// KeyLocator: finds out which keys share a hash slot and a partition. A transaction on such keys is the cheapest, and
-// works at every protocol version. The default partitioner keeps each slot in one partition, but a custom partitioner
+// KeyLocator: finds out which keys share a hash slot and a partition. A transaction on such keys is the cheapest.
+// The default partitioner keeps each slot in one partition, but a custom partitioner
 // may spread a slot over many.
 //
 // Thread rule: plain values. Make a KeyLocator for each request, because a join may change the number of partitions.

@@ -23,16 +23,9 @@ void explain_addition(dht::Table& table, std::string key, Replier replier) {
   });
 }
 
-Grouping grouping_of(const KeyCall& call, const Translation& translation, bool is_scattered) {
-  if (must_not_be_split(call)) return Grouping::whole;
-  if (translation.decide || call.command.script != nullptr) return is_scattered ? Grouping::whole : Grouping::by_slot;
-  if (!is_scattered && translation.steps.size() <= dht::kMaxTransactionSteps) return Grouping::by_slot;
-  return prefers_one_transaction(call) ? Grouping::whole_if_it_fits : Grouping::by_slot;
-}
-
 void run_on_keys(const CommandCall& call, SlotUse slots, Replier& replier) {
-  const bool is_scattered = slots.is_several() || spans_custom_partitions(call);
-  if (!is_scattered) {
+  // A small command in one slot is one transaction under all rules, and needs no job.
+  if (!slots.is_several() && !spans_custom_partitions(call)) {
     Translation translation = checked_translation(call);
     const std::size_t steps = translation.steps.size();
     if (!translation.decide && steps > 0 && steps <= dht::kMaxTransactionSteps) {
@@ -54,11 +47,12 @@ void run_on_keys(const CommandCall& call, SlotUse slots, Replier& replier) {
   // A job needs the arguments after this call has returned.
   OwnedArguments arguments(call.arguments);
   Translation translation = checked_translation(call.with(call.command, arguments.get()));
-  const Grouping grouping = grouping_of(call, translation, is_scattered);
+  const KeyWork work =
+      work_of(call, call.command.script != nullptr ? KeyWork::Kind::indivisible : kind_of(translation));
   auto reply = [arguments = std::move(arguments), replier = std::move(replier)](JobResult result) mutable {
     replier.send_owned(std::move(result).to_reply(replier.admin()));
   };
-  run_key_job(call.context(), std::move(translation), call.client.version, std::move(reply), grouping);
+  run_key_job(call.context(), std::move(translation), call.client.version, std::move(reply), work);
 }
 
 }  // namespace
@@ -97,18 +91,23 @@ bool spans_custom_partitions(const KeyCall& call) {
   return false;
 }
 
-bool may_span_slots(const KeyCall& call) {
-  return !call.needs_one_slot && !call.service.exec_needs_one_slot && call.service.has_cross_partition_transactions();
+SlotRules slot_rules(const KeyCall& call) noexcept {
+  return {.needs_one_slot = call.is_on_cluster_port || call.service.exec_needs_one_slot,
+          .runs_by_slot = call.is_on_cluster_port || call.service.exec_by_slot};
 }
 
-bool prefers_one_transaction(const KeyCall& call) {
-  return !call.needs_one_slot && !call.service.exec_by_slot && call.service.has_cross_partition_transactions();
+KeyWork work_of(const KeyCall& call, KeyWork::Kind kind) {
+  const std::size_t keys = key_arguments(call.command, call.arguments).size() / call.command.keys.stride();
+  return {.kind = kind,
+          .rules = slot_rules(call),
+          .is_scattered = keys > 1 && has_scattered_keys(call),
+          .is_too_large = keys > dht::kMaxTotalTransactionSteps};
 }
 
-bool must_not_be_split(const KeyCall& call) { return call.command.name == "mset" && prefers_one_transaction(call); }
-
-void require_one_transaction(const KeyCall& call) {
-  if (has_scattered_keys(call) && !may_span_slots(call)) throw CrossSlotError(cross_slot_text(call.service.admin));
+bool refuses_slots(const KeyCall& call) {
+  KeyWork work = work_of(call, KeyWork::Kind::indivisible);
+  work.is_too_large = false;  // that has an error of its own
+  return choose_execution(work, call.service) == Execution::refused;
 }
 
 access::Database to_database(std::string_view argument) {
@@ -177,6 +176,7 @@ void check_key(const listener::ConnectionLimits& limits, access::Database databa
 
 Translation checked_translation(const KeyCall& call) {
   Translation translation = call.command.translate(call);
+  if (translation.decide && refuses_slots(call)) throw CommandError(cross_slot_text(call.service.admin));
   const listener::ConnectionLimits& limits = call.service.limits;
   const bool is_oom = call.service.full_collection_is_oom;
   for (const Step& step : translation.steps) {

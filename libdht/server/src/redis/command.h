@@ -19,6 +19,7 @@
 #include "redis/service.h"
 #include "redis/slot_use.h"
 #include "redis/subscriber.h"
+#include "redis/transactions/execution.h"
 #include "redis/transactions/key_job.h"
 #include "redis/transactions/translation.h"
 
@@ -137,8 +138,8 @@ struct KeyCall {
   Arguments arguments;  ///< their number fits `command.arity`
   RedisService& service;
   access::Database database{};
-  bool needs_one_slot = false;  ///< true on the cluster port; see `may_span_slots`
-  std::uint64_t seed = 0;       ///< for random choices; differs between calls at the same time
+  bool is_on_cluster_port = false;
+  std::uint64_t seed = 0;  ///< for random choices; differs between calls at the same time
 
   std::string_view operator[](std::size_t index) const noexcept { return arguments[index]; }
   std::size_t size() const noexcept { return arguments.size(); }
@@ -183,14 +184,10 @@ bool spans_custom_partitions(const KeyCall& call);
 inline bool has_scattered_keys(const KeyCall& call) {
   return slots_of(call).is_several() || spans_custom_partitions(call);
 }
-/// False if a command that needs one transaction gets CROSSSLOT for scattered keys.
-bool may_span_slots(const KeyCall& call);
-/// False if MSET, DEL, MGET and similar commands run slot by slot.
-bool prefers_one_transaction(const KeyCall& call);
-/// True for an MSET that is refused above the limits of a transaction. Reads and deletions run in parts instead.
-bool must_not_be_split(const KeyCall& call);
-/// Throws CommandError unless the keys can share a transaction.
-void require_one_transaction(const KeyCall& call);
+SlotRules slot_rules(const KeyCall& call) noexcept;
+KeyWork work_of(const KeyCall& call, KeyWork::Kind kind);
+/// True if indivisible work on the keys of this call gets CROSSSLOT.
+bool refuses_slots(const KeyCall& call);
 /// Throws CommandError if the argument is not the number of a database.
 access::Database to_database(std::string_view argument);
 
@@ -205,8 +202,8 @@ void enter_database(const CommandCall& call);
 void check_entry(const listener::ConnectionLimits& limits, std::string_view key, std::string_view value = {});
 /// The same for a key of a database. It also refuses a reserved key.
 void check_key(const listener::ConnectionLimits& limits, access::Database database, std::string_view key);
-/// Calls the command's `translate`. Throws CommandError if the table would refuse a step, so that a command on several
-/// slots is refused as a whole.
+/// Calls the command's `translate`. Throws CommandError if the command cannot have these slots, or if the table would
+/// refuse a step, so that a command on several slots is refused as a whole.
 Translation checked_translation(const KeyCall& call);
 /// A table fails an addition to a hash or set with Errc::not_an_integer. This reads the entry, and gives `handler` that
 /// error or Errc::wrong_type.

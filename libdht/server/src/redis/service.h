@@ -19,6 +19,7 @@
 #include "listener/connection_limits.h"
 #include "metrics/process_usage.h"
 #include "metrics/request_metrics.h"
+#include "model/transaction_parts.h"
 #include "redis/database_marker.h"
 #include "redis/scripts/script.h"
 #include "redis/topology/sentinel.h"
@@ -75,10 +76,10 @@ struct RedisService : RedisParts {
   std::chrono::milliseconds deadline() const noexcept { return admin.deadline(std::chrono::seconds(4)); }
 
   std::int64_t wall_ms() const { return wall_us() / 1000; }
-  /// False until the cluster's protocol version is raised. Takes a lock, so do not ask for a command on one key.
-  /// True for a node without a cluster, so that its clients get TRYAGAIN from the table, and no final CROSSSLOT.
-  bool has_cross_partition_transactions() const {
-    return !admin.has_cluster() || admin.map()->has_cross_partition_transactions();
+  /// Takes a lock, so ask only for a command above kMaxTransactionSteps or another limit. A node without a cluster
+  /// takes the higher number, so that its clients get TRYAGAIN from the table, and no final error.
+  std::size_t max_partition_steps() const {
+    return admin.has_cluster() ? dht::base::max_partition_steps(*admin.map()) : dht::kMaxPartitionSteps;
   }
 
   ScriptRouter* lua = nullptr;                ///< null without --lua; set before clients are served

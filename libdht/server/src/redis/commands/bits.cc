@@ -45,19 +45,7 @@ Translation setbit(const KeyCall& call) {
   const std::int64_t bit = to_bit_offset(call[2]);
   if (call[3] != "0" && call[3] != "1") throw CommandError("ERR bit is not an integer or out of range");
   if (byte_of(bit) >= call.service.limits.max_value_bytes) throw CommandError(kStringTooLong);
-  // A primary of release 0.7.0 lacks the edit.
-  if (call.service.has_cross_partition_transactions())
-    return edit_value(call.key(), dht::base::kSetBit, call.arguments.subspan(2), reply_string_edit);
-  return {.steps = {borrowed::read(call.key())},
-          .decide = [key = call.key(), bit, sets = call[3] == "1"](StepResults read) {
-            std::string value(string_in(read[0]));
-            const bool was_set = is_bit_set(value, bit);
-            value.resize(std::max(value.size(), byte_of(bit) + 1));
-            char& byte = value[byte_of(bit)];
-            if (was_set != sets) byte = static_cast<char>(static_cast<unsigned char>(byte) ^ mask_of(bit));
-            refuse_forgery(value);
-            return replace_value(key, std::move(value), integer_reply(was_set ? 1 : 0).reply);
-          }};
+  return edit_value(call.key(), dht::base::kSetBit, call.arguments.subspan(2), reply_string_edit);
 }
 
 /// The arguments "start end [BYTE | BIT]". A negative index counts from the end.

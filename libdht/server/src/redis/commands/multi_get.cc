@@ -1,5 +1,4 @@
-// MGET. The keys are read at one moment, if they can share a transaction. Otherwise they are read in groups,
-// only as fast as the client reads the reply.
+// MGET. If it runs by slot, the keys are read in groups, only as fast as the client reads the reply.
 
 #include <algorithm>
 #include <memory>
@@ -8,6 +7,7 @@
 
 #include "listener/read_window.h"
 #include "redis/command_table.h"
+#include "redis/protocol/error_texts.h"
 
 namespace dhtd::redis {
 namespace {
@@ -96,27 +96,27 @@ Translation mget(const KeyCall& call) {
   return translation;
 }
 
-bool may_share_transaction(const CommandCall& call) {
-  const std::size_t keys = call.size() - 1;
-  if (keys <= dht::kMaxTransactionSteps && !has_scattered_keys(call)) return true;
-  return keys <= dht::kMaxTotalTransactionSteps && prefers_one_transaction(call);
-}
-
 bool run_mget(const CommandCall& call, Replier& replier) {
   for (const std::string_view key : call.arguments.subspan(1))
     check_entry(call.service.limits, key);
+  KeyWork work = work_of(call, KeyWork::Kind::reads);
+  const Execution execution = choose_execution(work, call.service);
+  if (execution == Execution::refused) throw CommandError(limit_text(kPartitionLimits));
   OwnedArguments keys(call.arguments.subspan(1));
-  if (!may_share_transaction(call)) {
+  if (execution == Execution::by_slot) {
     const std::size_t expected_bytes = replier.expected_reply_bytes();
     std::make_shared<MultiGetReply>(call.context(), std::move(keys), std::move(replier), expected_bytes)->read_group();
     return true;
   }
   call.table().transact(
       mget(call).steps, {call.service.deadline()},
-      [context = call.context(), keys = std::move(keys), replier = std::move(replier)](
+      [context = call.context(), work, keys = std::move(keys), replier = std::move(replier)](
           std::error_code error, const dht::TransactionResult& result) mutable {
         if (!error) return replier.send([&](ReplyWriter& out) { reply_values(out, result.steps); });
         if (error != dht::Errc::too_large) return replier.send_error(error);
+        work.is_too_large = true;
+        if (choose_execution(work, context.service) == Execution::refused)
+          return replier.send_raw(error_reply(limit_text(kPartitionLimits)));
         context.host.shared_from_this()->post(
             [reply = std::make_shared<MultiGetReply>(context, std::move(keys), std::move(replier),
                                                      context.service.limits.max_value_bytes)] { reply->read_group(); });

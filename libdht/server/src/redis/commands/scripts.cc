@@ -9,7 +9,6 @@
 #include "redis/command_table.h"
 #include "redis/protocol/error_texts.h"
 #include "redis/scripts/known_scripts.h"
-#include "redis/scripts/renewal.h"
 #include "redis/scripts/script_messages.h"
 #include "redis/scripts/script_router.h"
 #include "redis/scripts/script_text.h"
@@ -76,8 +75,7 @@ CalledScript find_called(const KeyCall& call) {
 
 /// Empty if the keys can share a transaction.
 std::string cross_slot_refusal(const KeyCall& call) {
-  if (key_arguments(call.command, call.arguments).size() < 2) return {};
-  if (!has_scattered_keys(call) || may_span_slots(call)) return {};
+  if (!refuses_slots(call)) return {};
   return spans_custom_partitions(call) ? cross_slot_text(call.service.admin) : cross_slot_script_text(call.database);
 }
 
@@ -94,7 +92,7 @@ Translation translate_known(const KeyCall& call) {
   return script->translate({call, keys, values});
 }
 
-std::optional<ScriptRequest> request_in_any_slots(const CommandCall& call) {
+std::optional<ScriptRequest> lua_request(const CommandCall& call) {
   if (call.service.lua == nullptr) return std::nullopt;
   auto [script, known] = find_called(call);
   if (known != nullptr) return std::nullopt;
@@ -106,6 +104,7 @@ std::optional<ScriptRequest> request_in_any_slots(const CommandCall& call) {
   for (const std::string_view key : keys) {
     if (!key.empty()) check_key(call.service.limits, call.database, key);
   }
+  if (const std::string refusal = cross_slot_refusal(call); !refusal.empty()) throw RefusedScript(refusal);
   return ScriptRequest{.script = script,
                        .words = OwnedArguments(call.arguments.subspan(3)),
                        .key_count = keys.size(),
@@ -113,32 +112,17 @@ std::optional<ScriptRequest> request_in_any_slots(const CommandCall& call) {
                        .database = call.database,
                        .prefix = call.account.token().prefix,
                        .is_read_only = is_read_only || script->is_read_only,
-                       .may_span_slots = may_span_slots(call),
+                       .may_span_slots = !slot_rules(call).needs_one_slot,
                        .token_name = call.account.token().name,
                        .tenant = &call.account,
                        .client = call.host.client().shared_from_this()};
 }
 
-std::optional<ScriptRequest> lua_request(const CommandCall& call) {
-  std::optional<ScriptRequest> request = request_in_any_slots(call);
-  if (const std::string refusal = request ? cross_slot_refusal(call) : ""; !refusal.empty())
-    throw RefusedScript(refusal);
-  return request;
-}
-
-/// A client that knows about slots, or relies on atomic commands, gets CROSSSLOT.
 bool run_across_slots(const CommandCall& call, Replier& replier) {
-  if (call.client.view == View::cluster || call.service.exec_needs_one_slot) return false;
-  if (key_arguments(call.command, call.arguments).size() < 2 || !has_scattered_keys(call)) return false;
-  std::string refusal = cross_slot_refusal(call);
-  std::optional<ScriptRequest> request = request_in_any_slots(call);
+  if (!work_of(call, KeyWork::Kind::indivisible).is_scattered) return false;
+  std::optional<ScriptRequest> request = lua_request(call);
   if (!request) return false;
-  if (request->may_span_slots) {
-    run_script_or_renewal(call.context(), call.account, *std::move(request), reply_with_result(replier));
-    return true;
-  }
-  refusal += " A script over several slots may only read, and lengthen expiries that exist.";
-  run_renewal(call.context(), *std::move(request), std::move(refusal), reply_with_result(replier));
+  run_script_or_renewal(call.context(), call.account, *std::move(request), reply_with_result(replier));
   return true;
 }
 

@@ -156,7 +156,6 @@ Translation list_combined(const KeyCall& call) {
 
 template <SetOperation kOperation>
 Translation store_combined(const KeyCall& call) {
-  require_one_transaction(call);
   return {.steps = read_each(call.arguments.subspan(2)),
           .decide = [key = call.key(), limit = call.service.limits.max_value_bytes](StepResults reads) {
             const Names names = combine(kOperation, reads);
@@ -205,7 +204,6 @@ Translation move_member(Arguments words, StepResults reads, std::size_t max_valu
 }
 
 Translation smove(const KeyCall& call) {
-  require_one_transaction(call);
   return {.steps = read_each(call.arguments.subspan(1, 2)),
           .decide = [words = call.arguments.subspan(1), limit = call.service.limits.max_value_bytes](
                         StepResults reads) { return move_member(words, reads, limit); }};

@@ -137,10 +137,7 @@ Translation mset(const KeyCall& call) {
 
 Translation msetnx(const KeyCall& call) {
   if (call.size() % 2 == 0) throw wrong_number_of_arguments(call.command.name);
-  const std::size_t keys = call.size() / 2;
-  if (keys > 1) require_one_transaction(call);
-  if (keys > dht::kMaxTransactionSteps && !may_span_slots(call)) throw CommandError(limit_text(kStepsLimit));
-  if (keys > dht::kMaxTotalTransactionSteps) throw RefusedEntry(limit_text(kPartitionLimits));
+  if (call.size() / 2 > dht::kMaxTotalTransactionSteps) throw RefusedEntry(limit_text(kPartitionLimits));
   return all_or_none(Precondition::absent(), mset(call).steps, 1);
 }
 

@@ -1,18 +1,16 @@
 // MULTI, EXEC, DISCARD, WATCH and UNWATCH.
 //
-// EXEC is one transaction. It runs slot by slot on the cluster port, with --redis-exec by-slot, and until the cluster
-// has transactions over several partitions. A client that uses WATCH always relies on one transaction.
+// The reply of EXEC is buffered up to a limit, and not streamed, because its size and the outcome are known only at the
+// end. WATCH of an absent key keeps an absence mark in place of a version.
 
 #include <algorithm>
 #include <deque>
 #include <iterator>
-#include <map>
 #include <memory>
 #include <optional>
 #include <string>
 #include <utility>
 
-#include "admin/key_locator.h"
 #include "base/integer_text.h"
 #include "model/step_flags.h"
 #include "redis/command_table.h"
@@ -31,14 +29,12 @@ constexpr std::size_t kMostPreparedAtOnce = 1024;
 /// Carries out the queued commands. A command on the whole table runs after the commands before it have ended.
 class ExecRun : public std::enable_shared_from_this<ExecRun> {
  public:
-  ExecRun(const CommandCall& call, Replier replier, bool may_span_slots)
+  ExecRun(const CommandCall& call, Replier replier, const KeyWork& work)
       : call_(call),
         context_(call.context()),
         queued_(*std::move(call.client.queued)),
-        may_span_slots_(may_span_slots),
+        work_(work),
         replier_(std::move(replier)) {
-    if (!call.service.exec_by_slot) group_at_least(Grouping::whole_if_it_fits);
-    if (!call.client.watched.empty() || queued_.has_lua_script) group_at_least(Grouping::whole);
     add_stage().job.watched = std::move(call.client.watched);
     call.client.end_transaction();
     ReplyWriter(result_.replies, replier_.version()).array(queued_.items.size());
@@ -54,7 +50,7 @@ class ExecRun : public std::enable_shared_from_this<ExecRun> {
         return context_.host.post([self = shared_from_this(), next] { self->start(next); });
     }
     for (Stage& stage : stages_)
-      stage.job.grouping = grouping_;
+      stage.job.work = work_;
     // The first stage checks itself. The others must be checked before the first one writes.
     std::string_view limit = prepared_bytes_ > kMostPreparedBytes ? "commands without keys reply at most 1 MiB" : "";
     for (auto stage = stages_.begin() + 1; stage != stages_.end() && limit.empty(); ++stage)
@@ -79,10 +75,6 @@ class ExecRun : public std::enable_shared_from_this<ExecRun> {
     bool is_query() const noexcept { return call.command.role() == access::Role::read; }
   };
 
-  void group_at_least(Grouping grouping) noexcept {
-    if (may_span_slots_) grouping_ = std::max(grouping_, grouping);
-  }
-
   Stage& add_stage() { return stages_.emplace_back(Stage{.job = {.version = replier_.version()}}); }
   void add(Translation translation, std::shared_ptr<ScriptRun> script = nullptr) {
     Stage& stage = stages_.back().run_alone ? add_stage() : stages_.back();
@@ -91,16 +83,14 @@ class ExecRun : public std::enable_shared_from_this<ExecRun> {
 
   void add_command(const CommandCall& call) {
     Translation translation = checked_translation(call);
-    const bool needs_one_transaction = translation.decide || call.command.script != nullptr;
-    if (needs_one_transaction && has_scattered_keys(call)) group_at_least(Grouping::whole);
-    if (call.command.access == Access::writes && !call.service.exec_by_slot) group_at_least(Grouping::whole);
+    const bool is_indivisible = translation.decide || call.command.script != nullptr;
+    if (is_indivisible && has_scattered_keys(call)) work_.kind = KeyWork::Kind::indivisible;
     add(std::move(translation));
   }
 
   void add_script(ScriptRequest request) {
     const bool has_key = request.key_count > 0 && !request.words.get().front().empty();
-    if (!has_key && !may_span_slots_) return add_script_without_keys(std::move(request));
-    request.may_span_slots = may_span_slots_;
+    if (!has_key && !request.may_span_slots) return add_script_without_keys(std::move(request));
     const auto script = std::make_shared<ScriptRun>(std::move(request));
     Translation reads;
     script->request().for_each_key([&reads](std::string_view key) { reads.steps.push_back(borrowed::read(key)); });
@@ -114,27 +104,8 @@ class ExecRun : public std::enable_shared_from_this<ExecRun> {
     }});
   }
 
-  /// Returns false if a slot now spans partitions. The table would refuse it, but only after other slots have written.
-  bool note_partitions(const CommandCall& call) {
-    if (call.service.admin.custom_partitioner() == nullptr || call.command.translate == nullptr) return true;
-    const KeyLocator locator(call.service.admin, call.database);
-    const Arguments keys = key_arguments(call.command, call.arguments);
-    for (std::size_t i = 0; i < keys.size(); i += call.command.keys.stride()) {
-      const dht::PartitionId partition = locator.custom_partition_of(keys[i]);
-      if (partition_by_slot_.try_emplace(call.database.slot_of(keys[i]), partition).first->second != partition)
-        return false;
-    }
-    return true;
-  }
-
-  void prepare(CommandCall call) try {
-    // The cluster's version may be raised while a long transaction is translated.
-    if (!may_span_slots_) call.needs_one_slot = true;
+  void prepare(const CommandCall& call) try {
     ++call.client.commands;
-    if (!may_span_slots_ && !note_partitions(call)) {
-      refusal_ = error_reply(cross_slot_text(call.service.admin));
-      return;
-    }
     enter_database(call);
     if (auto request = call.command.script != nullptr ? call.command.script(call) : std::nullopt)
       return add_script(*std::move(request));
@@ -152,7 +123,7 @@ class ExecRun : public std::enable_shared_from_this<ExecRun> {
   } catch (const RefusedScript& error) {
     refusal_ = error_reply(error.what());
   } catch (const RefusedEntry& error) {
-    const bool is_atomic = grouping_ == Grouping::whole || prefers_one_transaction(call_);
+    const bool is_atomic = choose_execution(work_, call.service) == Execution::one_transaction;
     if (!is_atomic || call.command.access != Access::writes) return add_error(error);
     refusal_ = error_reply(error.what());
   } catch (const CommandError& error) {
@@ -279,16 +250,14 @@ class ExecRun : public std::enable_shared_from_this<ExecRun> {
   const CommandCall call_;  ///< its arguments have ended
   const JobContext context_;
   const QueuedCommands queued_;
-  const bool may_span_slots_;
+  KeyWork work_;
   Replier replier_;
-  Grouping grouping_ = Grouping::by_slot;
   std::deque<Stage> stages_;
   std::deque<Deferred> deferred_;
   std::vector<std::shared_ptr<ScriptRun>> scripts_;  ///< those that do not run alone
   std::size_t missing_replies_ = 0;
   std::size_t prepared_bytes_ = 0;
-  std::map<std::uint32_t, dht::PartitionId> partition_by_slot_;  ///< only with a custom partitioner
-  std::string refusal_;                                          ///< if set, the reply to each command
+  std::string refusal_;  ///< if set, the reply to each command
   JobResult result_;
 };
 
@@ -311,12 +280,28 @@ SlotUse slots_of_keys(const CommandCall& call) {
   return slots;
 }
 
+/// True if a queued script may find keys in any slot.
+bool has_roaming_script(const CommandCall& call) {
+  return call.client.queued && call.client.queued->has_lua_script && !slot_rules(call).needs_one_slot;
+}
+
+/// Even a large deletion is no reason to divide an EXEC, so any write counts as one that stores.
+KeyWork work_of_exec(const CommandCall& call) {
+  using enum KeyWork::Kind;
+  const bool is_indivisible =
+      !call.client.watched.empty() || call.service.exec_needs_one_slot || has_roaming_script(call);
+  const KeyWork::Kind of_commands = call.client.queued->writes ? stores : reads;
+  return {.kind = is_indivisible ? indivisible : of_commands,
+          .rules = slot_rules(call),
+          .is_scattered = slots_of_keys(call).is_several()};
+}
+
 /// A transaction that publishes runs alone, so that the messages of the connection keep their order. So does a long
 /// one, because later commands must not change the connection's state while it is translated, and one with a
 /// script that may find keys in any slot.
 SlotUse slots_of_exec(const CommandCall& call) {
   const std::optional<QueuedCommands>& queued = call.client.queued;
-  if (queued && queued->has_lua_script && may_span_slots(call)) return SlotUse::several();
+  if (has_roaming_script(call)) return SlotUse::several();
   const bool runs_alone = queued && (queued->calls_broker || queued->items.size() > kMostPreparedAtOnce);
   return runs_alone ? SlotUse::several() : slots_of_keys(call);
 }
@@ -356,12 +341,11 @@ bool exec(const CommandCall& call, Replier& replier) {
     check_access(call.with(*item.command, item.arguments.get()));
     check_one_database(call, item);
   }
-  const bool may_span = may_span_slots(call);
-  const bool needs_one_slot = !may_span && (call.service.exec_needs_one_slot || !client.watched.empty());
-  if (needs_one_slot && slots_of_keys(call).is_several()) throw CommandError(error_text(dht::Errc::different_slots));
-  const bool must_be_atomic = !call.service.exec_by_slot || !client.watched.empty() || client.queued->has_lua_script;
-  if (may_span && must_be_atomic) refuse_walk_with_writes(client);
-  std::make_shared<ExecRun>(call, std::move(replier), may_span)->start();
+  const KeyWork work = work_of_exec(call);
+  const Execution execution = choose_execution(work, call.service);
+  if (execution == Execution::refused) throw CommandError(error_text(dht::Errc::different_slots));
+  if (execution == Execution::one_transaction) refuse_walk_with_writes(client);
+  std::make_shared<ExecRun>(call, std::move(replier), work)->start();
   return true;
 }
 
@@ -373,22 +357,18 @@ bool watch(const CommandCall& call, Replier& replier) {
   if (client.queued) throw CommandError("ERR WATCH inside MULTI is not allowed");
   OwnedArguments keys(call.arguments.subspan(1));
   if (client.watched.size() + keys.get().size() >= dht::kMaxTransactionSteps) {
-    client.watch_error = limit_text(may_span_slots(call) ? "a connection watches at most 1023 keys" : kStepsLimit);
+    client.watch_error = limit_text("a connection watches at most 1023 keys");
     throw CommandError(client.watch_error);
   }
   std::vector<Step> steps;
   for (const std::string_view key : keys.get()) {
     if (key.size() > call.service.limits.max_key_bytes)
       throw CommandError(client.watch_error = limit_text(size_limit("key", call.service.limits.max_key_bytes)));
-    steps.push_back(read_without_value(key));
+    steps.push_back({.key = key, .flags = dht::base::kMarksAbsence});
   }
-  if (has_scattered_keys(call) && !may_span_slots(call)) {
+  if (refuses_slots(call)) {
     client.watch_error = cross_slot_text(call.service.admin);
     throw CommandError(client.watch_error);
-  }
-  if (call.service.has_cross_partition_transactions()) {
-    for (Step& step : steps)
-      step.flags = dht::base::kMarksAbsence;
   }
   call.table().transact(
       steps, {call.service.deadline()},

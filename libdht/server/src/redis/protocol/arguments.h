@@ -59,11 +59,6 @@ struct RefusedEntry : CommandError {
   using CommandError::CommandError;
 };
 
-/// The command needs one transaction, but its keys are in several slots, and the connection does not allow that.
-struct CrossSlotError : CommandError {
-  using CommandError::CommandError;
-};
-
 // Clients compare these texts, so they are the same as in Redis.
 inline constexpr const char* kSyntaxError = "ERR syntax error";
 inline constexpr const char* kNotAnInteger = "ERR value is not an integer or out of range";

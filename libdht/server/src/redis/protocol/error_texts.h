@@ -41,14 +41,15 @@ inline constexpr std::string_view kLateScript =
 
 // The limits that a command can hit, for `limit_text`.
 inline constexpr std::string_view kStepsLimit =
-    "a transaction has at most 1024 steps and watched keys in one hash slot";
+    "a transaction has at most 8192 steps and watched keys in one hash slot (1024 before protocol version 7)";
 inline constexpr std::string_view kTransactionBytesLimit =
-    "a transaction reads or writes at most 8 MiB, and works on at most 64 MiB of hashes, sets and strings, in one "
-    "hash slot";
+    "a transaction writes at most 8 MiB, reads at most 64 MiB, and works on at most 64 MiB of hashes, sets and "
+    "strings, in one hash slot";
 inline constexpr std::string_view kPartitionLimits =
-    "in one partition a transaction has at most 1024 steps and watched keys, reads or writes at most 8 MiB, and works "
-    "on at most 64 MiB of hashes, sets and strings; in all partitions it has at most 65536 steps and 64 MiB, and "
-    "reads and writes at most 128 MiB together. Send a bulk load in smaller parts, or as a pipeline without MULTI";
+    "in one partition a transaction has at most 8192 steps and watched keys (1024 before protocol version 7), writes "
+    "at most 8 MiB, and works on at most 64 MiB of hashes, sets and strings; in all partitions it has at most 65536 "
+    "steps and 64 MiB, and reads and writes at most 128 MiB together. Send it in smaller parts, or as a pipeline "
+    "without MULTI";
 inline constexpr std::string_view kReplyLimit = "the reply would be larger than --max-batch-bytes";
 /// `what` is "key" or "value".
 std::string size_limit(std::string_view what, std::size_t limit_bytes);

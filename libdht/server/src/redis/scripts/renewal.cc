@@ -20,8 +20,8 @@ namespace {
 
 class Renewal : public std::enable_shared_from_this<Renewal> {
  public:
-  Renewal(const JobContext& context, ScriptRequest&& request, std::string refusal, JobHandler handler)
-      : context_(context), run_(std::move(request)), refusal_(std::move(refusal)), handler_(std::move(handler)) {}
+  Renewal(const JobContext& context, ScriptRequest&& request, JobHandler handler)
+      : context_(context), run_(std::move(request)), handler_(std::move(handler)) {}
 
   void start() {
     add_keys();
@@ -177,7 +177,7 @@ class Renewal : public std::enable_shared_from_this<Renewal> {
   }
 
   void refuse_as_no_renewal() {
-    refuse(error_reply(refusal_));
+    refuse(error_reply("ERR the script does more than lengthen expiries."));
     rerun_ = Rerun::as_transaction;
   }
 
@@ -201,7 +201,6 @@ class Renewal : public std::enable_shared_from_this<Renewal> {
   const KeyLocator locator_{service_.admin, context_.database};
   ScriptRun run_;
   const dht::Instant deadline_ = service_.now() + service_.deadline() - run_.request().time_used;
-  const std::string refusal_;
   JobHandler handler_;
 
   std::map<KeyGroup, RenewalSlot> slots_;
@@ -225,8 +224,8 @@ class Renewal : public std::enable_shared_from_this<Renewal> {
 
 }  // namespace
 
-void run_renewal(const JobContext& context, ScriptRequest&& request, std::string refusal, JobHandler handler) {
-  std::make_shared<Renewal>(context, std::move(request), std::move(refusal), std::move(handler))->start();
+void run_renewal(const JobContext& context, ScriptRequest&& request, JobHandler handler) {
+  std::make_shared<Renewal>(context, std::move(request), std::move(handler))->start();
 }
 
 }  // namespace dhtd::redis

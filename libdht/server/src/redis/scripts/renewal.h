@@ -8,15 +8,13 @@
 // Thread rule: called on the connection's thread. The handler is called there, too, in a later task.
 #pragma once
 
-#include <string>
-
 #include "redis/scripts/script_run.h"
 #include "redis/transactions/key_job.h"
 
 namespace dhtd::redis {
 
-/// The server must have Lua. `refusal` is the text of the error for a script that turns out to be no renewal. It is
-/// the result's `stop_reply` if nothing was written.
-void run_renewal(const JobContext& context, ScriptRequest&& request, std::string refusal, JobHandler handler);
+/// The server must have Lua. A script that turns out to be no renewal ends with Rerun::as_transaction, if nothing was
+/// written.
+void run_renewal(const JobContext& context, ScriptRequest&& request, JobHandler handler);
 
 }  // namespace dhtd::redis

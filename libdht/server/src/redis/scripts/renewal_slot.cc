@@ -9,9 +9,9 @@ using std::chrono::milliseconds;
 
 bool RenewalSlot::begin_read(dht::Instant now) {
   if (state_ != State::ready) {
-    if (state_ == State::committed) participant_ = {.deadline = participant_.deadline, .error = dht::Errc::conflict};
+    if (state_ == State::committed) work_ = {.deadline = work_.deadline, .error = dht::Errc::conflict};
     attempt_ = OptimisticTransaction(0);
-    if (!attempt_.join(participant_, now)) {
+    if (!attempt_.join(work_, now)) {
       state_ = State::failed;
       return false;
     }
@@ -56,10 +56,10 @@ void RenewalSlot::take(std::error_code error, dht::TransactionResult& result, dh
     for (const auto& [key, ttls] : keys_)
       entries.add_from(attempt_.entries(), key);
     state_ = State::ready;
-  } else if (participant_.state == Participant::State::open) {
+  } else if (work_.state == ClientWork::State::open) {
     state_ = State::stale;
   } else {
-    state_ = participant_.state == Participant::State::done ? State::committed : State::failed;
+    state_ = work_.state == ClientWork::State::done ? State::committed : State::failed;
   }
 }
 

@@ -22,12 +22,12 @@ class RenewalSlot {
  public:
   enum class State : std::uint8_t { stale, reading, ready, committing, committed, failed };
 
-  explicit RenewalSlot(dht::Instant deadline) noexcept : participant_{deadline} {}
+  explicit RenewalSlot(dht::Instant deadline) noexcept : work_{deadline} {}
   RenewalSlot(const RenewalSlot&) = delete;
   RenewalSlot& operator=(const RenewalSlot&) = delete;
 
   State state() const noexcept { return state_; }
-  std::error_code error() const noexcept { return participant_.error ? participant_.error : dht::Errc::not_applied; }
+  std::error_code error() const noexcept { return work_.error ? work_.error : dht::Errc::not_applied; }
   /// True if the last commit sets an expiry.
   bool writes() const noexcept { return writes_; }
 
@@ -57,7 +57,7 @@ class RenewalSlot {
     std::optional<std::chrono::milliseconds> sent;  ///< in the last commit; zero if the key is only checked
   };
 
-  Participant participant_;
+  ClientWork work_;
   OptimisticTransaction attempt_{0};  ///< no command runs on its entries, so they need no limit
   std::map<std::string_view, KeyTtls> keys_;
   State state_ = State::stale;

@@ -47,7 +47,7 @@ class ScriptQueues::Round : public std::enable_shared_from_this<Round> {
 
  private:
   using Next = OptimisticTransaction::Next;
-  using State = Participant::State;
+  using State = ClientWork::State;
 
   void send(dht::Instant now, void (Round::*take)(std::error_code, dht::TransactionResult&)) {
     flow_->turn_bytes = 0;

@@ -25,9 +25,9 @@ namespace dhtd::redis {
 
 using ScriptHandler = dht::Function<void(ScriptOutcome&&)>;
 
-struct ScriptJob : Participant {
+struct ScriptJob : ClientWork {
   ScriptJob(dht::Instant end, ScriptRequest&& request, ScriptHandler&& done, std::shared_ptr<ForeignCall> call = {})
-      : Participant{end}, run(std::move(request)), handler(std::move(done)), foreign(std::move(call)) {}
+      : ClientWork{end}, run(std::move(request)), handler(std::move(done)), foreign(std::move(call)) {}
 
   ScriptRun run;
   ScriptHandler handler;
@@ -55,7 +55,7 @@ class ScriptQueues {
   QueueId queue_of(const ScriptRun& run) const;
   void begin_round(QueueId id, const ScriptRun& first);
   Jobs take_jobs(QueueId id);
-  /// Puts `unfinished` before the jobs that have come meanwhile, or after them: see `Participant::runs_last`.
+  /// Puts `unfinished` before the jobs that have come meanwhile, or after them: see `ClientWork::runs_last`.
   void end_round(QueueId id, Jobs unfinished);
 
   RedisService& service_;

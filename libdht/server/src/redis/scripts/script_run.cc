@@ -4,7 +4,6 @@
 #include <atomic>
 #include <chrono>
 #include <memory>
-#include <set>
 
 #include "access/account_broker.h"
 #include "admin/key_locator.h"
@@ -27,6 +26,7 @@ constexpr std::size_t kReplyBytesBesideValue = std::size_t{1} << 20U;
 constexpr unsigned kMostRestarts = 100;
 /// An attempt goes on until it has found this many keys, or as many as were known before.
 constexpr std::size_t kFoundAtOnce = 32;
+constexpr std::string_view kScriptBytesLimit = "a script reads or writes at most 8 MiB beside its largest value";
 constexpr std::size_t kMostMessages = 1024;
 constexpr std::size_t kMostMessageBytes = dht::kMaxTransactionBytes;
 
@@ -72,13 +72,12 @@ class ScriptRun::Attempt final : public ScriptHost {
 
   bool call(Arguments words, ReplyWriter& out) override {
     try {
-      run_command(
-          {find_script_command(service_, words), words, service_, request_.database, !request_.may_span_slots, ++seed},
-          out);
-    } catch (const CrossSlotError&) {
-      // In a renewal, a command such as RENAME can have keys of two slots. `pcall` must not hide that.
-      abort_for_slot(cross_slot_script_text(request_.database));
-      out.error(abort_text);
+      run_command({.command = find_script_command(service_, words),
+                   .arguments = words,
+                   .service = service_,
+                   .database = request_.database,
+                   .seed = ++seed},
+                  out);
     } catch (const CommandError& error) {
       out.error(error.what());
     }
@@ -97,11 +96,6 @@ class ScriptRun::Attempt final : public ScriptHost {
   bool may_go_on() const noexcept {
     const std::size_t found = request_.found_keys.size() - found_before_;
     return abort_text.empty() && (found == 0 || (had_slot_ && found < std::max(kFoundAtOnce, found_before_)));
-  }
-
-  void abort_for_slot(std::string text) {
-    abort_text = std::move(text);
-    rerun = Rerun::in_any_slots;
   }
 
   void run_command(const KeyCall& call, ReplyWriter& out) {
@@ -126,18 +120,18 @@ class ScriptRun::Attempt final : public ScriptHost {
     if (!may_go_on()) return;
     // A script may pass one large string many times, and a translation copies its words.
     if (bytes_of(call.arguments) > dht::kMaxTransactionBytes + service_.limits.max_value_bytes)
-      throw CommandError(limit_text(kTransactionBytesLimit));
+      throw CommandError(limit_text(kScriptBytesLimit));
     Translation translation = checked_translation(call);
-    if (translation.steps.size() > 1 && !dht::base::fits_one_partition(translation.steps))
+    if (translation.steps.size() > 1 && !dht::base::fits_one_partition(translation.steps, dht::kMaxPartitionSteps))
       throw CommandError(
-          limit_text(translation.steps.size() > dht::kMaxTransactionSteps ? kStepsLimit : kTransactionBytesLimit));
+          limit_text(translation.steps.size() > dht::kMaxPartitionSteps ? kStepsLimit : kScriptBytesLimit));
     std::vector<dht::StepResult> results = used.run(translation.steps);
     if (translation.decide) {
       translation = translation.decide(results);
       results = used.run(translation.steps);
     }
     translation.reply(out, results);
-    if (used.is_too_large()) abort_text = aborted_text(kTransactionBytesLimit);
+    if (used.is_too_large()) abort_text = aborted_text(kScriptBytesLimit);
   }
 
   bool is_in_other_partition(std::string_view key) const {
@@ -146,23 +140,14 @@ class ScriptRun::Attempt final : public ScriptHost {
     return locator.custom_partition_of(key) != locator.custom_partition_of(request_.first_key().value_or(key));
   }
 
-  /// Without `may_span_slots`, only the KEYS of a renewal (renewal.h) are in several slots.
-  bool is_in_declared_slot(std::string_view key) {
-    const KeyLocator locator(service_.admin, request_.database);
-    if (declared_groups_.empty()) {
-      for (const std::string_view declared : request_.words.get().first(request_.key_count))
-        declared_groups_.insert(locator.group_of(declared));
-    }
-    return declared_groups_.contains(locator.group_of(key));
-  }
-
   void use_key(std::string_view key) {
     if (!key.starts_with(request_.prefix)) refuse(error_text(dht::Errc::access_denied));
     check_key(service_.limits, request_.database, key);
     const std::uint32_t slot = request_.database.slot_of(key);
     const bool is_in_other_slot = slot != run_.slot_.value_or(slot);
-    if (!request_.may_span_slots && (is_in_other_slot || is_in_other_partition(key)) && !is_in_declared_slot(key)) {
-      abort_for_slot(is_in_other_slot ? cross_slot_script_text(request_.database) : cross_slot_text(service_.admin));
+    if (!request_.may_span_slots && (is_in_other_slot || is_in_other_partition(key))) {
+      abort_text = is_in_other_slot ? cross_slot_script_text(request_.database) : cross_slot_text(service_.admin);
+      rerun = Rerun::in_any_slots;
       return;
     }
     if (!run_.slot_) run_.slot_ = slot;
@@ -202,7 +187,6 @@ class ScriptRun::Attempt final : public ScriptHost {
   const std::size_t found_before_ = request_.found_keys.size();
   const bool had_slot_ = run_.slot_.has_value();
   std::size_t message_bytes_ = 0;
-  std::set<KeyGroup> declared_groups_;  ///< filled at the first use
 };
 
 std::optional<std::string_view> ScriptRequest::first_key() const {

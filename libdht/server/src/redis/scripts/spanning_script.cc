@@ -1,8 +1,6 @@
 #include "redis/scripts/spanning_script.h"
 
 #include <memory>
-#include <string>
-#include <string_view>
 #include <utility>
 
 #include "redis/scripts/renewal.h"
@@ -10,8 +8,6 @@
 
 namespace dhtd::redis {
 namespace {
-
-constexpr std::string_view kNoRenewal = "ERR the script does more than lengthen expiries.";
 
 /// The keys may have changed so that the script is no renewal any more. It then needs one transaction again.
 void take_over_renewal(const JobContext& context, access::Account& account, ScriptRequest&& request, dht::Instant began,
@@ -24,7 +20,7 @@ void take_over_renewal(const JobContext& context, access::Account& account, Scri
     request.time_used = context.service.now() - began;
     run_script(context, account, std::move(request), std::move(handler));
   };
-  run_renewal(context, std::move(renewal), std::string(kNoRenewal), std::move(take));
+  run_renewal(context, std::move(renewal), std::move(take));
 }
 
 void start_over_alone(const JobContext& context, access::Account& account, ScriptRequest&& request, Replier replier) {

@@ -192,13 +192,13 @@ void RedisSession::run_commands() {
     }
     if (!begin(reader_.front())) break;
     reader_.pop();
-    if (!slot_batch_.empty() && !reader_.has_command()) release_arguments();
+    if (!command_batch_.empty() && !reader_.has_command()) release_arguments();
     ++begun;
     ++client_.commands;
     unauthenticated_commands_ = login_.account().is_authenticated() ? 0 : unauthenticated_commands_ + 1;
     if (client_.has_quit || unauthenticated_commands_ == kMostUnauthenticatedCommands || !admit()) is_closing_ = true;
   }
-  send_slot_batch();
+  send_batch();
   replies_.continue_long_reply();
   begun_commands_ += begun;
   if (is_closing_) reader_.clear();
@@ -239,7 +239,7 @@ bool RedisSession::read_commands() {
 
 /// False if nothing depends on the slots of the next command before it has begun.
 bool RedisSession::needs_slots() const noexcept {
-  return !replies_.empty() || uses_slot_batches_ || waits_for_write_ || client_.queued || client_.view == View::cluster;
+  return !replies_.empty() || uses_batches_ || waits_for_write_ || client_.queued || client_.view == View::cluster;
 }
 
 /// For a node with a Sentinel port. Returns false if the command must wait, or if the connection ends. The client gets
@@ -307,7 +307,7 @@ bool RedisSession::begin(Arguments arguments) {
     observed_.count_request(command->name);
     replier.emplace(replies_, replies_.add(begun), client_.version);
     if (batched) {
-      slot_batch_.add(call, slots, *std::move(batched), *std::move(replier));
+      command_batch_.add(call, slots, *std::move(batched), *std::move(replier));
       end_of_batch_ = replies_.next_number();
     } else {
       observed_.is_write_ordered = false;

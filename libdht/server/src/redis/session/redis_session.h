@@ -2,16 +2,17 @@
 //
 // Commands on different hash slots run side by side. Commands on the same slot run one after the other, because the
 // table may reorder operations that are under way together. Once a command has had to wait for this reason, the session
-// sends such commands in a SlotBatch, until a batch has only one command.
+// sends such commands in a CommandBatch, until a batch has only one command.
 //
 // On the plain port, writes also keep their order across slots. A write waits in the reader while an earlier write is
-// in flight, and later commands wait behind it. The SlotBatch then takes the writes of any slots, and reads of other
+// in flight, and later commands wait behind it. The CommandBatch then takes the writes of any slots, and reads of other
 // slots run beside it. Scripts in different slots do not wait for each other, because they cannot join a batch.
 //
 // Backpressure: no command begins while too many replies wait. Many clients send a whole pipeline before they read the
 // first reply. So the session goes on reading while its output is full, up to `max_batch_bytes`. The session buffers
 // these commands without running them, because their replies may be much larger. If such a client is stuck at the
-// limit, each of its further commands gets an error, and the connection ends.
+// limit, each of its further commands gets an error, and the connection ends. If the session stopped reading instead,
+// client and server would deadlock.
 //
 // Thread rule: used from the worker's thread.
 #pragma once
@@ -29,8 +30,8 @@
 #include "redis/command.h"
 #include "redis/protocol/command_reader.h"
 #include "redis/reply_queue.h"
+#include "redis/session/command_batch.h"
 #include "redis/session/redirector.h"
-#include "redis/session/slot_batch.h"
 
 namespace dhtd::redis {
 
@@ -116,7 +117,7 @@ class RedisSession final : public listener::ProtocolSession {
   bool needs_slots() const noexcept;
   void watch_time(const Command& command, Arguments arguments);
   void release_arguments();
-  void send_slot_batch();
+  void send_batch();
   void write_messages();
   void refuse_command(Arguments arguments, std::string_view error, const Command* command);
   void queue(const Command& command, Arguments arguments, SlotUse slots);
@@ -135,20 +136,21 @@ class RedisSession final : public listener::ProtocolSession {
   ClientState client_;
   Subscriber subscriber_{host_, service_};
   Redirector redirector_;
-  SlotBatch slot_batch_;         ///< empty outside of `resume`
+  CommandBatch command_batch_;   ///< empty outside of `resume`
   std::string transaction_key_;  ///< the first key after MULTI, for a slow EXEC
   pipeline::GroupPolicy group_policy_;
-  pipeline::GroupMode grouping_ = pipeline::GroupMode::none;  ///< whether `slot_batch_` takes writes of several slots
+  pipeline::GroupMode grouping_ =
+      pipeline::GroupMode::none;  ///< whether `command_batch_` takes writes of several slots
   // The next write waits for the commands before these numbers. A script ignores the second one.
   ReplyQueue::CommandNumber end_of_writes_ = 0;
   ReplyQueue::CommandNumber end_of_scripts_ = 0;
-  ReplyQueue::CommandNumber end_of_batch_ = 0;  ///< the number after the last command in `slot_batch_`
+  ReplyQueue::CommandNumber end_of_batch_ = 0;  ///< the number after the last command in `command_batch_`
   std::uint64_t begun_commands_ = 0;
   std::size_t last_operation_ = commands_.size();
   std::optional<Refusal> refusal_;
   unsigned unauthenticated_commands_ = 0;  ///< in a row
   bool is_client_ = false;
-  bool uses_slot_batches_ = false;
+  bool uses_batches_ = false;
   bool waits_for_write_ = false;  ///< the first command in `reader_` waits for an earlier write
   bool waits_for_room_ = false;   ///< a command waits because of the limits of ReplyQueue
   bool has_input_ended_ = false;  ///< the complete commands in `reader_` are the last ones

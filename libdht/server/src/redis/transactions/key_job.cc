@@ -26,28 +26,27 @@ constexpr std::size_t kResultWindowBytes = 1024 * 1024;
 constexpr std::size_t kUnmeasuredReplyBytes = 1024 * 1024;
 
 /// Ends early at a transaction with too many steps, because a command may have a million keys.
-std::deque<SlotTransaction> group_by_slot(KeyJob& job, const JobContext& context) {
-  std::deque<SlotTransaction> transactions;
+std::deque<CommandTransaction> group_by_slot(KeyJob& job, const JobContext& context) {
+  std::deque<CommandTransaction> transactions;
   const KeyLocator locator(context.service.admin, context.database);
-  std::unordered_map<KeyGroup, SlotTransaction*> by_group;
+  std::unordered_map<KeyGroup, CommandTransaction*> by_group;
   for (TranslatedCommand& command : job.commands) {
     for (std::size_t i = 0; i < command.translation.steps.size(); ++i) {
       const std::string_view key = command.translation.steps[i].key;
-      SlotTransaction*& transaction =
+      CommandTransaction*& transaction =
           by_group[job.may_split_slots ? locator.group_of(key) : KeyGroup{context.database.slot_of(key)}];
       if (transaction == nullptr || (job.may_split_slots && transaction->size() == dht::kMaxTransactionSteps)) {
         transaction = &transactions.emplace_back(job.watched, context.service);
       }
       transaction->add(command, i);
-      if (transaction->size() > dht::kMaxTransactionSteps) return transactions;
+      if (transaction->size() > dht::kMaxPartitionSteps) return transactions;
     }
   }
-  if (transactions.empty() && !job.watched.empty()) transactions.emplace_back(job.watched, context.service);
   return transactions;
 }
 
 /// Ends early if there are too many steps.
-void add_all_steps(KeyJob& job, SlotTransaction& transaction) {
+void add_all_steps(KeyJob& job, CommandTransaction& transaction) {
   for (TranslatedCommand& command : job.commands) {
     const std::size_t steps = std::max<std::size_t>(command.translation.steps.size(), command.script ? 1 : 0);
     for (std::size_t i = 0; i < steps; ++i) {
@@ -57,7 +56,7 @@ void add_all_steps(KeyJob& job, SlotTransaction& transaction) {
   }
 }
 
-bool fits_one_transaction(const SlotTransaction& transaction, const JobContext& context) {
+bool fits_one_transaction(const CommandTransaction& transaction, const JobContext& context) {
   if (transaction.exceeded_limit().empty()) return true;
   const ClusterAdmin& admin = context.service.admin;
   const KeyLocator locator(admin, context.database);
@@ -66,19 +65,19 @@ bool fits_one_transaction(const SlotTransaction& transaction, const JobContext& 
       [&](std::string_view key) { return partition_of(locator.group_of(key), admin, *map); });
 }
 
-/// Returns the limit that the job exceeds, or an empty text. Changes `whole_if_it_fits` to `by_slot` if it must.
-std::string_view group_steps(KeyJob& job, const JobContext& context, std::deque<SlotTransaction>& transactions) {
-  if (job.grouping != Grouping::by_slot) {
-    SlotTransaction& whole = transactions.emplace_back(job.watched, context.service, /*has_all_slots=*/true);
+/// Returns the limit that the job exceeds, or an empty text. May find out that the job is too large.
+std::string_view group_steps(KeyJob& job, const JobContext& context, std::deque<CommandTransaction>& transactions) {
+  if (choose_execution(job.work, context.service) == Execution::one_transaction) {
+    CommandTransaction& whole = transactions.emplace_back(job.watched, context.service);
     add_all_steps(job, whole);
     const bool fits = fits_one_transaction(whole, context);
     if (!fits || whole.size() == 0) transactions.clear();
     if (fits) return {};
-    if (job.grouping == Grouping::whole) return kPartitionLimits;
-    job.grouping = Grouping::by_slot;
+    job.work.is_too_large = true;
   }
+  if (choose_execution(job.work, context.service) == Execution::refused) return kPartitionLimits;
   transactions = group_by_slot(job, context);
-  for (const SlotTransaction& transaction : transactions) {
+  for (const CommandTransaction& transaction : transactions) {
     if (const std::string_view limit = transaction.exceeded_limit(); !limit.empty()) return limit;
   }
   return {};
@@ -92,12 +91,11 @@ class KeyJobRun : public std::enable_shared_from_this<KeyJobRun> {
   void start() {
     result_.replies = std::move(job_.earlier_replies);
     earlier_bytes_ = result_.replies.size();
-    prefers_whole_ = job_.grouping == Grouping::whole_if_it_fits;
     group_and_begin();
   }
 
  private:
-  using Progress = SlotTransaction::Progress;
+  using Progress = CommandTransaction::Progress;
 
   void group_and_begin() {
     if (const std::string_view limit = group_steps(job_, context_, transactions_); !limit.empty())
@@ -106,9 +104,14 @@ class KeyJobRun : public std::enable_shared_from_this<KeyJobRun> {
     if (steps_under_way_ == 0) context_.host.post([self = shared_from_this()] { self->finish(); });
   }
 
+  bool is_one_transaction() const {
+    return choose_execution(job_.work, context_.service) == Execution::one_transaction;
+  }
+
   /// Only the primaries know that the values are too large for one transaction.
-  void read_again_by_slot() {
-    job_.grouping = Grouping::by_slot;
+  void choose_again() {
+    job_.work.is_too_large = true;
+    transactions_.clear();
     next_ = 0;
     steps_under_way_ = 0;
     group_and_begin();
@@ -118,7 +121,7 @@ class KeyJobRun : public std::enable_shared_from_this<KeyJobRun> {
     const dht::Instant give_up_at = context_.service.now() + context_.service.deadline();
     while (!result_.error && next_ < transactions_.size() && steps_under_way_ < kStepWindow &&
            arrived_bytes_ < kResultWindowBytes) {
-      SlotTransaction& transaction = transactions_[next_++];
+      CommandTransaction& transaction = transactions_[next_++];
       const Progress progress = transaction.begin(give_up_at);
       if (progress == Progress::failed) return fail(transaction.error());
       steps_under_way_ += transaction.size();
@@ -130,11 +133,11 @@ class KeyJobRun : public std::enable_shared_from_this<KeyJobRun> {
     }
   }
 
-  void decide_later(SlotTransaction& transaction) {
+  void decide_later(CommandTransaction& transaction) {
     context_.host.post([self = shared_from_this(), &transaction] { self->go_on(transaction, Progress::deciding); });
   }
 
-  void send(SlotTransaction& transaction) {
+  void send(CommandTransaction& transaction) {
     auto take_later = listener::on_thread_of(
         context_.host, [self = shared_from_this(), &transaction](std::error_code error, dht::TransactionResult result) {
           self->arrived_bytes_ -= dht::base::value_bytes_in(result);
@@ -157,7 +160,7 @@ class KeyJobRun : public std::enable_shared_from_this<KeyJobRun> {
     if (returned_bytes_ > context_.service.limits.max_batch_bytes) fail(dht::Errc::too_large, kReplyLimit);
   }
 
-  void go_on(SlotTransaction& transaction, Progress progress) {
+  void go_on(CommandTransaction& transaction, Progress progress) {
     for (bool is_first = true; progress == Progress::deciding && (is_first || context_.host.has_time());
          is_first = false)
       progress = transaction.decide_next();
@@ -180,10 +183,10 @@ class KeyJobRun : public std::enable_shared_from_this<KeyJobRun> {
         fail(dht::Errc::not_applied, {}, transaction.stop_reply());
         break;
       case Progress::failed:
-        if (transaction.error() != dht::Errc::too_large || job_.grouping == Grouping::by_slot) {
+        if (transaction.error() != dht::Errc::too_large || !is_one_transaction()) {
           fail(transaction.error());
-        } else if (job_.grouping == Grouping::whole_if_it_fits && transaction.has_only_read()) {
-          return read_again_by_slot();
+        } else if (transaction.has_only_read()) {
+          return choose_again();
         } else {
           fail(dht::Errc::too_large, kPartitionLimits);
         }
@@ -194,7 +197,7 @@ class KeyJobRun : public std::enable_shared_from_this<KeyJobRun> {
     if (steps_under_way_ == 0) finish();
   }
 
-  void run_scripts(SlotTransaction& transaction) {
+  void run_scripts(CommandTransaction& transaction) {
     auto go_on_later = listener::on_thread_of(
         context_.host, [self = shared_from_this(), &transaction](std::error_code error, Progress progress) {
           if (error) self->fail(error);
@@ -250,7 +253,7 @@ class KeyJobRun : public std::enable_shared_from_this<KeyJobRun> {
   }
 
   void end() {
-    if (prefers_whole_ && job_.grouping == Grouping::by_slot && result_.has_written)
+    if (job_.work.is_too_large && !job_.work.rules.runs_by_slot && result_.has_written)
       context_.service.unsupported.note_split_write();
     context_.host.memory().release_collected(returned_bytes_);
     const bool is_about_replies = result_.limit == kReplyLimit || result_.error == dht::Errc::overloaded;
@@ -261,21 +264,20 @@ class KeyJobRun : public std::enable_shared_from_this<KeyJobRun> {
   const JobContext context_;
   KeyJob job_;
   JobHandler handler_;
-  std::deque<SlotTransaction> transactions_;
+  std::deque<CommandTransaction> transactions_;
   std::size_t next_ = 0;  ///< index of the first transaction that has not begun
   std::size_t done_ = 0;  ///< the number of transactions that have succeeded
   std::size_t steps_under_way_ = 0;
   std::atomic<std::size_t> arrived_bytes_ = 0;
   std::size_t returned_bytes_ = 0;
   std::size_t earlier_bytes_ = 0;  ///< see `KeyJob::earlier_replies`
-  bool prefers_whole_ = false;
   JobResult result_;
 };
 
 }  // namespace
 
 std::string_view KeyJob::exceeded_limit(const JobContext& context) {
-  std::deque<SlotTransaction> transactions;
+  std::deque<CommandTransaction> transactions;
   return group_steps(*this, context, transactions);
 }
 
@@ -293,8 +295,8 @@ void run_key_job(const JobContext& context, KeyJob job, JobHandler handler) {
 }
 
 void run_key_job(const JobContext& context, Translation command, RespVersion version, JobHandler handler,
-                 Grouping grouping) {
-  KeyJob job{.version = version, .grouping = grouping, .may_split_slots = !command.decide};
+                 const KeyWork& work) {
+  KeyJob job{.version = version, .work = work, .may_split_slots = !command.decide};
   job.commands.push_back({.translation = std::move(command)});
   run_key_job(context, std::move(job), std::move(handler));
 }

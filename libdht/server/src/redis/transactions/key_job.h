@@ -16,7 +16,8 @@
 
 #include "listener/protocol.h"
 #include "redis/service.h"
-#include "redis/transactions/slot_transaction.h"
+#include "redis/transactions/command_transaction.h"
+#include "redis/transactions/execution.h"
 
 namespace dhtd::redis {
 
@@ -28,25 +29,18 @@ struct JobContext {
   access::Database database{};  ///< of `table`
 };
 
-/// Which steps share a transaction. Only `by_slot` works without `RedisService::has_cross_partition_transactions`.
-enum class Grouping : std::uint8_t {
-  by_slot,
-  whole_if_it_fits,  ///< by slot if the job exceeds the limits of one transaction; never for a write that stores values
-  whole,
-};
-
 struct KeyJob {
   std::vector<TranslatedCommand> commands{};  ///< their arguments must be valid until the handler is called
   RespVersion version = RespVersion::two;
-  Grouping grouping = Grouping::by_slot;
-  WatchedVersions watched{};  ///< if not empty, the job must be one transaction: `whole`, or with keys of one slot
+  KeyWork work = kWorkBySlot;
+  WatchedVersions watched{};  ///< if not empty, `work` must be indivisible
   /// True: a slot gets several transactions if it has too many steps, or spans partitions. False: the job fails.
   bool may_split_slots = false;
   /// If all replies together are larger, the job fails with kReplyLimit after its transactions, and builds no reply.
   std::optional<std::size_t> max_reply_bytes{};
   std::string earlier_replies{};  ///< the job's replies follow them, and they count for the limit
 
-  /// See SlotTransaction::exceeded_limit.
+  /// See CommandTransaction::exceeded_limit.
   std::string_view exceeded_limit(const JobContext& context);
 };
 
@@ -69,6 +63,6 @@ using JobHandler = dht::Function<void(JobResult)>;
 void run_key_job(const JobContext& context, KeyJob job, JobHandler handler);
 /// The same for one command.
 void run_key_job(const JobContext& context, Translation command, RespVersion version, JobHandler handler,
-                 Grouping grouping = Grouping::by_slot);
+                 const KeyWork& work = kWorkBySlot);
 
 }  // namespace dhtd::redis

@@ -8,11 +8,11 @@ namespace dhtd::redis {
 
 using std::chrono::milliseconds;
 
-bool OptimisticTransaction::join(Participant& participant, dht::Instant now) {
-  if (!participant.has_time(now)) return false;
-  participant.runs_last = false;
+bool OptimisticTransaction::join(ClientWork& work, dht::Instant now) {
+  if (!work.has_time(now)) return false;
+  work.runs_last = false;
   began_ = now;
-  waiting_.push_back({&participant});
+  waiting_.push_back({&work});
   return true;
 }
 
@@ -22,12 +22,12 @@ void OptimisticTransaction::need(std::string_view key) {
   steps_.push_back(borrowed::read(key));
 }
 
-std::size_t OptimisticTransaction::add_result(Participant& participant, EntryCopies&& used) {
+std::size_t OptimisticTransaction::add_result(ClientWork& work, EntryCopies&& used) {
   if (!used.has_changes() && !used.has_key_that([this](auto key) { return entries_.is_changed(key); })) {
-    participant.state = Participant::State::done;  // it has taken effect at the time of the read
+    work.state = ClientWork::State::done;  // it has taken effect at the time of the read
     return 0;
   }
-  results_.push_back({&participant, used.has_changes(), std::move(used)});
+  results_.push_back({&work, used.has_changes(), std::move(used)});
   return waiting_.size() > 1 ? entries_.merge(results_.back().used) : 0;
 }
 
@@ -53,7 +53,7 @@ OptimisticTransaction::Next OptimisticTransaction::commit(std::vector<Step> chec
 }
 
 dht::Instant OptimisticTransaction::first_deadline() const noexcept {
-  const auto deadline_of = [](const Part& part) { return part.participant->deadline; };
+  const auto deadline_of = [](const Part& part) { return part.work->deadline; };
   return deadline_of(*std::ranges::min_element(waiting_, {}, deadline_of));
 }
 
@@ -86,14 +86,14 @@ OptimisticTransaction::Next OptimisticTransaction::take(std::error_code error, d
 OptimisticTransaction::Next OptimisticTransaction::commit_without(std::string_view changed_key, dht::Instant now) {
   std::set<std::string_view> stale{changed_key};
   for (Part& part : waiting_) {
-    if (commits_ == kMostCommits) part.participant->largest_group = 1 + waiting_.size() / kMostCommits;
-    const bool may_go_on = part.participant->has_time(now) && commits_ < kMostCommits;
+    if (commits_ == kMostCommits) part.work->largest_group = 1 + waiting_.size() / kMostCommits;
+    const bool may_go_on = part.work->has_time(now) && commits_ < kMostCommits;
     if (may_go_on && !part.used.has_key_that([&](auto key) { return stale.contains(key); })) {
       results_.push_back(std::move(part));
       continue;
     }
-    part.participant->error = dht::Errc::conflict;
-    part.participant->runs_last = part.writes && part.used.has(changed_key);
+    part.work->error = dht::Errc::conflict;
+    part.work->runs_last = part.writes && part.used.has(changed_key);
     for (const Step& step : part.used.changing_steps())
       stale.insert(step.key);
   }
@@ -103,7 +103,7 @@ OptimisticTransaction::Next OptimisticTransaction::commit_without(std::string_vi
 /// A retry that does not fit would end with its commit in flight, and so with an unknown outcome. The first conflict
 /// always gets a retry, because that attempt may have waited for a failover.
 OptimisticTransaction::Next OptimisticTransaction::end_in_conflict(dht::Instant now) {
-  Participant& first = *waiting_.front().participant;
+  ClientWork& first = *waiting_.front().work;
   if (waiting_.size() == 1 && first.error == dht::Errc::conflict && now - began_ > timeout(now))
     first.fail(dht::Errc::conflict);
   return end(dht::Errc::conflict);
@@ -116,7 +116,7 @@ OptimisticTransaction::Next OptimisticTransaction::end(std::error_code error) {
                                                            error == Errc::different_slots);
   const dht::Instant timed_out_at = first_deadline();
   for (const Part& part : std::exchange(waiting_, {})) {
-    Participant& one = *part.participant;
+    ClientWork& one = *part.work;
     const bool has_only_read = error == Errc::outcome_unknown && !part.writes;
     const bool has_more_time = error == Errc::not_applied && one.deadline > timed_out_at;
     const bool was_short_read = error == Errc::not_applied && commits_ == 0 && timed_out_at < began_ + kLeastTime;
@@ -124,7 +124,7 @@ OptimisticTransaction::Next OptimisticTransaction::end(std::error_code error) {
     if (may_be_fault_of_one) one.largest_group = 1;
     one.runs_last = error == Errc::conflict;
     if (error == Errc::conflict || may_be_fault_of_one || has_only_read || has_more_time) continue;
-    one.state = error ? Participant::State::failed : Participant::State::done;
+    one.state = error ? ClientWork::State::failed : ClientWork::State::done;
   }
   return Next::end;
 }

@@ -2,8 +2,9 @@
 // unchanged. It has the rules for retries and deadlines of EXEC and EVAL. Pure logic: the owner computes, sends
 // `steps()` to the table, and passes the answer to `take`.
 //
-// Several clients may share the read and the commit. A conflict repeats only the participants that have used the
-// changed key, or a write of such a participant, up to kMostCommits. No write is repeated after an unknown outcome.
+// Several clients may share the read and the commit. A conflict repeats only the work that has used the changed key,
+// or a write of such work, up to kMostCommits. No write is repeated after an unknown outcome. All attempts of one work
+// share its deadline. Work that has only read committed entries needs no commit.
 //
 // Thread rule: use an object from one thread at a time.
 #pragma once
@@ -23,11 +24,11 @@
 namespace dhtd::redis {
 
 /// The work of one client, through all its attempts. It takes effect as a whole, or not at all.
-struct Participant {
-  /// A participant that is `open` at the end of an attempt needs another one.
+struct ClientWork {
+  /// Work that is `open` at the end of an attempt needs another one.
   enum class State : std::uint8_t { open, done, failed };
 
-  /// Fails the participant if its deadline has passed. It keeps the error of its last attempt, which may be none.
+  /// Fails the work if its deadline has passed. It keeps the error of its last attempt, which may be none.
   bool has_time(dht::Instant now) noexcept {
     if (now >= deadline) state = State::failed;
     return state == State::open;
@@ -40,7 +41,7 @@ struct Participant {
   dht::Instant deadline{};
   State state = State::open;
   std::error_code error{};
-  std::size_t largest_group = SIZE_MAX;  ///< the most participants that its next attempt should have
+  std::size_t largest_group = SIZE_MAX;  ///< the most clients that its next attempt should have
   bool runs_last = false;                ///< it may lose again, so others should not build on its writes
 };
 
@@ -58,15 +59,15 @@ struct TransactionLimits {
 class OptimisticTransaction {
  public:
   enum class Next : std::uint8_t { send, compute, end };
-  /// After so many conflicts all participants start over in smaller groups, which separates the losers from the rest.
+  /// After so many conflicts all clients start over in smaller groups, which separates the losers from the rest.
   static constexpr unsigned kMostCommits = 4;
   static constexpr std::chrono::milliseconds kLeastTime{500};  ///< a shorter timeout proves no fault of the cluster
 
   explicit OptimisticTransaction(std::size_t max_value_bytes, TransactionLimits limits = {}) noexcept
       : limits_(limits), entries_(max_value_bytes) {}
 
-  /// Returns false if it is too late. Otherwise the participant must live until `commit`, and then while it is open.
-  bool join(Participant& participant, dht::Instant now);
+  /// Returns false if it is too late. Otherwise the work must live until `commit`, and then while it is open.
+  bool join(ClientWork& work, dht::Instant now);
   /// Adds a key to the next read, unless it is known. The key must stay valid until `take`.
   void need(std::string_view key);
   /// Adds the key's `EntryCopies::absolute_expiry` to the read that has its entry.
@@ -79,11 +80,11 @@ class OptimisticTransaction {
   bool is_snapshot() const noexcept { return reads_ <= 1; }
 
   EntryCopies& entries() noexcept { return entries_; }
-  /// Takes the entries of a snapshot as a participant has left them. Returns the bytes that it changes for the others.
-  std::size_t add_result(Participant& participant, EntryCopies&& used);
+  /// Takes the entries of a snapshot as `work` has left them. Returns the bytes that it changes for the others.
+  std::size_t add_result(ClientWork& work, EntryCopies&& used);
   /// Stores the results, with one step for each key.
   Next commit();
-  /// For a single participant that has computed steps. `checks` are the first steps that are sent, `writes` the last.
+  /// For a single client that has computed steps. `checks` are the first steps that are sent, `writes` the last.
   Next commit(std::vector<Step> checks, std::span<const Step> writes);
 
   std::span<const Step> steps() const noexcept { return steps_; }
@@ -94,7 +95,7 @@ class OptimisticTransaction {
 
  private:
   struct Part {
-    Participant* participant = nullptr;
+    ClientWork* work = nullptr;
     bool writes = false;
     EntryCopies used{};
   };

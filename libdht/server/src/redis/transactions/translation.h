@@ -1,6 +1,9 @@
 // Translation: a command on keys, in the terms of the table: the steps of a transaction, and a function that makes the
 // reply from their results.
 //
+// One translation serves a single command, MULTI and scripts. What steps cannot express is computed on the client's
+// node (`decide`), so the primary needs no code for rare commands such as RENAME or INCRBYFLOAT.
+//
 // Thread rule: plain values.
 #pragma once
 

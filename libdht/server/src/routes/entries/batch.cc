@@ -77,8 +77,8 @@ struct AtomicBatch {
 
 http::HttpFailure atomic_batch_too_large() {
   return {413, "too_large",
-          "Nothing was changed: an atomic batch reads or writes at most 64 MiB, and has at most 1024 lines and 8 MiB "
-          "in one partition. Send it without 'atomic', or in parts."};
+          "Nothing was changed: an atomic batch reads or writes at most 64 MiB. In one partition it writes at most 8 "
+          "MiB, and has at most 8192 lines (1024 before protocol version 7). Send it without 'atomic', or in parts."};
 }
 
 /// The group of the first key whose partition is not served, or else of the first key.

@@ -10,6 +10,7 @@
 #include "base/handler_scope.h"
 #include "base/small_vector.h"
 #include "map/node_roles.h"
+#include "model/transaction_parts.h"
 #include "wire/message_type.h"
 
 namespace dht::node {
@@ -63,6 +64,7 @@ void PartitionTable::set_map(ClusterMapPtr map) {
 }
 
 void PartitionTable::note_map(const ClusterMap& map) noexcept {
+  max_partition_steps_ = base::max_partition_steps(map);
   has_down_members_ =
       std::ranges::any_of(map.nodes, [](const NodeRecord& node) { return node.state == NodeState::down; });
 }

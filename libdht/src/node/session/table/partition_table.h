@@ -163,6 +163,7 @@ class PartitionTable final : public replica::ReplicaRunner {
   bool lacks_primary(std::span<const TransactionStep> steps) const {
     return has_down_members_.load(std::memory_order_relaxed) && has_down_primary(steps);
   }
+  std::size_t max_partition_steps() const noexcept { return max_partition_steps_.load(std::memory_order_relaxed); }
 
   /// Calls `visit(slot)` under the slot's lock, and returns its result.
   template <typename Visit>
@@ -317,6 +318,7 @@ class PartitionTable final : public replica::ReplicaRunner {
   std::atomic<bool> is_paused_ = false;
   std::atomic<bool> is_held_ = false;
   std::atomic<unsigned> drains_ = 0;
+  std::atomic<std::size_t> max_partition_steps_ = kMaxTransactionSteps;
   std::atomic<bool> has_down_members_ = false;
   std::atomic<bool> is_detached_ = false;
   std::atomic<bool> is_retired_ = false;

@@ -8,6 +8,7 @@
 
 #include "admin/key_locator.h"
 #include "model/transaction_run.h"
+#include "redis/protocol/error_texts.h"
 
 namespace dhtd::redis {
 namespace {
@@ -117,13 +118,16 @@ class SlicedCommand : public std::enable_shared_from_this<SlicedCommand> {
 bool run_in_slices(const CommandCall& call, Replier& replier) {
   const std::size_t stride = call.command.keys.stride();
   if (call.size() <= 2 * kSliceKeys || (call.size() - 1) % stride != 0) return false;
-  const bool prefers_whole = prefers_one_transaction(call);
-  if (prefers_whole && (call.size() - 1) / stride <= dht::kMaxTotalTransactionSteps) return false;
-  if (must_not_be_split(call)) throw CommandError(limit_text(kPartitionLimits));
+  // All keys get the same step, so the first one tells the kind.
+  const CommandCall on_first_key = call.with(call.command, call.arguments.first(1 + stride));
+  const KeyWork work = work_of(call, kind_of(call.command.translate(on_first_key)));
+  const Execution execution = choose_execution(work, call.service);
+  if (execution == Execution::one_transaction) return false;
+  if (execution == Execution::refused) throw CommandError(limit_text(kPartitionLimits));
   // A command is refused as a whole, or not at all.
   for (std::size_t word = 1; word < call.size(); word += stride)
     check_entry(call.service.limits, call[word], stride == 1 ? "" : call[word + 1]);
-  if (prefers_whole && call.command.access == Access::writes) call.service.unsupported.note_split_write();
+  if (!work.rules.runs_by_slot && work.kind == KeyWork::Kind::erases) call.service.unsupported.note_split_write();
   call.host.post([command = std::make_shared<SlicedCommand>(call, std::move(replier))] { command->sort_by_slot(); });
   return true;
 }

@@ -1,4 +1,4 @@
-// SlotBatch: a pipeline in one hash slot takes few rounds, and has the replies of commands that are sent one by one.
+// CommandBatch: a pipeline in one hash slot takes few rounds, and has the replies of commands that are sent one by one.
 #include <algorithm>
 #include <random>
 #include <string>

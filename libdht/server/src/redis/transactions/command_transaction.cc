@@ -1,4 +1,4 @@
-#include "redis/transactions/slot_transaction.h"
+#include "redis/transactions/command_transaction.h"
 
 #include <algorithm>
 #include <list>
@@ -41,7 +41,7 @@ void detach_expiry(Step& put, std::optional<std::chrono::milliseconds> absolute_
 
 }  // namespace
 
-struct SlotTransaction::Decision {
+struct CommandTransaction::Computation {
   OptimisticTransaction attempt;
   std::vector<CommandStep> chosen{};  ///< one for each of `steps_`
   EntryCopies script_writes{};        ///< not chosen yet, so that scripts in a row write each key once
@@ -51,30 +51,31 @@ struct SlotTransaction::Decision {
   std::size_t next = 0;  ///< an index into `added_`
 };
 
-SlotTransaction::SlotTransaction(const WatchedVersions& watched, RedisService& service, bool has_all_slots) noexcept
-    : watched_(watched), service_(service), has_all_slots_(has_all_slots) {}
+CommandTransaction::CommandTransaction(const WatchedVersions& watched, RedisService& service) noexcept
+    : watched_(watched), service_(service) {}
 
-SlotTransaction::~SlotTransaction() = default;
+CommandTransaction::~CommandTransaction() = default;
 
-void SlotTransaction::add(TranslatedCommand& command, std::size_t step) {
+void CommandTransaction::add(TranslatedCommand& command, std::size_t step) {
   added_.push_back({&command, step});
   if (command.computes()) must_read_ = true;
 }
 
-std::string_view SlotTransaction::exceeded_limit() const {
+std::string_view CommandTransaction::exceeded_limit() const {
   dht::base::TransactionSize bytes;
   std::set<std::string_view> guarded;
   for (const CommandStep& added : added_) {
     const Step* const step = added.get();
     if (step == nullptr) continue;
     bytes.add(*step);
-    if (must_read_) guarded.insert(step->key);
+    if (added.command->computes()) guarded.insert(step->key);
   }
   if (bytes.is_too_large()) return kTransactionBytesLimit;
-  return size() + guarded.size() > dht::kMaxTransactionSteps ? kStepsLimit : "";
+  const std::size_t steps = size() + guarded.size();
+  return steps > dht::kMaxTransactionSteps && steps > service_.max_partition_steps() ? kStepsLimit : "";
 }
 
-bool SlotTransaction::fits_partitions(dht::Function<dht::PartitionId(std::string_view)> partition_of) const {
+bool CommandTransaction::fits_partitions(dht::Function<dht::PartitionId(std::string_view)> partition_of) const {
   if (size() > limits_.steps()) return false;
   std::vector<Step> steps = watch_checks();
   std::set<std::string_view> guarded;
@@ -84,10 +85,11 @@ bool SlotTransaction::fits_partitions(dht::Function<dht::PartitionId(std::string
     steps.push_back(*step);
     if (added.command->computes() && guarded.insert(step->key).second) steps.push_back(read_without_value(step->key));
   }
-  return steps.empty() || dht::base::TransactionParts(steps, std::move(partition_of)).are_within_limits();
+  return steps.empty() ||
+         dht::base::TransactionParts(steps, std::move(partition_of)).are_within_limits(service_.max_partition_steps());
 }
 
-std::vector<Step> SlotTransaction::watch_checks() const {
+std::vector<Step> CommandTransaction::watch_checks() const {
   std::vector<Step> checks;
   checks.reserve(size());
   for (const auto& [key, version] : watched_)
@@ -95,8 +97,8 @@ std::vector<Step> SlotTransaction::watch_checks() const {
   return checks;
 }
 
-SlotTransaction::Progress SlotTransaction::begin(dht::Instant deadline) {
-  participant_.deadline = deadline;
+CommandTransaction::Progress CommandTransaction::begin(dht::Instant deadline) {
+  work_.deadline = deadline;
   if (must_read_) return begin_attempt();
   steps_ = watch_checks();
   for (const auto& [command, index] : added_)
@@ -104,100 +106,102 @@ SlotTransaction::Progress SlotTransaction::begin(dht::Instant deadline) {
   return Progress::send;
 }
 
-bool SlotTransaction::needs_copy(const TranslatedCommand& command, const Step& step) const noexcept {
-  if (!has_all_slots_ || command.computes()) return true;
+bool CommandTransaction::needs_copy(const TranslatedCommand& command, const Step& step) const noexcept {
+  if (command.computes()) return true;
   return step.action == Step::Action::add && (reads_all_counters_ || step.key == failed_counter_);
 }
 
 /// After the second failure all counters are read, so that many failures take few attempts. Returns false if they were.
-bool SlotTransaction::note_failed_addition(const dht::TransactionResult& result) {
-  if (reads_all_counters_ || !has_all_slots_) return false;
+bool CommandTransaction::note_failed_addition(const dht::TransactionResult& result) {
+  if (reads_all_counters_) return false;
   reads_all_counters_ = !failed_counter_.empty() || !result.failed_step;
   if (result.failed_step) failed_counter_ = steps()[*result.failed_step].key;
   return true;
 }
 
-SlotTransaction::Progress SlotTransaction::begin_attempt() {
+CommandTransaction::Progress CommandTransaction::begin_attempt() {
   steps_.clear();
   returned_bytes_ = 0;
-  decision_ = std::make_unique<Decision>(Decision{OptimisticTransaction(service_.limits.max_value_bytes, limits_)});
-  OptimisticTransaction& attempt = decision_->attempt;
-  if (!attempt.join(participant_, service_.now())) return fail(error() ? error() : dht::Errc::not_applied);
+  computation_ =
+      std::make_unique<Computation>(Computation{OptimisticTransaction(service_.limits.max_value_bytes, limits_)});
+  OptimisticTransaction& attempt = computation_->attempt;
+  if (!attempt.join(work_, service_.now())) return fail(error() ? error() : dht::Errc::not_applied);
   for (const CommandStep& added : added_) {
     const TranslatedCommand& command = *added.command;
     const Step* const step = added.get();
     if (step != nullptr && needs_copy(command, *step)) attempt.need(step->key);
     if (added.index != 0) continue;
     if (command.script) command.script->add_keys_to(attempt);
-    if (has_all_slots_ && command.translation.copies_expiry) attempt.need_absolute_expiry(step->key);
+    if (command.translation.copies_expiry) attempt.need_absolute_expiry(step->key);
   }
   return attempt.read() == OptimisticTransaction::Next::send ? Progress::send : Progress::deciding;
 }
 
-std::span<const Step> SlotTransaction::steps() const noexcept {
-  return decision_ ? decision_->attempt.steps() : steps_;
+std::span<const Step> CommandTransaction::steps() const noexcept {
+  return computation_ ? computation_->attempt.steps() : steps_;
 }
 
-std::chrono::milliseconds SlotTransaction::timeout() const {
-  return decision_ ? decision_->attempt.timeout(service_.now()) : service_.deadline();
+std::chrono::milliseconds CommandTransaction::timeout() const {
+  return computation_ ? computation_->attempt.timeout(service_.now()) : service_.deadline();
 }
 
-SlotTransaction::Progress SlotTransaction::take(std::error_code error, dht::TransactionResult result) {
+CommandTransaction::Progress CommandTransaction::take(std::error_code error, dht::TransactionResult result) {
   const bool has_changed = error == dht::Errc::precondition_failed;
   if (has_changed && result.failed_step.value_or(0) < watched_.size()) return Progress::watched_key_changed;
   const bool has_addition_failed = error == dht::Errc::not_an_integer || error == dht::Errc::out_of_range;
   if (has_addition_failed && note_failed_addition(result)) return begin_attempt();
-  if (decision_) {
-    const OptimisticTransaction::Next next = decision_->attempt.take(error, result, service_.now());
+  if (computation_) {
+    const OptimisticTransaction::Next next = computation_->attempt.take(error, result, service_.now());
     return follow(next, std::move(result));
   }
   if (!error) return finish(result, added_);
   return has_changed || has_addition_failed ? begin_attempt() : fail(error);
 }
 
-SlotTransaction::Progress SlotTransaction::follow(OptimisticTransaction::Next next, dht::TransactionResult result) {
+CommandTransaction::Progress CommandTransaction::follow(OptimisticTransaction::Next next,
+                                                        dht::TransactionResult result) {
   if (next == OptimisticTransaction::Next::send) return Progress::send;
   if (next == OptimisticTransaction::Next::compute) return Progress::deciding;
-  if (participant_.state == Participant::State::open) return begin_attempt();
-  return error() ? Progress::failed : finish(result, decision_->chosen);
+  if (work_.state == ClientWork::State::open) return begin_attempt();
+  return error() ? Progress::failed : finish(result, computation_->chosen);
 }
 
-SlotTransaction::Progress SlotTransaction::decide_next() {
-  Decision& decision = *decision_;
-  const bool is_script = decision.next < added_.size() && added_[decision.next].command->script;
+CommandTransaction::Progress CommandTransaction::decide_next() {
+  Computation& computation = *computation_;
+  const bool is_script = computation.next < added_.size() && added_[computation.next].command->script;
   if (!is_script) choose_script_writes();
-  if (!limits_.allow(decision.computed)) return fail(dht::Errc::too_large);
+  if (!limits_.allow(computation.computed)) return fail(dht::Errc::too_large);
   // A short command can make a large copy. No commit takes more than the values that it has read, and those it touches.
   constexpr std::size_t kMostCopiedBytes = dht::kMaxTotalTransactionBytes + dht::base::kMaxTotalTouchedBytes;
-  if (decision.attempt.entries().bytes() > kMostCopiedBytes) return fail(dht::Errc::too_large);
+  if (computation.attempt.entries().bytes() > kMostCopiedBytes) return fail(dht::Errc::too_large);
   if (is_script) return Progress::needs_interpreter;
-  if (decision.next == added_.size()) return follow(decision.attempt.commit(watch_checks(), steps_));
-  const std::size_t first = decision.next;
+  if (computation.next == added_.size()) return follow(computation.attempt.commit(watch_checks(), steps_));
+  const std::size_t first = computation.next;
   TranslatedCommand& command = *added_[first].command;
   std::vector<Step> own_steps;
-  for (; decision.next < added_.size() && added_[decision.next].command == &command; ++decision.next)
-    own_steps.push_back(command.translation.steps[added_[decision.next].index]);
+  for (; computation.next < added_.size() && added_[computation.next].command == &command; ++computation.next)
+    own_steps.push_back(command.translation.steps[added_[computation.next].index]);
   decide(command, own_steps);
   for (std::size_t i = 0; i < (command.decided ? command.decided->steps : own_steps).size(); ++i) {
-    decision.chosen.push_back({&command, command.decided ? i : added_[first + i].index});
-    steps_.push_back(command.effective().steps[decision.chosen.back().index]);
+    computation.chosen.push_back({&command, command.decided ? i : added_[first + i].index});
+    steps_.push_back(command.effective().steps[computation.chosen.back().index]);
   }
-  if (command.decided && command.decided->value) decision.computed.add(command.decided->value->size());
+  if (command.decided && command.decided->value) computation.computed.add(command.decided->value->size());
   return Progress::deciding;
 }
 
 /// Runs those of the command's `steps` whose keys have copies.
-void SlotTransaction::decide(TranslatedCommand& command, std::span<const Step> steps) {
-  EntryCopies& copies = decision_->attempt.entries();
+void CommandTransaction::decide(TranslatedCommand& command, std::span<const Step> steps) {
+  EntryCopies& copies = computation_->attempt.entries();
   std::vector<Step> on_copies;
   for (const Step& step : steps) {
     if (copies.has(step.key)) {
       on_copies.push_back(step);
     } else if (step.may_write()) {
-      decision_->written_unread.insert(step.key);
+      computation_->written_unread.insert(step.key);
     }
   }
-  const bool detaches_expiry = has_all_slots_ && command.translation.copies_expiry;
+  const bool detaches_expiry = command.translation.copies_expiry;
   const auto expiry = detaches_expiry ? copies.absolute_expiry(steps.front().key) : std::nullopt;
   std::optional<Translation> decided = try_command(command.translation, on_copies, copies);
   if (detaches_expiry && decided && !decided->steps.empty()) detach_expiry(decided->steps.front(), expiry, copies);
@@ -205,13 +209,13 @@ void SlotTransaction::decide(TranslatedCommand& command, std::span<const Step> s
   if (decided || command.decided) command.decided = std::move(decided);
 }
 
-ScriptRun& SlotTransaction::present_script() const { return *added_[decision_->next].command->script; }
+ScriptRun& CommandTransaction::present_script() const { return *added_[computation_->next].command->script; }
 
-std::string SlotTransaction::stop_reply() const {
-  return participant_.state == Participant::State::failed ? error_reply(kLateScript) : present_script().outcome().reply;
+std::string CommandTransaction::stop_reply() const {
+  return work_.state == ClientWork::State::failed ? error_reply(kLateScript) : present_script().outcome().reply;
 }
 
-SlotTransaction::Progress SlotTransaction::run_scripts(Interpreter& interpreter) {
+CommandTransaction::Progress CommandTransaction::run_scripts(Interpreter& interpreter) {
   const auto is_slow = [this] { return present_script().pace() == ScriptPace::slow; };
   const auto may_run_here = [&] { return !is_slow() && !present_script().is_waiting(); };
   const dht::Instant end = service_.now() + (is_slow() ? dht::Duration() : kScriptTaskTime);
@@ -222,12 +226,12 @@ SlotTransaction::Progress SlotTransaction::run_scripts(Interpreter& interpreter)
   return progress;
 }
 
-SlotTransaction::Progress SlotTransaction::run_script(Interpreter& interpreter) {
-  auto& [attempt, chosen, script_writes, script_steps, written_unread, computed, next] = *decision_;
+CommandTransaction::Progress CommandTransaction::run_script(Interpreter& interpreter) {
+  auto& [attempt, chosen, script_writes, script_steps, written_unread, computed, next] = *computation_;
   TranslatedCommand& command = *added_[next].command;
   dht::Instant now = service_.now();
-  if (!participant_.has_time(now)) return error() ? Progress::failed : Progress::script_stopped;
-  const auto used = command.script->attempt(interpreter, service_, attempt.entries(), participant_.deadline, now);
+  if (!work_.has_time(now)) return error() ? Progress::failed : Progress::script_stopped;
+  const auto used = command.script->attempt(interpreter, service_, attempt.entries(), work_.deadline, now);
   if (!used) {
     // The earlier commands must run on the copy of a key that the script has found. Otherwise only it runs again.
     for (const std::string& key : command.script->request().found_keys) {
@@ -237,8 +241,7 @@ SlotTransaction::Progress SlotTransaction::run_script(Interpreter& interpreter) 
     return follow(attempt.read());
   }
   // The script may have been stopped only because its entries do not belong together.
-  if (command.script->outcome().was_stopped && !attempt.is_snapshot() && now < participant_.deadline)
-    return begin_attempt();
+  if (command.script->outcome().was_stopped && !attempt.is_snapshot() && now < work_.deadline) return begin_attempt();
   if (command.script->outcome().was_stopped) return Progress::script_stopped;
   std::string& reply = command.script->outcome().reply;
   returned_bytes_ += reply.size();
@@ -252,17 +255,18 @@ SlotTransaction::Progress SlotTransaction::run_script(Interpreter& interpreter) 
   return may_fit ? Progress::deciding : fail(dht::Errc::too_large);
 }
 
-void SlotTransaction::choose_script_writes() {
-  const EntryCopies written = std::exchange(decision_->script_writes, {});
+void CommandTransaction::choose_script_writes() {
+  const EntryCopies written = std::exchange(computation_->script_writes, {});
   if (!written.has_changes()) return;
   dht::base::TransactionSize size;
-  for (const Step& step : decision_->script_steps.emplace_back(written.changing_steps()).get())
+  for (const Step& step : computation_->script_steps.emplace_back(written.changing_steps()).get())
     size.add(steps_.emplace_back(step));
-  decision_->computed.add(size.bytes());
-  decision_->chosen.resize(steps_.size());
+  computation_->computed.add(size.bytes());
+  computation_->chosen.resize(steps_.size());
 }
 
-SlotTransaction::Progress SlotTransaction::finish(dht::TransactionResult& result, std::span<const CommandStep> sent) {
+CommandTransaction::Progress CommandTransaction::finish(dht::TransactionResult& result,
+                                                        std::span<const CommandStep> sent) {
   has_written_ = !dht::base::only_reads(steps_);
   returned_bytes_ += dht::base::value_bytes_in(result);
   std::size_t next = result.steps.size() - sent.size();
@@ -274,12 +278,12 @@ SlotTransaction::Progress SlotTransaction::finish(dht::TransactionResult& result
     command->results[index] = std::move(step);
     command->effective().value.reset();  // a job may compute a large value in each of many slots
   }
-  decision_.reset();
+  computation_.reset();
   return Progress::done;
 }
 
-SlotTransaction::Progress SlotTransaction::fail(std::error_code error) noexcept {
-  participant_.fail(error);
+CommandTransaction::Progress CommandTransaction::fail(std::error_code error) noexcept {
+  work_.fail(error);
   return Progress::failed;
 }
 

@@ -1,4 +1,4 @@
-// SlotBatch: collects commands that follow each other, and sends them as one transaction (pipeline::GroupSender).
+// CommandBatch: collects commands that follow each other, and sends them as one transaction (pipeline::GroupSender).
 // Otherwise each of them would wait for the backups and the disk before the next one begins. Each command has one hash
 // slot. The session decides whether a command of another slot may join.
 //
@@ -16,7 +16,7 @@
 
 namespace dhtd::redis {
 
-class SlotBatch {
+class CommandBatch {
  public:
   struct Member {
     SlotUse slots{};

@@ -1,4 +1,4 @@
-#include "redis/session/slot_batch.h"
+#include "redis/session/command_batch.h"
 
 #include <algorithm>
 #include <chrono>
@@ -26,7 +26,7 @@ bool may_have_absolute_time(const CommandCall& call) {
 class SentBatch final : public pipeline::GroupSender {
  public:
   SentBatch(dht::Table& its_table, const RedisService& service, pipeline::GroupPolicy& policy,
-            std::span<const Step> steps, std::vector<Member> shapes, std::vector<SlotBatch::Member> commands)
+            std::span<const Step> steps, std::vector<Member> shapes, std::vector<CommandBatch::Member> commands)
       : GroupSender(its_table, service.admin, policy, service.deadline(), steps, std::move(shapes)),
         service_(service),
         host_(commands.front().replier.host().shared_from_this()),
@@ -36,7 +36,7 @@ class SentBatch final : public pipeline::GroupSender {
   void post(dht::Function<void()> task) override { host_->post(std::move(task)); }
 
   void answer(std::size_t member, std::error_code error, std::span<dht::StepResult> results) override {
-    SlotBatch::Member& command = commands_[member];
+    CommandBatch::Member& command = commands_[member];
     if (error == dht::Errc::outcome_unknown && !command.writes) error = dht::Errc::not_applied;
     if (error) return command.replier.send_error(error);
     command.replier.send([&](ReplyWriter& out) { command.reply(out, results); });
@@ -57,21 +57,21 @@ class SentBatch final : public pipeline::GroupSender {
 
   const RedisService& service_;
   const std::shared_ptr<listener::SessionHost> host_;
-  std::vector<SlotBatch::Member> commands_;
+  std::vector<CommandBatch::Member> commands_;
 };
 
 }  // namespace
 
-bool SlotBatch::has_slot(SlotUse slots) const noexcept {
+bool CommandBatch::has_slot(SlotUse slots) const noexcept {
   const auto is_same = [slots](const Member& member) { return member.slots.only_slot() == slots.only_slot(); };
   return std::ranges::any_of(members_, is_same);
 }
 
-bool SlotBatch::is_in_one_slot() const noexcept {
+bool CommandBatch::is_in_one_slot() const noexcept {
   return std::ranges::all_of(shapes_, [this](const auto& shape) { return shape.keys == shapes_.front().keys; });
 }
 
-std::optional<Translation> SlotBatch::translate(const CommandCall& call, SlotUse slots) const try {
+std::optional<Translation> CommandBatch::translate(const CommandCall& call, SlotUse slots) const try {
   if (!slots.only_slot() || !may_be_batched(call) || spans_custom_partitions(call)) return std::nullopt;
   const bool follows = empty() ? call.command.access == Access::writes : &call.table() == table_;
   if (!follows || bytes_ + bytes_of(call.arguments) > pipeline::kMostGroupBytes) return std::nullopt;
@@ -84,7 +84,7 @@ std::optional<Translation> SlotBatch::translate(const CommandCall& call, SlotUse
   return std::nullopt;  // the command fails in the same way when it runs by itself
 }
 
-void SlotBatch::add(const CommandCall& call, SlotUse slots, Translation translation, Replier replier) {
+void CommandBatch::add(const CommandCall& call, SlotUse slots, Translation translation, Replier replier) {
   table_ = &call.table();
   service_ = &call.service;
   bytes_ += bytes_of(call.arguments);
@@ -102,12 +102,12 @@ void SlotBatch::add(const CommandCall& call, SlotUse slots, Translation translat
        .replier = std::move(replier)});
 }
 
-void SlotBatch::copy_arguments() {
+void CommandBatch::copy_arguments() {
   copies_ = dht::OwnedSteps(steps_);
   std::ranges::copy(copies_->get(), steps_.begin());
 }
 
-void SlotBatch::send(pipeline::GroupPolicy& policy) {
+void CommandBatch::send(pipeline::GroupPolicy& policy) {
   const auto sent =
       std::make_shared<SentBatch>(*table_, *service_, policy, steps_, std::move(shapes_), std::move(members_));
   *this = {};

@@ -1,10 +1,10 @@
-// SlotTransaction: carries out the steps that some commands have in one hash slot, or in all slots, at one moment. Pure
-// logic: the owner sends `steps()` to the table, and passes the answer to `take`, until the transaction has ended.
+// CommandTransaction: carries out the steps of some commands, or those that they have in one hash slot, at one moment.
+// Pure logic: the owner sends `steps()` to the table, and passes the answer to `take`, until the transaction has ended.
 //
 // Usually the commands' steps are sent as they are. In two cases entries are read first: a command must compute
 // (`Translation::decide`, or a Lua script), or an addition has failed, which in Redis does not stop the other commands.
-// The commands then run in an OptimisticTransaction, as its only participant. A transaction of all slots reads only the
-// keys of such commands, so that changes of its other keys cause no conflict.
+// The commands then run in an OptimisticTransaction, as its only work. It reads only the keys of such commands,
+// so that changes of the other keys cause no conflict.
 //
 // Thread rule: use an object from one thread at a time.
 #pragma once
@@ -39,15 +39,15 @@ struct TranslatedCommand {
   bool computes() const noexcept { return translation.decide || script; }
 };
 
-class SlotTransaction {
+class CommandTransaction {
  public:
   enum class Progress { send, deciding, needs_interpreter, done, watched_key_changed, script_stopped, failed };
 
   /// `watched` and the added commands must outlive this object, and must not move.
-  SlotTransaction(const WatchedVersions& watched, RedisService& service, bool has_all_slots = false) noexcept;
-  ~SlotTransaction();
+  CommandTransaction(const WatchedVersions& watched, RedisService& service) noexcept;
+  ~CommandTransaction();
   /// Adds step number `step` of the command's translation. Add the commands in their order. A script without KEYS
-  /// counts as step 0, and needs `has_all_slots`.
+  /// counts as step 0.
   void add(TranslatedCommand& command, std::size_t step);
   std::size_t size() const noexcept { return added_.size() + watched_.size(); }
   /// The limit of one slot that the steps certainly exceed (see `limit_text`), or an empty text.
@@ -55,7 +55,7 @@ class SlotTransaction {
   /// False if the steps certainly exceed the limits of a transaction over several partitions.
   bool fits_partitions(dht::Function<dht::PartitionId(std::string_view)> partition_of) const;
   /// True if all its steps were sent as they are, and none may write.
-  bool has_only_read() const noexcept { return !decision_ && dht::base::only_reads(steps_); }
+  bool has_only_read() const noexcept { return !computation_ && dht::base::only_reads(steps_); }
 
   Progress begin(dht::Instant deadline);
   // Call these after `send`.
@@ -70,7 +70,7 @@ class SlotTransaction {
   /// Runs the present script, and the commands after it while the task has time.
   Progress run_scripts(Interpreter& interpreter);
   /// The outcome after `failed`.
-  std::error_code error() const noexcept { return participant_.error; }
+  std::error_code error() const noexcept { return work_.error; }
   /// The reply after `script_stopped`. Nothing was written, because the other commands may rely on the script.
   std::string stop_reply() const;
   /// The size of its results, and of the replies of its scripts.
@@ -89,7 +89,7 @@ class SlotTransaction {
     }
   };
 
-  struct Decision;
+  struct Computation;
 
   std::vector<Step> watch_checks() const;
   bool needs_copy(const TranslatedCommand& command, const Step& step) const noexcept;
@@ -104,17 +104,16 @@ class SlotTransaction {
 
   const WatchedVersions& watched_;
   RedisService& service_;
-  const bool has_all_slots_;
-  const TransactionLimits limits_{.are_total = has_all_slots_};
+  const TransactionLimits limits_{.are_total = true};
   std::vector<CommandStep> added_;
-  Participant participant_;
+  ClientWork work_;
   bool must_read_ = false;
   std::string failed_counter_;  ///< the key of the first addition that has failed
   bool reads_all_counters_ = false;
   bool has_written_ = false;
   std::size_t returned_bytes_ = 0;
-  std::vector<Step> steps_;  ///< of the commands; without a Decision they follow the checks of the watched keys
-  std::unique_ptr<Decision> decision_;
+  std::vector<Step> steps_;  ///< of the commands; without a Computation they follow the checks of the watched keys
+  std::unique_ptr<Computation> computation_;
 };
 
 }  // namespace dhtd::redis
