@@ -11,7 +11,7 @@
 set -u
 cd "$(dirname -- "$0")/.." || exit 1
 . tests/install.sh
-has_python() { python3 -c 'import sys; sys.exit(sys.version_info < (3, 10))' 2>/dev/null; }
+has_python() { python3 -c 'import sys; sys.exit(sys.version_info < (3, 11))' 2>/dev/null; }
 has_python || { sh tests/provide.sh && has_python; } ||
-  { echo 'No test was run. The tests need Python 3.10 or newer as python3.' >&2 && exit 1; }
+  { echo 'No test was run. The tests need Python 3.11 or newer as python3.' >&2 && exit 1; }
 exec python3 -B tests/runner/main.py "$@"

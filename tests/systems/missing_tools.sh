@@ -64,7 +64,7 @@ fake meson 'echo 0.56.2'
 expect 'g++ 16 or newer' 'is version 15' 'Meson 1.0 or newer; meson is version 0.56.2'
 fake python3 'exit 1'
 expect 'g++ 16 or newer' 'Meson 1.0 or newer'
-grep -q 'Python 3.10' output || fail 'tests/run.sh did not name the version of Python'
+grep -q 'Python 3.11' output || fail 'tests/run.sh did not name the version of Python'
 
 reset_system
 rm bin/apt-get bin/meson
