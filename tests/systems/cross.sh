@@ -25,13 +25,14 @@ build=$work/$step
 jobs=${JOBS:-$(nproc)}
 export ZIG_GLOBAL_CACHE_DIR="$work/cache" ZIG_LOCAL_CACHE_DIR="$work/cache"
 
-wrap_version() { sed -n 's/^directory = .*-//p' "subprojects/$1.wrap"; }
+fmt_version=12.2.0
 
-# fmt and spdlog have the versions of their wraps. Debian 12's Meson does not know the linker of zig.
+# The libraries have conda-forge's latest versions, which may be older than those of the wraps.
+# Debian 12's Meson does not know the linker of zig.
 provide_tools() {
   sh tests/provide.sh "$step"
-  set -- zig=0.15.2 meson=1.12.0 asio=1.36.0 doctest=2.5.2 "fmt=$(wrap_version fmt)"
-  spdlog=spdlog=$(wrap_version spdlog)
+  set -- zig=0.15.2 meson=1.12.0 asio=1.36.0 doctest=2.5.2 "fmt=$fmt_version"
+  spdlog=spdlog=1.17.0
   [ "$(cat "$tools/packages" 2>/dev/null)" != "$* $spdlog" ] || return 0
   rm -rf "$work"
   micromamba create --quiet --yes --prefix "$tools" --override-channels --channel conda-forge "$@" </dev/null
@@ -53,7 +54,7 @@ add_package() {
 set_up() {
   add_package asio 1 '' "$tools/include/asio" "$tools/include/asio.hpp"
   add_package doctest 2 '' "$tools/include/doctest"
-  add_package fmt "$(wrap_version fmt)" -DFMT_HEADER_ONLY "$tools/include/fmt"
+  add_package fmt "$fmt_version" -DFMT_HEADER_ONLY "$tools/include/fmt"
   if [ -f "$build/build.ninja" ]; then
     # `meson compile` looks up its targets before it regenerates the build, so it would miss a renamed library.
     ninja -C "$build" build.ninja
@@ -119,7 +120,7 @@ check_arm64() {
   set_up -Dapps=false -Dexamples=false -Dserver=enabled -Dlua=enabled -Dtls=disabled -Dprivate_asio=false \
     -Dcpp_link_args=-Wl,-z,stack-size=131072
   "$tools/bin/meson" compile -C "$build" -j "$jobs" dht-server
-  # Only this file uses spdlog. It shows that the versions of the wraps fit together.
+  # Only this file uses spdlog. As with the wrap, only its headers are used.
   ln -sf "$work/spdlog/include/spdlog" "$sysroot/include"
   "$tools/bin/zig" c++ -target "$target" -std=c++23 -g0 -DSPDLOG_FMT_EXTERNAL -isystem "$sysroot/include" \
     -Ilibdht/include -Ilibdht/server/include -c apps/dhtd/log.cc -o "$build/log.o"

@@ -1,4 +1,4 @@
-project('fmt', 'cpp', version: '12.2.0', license: 'MIT')
+project('fmt', 'cpp', version: '12.2.1', license: 'MIT')
 
 fmt_lib = static_library('fmt', 'src/format.cc', 'src/os.cc', include_directories: 'include', pic: true,
                          install: true, override_options: ['warning_level=0', 'werror=false', 'unity=off'])

@@ -1,11 +1,7 @@
-project('google-benchmark', 'cpp', version: '1.9.5', license: 'Apache-2.0')
+project('google-benchmark', 'cpp', version: '1.10.0', license: 'Apache-2.0')
 
-sources = []
-foreach name : ['benchmark', 'benchmark_api_internal', 'benchmark_name', 'benchmark_register', 'benchmark_runner',
-                'check', 'colorprint', 'commandlineflags', 'complexity', 'console_reporter', 'counter', 'csv_reporter',
-                'json_reporter', 'perf_counters', 'reporter', 'statistics', 'string_util', 'sysinfo', 'timers']
-  sources += 'src' / name + '.cc'
-endforeach
+# As in the library's own build, every source file but that of main() belongs to the library.
+sources = run_command('find', 'src', '-name', '*.cc', '!', '-name', 'benchmark_main.cc', check: true).stdout().split()
 headers_dep = declare_dependency(include_directories: include_directories('include', is_system: true),
                                  compile_args: '-DBENCHMARK_STATIC_DEFINE', dependencies: dependency('threads'))
 benchmark_lib = static_library('google_benchmark', sources, dependencies: headers_dep,

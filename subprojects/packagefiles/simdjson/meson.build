@@ -1,4 +1,4 @@
-project('simdjson', 'cpp', version: '4.6.11', license: 'Apache-2.0')
+project('simdjson', 'cpp', version: '5.6.1', license: 'Apache-2.0')
 
 simdjson_lib = static_library('simdjson', 'singleheader/simdjson.cpp',
                               override_options: ['warning_level=0', 'werror=false'])
