@@ -21,7 +21,8 @@ if not llhttp_dep.found()
     # All functions get a prefix, because a program may have another llhttp.
     llhttp_names = configuration_data()
     foreach name : run_command('grep', '-ohE', 'llhttp_[a-z_0-9]+ ?[(]', llhttp_include / 'llhttp.h',
-                               llhttp_sources / 'llhttp.c', llhttp_sources / 'http.c', check: true).stdout().split('(')
+                               llhttp_sources / 'api.c', llhttp_sources / 'http.c', llhttp_sources / 'llhttp.c',
+                               check: true).stdout().split('(')
       if name.strip() != ''
         llhttp_names.set(name.strip(), 'dht_' + name.strip())
       endif
