@@ -55,8 +55,9 @@ threads_dep = dependency('threads')
 # A part of the C library on Linux, and a library of the system on macOS.
 iconv_dep = dependency('iconv')
 fmt_dep = dependency('fmt', version: '>=9')
-fmt_version = fmt_dep.version()
 is_fmt_wrapped = fmt_dep.type_name() == 'internal'
+# The fmt of our wrap becomes a part of the libraries, so programs link no fmt. A parent project's wrap may differ.
+is_fmt_bundled = is_fmt_wrapped and fmt_dep.get_variable(internal: 'bundled', default_value: '') == 'true'
 # The installed libraries name this fmt by its file, because a program may bring another version.
 fmt_file = ''
 if fmt_dep.type_name() == 'pkgconfig'

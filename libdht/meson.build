@@ -88,16 +88,17 @@ meson.override_dependency('dht', dht_dep)
 
 # For a project that builds libdht and uses only a Client. It has the same objects as libdht, so a program may link
 # both. An installation needs no such library.
-dht_client_only_lib = static_library('dht-client', link_whole: dht_client_parts,
-                                     dependencies: [fmt_dep, iconv_dep, threads_dep], build_by_default: false)
+dht_client_only_lib = static_library('dht-client', link_whole: dht_client_parts, build_by_default: false,
+  dependencies: [is_fmt_bundled ? fmt_dep.as_link_whole() : fmt_dep, iconv_dep, threads_dep])
 dht_client_dep = declare_dependency(link_with: dht_client_only_lib, include_directories: dht_include,
                                     dependencies: program_asio_dep)
 meson.override_dependency('dht-client', dht_client_dep)
 
 pkgconfig = import('pkgconfig')
+fmt_to_link = fmt_file == '' ? fmt_dep : fmt_file
 # Each library is named by its flags. Otherwise Meson would pass the macros of libdht's parts on to programs.
 pkgconfig.generate(name: 'dht', filebase: 'dht', description: 'A hash table spread over many processes',
-                   libraries: ['-L${libdir}', '-ldht', fmt_file == '' ? fmt_dep : fmt_file, iconv_dep, threads_dep],
+                   libraries: ['-L${libdir}', '-ldht', is_fmt_bundled ? [] : fmt_to_link, iconv_dep, threads_dep],
                    requires: found_asio_dep.type_name() == 'pkgconfig' ? found_asio_dep : [], extra_cflags: coroutine_args)
 pkgconfig.generate(name: 'dht-client', filebase: 'dht-client', requires: 'dht', description: 'The client of libdht')
 

@@ -1,9 +1,6 @@
-# spdlog and libdht must use the same fmt. The system's spdlog was built with the system's, and the wrap needs fmt 11.
+# spdlog and libdht must use the same fmt. The system's spdlog was built with the system's.
 if is_fmt_wrapped
   subproject('spdlog')
-elif fmt_version.version_compare('<11') and not dependency('spdlog', required: false, allow_fallback: false).found()
-  error('spdlog is missing, and its wrap needs fmt 11, but this system has fmt @0@.'.format(fmt_version),
-        'Install spdlog, or add --force-fallback-for=fmt to download both.')
 endif
 spdlog_dep = dependency('spdlog')
 

@@ -4,6 +4,7 @@ cmake_values = {
   'pointer_bytes': cpp.sizeof('void*'),
   'libdir': get_option('prefix') / get_option('libdir'),
   'includedir': get_option('prefix') / get_option('includedir'),
+  'dht_links': is_fmt_bundled ? '' : 'fmt',
   'server_links': get_variable('server_links', ''),
   'fmt_file': fmt_file,
   'definitions': coroutine_args == [] ? '' : 'ASIO_HAS_CO_AWAIT',

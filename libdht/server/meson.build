@@ -12,7 +12,7 @@ json_dep = dependency('nlohmann_json', include_type: 'system', required: needs_s
 # llhttp: as a library where there is one; as C sources where Debian 12 puts them; else the wrap.
 llhttp_dep = dependency('libllhttp', required: false, allow_fallback: false)
 links_llhttp = llhttp_dep.found()
-server_links = links_llhttp ? 'fmt gnutls llhttp' : 'fmt gnutls'
+server_links = links_llhttp ? 'gnutls llhttp' : 'gnutls'
 if not llhttp_dep.found()
   llhttp_sources = '/usr/share/llhttp'
   llhttp_include = '/usr/share/include/llhttp'

@@ -8,4 +8,7 @@ if get_option('b_sanitize') == 'none'
   installed += builds_apps ? generated_manuals : []
   test('consumer', sh, args: [files('run.sh'), meson.project_build_root(), 'meson'],
        depends: installed, suite: 'consumer', timeout: 600)
+  if builds_apps
+    test('wraps', sh, args: files('wraps.sh'), suite: 'consumer', timeout: 300)
+  endif
 endif
