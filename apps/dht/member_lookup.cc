@@ -28,7 +28,7 @@ std::vector<const MemberRow*> members_at(const ClusterStatus& status, Predicate 
 }  // namespace
 
 const MemberRow& member_of_host(const ClusterStatus& status, const std::string& word) {
-  if (std::ranges::count(status.members(), word, &MemberRow::name) > 0) return status.only_member(word);
+  if (std::ranges::contains(status.members(), word, &MemberRow::name)) return status.only_member(word);
   const std::optional<dht::Address> wanted = dht::base::canonical_address(word);
   const auto is_wanted = [&wanted](const dht::Address& address) { return address == wanted; };
   const auto has_folder = [&word](const dht::Address& address) {

@@ -41,7 +41,7 @@ void parse_server_list(ServerOptions& server) {
     std::string node = address_and_path(address, uses_tls);
     if (std::exchange(server.uses_tls, uses_tls) != uses_tls && !server.nodes.empty())
       throw CommandError(ExitCode::bad_usage, "Only some nodes of --server would use TLS. Give all the same scheme.");
-    if (std::ranges::count(server.nodes, node) == 0) server.nodes.push_back(std::move(node));
+    if (!std::ranges::contains(server.nodes, node)) server.nodes.push_back(std::move(node));
   }
   server.address = server.nodes.front();
   if (server.nodes.size() == 1) server.nodes.clear();

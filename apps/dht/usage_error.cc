@@ -24,7 +24,7 @@ constexpr std::pair<std::string_view, std::string_view> kSynonyms[] = {
 enum class Likeness { none, two_typos, one_typo, beginning, same_meaning };
 
 Likeness likeness_of(std::string_view typed, std::string_view name) {
-  if (typed == name || std::ranges::count(kSynonyms, std::pair(typed, name)) != 0) return Likeness::same_meaning;
+  if (typed == name || std::ranges::contains(kSynonyms, std::pair(typed, name))) return Likeness::same_meaning;
   if (typed.size() >= 3 && name.starts_with(typed)) return Likeness::beginning;
   const std::size_t typos = dht::base::edit_distance(typed, name);
   if (typos == 1) return Likeness::one_typo;

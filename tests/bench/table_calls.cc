@@ -65,7 +65,7 @@ class Calls {
 
   void multi_get() {
     const auto entries = table_.multi_get(some_keys(kReadKeys));
-    require(std::ranges::count(entries, false, &std::optional<dht::Entry>::has_value) == 0, "multi_get");
+    require(!std::ranges::contains(entries, false, &std::optional<dht::Entry>::has_value), "multi_get");
   }
 
   void transact() { put_together(some_keys(kWrittenKeys)); }

@@ -104,7 +104,7 @@ TEST_CASE("a copy that may have lost synced writes waits for a second holder, bu
     site.restart(0);
     site.restart(2);
     site.run_for(15s);
-    CHECK(std::ranges::count(site.node(0).status().serving, site.place_of("0").partition) == 0);
+    CHECK(!std::ranges::contains(site.node(0).status().serving, site.place_of("0").partition));
     CHECK(site.node(2).status().copy_faults.at(0).kind == CopyFault::Kind::suspect);
     if (!is_late) site.restart(1);
     site.run_for(15s);

@@ -46,7 +46,7 @@ LeaderCrash crash_leader(Cluster& cluster) {
         if (map->leader == id) crash.until_election = crash.until_failover;
         crash.has_lease_lapsed |=
             !std::ranges::all_of(others, [&](std::size_t node) { return cluster.node(node).is_ready(); });
-        return std::ranges::count(map->partitions, id, &PartitionRecord::primary) == 0;
+        return !std::ranges::contains(map->partitions, id, &PartitionRecord::primary);
       },
       1min));
   return crash;

@@ -83,7 +83,7 @@ struct ShortPartition : Site {
   }
   void start_all_but(std::initializer_list<std::size_t> absent) {
     for (std::size_t i = 0; i < size(); ++i) {
-      if (!is_running(i) && std::ranges::count(absent, i) == 0) restart(i);
+      if (!is_running(i) && !std::ranges::contains(absent, i)) restart(i);
     }
     run_for(10s);
   }

@@ -114,7 +114,7 @@ std::string rotate(const Invocation& call, BackupDirectory& directory, const New
   if (found == older.end()) throw CommandError(ExitCode::bad_file, "It cannot be read any more.");
   const BackupFile backup = std::move(*found);
   older.erase(found);
-  if (!older.empty() && std::ranges::count(older, backup.cluster, &BackupFile::cluster) == 0) {
+  if (!older.empty() && !std::ranges::contains(older, backup.cluster, &BackupFile::cluster)) {
     print_notice(
         "The other backups in this directory are of another cluster, and stay. Check that --server is right. "
         "If you have restored them after a total loss, move them away.");

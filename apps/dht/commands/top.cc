@@ -91,7 +91,7 @@ ScreenLines lay_out(const Json& report, std::size_t key_width, std::size_t heigh
   }
   for (const ScreenLines& table : tables) {
     lines.emplace_back();
-    lines.insert(lines.end(), table.begin(), table.end());
+    lines.append_range(table);
   }
   return lines;
 }

@@ -42,7 +42,7 @@ class CsvFormat final : public CsvTable {
   }
 
   void take_row(const CsvRow& row, std::uint64_t line) override {
-    const auto has = [&row](std::string_view title) { return std::ranges::count(row, title, plain_title) > 0; };
+    const auto has = [&row](std::string_view title) { return std::ranges::contains(row, title, plain_title); };
     if (has("key") && has("value")) refuse_second_title_row(line);
     require_all_columns(row, line);
     require_utf8(row[key_], line);

@@ -78,7 +78,7 @@ class CsvRecords final : public CsvTable {
 
   /// A spreadsheet's row of sums leaves the columns with text empty.
   bool may_be_sums(const CsvRow& row) const {
-    return dht::base::equal_ignoring_case(row[key_], "total") && std::ranges::count(row, "") > 0;
+    return dht::base::equal_ignoring_case(row[key_], "total") && std::ranges::contains(row, "");
   }
 
   std::string to_json(const CsvRow& row) const {

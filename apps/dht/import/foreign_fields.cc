@@ -18,7 +18,7 @@ std::string as_word(std::string_view text) {
 }
 
 bool is_one_of(std::string_view word, std::initializer_list<std::string_view> words) noexcept {
-  return std::ranges::count(words, word) != 0;
+  return std::ranges::contains(words, word);
 }
 
 /// Other files than dumps use these words, too, as in {"type":"hash"} for a password.

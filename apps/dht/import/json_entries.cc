@@ -59,7 +59,7 @@ bool is_record_with_key(JsonObject object) {
   if (find_field(object, "value") || find_field(object, "value64") || find_field(object, "op")) return false;
   if (std::string_view type; object["type"].get(type) == simdjson::SUCCESS && is_redis_type(type)) return false;
   for (const auto [name, value] : object) {
-    if (std::ranges::count(kListedFields, plain_name(name)) == 0) return true;
+    if (!std::ranges::contains(kListedFields, plain_name(name))) return true;
   }
   return false;
 }

@@ -65,7 +65,7 @@ bool is_dumped_command(std::string_view word) noexcept {
 
 /// A title such as "Set name" begins like a command. So a command with small letters needs another one below it.
 bool has_redis_command_lines(std::string_view text) noexcept {
-  if (std::ranges::count(kDumpedCommands, first_word(text)) != 0) return true;
+  if (std::ranges::contains(kDumpedCommands, first_word(text))) return true;
   const std::string_view rest = text.substr(std::min(text.find_first_of("\r\n"), text.size()));
   return is_dumped_command(first_word(text)) && is_dumped_command(first_word(dht::base::trim(rest, " \t\r\n")));
 }

@@ -40,7 +40,7 @@ std::vector<int> open_descriptors() {
 /// libcurl opens its sockets without this flag, and has no option for those that it uses internally.
 void close_on_exec_except(const std::vector<int>& kept) {
   for (const int descriptor : open_descriptors()) {
-    if (std::ranges::count(kept, descriptor) == 0) ::fcntl(descriptor, F_SETFD, FD_CLOEXEC);
+    if (!std::ranges::contains(kept, descriptor)) ::fcntl(descriptor, F_SETFD, FD_CLOEXEC);
   }
 }
 

@@ -252,7 +252,7 @@ class Mirror::Impl final : public base::TableUser, public std::enable_shared_fro
     if (error == Errc::cancelled && syncs_.empty()) return read();
     if (error == Errc::unchanged) return read();  // there is no page that could confirm the entries
     if (status) return fail(status, kMirrorRetryPause);
-    const bool is_synced = std::ranges::count(events, WatchEvent::Kind::synced, &WatchEvent::kind) != 0;
+    const bool is_synced = std::ranges::contains(events, WatchEvent::Kind::synced, &WatchEvent::kind);
     const std::optional<std::vector<WatchEvent>> changes = apply(std::move(events));
     if (!changes) {
       watch_.emplace(watch_options_, clock_);

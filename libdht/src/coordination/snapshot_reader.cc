@@ -59,7 +59,7 @@ void SnapshotReader::on_page(std::error_code error, ChangePage page, PageHandler
   }
   SnapshotPage result;
   if (Status status = watch_.take(error, std::move(page), result.events)) return handler(std::move(status), {});
-  if (std::ranges::count(result.events, WatchEvent::Kind::synced, &WatchEvent::kind) != 0) {
+  if (std::ranges::contains(result.events, WatchEvent::Kind::synced, &WatchEvent::kind)) {
     result.is_last = !cut_.empty();
     pause_.emplace(table_.time_source(), std::chrono::milliseconds(0));
   }

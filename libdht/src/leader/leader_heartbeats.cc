@@ -48,8 +48,8 @@ void Leader::on_heartbeat(Ticket ticket, const wire::Call& call, Instant now, Le
   told.entries_elsewhere = members_.entries_besides(call.node.id);
   told.expiring_elsewhere = members_.expiring_besides(call.node.id);
   told.warnings = moves_.warnings();
-  told.warnings.insert(told.warnings.end(), outlook_.warnings().begin(), outlook_.warnings().end());
-  told.warnings.insert(told.warnings.end(), warnings_.begin(), warnings_.end());
+  told.warnings.append_range(outlook_.warnings());
+  told.warnings.append_range(warnings_);
   std::ranges::stable_sort(told.warnings, {}, &Warning::kind);
   told.draining = draining_;
   answer.copy_faults = copy_faults_;
@@ -121,7 +121,7 @@ void Leader::survey_members(const LeaderContext& at) {
   copy_faults_ = list_copy_faults(at, !moves_.moves_left().empty());
   if (suspects_.waiting().count != 0) copy_faults_.push_back(suspects_.waiting());
   for (const std::vector<Warning>& more : {relief_.warnings(at), warn_of_copies(at, copy_faults_), warn_of_intents(at)})
-    warnings_.insert(warnings_.end(), more.begin(), more.end());
+    warnings_.append_range(more);
   scrub_request_ = newest_scrub_request(at);
   if (moves_.moves_left().empty()) {
     move_meter_.reset();

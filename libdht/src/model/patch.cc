@@ -100,7 +100,7 @@ bool apply_splices(std::span<std::string_view> before, std::string_view splices,
     if (inserted != 0) after.push_back(splices.substr(0, inserted));
     splices.remove_prefix(inserted);
   }
-  after.insert(after.end(), before.begin(), before.end());
+  after.append_range(before);
   return true;
 }
 

@@ -149,7 +149,7 @@ class ExchangeChooser {
       return count([&](NodeId node) { return members_[index_of(node)].zone == zone; });
     };
     if (!is_free_[p] || copies_on(from.id) == 0 || copies_on(to.id) != 0) return false;
-    if (std::ranges::count(partitions_[p].barred, to.id) != 0) return false;
+    if (std::ranges::contains(partitions_[p].barred, to.id)) return false;
     return from.zone == to.zone || copies_in(to.zone) < copies_in(from.zone);
   }
 

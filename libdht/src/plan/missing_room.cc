@@ -26,7 +26,7 @@ RoomEstimate missing_room(std::span<const SizedPartition> partitions, std::vecto
     auto end = members.end();
     while (count > 0 && end != members.begin() && members.front().bytes >= partition->bytes) {
       std::ranges::pop_heap(members.begin(), end--, {}, &MemberRoom::bytes);
-      if (std::ranges::count(partition->holders, end->id) != 0) continue;
+      if (std::ranges::contains(partition->holders, end->id)) continue;
       end->bytes -= partition->bytes;
       --count;
     }

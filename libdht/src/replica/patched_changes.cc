@@ -59,7 +59,7 @@ wire::Changes with_whole_changes(const wire::Changes& patched, std::span<const S
   values.reserve(changes.size() + whole.size());
   for (const StorageChange& change : changes)
     values.emplace_back(change.value);
-  changes.insert(changes.end(), whole.begin(), whole.end());
+  changes.append_range(whole);
   values.resize(changes.size());
   return encode_patched(std::move(changes), values, record);
 }

@@ -19,7 +19,7 @@ constexpr std::size_t kLongestPipeline = 8;
 Words incrby(const Addition& addition) { return {"INCRBY", addition.key, std::to_string(addition.amount)}; }
 
 Words joined(Words first, const Words& rest) {
-  first.insert(first.end(), rest.begin(), rest.end());
+  first.append_range(rest);
   return first;
 }
 

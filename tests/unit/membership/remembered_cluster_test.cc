@@ -19,7 +19,7 @@ Address address_of(std::uint16_t port) { return {"host", port}; }
 /// The owner has port 1.
 ClusterMap map_with(const std::vector<NodeRecord>& others, ClusterId table = ClusterId{5}) {
   std::vector<NodeRecord> nodes{{.id = NodeId{1}, .address = address_of(1), .state = NodeState::active}};
-  nodes.insert(nodes.end(), others.begin(), others.end());
+  nodes.append_range(others);
   ClusterMap map;
   map.cluster = table;
   map.nodes = nodes;

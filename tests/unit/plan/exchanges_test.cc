@@ -38,7 +38,7 @@ class SizedCluster {
       partitions[random() % partitions.size()].bytes += 1000 * kMebibyte / rank;
   }
   bool holds(NodeId node, std::size_t p) const {
-    return layout[p].primary == node || std::ranges::count(layout[p].backups, node) != 0;
+    return layout[p].primary == node || std::ranges::contains(layout[p].backups, node);
   }
   /// Sets the size of `count` partitions of the first member.
   void load_first(std::size_t count, std::uint64_t bytes) {

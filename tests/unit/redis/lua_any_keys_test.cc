@@ -172,7 +172,7 @@ struct PartlyDownTable final : dht::TableDecorator {
 
   dht::OperationId do_transact(std::span<const dht::TransactionStep> steps, const dht::TransactionOptions& options,
                                dht::TransactionHandler handler) override {
-    if (std::ranges::count(steps, "down", &dht::TransactionStep::key) == 0)
+    if (!std::ranges::contains(steps, "down", &dht::TransactionStep::key))
       return TableDecorator::do_transact(steps, options, std::move(handler));
     handler(dht::Errc::not_applied, {});
     return {};

@@ -58,7 +58,7 @@ Operations described_operations() {
 Operations routed_operations() {
   Operations operations;
   for (const Route& route : all_routes()) {
-    if (std::ranges::count(kUndescribedRoutes, route.path) > 0) continue;
+    if (std::ranges::contains(kUndescribedRoutes, route.path)) continue;
     for (const auto& [method, name] : kMethodNames) {
       if (route.methods.takes(method))
         operations.insert(operation_text(name, route.path, to_string(route.role_for(method))));

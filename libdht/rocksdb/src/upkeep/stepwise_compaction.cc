@@ -119,7 +119,7 @@ StepwiseCompaction::Progress StepwiseCompaction::finish_at_once() {
   read_levels();
   std::vector<TableFile> all;
   for (const rocksdb::LevelMetaData& level : levels_)
-    all.insert(all.end(), level.files.begin(), level.files.end());
+    all.append_range(level.files);
   const Progress progress = compact(all, levels_.size() - 1, std::numeric_limits<std::uint64_t>::max());
   return progress == Progress::advanced ? Progress::done : Progress::failed;
 }

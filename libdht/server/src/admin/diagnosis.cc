@@ -41,7 +41,7 @@ const dht::Warning* find_warning(const dht::NodeStatus& status, dht::Warning::Ki
 
 std::string why_forked(const dht::NodeStatus& status, dht::NodeId member) {
   const dht::Warning warning{.kind = dht::Warning::Kind::forked_member, .node = member};
-  return std::ranges::count(status.warnings, warning) != 0 ? dht::describe(warning, *status.map) : "";
+  return std::ranges::contains(status.warnings, warning) ? dht::describe(warning, *status.map) : "";
 }
 
 bool awaits_replacement(const dht::NodeStatus& status, dht::NodeId member) {

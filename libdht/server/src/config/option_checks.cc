@@ -71,7 +71,7 @@ void check_min_copies(const dht::ServerOptions& options, const OptionSources& so
 
 void check_wildcard_host(const dht::ServerOptions& options, const OptionSources& sources) {
   constexpr std::string_view kWildcards[] = {"0.0.0.0", "0", "*", "::", "[::]", "::0", "[::0]"};
-  if (options.join.empty() || !options.advertise.empty() || std::ranges::count(kWildcards, options.host) == 0) return;
+  if (options.join.empty() || !options.advertise.empty() || !std::ranges::contains(kWildcards, options.host)) return;
   throw std::invalid_argument(
       fmt::format("this node cannot join other nodes: {} is {}, which is no address that they can connect to. Add "
                   "--advertise HOST:PORT",

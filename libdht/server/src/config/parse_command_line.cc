@@ -106,8 +106,8 @@ void CommandLineParser::take_arguments(std::vector<std::string> arguments) {
       throw std::invalid_argument(fmt::format("'{}' has no value. Give one, or leave the option out.", arguments[i]));
   }
   // No node may start if CLI11 takes --check for the value of a short option.
-  flags_.only_checks = std::ranges::count(arguments, "--check") != 0;
-  wants_short_help_ = std::ranges::count(arguments, "-h") != 0;
+  flags_.only_checks = std::ranges::contains(arguments, "--check");
+  wants_short_help_ = std::ranges::contains(arguments, "-h");
   std::ranges::reverse(arguments);  // CLI11 takes the last argument first
   app_.parse(std::move(arguments));
 }

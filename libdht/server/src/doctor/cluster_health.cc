@@ -78,7 +78,7 @@ bool add_risks(const dht::NodeStatus& status, const Findings& warnings, Health& 
   const auto full = static_cast<std::size_t>(warned("puts_refused"));
   add_if(warned(kCertificateExpired) > 0, "a certificate has expired");
   add_if(warned(kCertificateRefused) > 0, "a certificate is refused");
-  add_if(std::ranges::count(status.copy_faults, dht::CopyFault::Kind::different, &dht::CopyFault::kind) > 0,
+  add_if(std::ranges::contains(status.copy_faults, dht::CopyFault::Kind::different, &dht::CopyFault::kind),
          "copies differ");
   add_if(full > 0, "puts are refused: " + count_of(full, "member is", "members are") + " full");
   add_if(warned("blocking_intent") > 0, "a transaction blocks keys");

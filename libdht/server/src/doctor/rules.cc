@@ -138,7 +138,7 @@ MemberNames minority_of(const MembersByValue& groups) {
   const auto largest = std::ranges::max_element(groups, {}, [](const auto& group) { return group.second.size(); });
   MemberNames others;
   for (const auto& [value, names] : groups) {
-    if (value != largest->first) others.insert(others.end(), names.begin(), names.end());
+    if (value != largest->first) others.append_range(names);
   }
   std::ranges::sort(others);
   return others;

@@ -15,7 +15,7 @@ inline constexpr std::string_view kOnlyInValkey = ". Valkey has it, but dhtd doe
 inline std::string_view note_on_global(std::string_view name) noexcept {
   constexpr std::string_view kOfRedis[] = {"cmsgpack", "collectgarbage", "coroutine", "gcinfo", "load", "loadstring"};
   if (name == "server" || name == "os") return kOnlyInValkey;
-  return std::ranges::count(kOfRedis, name) != 0 ? kOnlyInRedis : std::string_view();
+  return std::ranges::contains(kOfRedis, name) ? kOnlyInRedis : std::string_view();
 }
 
 /// A missing function of a library stays nil, because scripts test for it. So only Lua's own error tells its name.
@@ -35,7 +35,7 @@ inline std::string_view note_on_failed_call(std::string_view error) noexcept {
   std::string_view name = error.substr(at + kBefore.size());
   if (!name.ends_with(kAfter)) return {};
   name.remove_suffix(kAfter.size());
-  if (std::ranges::count(kFunctions, name) == 0) return {};
+  if (!std::ranges::contains(kFunctions, name)) return {};
   // The field may also be that of the script's own table.
   return ". The libraries of Redis have a function of this name, but those of dhtd do not; see its scripts.md.";
 }

@@ -56,7 +56,7 @@ class LargeValues {
   std::vector<Touched> recent() const {
     const Lock lock(mutex_);
     std::vector<Touched> all = former_;
-    all.insert(all.end(), present_.begin(), present_.end());
+    all.append_range(present_);
     return all;
   }
 

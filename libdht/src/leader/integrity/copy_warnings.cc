@@ -50,7 +50,7 @@ std::vector<Warning> warn_of_copies(const LeaderContext& context, const std::vec
       // Many members may report the same fork, and the limit must not cut it off.
       if (warning.kind != Warning::Kind::forked_member) {
         warnings.push_back(warning);
-      } else if (std::ranges::count(warnings, warning) == 0) {
+      } else if (!std::ranges::contains(warnings, warning)) {
         warnings.insert(warnings.begin(), warning);
       }
     }

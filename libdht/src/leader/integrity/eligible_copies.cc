@@ -83,7 +83,7 @@ std::vector<NodeId> find_eligible_members(PartitionId partition, const LeaderCon
   const PartitionRecord& record = map.partitions[partition];
   // A short partition takes the entries of a joining node, so a new member is a doubt. A successor of the primary is
   // none, because it has joined while the primary was down.
-  if (std::ranges::count(map.nodes, NodeState::joining, &NodeRecord::state) != 0) return {};
+  if (std::ranges::contains(map.nodes, NodeState::joining, &NodeRecord::state)) return {};
   const std::uint64_t digest = digest_of_members(map);
   const std::uint64_t digest_without_successor = digest - map.find_name(name_in(map, record.primary))->id.value;
   for (const auto& [witness, member] : context.members.all()) {

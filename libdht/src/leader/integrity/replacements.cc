@@ -84,7 +84,7 @@ void Replacements::choose(const LeaderContext& context, bool are_copies_moving, 
       !is_any_member_in_transit(context))
     due = list_copy_faults(context, are_copies_moving);
   std::erase_if(due, [&context](const CopyFault& fault) { return !may_replace_itself(fault, context); });
-  if (std::ranges::count(due, chosen_, &CopyFault::node) == 0) {
+  if (!std::ranges::contains(due, chosen_, &CopyFault::node)) {
     chosen_ = due.empty() ? NodeId{} : due.front().node;
     const bool serves = is_active(*context.map, chosen_) && holds_any_partition(*context.map, chosen_);
     due_at_ = context.now + (serves ? kStableBeforeReplacement : Duration{0});

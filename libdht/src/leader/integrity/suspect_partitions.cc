@@ -70,7 +70,7 @@ void SuspectPartitions::resolve(const LeaderContext& context, MapChange& change)
     const PartitionRecord& record = change.map().partitions[partition];
     const bool have_synced = std::ranges::all_of(holders, &Holder::has_synced);
     const bool has_trusted_primary =
-        !is_down(change.map(), record.primary) && std::ranges::count(holders, record.primary, &Holder::node) == 0;
+        !is_down(change.map(), record.primary) && !std::ranges::contains(holders, record.primary, &Holder::node);
     if (have_synced && has_trusted_primary) {
       if (std::ranges::any_of(holders, has_become_overdue)) change.reopen_primary(partition);
       continue;
@@ -142,7 +142,7 @@ std::vector<RetainedCopy> SuspectPartitions::confirmed_copies(NodeId node) const
 void SuspectPartitions::resolve(PartitionId partition, const std::vector<Holder>& suspects,
                                 const LeaderContext& context, MapChange& change) {
   const PartitionRecord record = change.map().partitions[partition];
-  const auto is_suspect = [&](NodeId node) { return std::ranges::count(suspects, node, &Holder::node) != 0; };
+  const auto is_suspect = [&](NodeId node) { return std::ranges::contains(suspects, node, &Holder::node); };
   Instant since{Duration::min()};
   Revision revision = 0;
   for (const Holder& holder : suspects) {

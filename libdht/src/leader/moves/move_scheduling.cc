@@ -141,7 +141,7 @@ void MoveDriver::begin(const ClusterMap& chosen, const MoveInputs& inputs, MapCh
   warn_of_room(change.map(), awaited);
   if (const auto time = plan_.retry_at()) retry_by(*time);
   // A failover to an outlier waits for the end of the patience (failover.h).
-  const bool is_anybody_down = std::ranges::count(change.map().nodes, NodeState::down, &NodeRecord::state) != 0;
+  const bool is_anybody_down = std::ranges::contains(change.map().nodes, NodeState::down, &NodeRecord::state);
   if (is_anybody_down && !inputs.members.outliers().empty()) retry_by(inputs.now + lease_);
   if (awaits_answers_) retry_by(inputs.now + kFirstBackOff);
   awaits_reports_ = std::ranges::any_of(inputs.members.all(), [&](const auto& item) {

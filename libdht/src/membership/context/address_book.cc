@@ -20,9 +20,9 @@ std::vector<Address> AddressBook::seeds() const {
     const auto found = resolved_seeds_.find(seed.address);
     std::vector<Address> addresses = found != resolved_seeds_.end() ? found->second : std::vector<Address>{};
     if (!member_.options().discovers_seeds && !are_several_nodes(addresses)) addresses = {seed.address};
-    all.insert(all.end(), addresses.begin(), addresses.end());
+    all.append_range(addresses);
   }
-  all.insert(all.end(), added_seeds_.begin(), added_seeds_.end());
+  all.append_range(added_seeds_);
   return all;
 }
 

@@ -155,7 +155,7 @@ std::vector<NodeId> PeerFilter::forked_members() const {
 void PeerFilter::add_warnings(std::vector<Warning>& warnings) const {
   for (const NodeId node : forked_members()) {
     const Warning warning{.kind = Warning::Kind::forked_member, .node = node};
-    if (is_down(*member_.map(), node) && std::ranges::count(warnings, warning) == 0) warnings.push_back(warning);
+    if (is_down(*member_.map(), node) && !std::ranges::contains(warnings, warning)) warnings.push_back(warning);
   }
 }
 
@@ -166,7 +166,7 @@ void PeerFilter::on_map() {
   std::set<NodeId> others;
   std::set<std::string> names;
   for (const NodeId voter : agreement::all_voters(own)) {
-    if (std::ranges::count(forked, voter) == 0) {
+    if (!std::ranges::contains(forked, voter)) {
       others.insert(voter);
     } else {
       names.insert('"' + name_in(own, voter) + '"');

@@ -154,7 +154,7 @@ void DirectoryReplacement::on_answer(const ClusterMapPtr& map, const Greeting& g
   if (!is_unreadable) return;
   if (!is_from_leader) return tell_wait({});
   leader_heard_ = member_.scheduler().now();
-  if (std::ranges::count(faults_, CopyFault::Stage::verifying, &CopyFault::stage) != 0) waiting_since_ = leader_heard_;
+  if (std::ranges::contains(faults_, CopyFault::Stage::verifying, &CopyFault::stage)) waiting_since_ = leader_heard_;
   if (is_removed) return tell_wait(fmt::format("--replace-damaged waits, because {}. See integrity.md.", waits_for));
   tell_wait(answer.message, /*names_damage=*/!faults_.empty());
 }
@@ -165,7 +165,7 @@ bool DirectoryReplacement::is_removed_from(const ClusterMap& map) const {
   const Duration patience = std::min<Duration>(kSettlingLeases * lease::length_of(map.settings), kUntilReopening / 2);
   return member_.replacement().origin.table == map.table() && member_.scheduler().now() - waiting_since_ >= patience &&
          map.find_name(member_.options().name) == nullptr &&
-         std::ranges::count(map.nodes, NodeState::down, &NodeRecord::state) == 0;
+         !std::ranges::contains(map.nodes, NodeState::down, &NodeRecord::state);
 }
 
 /// An empty `state` means that no leader has answered.

@@ -44,7 +44,7 @@ DataOrigin origin_of(const ClusterMap& map) {
 std::string why_files_must_stay(const DataOrigin& origin, const ClusterMap& map, const MembershipView& view) {
   if (!origin.table) return "their cluster is not known";
   if (origin.table != map.table()) return "they belong to another cluster";
-  if (origin != origin_of(map) || std::ranges::count(view.warnings, Warning::Kind::forked_member, &Warning::kind) != 0)
+  if (origin != origin_of(map) || std::ranges::contains(view.warnings, Warning::Kind::forked_member, &Warning::kind))
     return "the cluster may have lost entries that they have";
   const auto is_damage = [](const CopyFault& fault) { return fault.kind == CopyFault::Kind::damaged; };
   if (!std::ranges::all_of(view.copy_faults, is_damage)) return "other copies differ, or may have lost writes";
@@ -63,7 +63,7 @@ bool lacks_room(NodeId self, const Storage& storage, const ClusterMap& map, cons
   const auto needs_own_copy = [&](const PartitionRecord& record) {
     return record.holders() + record.learners.size() < map.replicas() && !record.is_held_by(self);
   };
-  return std::ranges::count(view.warnings, Warning::Kind::no_room_for_copies, &Warning::kind) != 0 &&
+  return std::ranges::contains(view.warnings, Warning::Kind::no_room_for_copies, &Warning::kind) &&
          std::ranges::any_of(map.partitions, needs_own_copy);
 }
 

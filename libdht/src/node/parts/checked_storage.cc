@@ -190,7 +190,7 @@ void CheckedStorage::find_unlisted(const ClusterMap& map, NodeId self) {
 
 std::vector<StoredPartitionId> CheckedStorage::stored() const {
   std::vector<StoredPartitionId> all = inner().stored();
-  all.insert(all.end(), unlisted_.begin(), unlisted_.end());
+  all.append_range(unlisted_);
   return all;
 }
 
@@ -224,7 +224,7 @@ void CheckedStorage::check_opened(const StoredPartitionId& id, const PartitionSt
         fmt::format("Storage::is_durable is {}, but PartitionStorage::is_durable is {}, so a restart would lose data",
                     is_durable(), partition.is_durable()));
   }
-  if (is_starting_ && id == kNodeRecord && partition.state().empty() && std::ranges::count(stored(), id) != 0)
+  if (is_starting_ && id == kNodeRecord && partition.state().empty() && std::ranges::contains(stored(), id))
     fail("Storage::stored lists the node's record, but its PartitionStorage::state is empty");
 }
 

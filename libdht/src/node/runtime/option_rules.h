@@ -39,7 +39,7 @@ inline std::optional<CopyConflict> find_copy_conflict(const CopyOptions& options
 /// Nullopt if a node can index these prefixes.
 inline std::optional<std::string> why_not_indexable(std::span<const std::string> prefixes) {
   constexpr std::size_t kMostPrefixes = 16;  // each write is compared with all
-  if (prefixes.size() <= kMostPrefixes && std::ranges::count(prefixes, "") == 0) return std::nullopt;
+  if (prefixes.size() <= kMostPrefixes && !std::ranges::contains(prefixes, "")) return std::nullopt;
   return "at most " + std::to_string(kMostPrefixes) +
          " prefixes can be indexed (--index-prefix), and none may be empty";
 }

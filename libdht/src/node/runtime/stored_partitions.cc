@@ -14,7 +14,7 @@
 namespace dht::node {
 namespace {
 
-bool stores_node_record(const Storage& storage) { return std::ranges::count(storage.stored(), kNodeRecord) != 0; }
+bool stores_node_record(const Storage& storage) { return std::ranges::contains(storage.stored(), kNodeRecord); }
 
 bool is_primary_in(const ClusterMap& map, PartitionId partition, NodeId self) {
   return partition < map.partitions.size() && map.partitions[partition].primary == self;

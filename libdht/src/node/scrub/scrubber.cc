@@ -51,7 +51,7 @@ ScrubRequest Scrubber::request() {
 }
 
 void Scrubber::on_view(const MembershipView& view) {
-  leader_lists_difference_ = std::ranges::count(view.copy_faults, CopyFault::Kind::different, &CopyFault::kind) != 0;
+  leader_lists_difference_ = std::ranges::contains(view.copy_faults, CopyFault::Kind::different, &CopyFault::kind);
   run(view.scrub_request.value_or(0));
   if (record_.table == parts_.table().id()) differences_.learn(view.copy_faults, parts_.table());
 }

@@ -213,7 +213,7 @@ void PollGroup::admit(const Sent& sent, const wire::PollAnswer& answer) {
     if (status == PollStatus::has_more) slot.unopened.push_back(sent.added[i]);
     if (status != PollStatus::complete) continue;
     slot.digest += feed;
-    if (member == nullptr && std::ranges::count(slot.removed, feed) == 0) slot.removed.push_back(feed);
+    if (member == nullptr && !std::ranges::contains(slot.removed, feed)) slot.removed.push_back(feed);
     if (member != nullptr && member->feed_of(sent.slot) == 0) is_one_open |= member->open(sent.slot, feed, slot.cursor);
   }
   if (is_one_open) update_progress(true);

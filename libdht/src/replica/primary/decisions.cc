@@ -14,7 +14,7 @@ wire::TransactionId id_of_decision(const Decision& decision) noexcept { return d
 }  // namespace
 
 bool Decisions::is_open(wire::TransactionId id) const noexcept {
-  return std::ranges::find(open_, id, &OpenTransaction::id) != open_.end();
+  return std::ranges::contains(open_, id, &OpenTransaction::id);
 }
 
 void Decisions::open(OpenTransaction transaction) {
@@ -45,7 +45,7 @@ void Decisions::abort_all(ReplicaActions& effects) {
 
 request::Push::Result Decisions::push(const request::Push& request, Duration patience, ReplicaActions& effects) {
   using State = request::Push::Result;
-  if (std::ranges::find(decided_, request.id, id_of_decision) != decided_.end()) return State::committed;
+  if (std::ranges::contains(decided_, request.id, id_of_decision)) return State::committed;
   const auto open = std::ranges::find(open_, request.id, &OpenTransaction::id);
   if (open == open_.end()) return State::aborted;
   const Duration allowed = patience * (1U << std::min(open->earlier_attempts, kMostDoublings));

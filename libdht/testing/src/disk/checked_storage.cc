@@ -108,7 +108,7 @@ void SimulatedDisk::CheckedStorage::open(const Partitions& wanted) {
     for (const StoredPartitionId& id : stored)
       demand(models_.contains(id), "stored() names a partition that was never opened in this directory");
     for (const auto& [id, model] : models_) {
-      check_recovery(id, std::ranges::count(stored, id) != 0);
+      check_recovery(id, std::ranges::contains(stored, id));
       if (!wanted.contains(id)) make_equal(id, {});
     }
     for (const auto& [id, partition] : wanted)

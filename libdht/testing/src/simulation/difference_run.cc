@@ -311,7 +311,7 @@ class DifferenceRun {
           findings_.add("no wrong value", fmt::format("node{} has copied the wrong partition {}", member, partition));
       }
     }
-    if (has_wrong_copy && std::ranges::count(status.copy_faults, culprit_id_, &CopyFault::outlier) == 0)
+    if (has_wrong_copy && !std::ranges::contains(status.copy_faults, culprit_id_, &CopyFault::outlier))
       findings_.add("a difference stays listed", fmt::format("the status does not name node{}", culprit_));
   }
 

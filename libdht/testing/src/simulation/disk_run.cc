@@ -289,8 +289,7 @@ class DiskRun {
       node(bad_).verify();
       return await("progress", "the damaged member is not replaceable", [this] {
         check_copies_stay();
-        return std::ranges::count(node(bad_).status().copy_faults, CopyFault::Stage::replaceable, &CopyFault::stage) !=
-               0;
+        return std::ranges::contains(node(bad_).status().copy_faults, CopyFault::Stage::replaceable, &CopyFault::stage);
       });
     }
   }

@@ -392,7 +392,7 @@ class RequestRun : StagedRun {
     if (has_faults_) run_for(kLongestPause / 10);
     const Places moving = all(Role::moving);
     Places everyone = all(Role::member);
-    everyone.insert(everyone.end(), moving.begin(), moving.end());
+    everyone.append_range(moving);
     await("the cluster does not come to rest with all its nodes", [&] {
       if (!std::ranges::all_of(sent_, &Sent::is_answered)) return false;
       accept_loss_of_last_copies();

@@ -89,7 +89,7 @@ void WatchClient::check_snapshot(const WatchedView& snapshot) {
 bool WatchClient::has_member_at_a_seed() {
   World& world = recorder_.world();
   return std::ranges::any_of(world.all(Standing::member), [&](std::size_t place) {
-    return std::ranges::count(seeds_, world.cluster().address(place)) != 0;
+    return std::ranges::contains(seeds_, world.cluster().address(place));
   });
 }
 

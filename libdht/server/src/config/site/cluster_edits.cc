@@ -117,7 +117,7 @@ void certify(ClusterRecipe& recipe, const ClusterHost& host, std::set<std::strin
 
 /// Adds `address` to all lists of seeds if it is one of `hosts`, and otherwise removes it.
 void update_seeds(ClusterRecipe& recipe, const Hosts& hosts, const dht::Address& address) {
-  const bool is_host = std::ranges::count(hosts, address, &ClusterHost::address) != 0;
+  const bool is_host = std::ranges::contains(hosts, address, &ClusterHost::address);
   // A list may have several lines, and only the first one gets the address. Each list needs a copy of this function.
   auto change = [&address, adds = is_host](const std::string& list) mutable {
     std::vector<std::string> seeds = dht::base::split_at_commas(list);

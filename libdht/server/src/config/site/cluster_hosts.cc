@@ -83,7 +83,7 @@ std::vector<ClusterHost> parse_cluster_hosts(std::span<const std::string> words,
     if (std::ranges::count(addresses, address) > 1)
       throw std::invalid_argument(to_string(address) +
                                   " is named twice, or is a host already. Give each node a host or a port of its own");
-    if (std::ranges::count(existing_names, name) != 0 && hosts.size() > existing_names.size())
+    if (std::ranges::contains(existing_names, name) && hosts.size() > existing_names.size())
       throw std::invalid_argument("another host has the folder " + name);
     if (std::ranges::count(hosts, name, &ClusterHost::name) > 1) {
       throw std::invalid_argument(

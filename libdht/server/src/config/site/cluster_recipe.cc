@@ -201,7 +201,7 @@ bool update_install_script(std::string& script) {
       "d5e5a8a2d5b3ba7152c33663fd9c6abe81965daf67eb5a76d70fd1d0de2c4661",  // 0.7.0
   };
   const std::string text = dht::decode_text(script);  // other line ends are no edit
-  const bool is_released = std::ranges::count(kReleasedScripts, access::sha256_of(text)) != 0;
+  const bool is_released = std::ranges::contains(kReleasedScripts, access::sha256_of(text));
   if (text.empty() || text == kInstallScript || is_released) script = kInstallScript;
   return script == kInstallScript;
 }

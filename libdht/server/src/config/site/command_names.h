@@ -25,7 +25,7 @@ inline std::optional<std::string> why_no_command(std::string_view word) {
                                                       "make-certificate",   "add-host",   "remove-host",
                                                       "renew-certificates", "--help",     "--version"};
   // Only install.sh runs make-service-config, so it is never suggested.
-  if (std::ranges::count(kCommands, word) != 0 || word == "make-service-config") return std::nullopt;
+  if (std::ranges::contains(kCommands, word) || word == "make-service-config") return std::nullopt;
   const std::string typed = dht::base::to_lower(word);
   const auto distance_to = [&typed](std::string_view command) -> std::size_t {
     const bool is_part = typed.size() >= 4 && command.contains(typed);

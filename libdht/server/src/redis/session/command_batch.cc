@@ -88,7 +88,7 @@ void CommandBatch::add(const CommandCall& call, SlotUse slots, Translation trans
   table_ = &call.table();
   service_ = &call.service;
   bytes_ += bytes_of(call.arguments);
-  steps_.insert(steps_.end(), translation.steps.begin(), translation.steps.end());
+  steps_.append_range(translation.steps);
   for (const Step& step : translation.steps)
     result_bytes_ += pipeline::estimate_result_bytes(step);
   if (translation.value) edits_.push_back(std::move(translation.value));

@@ -48,7 +48,7 @@ OptimisticTransaction::Next OptimisticTransaction::commit(std::vector<Step> chec
   waiting_.front().writes = !dht::base::only_reads(writes);
   steps_ = std::move(checks);
   entries_.reduce_to_guards(steps_);
-  steps_.insert(steps_.end(), writes.begin(), writes.end());
+  steps_.append_range(writes);
   return Next::send;
 }
 

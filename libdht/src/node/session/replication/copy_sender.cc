@@ -63,7 +63,7 @@ CopySender::CopySender(PartitionTable& table, ReplicationStreams& streams, Sessi
 void CopySender::queue(const std::vector<CopyQueue::Request>& requests) {
   {
     const base::Lock lock(mutex_);
-    new_requests_.insert(new_requests_.end(), requests.begin(), requests.end());
+    new_requests_.append_range(requests);
   }
   host_.wake_copies();
 }

@@ -66,7 +66,7 @@ void SuspectCopies::update(Replica& replica, const PartitionRecord& record, cons
   if (!replica.is_uncompared()) return;
   const bool has_caught_up = record.has_backup(table_.self()) && replica.has_caught_up_in(record.primary_term);
   const bool is_confirmed =
-      std::ranges::count(view.confirmed_copies, RetainedCopy{replica.partition(), replica.position()}) != 0;
+      std::ranges::contains(view.confirmed_copies, RetainedCopy{replica.partition(), replica.position()});
   if (view.compares_copies && !is_old_copy(record) && !has_caught_up && !is_confirmed)
     return replica.set_pending_check(replica::PendingCheck::uncompared);
   replica.set_pending_check(replica::PendingCheck::none);

@@ -126,7 +126,7 @@ void Primary::scan_for_page(const request::ListPartition& request, ScanChunk rea
     if (skips) skip_damage(scanned, read.next, now_ms);
     if (scanned.error) return handler(Errc::not_applied, {});
     request.prefix = prefix;
-    scanned.chunk.entries.insert(scanned.chunk.entries.end(), read.entries.begin(), read.entries.end());
+    scanned.chunk.entries.append_range(read.entries);
     parts.table.scan_meter().note(prefix, partition, request.from, scanned.chunk);
     const bool has_whole_group = scanned.chunk.next == kScanEnd || first_in_group(scanned.chunk.next) > request.from;
     if (has_whole_group) return handler({}, page_of(std::move(scanned.chunk), request, now_ms));

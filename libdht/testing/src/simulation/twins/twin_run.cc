@@ -206,7 +206,7 @@ class TwinRun {
   }
 
   bool is_checked(std::size_t place) {
-    return std::ranges::count(checked_, place) != 0 && !cluster_.node(place).has_left();
+    return std::ranges::contains(checked_, place) && !cluster_.node(place).has_left();
   }
 
   void operate(std::size_t place) {

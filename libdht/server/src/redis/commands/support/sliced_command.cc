@@ -80,7 +80,7 @@ class SlicedCommand : public std::enable_shared_from_this<SlicedCommand> {
       const std::size_t end = std::min(*std::ranges::upper_bound(slot_ends_, next_), next_ + kSliceKeys);
       for (; next_ < end; ++next_) {
         const Arguments words = words_of(next_);
-        slice.insert(slice.end(), words.begin(), words.end());
+        slice.append_range(words);
       }
     }
     CommandCall part = call_;
