@@ -148,7 +148,7 @@ def main():
     faults += [*missing_pages(root, list(limits)), *unlisted_examples(root / "examples")]
     old = old_releases(root)
     for_users = [root / "README.md", index, *(page for page in manual if page.parent.name in USER_FOLDERS)]
-    faults += [(page, f"it names the old release {release}: move this fact to upgrades.md")
+    faults += [(page, f"it names the old release {release}: move this fact to CHANGELOG.md")
                for page in for_users if page.name not in MAY_NAME_OLD_RELEASES
                for release in sorted(releases_named(page) & old)]
     for page, fault in faults:

@@ -3,6 +3,7 @@
 # The folder with the files of dhtd.examples stands beside the manual's index, and so does the changelog.
 s,\]\(\.\./\.\./\.\./examples/(deploy|migration)([^)]*)\),](../examples\2),g
 s,\]\(\.\./\.\./\.\./CHANGELOG,](../CHANGELOG,g
+s,\]\(\.\./\.\./CHANGELOG,](CHANGELOG,g
 s,\]\(libdht/doc/,](,g
 
 # Any other file outside the manual is only in the sources.
