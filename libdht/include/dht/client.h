@@ -6,6 +6,11 @@
 //
 // The client connects at its first operation. It sends each request to the key's primary, or to any other server if it
 // cannot reach the primary. It sends a read again until its deadline, but a write only if it is certainly not applied.
+// If DNS does not respond, the client uses the last address that it has found for the host name.
+//
+// Calls of `wait_for_change` do not delay other requests. Their number on a connection is limited, and a cancelled call
+// keeps its place for up to 10 s. A server works on fewer requests of a connection at once if the responses may be
+// large.
 //
 // Errors besides those of Table, none of which changes anything. `explain` names the server and the cause.
 // - unreachable: no server has answered.
@@ -40,7 +45,8 @@ struct ClientOptions {
   /// Some members of the cluster, or a load balancer in front of it: a list as for `parse_peer_list`.
   std::string servers = "localhost:" + std::to_string(kDefaultPort);
   /// From `dhtd make-token`; empty if the servers have no tokens. Beyond loopback a token needs `tls`, or "http://"
-  /// in `servers`.
+  /// in `servers`; otherwise the constructor throws, and a client of a local server connects to no member on another
+  /// machine. These checks are skipped with `ClientParts::transport`.
   std::string token{};
   /// If this is set, all connections use TLS: see `make_client_tls_context` in dht/gnutls.h. A server with
   /// "https://" needs it.

@@ -116,18 +116,18 @@ struct PartitionRecord {
 inline constexpr std::uint16_t kBaseProtocol = 2;
 /// A `least_protocol` that stored maps may have. No feature depends on it.
 inline constexpr std::uint16_t kWatchProtocol = 3;
-/// The `least_protocol` of a cluster that can still go back to release 0.7.0. A leader sets a lower one to this.
+/// A `least_protocol` that stored maps and static lists may have. No feature depends on it.
 inline constexpr std::uint16_t kCopiesProtocol = 4;
 /// The `least_protocol` after `Node::raise_protocol`, and of a new cluster unless a founder prevents that.
 inline constexpr std::uint16_t kNewestProtocol = 7;
-/// The `least_protocol` that transactions over several partitions need. Release 0.7.0 would ignore their intents.
+/// The `least_protocol` of a cluster that can still go back to release 0.8.0. A leader sets a lower one to this.
 inline constexpr std::uint16_t kTransactionsProtocol = 6;
 /// The `least_protocol` that an automatic minimum of copies needs. A leader of release 0.8.0 would never lower it.
 inline constexpr std::uint16_t kAutomaticMinimumProtocol = 7;
 /// The `least_protocol` for kMaxPartitionSteps. A home of release 0.8.0 would refuse so many steps.
 inline constexpr std::uint16_t kLargeTransactionsProtocol = 7;
 
-/// The settings that `Node::set_copies` changes. Other values than the defaults need kCopiesProtocol.
+/// The settings that `Node::set_copies` changes.
 struct CopySettings {
   std::uint32_t replicas = 0;  ///< zero until the first change; see `ClusterMap::replicas()`
   std::uint32_t minimum = 1;   ///< a partition with fewer holders is not served

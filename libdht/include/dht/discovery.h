@@ -11,7 +11,9 @@
 namespace dht {
 
 /// Returns the addresses of all nodes behind `name`, an item of the option `join`, including nodes that are not ready.
-/// The result `{name}` leaves that name to DNS. The node asks again as long as it runs.
+/// `name` must have a port, which the function may ignore. The result `{name}` leaves that name to DNS. The node asks
+/// each second while it has no lease or a seed address has no member, and every 10 s otherwise. `Node::join` does not
+/// use the function.
 ///
 /// The addresses are only seeds: a member that the result lacks stays a member. Two disjoint results could bootstrap
 /// two clusters, so set `expect` to more than half of the nodes.

@@ -25,7 +25,8 @@ inline constexpr std::size_t kMaxValueBytes = 64 * 1024 * 1024;
 inline constexpr std::size_t kDefaultMaxValueBytes = 1024 * 1024;
 
 /// The types of `0`, `NULL` and `nullptr`. These convert to a std::string_view by reading address zero, so the
-/// operations of a Table have deleted overloads for them. To store a number, use dht/typed_table.h.
+/// operations of a Table have deleted overloads for them. `compare_and_set`, steps and conditions have none, so the
+/// compiler cannot refuse the mistake there. To store a number, use dht/typed_table.h.
 template <typename T>
 concept NotAString = std::integral<T> || std::same_as<T, std::nullptr_t>;
 

@@ -47,8 +47,8 @@ enum class Errc {
   /// A read that waits for a change has waited for its whole time: the entry still has the version that the caller
   /// knows.
   unchanged,
-  /// The keys of a transaction are in different hash slots or partitions, and the cluster's protocol version is not
-  /// raised to 6 yet (`Node::raise_protocol`); nothing was changed. Keys with the same {tag} share a slot.
+  /// A transaction was refused because its keys are in different hash slots or partitions; nothing was changed. Only
+  /// a member of release 0.8.0 in a cluster below protocol version 6 does that. Keys with the same {tag} share a slot.
   different_slots,
   /// The value is not a decimal integer of 64 bits, so nothing can be added to it; nothing was changed.
   not_an_integer,

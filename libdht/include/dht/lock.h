@@ -7,7 +7,9 @@
 // which must refuse a token below the highest that it has seen. For writes to the table itself, use `guard()`. Waiters
 // get the lock in no particular order.
 //
-// The lock is held only while the object exists, so give it a name.
+// The lock is held only while the object exists, so give it a name; the compiler warns of `Lock{table, key};`.
+// Any entry with a TTL counts as a held lock. If somebody erases the entry, the holder loses the lock at its next
+// renewal.
 //
 // Thread rule: `token` and `is_held` may be called from any thread. Acquiring blocks, as the calls of Table do. See
 // dht/async.h for coroutines. A lock whose table is destroyed is lost.
@@ -53,7 +55,8 @@ class Lock {
   Lock() noexcept = default;
   /// Waits for the lock. Throws std::system_error: Errc::conflict if `options.wait` is over, or an error of the table.
   /// Each request to the table may take its usual deadline beyond that. The lock is not reentrant. A node that has left
-  /// its cluster loses its locks, and gets none.
+  /// its cluster loses its locks, and gets none. The call waits for another holder, but not for the end of a long
+  /// outage: it then throws the table's error.
   [[nodiscard]] Lock(Table& table, std::string_view key, LockOptions options = {});
   /// Returns nullopt if another holder has the lock. Throws for errors of the table. Both ways to acquire throw
   /// Errc::wrong_type if the key has an entry without a TTL, which is not a lock.

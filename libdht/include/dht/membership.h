@@ -233,7 +233,8 @@ class MembershipCallbacks {
   virtual void on_unusable(std::string /*sentence*/, bool /*may_start_again*/) {}
 
   /// Called just before `stand_alone` if the node has asked to leave, and takes no entries into another cluster. The
-  /// cluster may still have force-removed the node meanwhile.
+  /// cluster may still have force-removed the node meanwhile. Without this call the node makes a private copy of its
+  /// entries after each leave.
   virtual void on_requested_leave() {}
 
  protected:
@@ -348,7 +349,8 @@ struct MembershipView {
 };
 
 /// What a membership has when its node is made. Unless it `is_static`, a restarted node serves a stored partition only
-/// when a map gives the partition a higher `primary_term`.
+/// when a map gives the partition a higher `primary_term`. With a durable storage the membership must also keep its
+/// cluster id. If it breaks these rules, the node keeps its entries, and names the rule in an exception or in the log.
 struct MembershipOrigin {
   bool has_cluster = true;   ///< false: the node has none until `MembershipCallbacks::enter` or `switch_to`
   bool is_restored = false;  ///< the first map is from the node's storage, so the node serves its stored partitions
@@ -406,8 +408,9 @@ class Membership {
   /// object.
   virtual void stop() = 0;
 
-  /// Transactions over several partitions need a map whose `least_protocol` is kTransactionsProtocol. Before the node
-  /// follows such a map, it raises its disk format and refuses peers of release 0.7.0. The version must never fall.
+  /// Set the map's `least_protocol` to kNewestProtocol only when all members are upgraded: before the node follows such
+  /// a map, it raises its disk format and refuses older peers. The version must never fall, even after a restart.
+  /// A membership with a minimum of copies must set `ClusterMap::copies`, or the node refuses `min_copies`.
   virtual ClusterMapPtr map() const = 0;
   virtual MembershipView view() const = 0;
   /// The node calls only this method and `map` before `start`.
@@ -415,7 +418,8 @@ class Membership {
   /// True if the node holds its lease at the time `now`. The node may then answer requests that came before `now`.
   /// Runs under locks of the node, so it must not block or call the node.
   virtual bool may_serve(Instant now) const = 0;
-  /// Called after `may_serve(now)`, under the same rules: the end of that lease. The default means "not known".
+  /// Called after `may_serve(now)`, under the same rules: the end of that lease. The default means "not known", and
+  /// `Ownership::until` then does not show the end of the lease.
   virtual Instant lease_until(Instant now) const { return now; }
   /// For reads at backups, under the same rules. Returns a time up to `until` before which the lease neither ends nor
   /// is given back, so that no other node takes this node's place. Nor may a restarted process report before then. The
@@ -432,7 +436,8 @@ class Membership {
   /// Called when another node has a map with this revision. If this node's map is older, asks for the newer map.
   virtual void heard_of(ClusterId cluster, Revision revision) = 0;
   /// Calls `then` on the node's scheduler when each map that the node has got so far is on disk, or a newer one. Never
-  /// calls it after `stop`. A node with durable storage drops a partition that has moved away only then.
+  /// calls it after `stop`. A node with durable storage drops a partition that has moved away only then. A
+  /// membership that stores its map must override this, or after a power failure that map may name a dropped partition.
   virtual void when_map_is_stored(Function<void()> then) { then(); }
 
   // Requests of the node's user. `Node` describes these methods and their errors.
@@ -446,7 +451,7 @@ class Membership {
   virtual void leave_if_it_fits(StatusHandler handler) { leave(std::move(handler)); }
   virtual void force_forget(std::string names, StatusHandler handler) { forget(std::move(names), std::move(handler)); }
   virtual void fetch_statistics(StatisticsHandler handler) { handler({}, std::make_shared<ClusterStatistics>()); }
-  /// Succeeds only when `map()` has at least kTransactionsProtocol. The default is for a membership whose maps keep
+  /// Succeeds only when `map()` has the raised protocol version. The default is for a membership whose maps keep
   /// their `least_protocol`. The node does not call this method if its map is raised already.
   virtual void raise_protocol(StatusHandler handler) {
     handler({std::make_error_code(std::errc::operation_not_supported),
@@ -472,17 +477,19 @@ class Membership {
 /// A node first compares its list with those of its peers, for up to a second. It does not begin to serve while a list
 /// differs; `NodeStatus::outage` then names the peer. With a durable storage a restarted node serves its entries again,
 /// and their TTLs go on by the wall clock. If they do not fit the arguments, Node's constructor throws
-/// std::invalid_argument and changes nothing. Names and addresses may change.
+/// std::invalid_argument and changes nothing. Names and addresses may change, but not the cluster id, the node ids,
+/// `partitions`, `partitioner` or `scan_seed`.
 ///
-/// Nodes of release 0.7.0 may be on the list, so a transaction's keys must be in one hash slot. A list of one node has
-/// no such limit if its storage is new, and `NodeOptions::keep_protocol` is false.
+/// TTLs: entries expire early if the wall clock is set forward while the node is stopped. An entry that has expired
+/// during the downtime stays readable for up to two leases after the start. The nodes have no common time, so the `ttl`
+/// in a watch event from another node is wrong by the difference between the two clocks. The `ttl` from `get` is exact.
 std::unique_ptr<Membership> make_static_membership(ClusterId cluster, const ClusterSettings& settings,
                                                    std::vector<NodeRecord> nodes);
 
-/// Like `make_static_membership`, but the map has this `least_protocol`: kTransactionsProtocol allows transactions over
-/// any keys, and kCopiesProtocol allows nodes of release 0.7.0. kNewestProtocol means kTransactionsProtocol here.
-/// Throws std::invalid_argument for other values. Nodes with different versions refuse each other. A node that has
-/// served with kTransactionsProtocol stores that version, and keeps it whatever the argument of a later start is.
+/// Like `make_static_membership`, but the map has this `least_protocol`: kCopiesProtocol or kTransactionsProtocol.
+/// kNewestProtocol means kTransactionsProtocol here. Throws std::invalid_argument for other values. The version is part
+/// of the list, so nodes with different versions refuse each other. A node that has served with kTransactionsProtocol
+/// stores that version, and keeps it whatever the argument of a later start is.
 std::unique_ptr<Membership> make_static_membership_with_protocol(ClusterId cluster, const ClusterSettings& settings,
                                                                  std::vector<NodeRecord> nodes,
                                                                  std::uint16_t least_protocol);

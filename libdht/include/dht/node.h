@@ -129,7 +129,8 @@ struct NodeOptions {
   /// The number of the node's own event-loop threads, 1 to kMostThreads. The membership has one more.
   unsigned threads = 1;
   /// For the node's own TCP transport. By default only nodes on the same machine can connect, over loopback.
-  /// Without `security.tls` the node refuses "https://", in its options and in `Node::join`.
+  /// Without `security.tls` the node refuses "https://", in its options and in `Node::join`, unless its transport is
+  /// injected.
   PeerSecurity security{};
   LogSink log{};
   /// Called once, on the node's scheduler, when the node can no longer use its storage. The sentence gives the reason:
@@ -141,7 +142,8 @@ struct NodeOptions {
   std::uint64_t move_bytes_per_s = 0;
   /// True: the destructor first does `leave_for_good`, or `step_aside` with durable storage, and waits for up to
   /// `leave_timeout`. It does not wait if no member can take over, or if an injected scheduler does not run on another
-  /// thread. False: the other members see the node's end as a crash.
+  /// thread, which it notices after 250 ms. Nor does it wait without a majority. It logs a warning if the hand-over has
+  /// failed. False: the other members see the node's end as a crash.
   bool leave_on_destruction = true;
   std::chrono::milliseconds leave_timeout{30000};
   /// True: while this node is a member, the cluster does not raise its protocol version, and a cluster that this node
@@ -343,6 +345,8 @@ class Node final : public Table {
   /// The node waits for the minimum of copies as long as copies advance. If it gives up, the call succeeds with a
   /// message that says how many partitions are not served without this node. If the cluster needs this node in place
   /// of an excluded member, the node waits up to 45 s for that member. See also `NodeOptions::stop_waits_for_members`.
+  /// After a failure the program may keep the node running; within 30 s it is an ordinary member again. After success a
+  /// leave fails with conflict until the node has restarted.
   void step_aside(StatusHandler handler);
   /// Removes members that are down and will not return. `names` is one name, or several names with commas. The call
   /// succeeds when all living members know the result. Errors: invalid_argument (no member has that name), conflict (a
@@ -362,8 +366,7 @@ class Node final : public Table {
   /// Makes an upgraded cluster use kNewestProtocol. From then on no member can go back to release 0.8.0. The leader
   /// does this by itself a day after the last member was upgraded. Errors: incompatible (the message names the members
   /// that are older, are down, or have `NodeOptions::keep_protocol`), not_applied (there is no leader), no_cluster,
-  /// stopped. A static membership that is not raised fails with std::errc::operation_not_supported: see
-  /// `make_static_membership_with_protocol`.
+  /// stopped, std::errc::operation_not_supported (the membership cannot raise its version, as a static one cannot).
   void raise_protocol(StatusHandler handler);
   /// Changes the cluster's number of copies and their minimum. Succeeds when the minimum is in force; further copies
   /// may still be in the making. A lower `replicas` deletes copies. Errors: invalid_argument (the numbers),

@@ -90,7 +90,8 @@ class Placement {
   /// The handlers run one at a time, on a thread of their own. A slow one gets merged changes, and delays only the
   /// other handlers. On virtual time they run on the node's scheduler. The destructor of the Node or Server makes a
   /// last call, with the loss of everything. A handler must neither throw nor destroy the node, and blocking calls of a
-  /// table fail in it with Errc::would_deadlock.
+  /// table fail in it with Errc::would_deadlock. A node that is cut off loses its partitions, but keeps its last list
+  /// of members.
   [[nodiscard]] virtual Observation observe(PlacementHandler handler) = 0;
 };
 

@@ -383,9 +383,9 @@ class Storage {
   virtual void on_failure(Function<void(std::string)> /*handler*/) {}
   /// The default of `raise_format_for`, for a storage that needs no version.
   virtual std::error_code raise_format() { return {}; }
-  /// Called before the node stores a map whose `least_protocol` is above kBaseProtocol. From kTransactionsProtocol on,
-  /// a storage with a format number raises it, so that an older release refuses the data. After an error the node
-  /// calls it again for the next map; with an injected membership the node does not serve until a call succeeds.
+  /// Called before the node stores a map whose `least_protocol` is above kBaseProtocol. If that version shuts an older
+  /// release out, a storage with a format number raises it, so that this release refuses the data. After an error the
+  /// node calls it again for the next map; with an injected membership the node does not serve until a call succeeds.
   virtual std::error_code raise_format_for(std::uint16_t /*protocol*/) { return raise_format(); }
   /// False if a sync for SyncPurpose::answer does nothing. A cluster with a minimum of copies refuses such a node.
   virtual bool syncs_answers() const noexcept { return true; }
@@ -415,7 +415,8 @@ class Storage {
   virtual void note_copies_compared() {}
 
   virtual ReplacementStatus replacement() const noexcept { return {}; }
-  /// Begins to store `origin` where damage to the other files cannot hide it. A crash may keep an earlier one.
+  /// Begins to store `origin` where damage to the other files cannot hide it. A crash may keep an earlier one. Without
+  /// this method the node removes the old files when all copies are back, even if that is in another cluster.
   virtual void note_origin(const DataOrigin& /*origin*/) noexcept {}
   /// Called when the cluster no longer needs the files that were set aside. Begins to delete them.
   virtual void remove_old_files() noexcept {}

@@ -189,8 +189,9 @@ class Table {
     return do_get(key, {.deadline = time, .changed_from = known}, std::move(handler));
   }
   /// Reads several keys as one snapshot, or in parts if they exceed the limits of a transaction. The result has one
-  /// item for each key. Cannot be cancelled. With `changed_from`, or if the table answers Errc::different_slots, each
-  /// key is read by its own `get`.
+  /// item for each key. Cannot be cancelled. With `changed_from` each key is read by its own `get`, so the call waits
+  /// until each key has had another version. Each key is also read alone if the table refuses the transaction with
+  /// Errc::different_slots or std::errc::operation_not_supported. Single reads are no snapshot.
   void multi_get(std::span<const std::string_view> keys, const ReadOptions& options, MultiGetHandler handler);
   void multi_get(const OwnedKeys auto& keys, const ReadOptions& options, MultiGetHandler handler) {
     multi_get(views_of(keys), options, std::move(handler));

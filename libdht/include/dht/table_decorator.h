@@ -1,6 +1,14 @@
 // TableDecorator: a Table that forwards every call to another one. Derive from it, and override only what differs.
 //
-// A decorator that changes keys or limits access must override each function that reaches entries or channels.
+// A decorator that changes keys or limits access must override each function that reaches entries or channels:
+// `do_get`, `do_write`, `do_transact`, `do_list`, `do_read_changes`, `do_expect` and `do_broker`.
+//
+// - To refuse a call, pass an error to its handler, and return 0. Return your error message from `do_explain`.
+// - Reads such as `Hash::get` and `multi_get` arrive in `do_transact`, so a read-only decorator checks `may_write()` of
+//   each step.
+// - A decorator cannot filter single channels. To refuse all pub/sub, return null from `do_broker`.
+// - A `do_list` that produces entries itself must return only those of `ListOptions::segment`, or a parallel listing
+//   gets duplicates. The simplest way is to return all entries for segment 0, and none for the others.
 //
 // Thread rule: as for the inner table, which must outlive this object.
 #pragma once

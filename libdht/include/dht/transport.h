@@ -144,7 +144,8 @@ class Transport {
   /// or closed. A transport without versions keeps the default. May be called before `start`.
   virtual void set_least_protocol(std::uint16_t /*version*/) {}
   /// The version of the protocol on the open connection to `peer`. Zero if there is none, or if the transport does not
-  /// know. Zero counts as the oldest version that a node speaks.
+  /// know. Zero counts as the oldest version that a node speaks. The default is enough, because the cluster's version
+  /// decides which messages a node sends.
   virtual std::uint16_t protocol_of(const Peer& /*peer*/, Lane /*lane*/) { return 0; }
 
   /// Queues a copy of `frame` for `peer`, and opens a connection if there is none. A long frame does not delay other

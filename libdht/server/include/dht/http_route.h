@@ -1,4 +1,5 @@
-// HttpRoute: a path that a program adds to the HTTP API of its dht::Server.
+// HttpRoute: a path that a program adds to the HTTP API of its dht::Server. Responses are not streamed, and a handler
+// sees no trailers. The metrics count these requests as the operation `other`.
 //
 // Thread rule: handlers run on the server's threads, several at once, and must not block. So use the forms of Table
 // that take a handler; the blocking forms fail with Errc::would_deadlock.
@@ -47,7 +48,9 @@ struct HttpResponse {
 
 /// Answers the request. Call it once, from any thread, during the handler's call or later. It does nothing if the
 /// client or the server is gone. The client gets status 500 if the responder is destroyed without a call, if the
-/// handler throws before the call, or if the response is no valid HTTP.
+/// handler throws before the call, or if the response is no valid HTTP. The log has the cause of an exception.
+/// The request's connection counts toward `ServerOptions::max_connections` until the responder is called or destroyed,
+/// even if the client is gone. So limit the time for which a route waits.
 using HttpResponder = Function<void(HttpResponse)>;
 
 /// The roles of tokens. `anyone` admits every client, also without a token and from other machines. `write` and

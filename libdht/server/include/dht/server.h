@@ -32,7 +32,8 @@ struct ServerParts {
   const Partitioner* partitioner = nullptr;  ///< must outlive the server; Redis Cluster clients need the default
   std::vector<HttpRoute> routes{};
   /// True: `routes` and `/readyz` answer 503 until `Server::open_routes`. Meanwhile the program can make what its
-  /// routes need from the running table, such as a Mirror.
+  /// routes need from the running table, such as a Mirror. The table serves HTTP and Redis clients in that time, and
+  /// `is_ready` and `wait_until_ready` do not wait for `open_routes`.
   bool defers_routes = false;
 };
 

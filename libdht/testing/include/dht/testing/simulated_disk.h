@@ -46,6 +46,7 @@ enum class DiskCalls : std::uint8_t { syncs, all, reads };
 
 /// A durable storage of your own, to run on simulated disks. It gets every write and sync, and answers every read. The
 /// disk still decides how long calls take and what a fault costs, and compares each result with what was written.
+/// Space and damage are simulated, too, so methods such as `is_full` and `damage` of your storage are not called.
 ///
 /// A crash leaves the storage's files as they are between two calls, like a killed process. So a missing commit is
 /// found, but a missing fsync is not. At the restart each partition must be as dht/storage.h demands. The disk then

@@ -50,8 +50,8 @@
 //   progress             after the faults the cluster comes to rest, and every operation on every member succeeds
 //   excuses have causes  a check is waived only after an explicit option, a person's force or a broken assumption
 //
-// Every kind of run also has transactions over several partitions, beside plain operations on the same keys. Some chaos
-// runs begin with a protocol version that has no such transactions, and raise it. The properties:
+// Every kind of run also has transactions over several partitions, beside plain operations on the same keys.
+// The properties:
 //
 //   strictly serializable  transactions, gets, writes, listings, counts, synced mirrors and consistent exports fit one
 //                          serial order, which agrees with real time
