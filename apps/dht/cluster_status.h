@@ -15,7 +15,7 @@
 
 namespace dht_tool {
 
-/// The fields of these three have the names and meanings of the JSON: see libdht/doc/reference/http_status.md.
+/// The fields of these three have the names and meanings of the JSON: see libdht/doc/openapi.json.
 struct ScrubRow {
   std::uint64_t requested = 0;
   std::uint64_t completed = 0;
