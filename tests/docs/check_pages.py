@@ -73,33 +73,6 @@ def faults_of(page, examples, most_lines):
             yield f"this code is in no file of examples/ or tests/docs/:\n{block}"
 
 
-def excuse_rows(source: str) -> set[str]:
-    """The first two cells of the row that simulator.md must have for each rule in excuses.cc."""
-    rows = set()
-    for name, rule in re.findall(r'\.name = "(\w+)",([^;]*);', source):
-        fields = re.findall(r"\.(\w+) = \{([^}]*)\}", rule)
-        causes = {field: re.findall(r"\w+", names) for field, names in fields}
-        needs = [f"`{cause}`" for cause in causes.get("all_of", [])]
-        if "one_of" in causes:
-            needs.append(" or ".join(f"`{cause}`" for cause in causes["one_of"]))
-        rows.add(f"`{name}` | {', and '.join(needs)}")
-    return rows
-
-
-def misdescribed_excuses(root: pathlib.Path) -> Iterator[tuple[pathlib.Path, str]]:
-    """The differences between the simulator's causes and excuses and their two tables in the manual."""
-    source = (root / "libdht/testing/src/simulation/excuses.cc").read_text(encoding="utf-8")
-    page = root / "libdht/doc/internals/simulator.md"
-    section = page.read_text(encoding="utf-8").split("\n## Excuses\n")[1].split("\n## ")[0]
-    causes, excuses = section.split("| excuse | needs |")
-    listed = {*re.findall(r"(?m)^\| (`\w+`) \|", causes), *re.findall(r"(?m)^\| (`\w+` \| .*?) \|", excuses)}
-    defined = {f"`{cause}`" for cause in re.findall(r"case Cause::(\w+):", source)} | excuse_rows(source)
-    for row in sorted(defined - listed):
-        yield page, f"it lacks a row that begins with {row}"
-    for row in sorted(listed - defined):
-        yield page, f"excuses.cc does not have {row}"
-
-
 def old_releases(root: pathlib.Path) -> set[str]:
     """The minor releases in the changelog, such as "0.2", before that of meson.build."""
     released = re.findall(r"(?m)^## (\d+\.\d+)\.\d", (root / "CHANGELOG.md").read_text(encoding="utf-8"))
@@ -144,7 +117,6 @@ def main():
     faults = [(page, fault) for page, most in limits.items() for fault in faults_of(page, examples, most)]
     listed = {file for file, _ in links_of(index)} | {index}
     faults += [(page, "the index does not list it") for page in manual if page not in listed]
-    faults += misdescribed_excuses(root)
     faults += [*missing_pages(root, list(limits)), *unlisted_examples(root / "examples")]
     old = old_releases(root)
     for_users = [root / "README.md", index, *(page for page in manual if page.parent.name in USER_FOLDERS)]

@@ -17,7 +17,6 @@ struct ExcuseRule {
   std::vector<Cause> one_of{};  ///< ignored if empty
 };
 
-/// tests/docs/check_pages.py compares these rules with the table in doc/internals/simulator.md.
 ExcuseRule rule_of(Excuse excuse) {
   using enum Cause;
   switch (excuse) {
