@@ -4,6 +4,14 @@
 // A read may be sent any number of times. A write is sent again only if a server has said that it is not applied.
 // If a write gets no result, the dispatcher asks for its outcome (libdht/doc/internals/outcomes.md).
 //
+// If a request is overdue, the client asks its server and one other for routes. It gives a server up when the
+// connection breaks, when the routes show the server as down, or after about 1.5 s of silence. Reads are then sent
+// again at once. For a write, the client asks for the outcome then, or as soon as the routes show a later primary term.
+//
+// A transaction goes to the primary of its first key, because that partition is its home and has its write record. The
+// client checks only the limits that do not depend on partitions, because it may lack the routes or the partitioner. It
+// has no cache, and does not read from backups.
+//
 // Thread rule: none of its own. It reads no clock and calls no handler: the caller does that with `take_ended`.
 #pragma once
 

@@ -4,6 +4,10 @@
 // Routes are only a hint, because any member forwards a request to the primary. So while the primary's link is not
 // ready, another link serves.
 //
+// A connection is opened only when a request needs it, because one from each client to each member could exceed the
+// servers' limits. It gets requests only after its greeting is answered, so a failed attempt to connect never leaves
+// the outcome of a write unknown.
+//
 // Thread rule: none of its own. It reads no clock, and does I/O only through the transport.
 #pragma once
 

@@ -5,6 +5,9 @@
 // old copy of some entries, and an operation runs in the cluster in which it begins. So the server checks the cluster
 // before and after it begins operations. If only the second check fails, their results do not count.
 //
+// Waiting reads do not count for the limit of requests in flight, because they would block the connection, and with it
+// their own cancellation. They have a limit of their own, above which the server answers at once.
+//
 // Thread rule: used from the host's thread.
 #pragma once
 

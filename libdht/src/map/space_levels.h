@@ -1,5 +1,12 @@
 // The levels up to which copies may fill a member. The leader plans by them, and the receiver enforces them.
 //
+// - rebalance: 2.5 % below the level at which puts are refused.
+// - repair: the same on disk. In memory it is the limit, so puts may then be refused.
+// - rescue: until half of a disk's headroom is left, or 1.5 times the memory limit.
+//
+// A copy on a member that leaves, stops or is excluded does not count for the minimum, so its replacement may be a
+// rescue. A cluster that evicts takes every copy, and makes room for it.
+//
 // Thread rule: pure functions.
 #pragma once
 

@@ -1,5 +1,10 @@
 // The protocol between a dht::Client and a server: its frames, and the messages that nodes do not send each other. The
-// format is in libdht/doc/internals/client.md.
+// format is in libdht/doc/internals/wire_format.md.
+//
+// Clients have a protocol of their own. As a member without data, a program would need the cluster secret, and a round
+// of the voters at each start. The protocol between nodes bypasses tokens, prefixes and limits, and the map reveals the
+// scan seed. Neither HTTP nor Redis' protocol expresses all of Table, and both answer in order, so a waiting read would
+// block its connection.
 //
 // Thread rule: plain values and pure functions.
 #pragma once

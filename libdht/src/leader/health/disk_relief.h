@@ -4,6 +4,11 @@
 // A member that stays slow hands its primaries over. The copies of such members move away in turn, and only while the
 // fast members can hold all copies in as many zones. An idle disk may look fast, so each relapse lengthens the relief.
 //
+// A disk is slow if its usual wait for a sync is ten times that of the other members. After 10 s above 20 ms it gets a
+// warning, and after 30 s above 100 ms the relief. The 30 s begin again while the member sends or receives copies,
+// because a repair loads its disk. The relief ends when the disk has been fast for a minute. Each relapse within a day
+// makes this time four times as long, up to 17 hours.
+//
 // Thread rule: that of the Leader.
 #pragma once
 

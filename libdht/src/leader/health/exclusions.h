@@ -12,6 +12,31 @@
 // An exclusion ends two leases after its last cause. Each relapse within ten minutes doubles this time, because each
 // return may cost another failover. A new leader needs little history, because the members repeat their reports.
 //
+// The member with the most broken links is excluded. Among equals the leader prefers to keep, in this order: itself, a
+// member with a last copy, the member that has reported the link, and a voter. A sick leader hands over because it
+// would blame healthy peers for its own fault. If no majority accepts the hand-over, it keeps leading.
+//
+// The wait before a return ends early if the member restarts, or if all other copies of one of its partitions are lost,
+// unless its disk hangs. A member whose syncs take less than four leases also returns while the others are too few for
+// the minimum of copies. With a minimum of M, each of the last M copies counts as a last copy.
+//
+// A disk is still reported for two leases after its last slow sync, so its member returns after about four.
+//
+// Limits with several faults at once:
+// - The leader lists at most 16 symptoms. If more members are sick, some may return too early and be excluded again.
+// - With disks and two copies, a partition that was written during an exclusion has one current copy for
+//   `return_patience`. If the member with this copy crashes meanwhile, the partition waits for that member.
+// - After a crash, an excluded member may have a last copy. It then serves again, and requests over its broken link
+//   wait until the copy has moved. They wait for the repair if the leader does not reach the member, or if a wrong MTU
+//   keeps it from sending the copy.
+// - If a member crashes while the disk of another voter is slow, the failover waits for about twenty syncs of this
+//   disk. Three members have no majority if one crashes while the disk of another hangs.
+// - Each link is judged separately. So when the whole network fails or returns, a minority of the members may seem to
+//   be the cause, and be excluded for some seconds.
+//
+// No node relays messages around a broken link. That would keep both ends in service, but it needs a new protocol,
+// makes the outcome of a write depend on two connections, and does not help with a disk.
+//
 // Thread rule: none of its own; use one object from one thread at a time.
 #pragma once
 

@@ -2,6 +2,20 @@
 // cluster is at rest, and acts only on sizes that have lasted for a whole window. A new leader begins with an empty
 // window.
 //
+// These rules keep a copy from moving back and forth:
+// - The window is a minute, and each new map begins it again. The heavy copy must have had three quarters of its size
+//   all that time. Only the copies that a heartbeat lists can be heavy, so uniform data moves nothing.
+// - For eight days a copy does not return to a member that has given it, or that failed to take it. If the giver
+//   refuses puts, the pause is a minute, and grows eightfold each time.
+// - A taker keeps an eighth of its bytes as room, unless the giver refuses puts.
+// - A day's exchanges have a budget, which a join, a leave or a new leader renews.
+// - Sizes are those of the entries, because disks compress unequally. The disk decides only whether a copy fits.
+//
+// Both copies of an exchange begin together, but the light one waits if the giver has no room yet. If the heavy one
+// does not fit, or the members change, the leader removes its learner, and a new plan evens out the numbers. A new
+// leader knows neither the pauses nor the exchanges in flight. So it lets a large partition with a holder too many lose
+// its fullest holder, which usually is the giver.
+//
 // Thread rule: that of the Leader.
 #pragma once
 

@@ -5,6 +5,16 @@
 // - A copy that only evens out shares stays where it is.
 // - The most urgent copies get the room first.
 //
+// The planner itself ignores room. So changing figures never move a copy back and forth, and after this step the plan
+// has no move that cannot begin. While copies wait for room, the step runs once in each lease.
+//
+// If a copy fits nowhere, a leaving or draining member may keep its own, but never gets a new one. A leaving member
+// gives up a copy without a replacement only after the other holders have acknowledged the map of the leave, because a
+// member that has just crashed still counts as alive.
+//
+// The map does not say why a copy is missing, so the leader remembers which partitions a failure has hit. A new leader
+// assumes a failure if a member is down, and otherwise a planned stop.
+//
 // Thread rule: a pure function.
 #pragma once
 

@@ -2,6 +2,10 @@
 // members do not suffice. So a program that joins for a while takes no data off the disks. A cluster that evicts is
 // exempt, because it is a cache.
 //
+// If fewer durable members are up than a partition has copies, the members in memory hold the missing copies. If a
+// durable member is full, or no disk has room for a missing copy, they hold the share of one more zone. They also keep
+// their copies until the durable members have received them.
+//
 // Thread rule: none of its own; use one object from one thread at a time.
 #pragma once
 

@@ -4,6 +4,11 @@
 // Reports are old, so the receiver has the last word (node/session/replication/copy_gate.h), and RoomDoubt corrects the
 // estimate.
 //
+// Each heartbeat has the member's Space, the sum of its copies' sizes, and up to 32 copies that are much larger than
+// the rest. The estimate assumes that all disks compress alike, and stays 1/128 below each level (map/space_levels.h).
+// The warnings, the checks of a leave and of `set-copies`, and `dht plan` all judge it with `missing_room`
+// (dht/plan.h).
+//
 // Thread rule: a plain value.
 #pragma once
 

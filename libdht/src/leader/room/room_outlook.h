@@ -1,6 +1,11 @@
 // RoomOutlook: what the leader tells all members about room: whether the loss of any one member or zone would fit, and
 // how much a joining node may still bring.
 //
+// The entries of a joining node are ordinary writes, which a backup cannot refuse. So the leader tells all members the
+// least room that any member has, and the primaries share it until the next heartbeat. The joining node repeats a
+// refused batch for two leases, and then gives up. The leader refuses the join at once only if the entries would not
+// fit even if they replaced all others.
+//
 // Thread rule: that of the Leader.
 #pragma once
 

@@ -13,6 +13,9 @@
 // A restarted node keeps probing its links until it has a lease, and each peer then also connects back to the node. So
 // a name that still leads to a former address shows as a broken link before any client depends on it.
 //
+// Forwarded requests, replication and pub/sub count as work. An idle link is not probed, so a healthy cluster sends no
+// probes, and the first request that meets a fault starts its detection.
+//
 // Thread rule: the membership's strand.
 #pragma once
 

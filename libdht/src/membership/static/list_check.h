@@ -1,5 +1,16 @@
 // ListCheck: compares the list of a static membership with those of the peers, and decides whether the node may serve.
-// Nodes with different lists would keep one key in two places. See libdht/doc/internals/static_membership.md.
+// Nodes with different lists would keep one key in two places.
+//
+// Every second the node sends each listed peer a `hello` with the digest of its list (wire/static_list.h). A new
+// process holds no lease until each peer has answered, is unreachable, or has been silent for a second. To wait longer
+// would let one dead node keep all others from starting, so a conflict is noticed only when the nodes reach each other.
+//
+// If a peer has another digest, or this node's id, the node logs an error and sends it no request. The node then serves
+// only if its rank is higher than the peer's, so that one wrong start does not stop a cluster. A process that has had
+// entries ranks highest, and next one that has held a lease.
+//
+// A conflict ends when the peer tells the same digest. It also ends after 10 s without news, unless the peer is listed
+// and has entries or a higher rank, because such a peer may serve behind a broken link.
 //
 // Thread rule: the membership's strand.
 #pragma once

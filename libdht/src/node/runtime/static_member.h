@@ -2,6 +2,14 @@
 // stored partitions a new term, keeps the cluster time and a raised protocol version across restarts, and withholds the
 // lease while lists differ.
 //
+// Each stored partition gets its stored term plus one, in this node's map only. Before the node serves, it syncs the
+// StaticRecord, which a later start with entries must match. A directory of release 0.4.0 or earlier has no record, so
+// its stored partitions must be exactly those that the list gives to the node.
+//
+// Each node has its own cluster time, which begins at the wall clock and runs on the monotonic clock. The record pairs
+// it with the wall clock every minute, and a restart adds the downtime unless that is negative. With entries of release
+// 0.4.0 or earlier the time begins at the machine's uptime, because their expiries are uptimes.
+//
 // Thread rule: as in dht/membership.h.
 #pragma once
 

@@ -45,7 +45,7 @@ Healing::Healing(OperationRecorder& recorder, Workload& workload, Lifecycle& lif
 bool Healing::run() {
   workload_.slow_down();
   // An attempt to connect that began during a cut hangs until its timeout, so a member may be excluded just after a
-  // repair (doc/internals/exclusion.md). Answers are judged during this wait, but not availability. The scenario "a
+  // repair (leader/health/exclusions.h). Answers are judged during this wait, but not availability. The scenario "a
   // cut that is repaired at any moment" in gray_failure_test.cc checks that.
   if (!run_until([] { return false; }, setting_.network.connect_timeout + *setting_.node.lease)) return false;
   const bool is_at_rest = come_to_rest();

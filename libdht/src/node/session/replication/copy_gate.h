@@ -1,6 +1,16 @@
 // CopyGate: decides whether this node has room for the next piece of a copy. The leader plans by old reports, and nodes
 // may share a disk, so the receiver has the last word.
 //
+// A learner checks each piece until writes wait for it. Above the level it refuses the stream, and the leader removes
+// the learner. The node then drops a copy that it began empty. An old copy stays, because it may be the second holder
+// of acknowledged writes. A copy can pass its level by less than one piece, because the storage's overhead is not
+// counted.
+//
+// A copy is complete before the primary knows that, and on a slow connection any number of writes can pile up behind
+// it. The primary marks these writes by setting `committed` to zero, so that the learner checks them, too. The learner
+// takes all later writes, because the leader may have made it a backup. The first writes of a partition look marked, so
+// a full learner may refuse them just after its promotion. That backup is then replaced, as after a broken stream.
+//
 // Thread rule: all methods may be called from any thread. `admits` runs under the slot's lock.
 #pragma once
 
