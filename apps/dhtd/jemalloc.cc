@@ -11,6 +11,7 @@
 // jemalloc takes each block of 8 MiB or more from the system, and returns it after use. The first write to each page of
 // a new block is a page fault: 16384 faults for a value of 64 MiB. These faults take longer than copying the value, on
 // some virtual machines ten times as long, and the event loop waits for them. With huge pages there are only 32 faults.
+// Smaller blocks get no huge pages, because these would enlarge an idle node without a measurable gain.
 
 #include "jemalloc.h"
 

@@ -12,7 +12,7 @@
 
 namespace dht::net {
 
-// Leases need a clock that runs while the machine sleeps.
+// Leases need a clock that runs while the machine sleeps. It must not be coarse, because a lease could expire late.
 #if defined(__APPLE__)
 inline constexpr clockid_t kClock =
     CLOCK_MONOTONIC_RAW;  // mach_continuous_time; CLOCK_MONOTONIC derives from the wall clock

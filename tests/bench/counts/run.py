@@ -8,6 +8,10 @@ A row is named SETUP PROTOCOL OPERATION CONNECTIONSxPIPELINE, and then what chan
 
 The operations mget and mset have two keys, nearly always in two partitions: a snapshot, and a transaction.
 features.py describes the operations on collections, on large strings and on the whole table.
+
+The nodes' clocks stand still, their seeds are fixed, and their event loops run one at a time (lockstep.py), so a busy
+machine gets the same counts within 1 %. The counts leave out the kernel's work, cache misses, timers and compactions,
+so confirm a gain in CPU time.
 """
 import argparse
 import json

@@ -1,5 +1,7 @@
 // StopLimit: decides when a stop hangs. The StopSequence has limits of its own, but they are timers of an event loop,
-// and so they work only while that loop answers.
+// and so they work only while that loop answers. A stop that hangs is logged, and ends the node as a crash does.
+// A start that is in progress at the signal, and the closing of the storage, each get the time limit of the stop again,
+// and at least 10 s.
 //
 // Time is counted in ticks, so that a pause of the whole process is not taken for a hang.
 //

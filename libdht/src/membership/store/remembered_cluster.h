@@ -1,5 +1,12 @@
 // RememberedCluster: the contents of a member file. A later process at the same address learns from it that a table
-// may exist, and where to ask for that table.
+// may exist, and where to ask for that table. The file lists the members, and the last ones that have left by SIGTERM,
+// because these may return. The node's name and data directory decide what the file means for it:
+//
+// - It ignores the file of a node with another name.
+// - If it wrote the file with another directory, or has gained or lost its directory since, it joins its cluster. It
+//   takes a refused connection as proof that the table is gone, except at a seed address.
+// - But if it now has neither a directory nor seed addresses, and wrote the file with a directory, it never joins by
+//   itself, and refuses clients while a member answers.
 //
 // Pure. Thread rule: plain values.
 #pragma once
