@@ -1,5 +1,5 @@
 #!/bin/sh
-# Compares dhtd with other servers on this machine. libdht/doc/reference/performance.md describes the method.
+# Compares dhtd with other servers on this machine. tests/bench/RESULTS.md describes the method.
 #
 #   sh tests/bench/compare.sh [--brief] [--turns N] [--write PAGE] [--dhtd FILE] [--redis-server FILE] [PART...]
 #
