@@ -5,6 +5,9 @@
 // that the version is unchanged. So the import never overwrites what a client writes meanwhile. With the rule `absent`
 // it reads an existing key, too, to tell the user whether the values differ.
 //
+// The import runs in the tool, so tokens, limits and replication apply as for any client, and no node keeps its state.
+// The price is that entries get new versions.
+//
 // Thread rule: use an object from one thread at a time.
 #pragma once
 

@@ -1,5 +1,5 @@
 // The commands `plan join` and `plan leave`. They run the leader's planner in this process, so a plan costs the cluster
-// no time.
+// no time. The price is that a tool of another release may plan differently than the leader.
 #include <algorithm>
 #include <cstdlib>
 #include <map>

@@ -5,6 +5,9 @@
 // encoded Excerpt as the step's value. Any table may ignore the hint and return the whole value, as the tables of
 // programs do. `excerpt_in` gives the same result in both cases.
 //
+// An encoded query has its numbers as varints, in the order of the fields, and then `text`. Signed numbers are in two's
+// complement, and scores are their IEEE 754 bits. An encoded Excerpt has its numbers as varints, and then `elements`.
+//
 // Thread rule: plain values and pure functions.
 #pragma once
 

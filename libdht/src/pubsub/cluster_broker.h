@@ -1,5 +1,20 @@
 // ClusterBroker: the pub/sub of a node. It sends each message to all other members, and gives the messages of all
-// members to the subscribers of this node. See libdht/doc/internals/pubsub.md.
+// members to the subscribers of this node. libdht/doc/reference/pubsub.md has the promises.
+//
+// Every member gets every message, so a subscription is local, and nodes need not agree on who listens to what.
+// Messages are numbered (Outbox). A receiver drops the numbers that it has had, and those that come too early because
+// the sender had not noticed a broken connection yet. A gap in the numbers ends all subscriptions of the receiver.
+//
+// The sender may crash before it can report a gap. So a node also ends its subscriptions when it sees itself down or
+// excluded, or has had no lease for longer than an election takes. It then begins a new stream, so that its own failed
+// messages are no gap for others. Senders wait two leases for an excluded member, which may not know of its exclusion
+// until then. A node that stops goes on publishing after it is marked down or removed, because it still gets maps.
+//
+// The first subscription of a node waits for a Census. Each member answers with its last number, once its own map has
+// the node. Otherwise a member with an older map could publish past a new node. A member that joins later begins with
+// the number 1. The census does not ask a member that is down, although that member may still publish with an old map.
+// So a sender begins a message only while it holds a lease, or has stopped in order. It answers the publisher only once
+// its map is as new as that of each acknowledgement.
 //
 // Thread rule: all methods may be called from any thread. The broker may outlive its node: after `stop` it uses none of
 // its parts.

@@ -1,4 +1,11 @@
-// The bytes of pub/sub between nodes, and between a client and its server. See libdht/doc/internals/pubsub.md.
+// The bytes of pub/sub between nodes, and between a client and its server.
+//
+// The fields have the forms of codec/fixed.h. Frames between nodes have no header, and travel on the replication lane.
+//
+// A Client sends `publish`, `subscribe`, `receive` and `unsubscribe`, and gets a body_reply for each. The reply to
+// `publish` is the number of receivers as decimal text. The reply to `receive` comes when there are messages, and is a
+// list of deliveries, which is empty if the connection has no room. All requests of a subscription, and messages that
+// are in flight together, use one connection.
 //
 // Thread rule: plain values and pure functions. Each decoder returns nullopt if the bytes are malformed.
 #pragma once

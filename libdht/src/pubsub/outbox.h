@@ -2,6 +2,10 @@
 // connection it sends them again. If it gives a message up, it tells the member the number of its last one, so that the
 // member sees the gap.
 //
+// The publisher is answered only after all acknowledgements. Otherwise a crash of this node could lose an acknowledged
+// message, and no subscriber would notice. A message is given up at its deadline, and for a member that is down. Each
+// frame tells up to which number this node has *settled*. A receiver that lacks this number has a gap.
+//
 // Thread rule: its broker's lock guards it.
 #pragma once
 

@@ -1,6 +1,10 @@
 // Account: what a client may do, and the table as this client may use it. Routes and commands get their table only from
 // here, so none of them can forget to check the role or the prefix. Only Lua scripts check the prefix by themselves.
 //
+// Routes and commands also declare a role, so that a request is refused before its body is read, and a command on
+// several slots is refused as a whole. No role travels to another node: the client's node checks the role, and sends
+// only the prefix.
+//
 // Thread rule: may be used from any thread; the table is used as any dht::Table.
 #pragma once
 

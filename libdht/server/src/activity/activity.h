@@ -1,5 +1,9 @@
 // Activity: who uses this node, and how. It has a Recorder for each worker, and the node's last slow requests.
 //
+// An EXEC has the result `ok` even if the replies of its commands are errors. In a pipeline, the delays of a slow
+// request can include those of its neighbours. A client's CPU time is that of its own node, plus the elapsed time of
+// its Lua scripts on any node.
+//
 // Thread rule: all methods may be called from any thread.
 #pragma once
 

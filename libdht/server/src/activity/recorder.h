@@ -3,6 +3,10 @@
 // A request costs two counters. The worker's sweeps add up the rest, and a report does all sorting. The samples are a
 // ring of fixed size, and their rate follows the load, so that the ring covers the window.
 //
+// Unlike a sketch, samples can be filtered by the operator's prefix, and give the load of any prefix of keys. Each key
+// of a pipeline, batch or transaction is one operation. Listings, waiting reads and pub/sub count only as requests. An
+// EVAL counts as a write, even if the script only reads.
+//
 // Thread rule: the const methods may be called from any thread, the others from the worker's.
 #pragma once
 

@@ -1,6 +1,8 @@
 // Reporter: asks all members for an operator, and answers the questions of all members. It works on a scheduler of its
 // own, so that no report delays a client.
 //
+// The node collects the answers, because a browser, or a tool behind a load balancer, reaches only one node.
+//
 // Thread rule: all methods may be called from any thread.
 #pragma once
 

@@ -4,6 +4,8 @@
 // A result is reused only for the same bytes, method and version. llhttp still parses each request line. The cache
 // never refuses a request: whatever is unusual is a miss, and the Parser then reads the request from its first byte.
 //
+// The cache holds the positions of fields, and no decision. So token, role and host are checked for each request.
+//
 // Pure logic. Thread rule: used only from the thread of its parser.
 #pragma once
 

@@ -1,6 +1,10 @@
 // ReadWriteSet: the keys that a request reads or writes. Requests of one pipeline run side by side unless the write set
 // of one overlaps the read set or the write set of the other.
 //
+// Running one request at a time would cost a round trip for each. Keys are compared by a hash, without their database,
+// because a collision only makes a request wait. A request without a key in its path, such as a batch, counts for all
+// keys. So does a write whose conditions need a read first.
+//
 // Thread rule: plain values.
 #pragma once
 

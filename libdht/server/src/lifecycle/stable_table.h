@@ -1,6 +1,9 @@
 // StableTable: the table of a server's program. It stays the same object while the tables behind it come and go.
 // It is no TableDecorator, because every call must pass the gate, and a blocking call must not wait inside it.
 //
+// The program's table must survive a restart of the node, which replaces the Service. Clients' requests belong to one
+// Service, so they do not pass the gate, and pay nothing for it.
+//
 // Thread rule: as in dht::Table. One thread calls `attach` and `detach`, outside of any operation.
 #pragma once
 

@@ -5,6 +5,13 @@
 // Source: Choudhury and Hahne, "Dynamic queue length thresholds for shared-memory packet
 // switches".
 //
+// A fixed limit for each connection would be too small for one bulk loader, or too large for 10,000 clients. A request
+// that does not fit is refused as soon as its head is read: waiting for memory could deadlock, because half-received
+// requests hold memory. A read whose answer does not fit is refused, too. But a write is always answered, because it is
+// already applied, and so is the next piece of an answer that has begun. So the pool can be exceeded.
+//
+// The pool does not count against --max-memory, or slow senders could make a node evict entries.
+//
 // Thread rule: use a share from its connection's thread.
 #pragma once
 

@@ -1,6 +1,9 @@
 // Protocol, ProtocolSession and SessionHost: what a connection and its protocol know of each other. The connection
 // moves bytes, and the session gives them their meaning.
 //
+// Bytes go in, and answers come out in the order of the requests. A session shares its thread with other connections,
+// so every loop over commands or replies must ask `SessionHost::has_time`, and otherwise continue in its next turn.
+//
 // Implementations: `http::HttpProtocol`, `redis::RedisProtocol` and `native::NativeProtocol`. The host is a
 // `Connection`, or a fake in the tests.
 //

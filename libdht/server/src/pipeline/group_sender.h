@@ -8,6 +8,9 @@
 // fail with them. Only the first such transaction waits until its deadline. After that, the connection's later groups
 // do not wait either, until the map changes.
 //
+// A failed request does not stop the later ones. They may belong to other users of a shared connection, and the node
+// cannot know which of them were sent before the client saw the error.
+//
 // Thread rule: used from the connection's thread.
 #pragma once
 

@@ -2,6 +2,9 @@
 // asked for their subscribers between two attempts. No guess will do: Redisson's caches stop publishing at a 0, and its
 // JCache waits for one acknowledgement from each receiver.
 //
+// A member that does not answer in time is not counted, but still gets the message. After the last round of counting, a
+// new channel counts only its matching patterns.
+//
 // Thread rule: may be used from any thread.
 #pragma once
 

@@ -5,6 +5,8 @@
 // After a conflict only that slot is read again, and the script runs again on the earlier copies of the others. So each
 // slot must win one race, and the slots need not win at the same time.
 //
+// Expiries that an earlier run has lengthened stay. A slot is written twice only if a later run asks more of it.
+//
 // Thread rule: called on the connection's thread. The handler is called there, too, in a later task.
 #pragma once
 

@@ -4,6 +4,9 @@
 //
 // A round fails if one of its keys is unavailable. So the scripts that also use other slots have a second queue.
 //
+// A round has a base::Flow of its own, because a connection's flow belongs to its worker's thread. A script that has
+// lost a conflict goes to the end of its queue, so that the waiting scripts do not build on its writes.
+//
 // Thread rule: `add` may be called from any thread. The handlers are called on any thread.
 #pragma once
 

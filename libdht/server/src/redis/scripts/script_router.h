@@ -1,6 +1,10 @@
 // ScriptRouter: runs each script on the node of its first key's primary. Scripts that read and write from afar would
 // lose every race for a hot key. If that node cannot take a script, it runs here, which is as correct.
 //
+// A script stays on its client's node while the primary has no --lua, and while too many bytes of scripts are in flight
+// to other nodes. The token's prefix and name travel with a script. The name only chooses the share of the script
+// threads, and gives no rights. The client's node writes the audit lines.
+//
 // Thread rule: all methods may be called from any thread. The handlers are called on any thread.
 #pragma once
 

@@ -2,6 +2,9 @@
 // effect. The owner reads the keys, calls `attempt`, stores the changes if the entries are unchanged, and publishes the
 // messages.
 //
+// Because a script runs on copies, it holds no partition's lock, backup replicas run no Lua, and a stopped script
+// leaves nothing behind. The script's commands use the same translations as plain commands.
+//
 // Thread rule: use an object from one thread at a time.
 #pragma once
 

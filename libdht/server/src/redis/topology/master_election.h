@@ -8,6 +8,9 @@
 //
 // A node that was unready or paused may have missed a switch, so it polls before it names a master again.
 //
+// The choice is not derived from the map, because it would then change when a member returns. It is not stored in the
+// table, because a flush would erase it.
+//
 // Thread rule: one thread at a time.
 #pragma once
 

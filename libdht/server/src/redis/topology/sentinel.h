@@ -1,6 +1,10 @@
 // Sentinel: answers the clients of Redis Sentinel on the ports that also serve data. There a ready node names itself.
 // For the port on which all nodes agree, see SentinelPort.
 //
+// Clients ask the first Sentinel of their list, so a shuffled list spreads them. A node that stops or leaves names
+// another member. A node without a lease, or one that has left, answers LOADING. One switch may be announced twice.
+// Every token may subscribe to +switch-master, and only the role `operate` may publish there.
+//
 // Thread rule: `watch_members` from one thread at a time; the other methods from any thread.
 #pragma once
 
