@@ -1,5 +1,5 @@
 # For CMake's FetchContent, with SOURCE_SUBDIR libdht/cmake. Meson builds the libraries, so there is no second list of
-# sources. The targets are those of find_package(dht). libdht/doc/reference/linking.md describes DHT_COMPONENTS and
+# sources. The targets are those of find_package(dht). libdht/doc/reference/install.md describes DHT_COMPONENTS and
 # DHT_MESON_OPTIONS. They are not declared in the cache, because that would drop the project's own values at first.
 cmake_minimum_required(VERSION 4.4)
 project(libdht LANGUAGES C CXX)

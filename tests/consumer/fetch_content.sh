@@ -14,7 +14,7 @@ cp "$here/program/program.cc" "$here/../../examples/patterns/coroutine_service.c
   printf 'cmake_minimum_required(VERSION 4.4)\nproject(consumer CXX)\nadd_executable(program program.cc)\n'
   printf 'set(DHT_MESON_OPTIONS -Dbuildtype=plain)\n'
   sed -n "/^    include(FetchContent)/,/^\$/{s/^    //; s|GIT_REPOSITORY URL|GIT_REPOSITORY $url|; p}" \
-    "$here/../../libdht/doc/reference/linking.md"
+    "$here/../../libdht/doc/reference/install.md"
   printf 'add_executable(service coroutine_service.cc)\ntarget_link_libraries(service PRIVATE dht::client)\n'
   printf 'target_link_libraries(program PRIVATE dht::client)\n'
 } >CMakeLists.txt

@@ -12,7 +12,7 @@ cd "$1"
 cp "$root"/tests/consumer/program/* .
 url=$(sh "$root/tests/consumer/repository.sh" repository)
 mkdir subprojects
-sed -n "/^    \[wrap-git\]/,/^    dependency_names/{s/^    //; s|= URL|= $url|; p}" "$root/libdht/doc/reference/linking.md" \
+sed -n "/^    \[wrap-git\]/,/^    dependency_names/{s/^    //; s|= URL|= $url|; p}" "$root/libdht/doc/reference/install.md" \
   >subprojects/libdht.wrap
 
 # The libraries are static by default. The shared libdht is then linked from the same object files.
