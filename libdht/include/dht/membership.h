@@ -408,9 +408,9 @@ class Membership {
   /// object.
   virtual void stop() = 0;
 
-  /// Set the map's `least_protocol` to kNewestProtocol only when all members are upgraded: before the node follows such
-  /// a map, it raises its disk format and refuses older peers. The version must never fall, even after a restart.
-  /// A membership with a minimum of copies must set `ClusterMap::copies`, or the node refuses `min_copies`.
+  /// Set the map's `least_protocol` to kNewestProtocol only when all members are upgraded. It allows
+  /// kMaxPartitionSteps. The version must never fall, even after a restart. A membership with a minimum of copies must
+  /// set `ClusterMap::copies`, or the node refuses `min_copies`.
   virtual ClusterMapPtr map() const = 0;
   virtual MembershipView view() const = 0;
   /// The node calls only this method and `map` before `start`.
@@ -489,7 +489,7 @@ std::unique_ptr<Membership> make_static_membership(ClusterId cluster, const Clus
 /// Like `make_static_membership`, but the map has this `least_protocol`: kCopiesProtocol or kTransactionsProtocol.
 /// kNewestProtocol means kTransactionsProtocol here. Throws std::invalid_argument for other values. The version is part
 /// of the list, so nodes with different versions refuse each other. A node that has served with kTransactionsProtocol
-/// stores that version, and keeps it whatever the argument of a later start is.
+/// stores that version, and keeps it whatever the argument of a later start is. A list has the limits of version 6.
 std::unique_ptr<Membership> make_static_membership_with_protocol(ClusterId cluster, const ClusterSettings& settings,
                                                                  std::vector<NodeRecord> nodes,
                                                                  std::uint16_t least_protocol);

@@ -16,8 +16,7 @@ struct Merge {
   static constexpr unsigned kModeShift = 62;
   /// Release 0.8.0 sends this mode in an automatic join. It counts as `check`, so that no value is dropped.
   static constexpr std::uint64_t kModeOfAutomaticJoin = 1;
-  /// Set in the number if `replaced` follows. Few batches have it, which matters because release 0.7.0 closes the
-  /// connection for such a batch instead of refusing it.
+  /// Set in the number if `replaced` follows.
   static constexpr std::uint64_t kHasReplaced = std::uint64_t{1} << 61U;
 
   wire::MergeBatch batch{};

@@ -47,7 +47,6 @@ inline constexpr PartitionId kAllListed = UINT32_MAX;
 /// No prefix has this lineage, because it is outside of the mask.
 inline constexpr std::uint64_t kAnyLineage = UINT64_MAX;
 /// The first cursor of a watch that lists no entries. The watch has each change that is committed after its `synced`.
-/// A server of release 0.7.0 answers *gone*.
 inline constexpr WatchCursor kCursorWithoutListing{.lineage = kAnyLineage};
 /// Sets `cursor` to that of the query or of its token, or to nullopt if the query has neither. Fails with
 /// Errc::invalid_argument, also if the prefix is too long.

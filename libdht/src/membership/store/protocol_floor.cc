@@ -60,7 +60,7 @@ void ProtocolFloor::store(ClusterId raised_table) {
 std::string describe_lowered_protocol(const ClusterMap& map) {
   return fmt::format(
       "the membership's map has the least_protocol {}, but this node has followed a map with {}; the entries are "
-      "kept. A membership must never lower the version, because transactions over several partitions need it",
+      "kept. A membership must never lower the version",
       map.least_protocol, kTransactionsProtocol);
 }
 

@@ -1,5 +1,5 @@
-// ProtocolFloor: shuts release 0.7.0 out of a node with an injected membership, and remembers that across restarts.
-// That release would ignore the intents of transactions. The default membership does all this by itself.
+// ProtocolFloor: keeps the protocol version of a node with an injected membership from falling, also across restarts.
+// The version of a static list is part of its digest. The default membership does all this by itself.
 //
 // Thread rule: the node's constructor, and then the strand.
 #pragma once
@@ -23,7 +23,7 @@ class ProtocolFloor {
 
   /// True if this node or an earlier process has raised the floor for `table`.
   bool is_raised_for(ClusterId table) const noexcept { return table == raised_table_; }
-  /// True if `map` has gone back to a version without transactions.
+  /// True if `map` has gone back below kTransactionsProtocol.
   bool is_above(const ClusterMap& map) const noexcept {
     return is_raised_for(map.table()) && !map.has_cross_partition_transactions();
   }

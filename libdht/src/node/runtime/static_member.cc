@@ -191,7 +191,7 @@ class StaticMember final : public MembershipDecorator {
   /// Such a node claims no entries, so that a start with the wrong version does not stop its peers.
   bool awaits_first_raise() const { return map_->has_cross_partition_transactions() && !was_raised_; }
 
-  /// Ends the way back to release 0.7.0.
+  /// From then on the list keeps its version.
   void raise_floor() {
     if (!map_->has_cross_partition_transactions() || floor_state_ != FloorState::low) return;
     floor_failure_ = floor_.follow(*map_);
