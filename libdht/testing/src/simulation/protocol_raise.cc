@@ -9,7 +9,7 @@ namespace dht::testing::simulation {
 void ProtocolRaise::ask() {
   World& world = recorder_.world();
   const ClusterMapPtr map = world.newest_map();
-  if (map && map->has_cross_partition_transactions()) return;
+  if (map && map->least_protocol >= kNewestProtocol) return;
   start(std::chrono::milliseconds(400));
   std::vector<std::size_t> members = world.active_members();
   std::erase_if(members, [&](std::size_t place) { return world.cluster().is_paused(place); });

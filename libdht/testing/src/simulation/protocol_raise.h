@@ -1,5 +1,5 @@
 // ProtocolRaise: an operator raises the protocol version of an upgraded cluster at a random moment, and repeats the
-// request until the newest map has that version.
+// request until the newest map has kNewestProtocol.
 //
 // Thread rule: that of the timeline.
 #pragma once

@@ -33,7 +33,7 @@ struct Setting {
   bool has_two_loops = false;      ///< see LaggingLoops
   bool has_tcp_backoff = false;    ///< see tcp_backoff.h
   bool has_default_sizes = false;  ///< see RunSizes::defaults
-  bool is_upgraded = false;        ///< the cluster begins without transactions over several partitions
+  bool is_upgraded = false;        ///< the cluster begins with protocol version 6, and an operator raises it
   bool may_lose_majority = false;  ///< members in memory also crash beyond the CrashLimits
   bool is_liveness = false;        ///< a liveness or room run, which uses no field from `faults` to `ballast`
 

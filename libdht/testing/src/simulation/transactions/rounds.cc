@@ -6,8 +6,6 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
-#include <dht/partitioner.h>
-
 #include "strict_serializability.h"
 
 namespace dht::testing::simulation {
@@ -23,11 +21,6 @@ constexpr std::size_t kMostTags = 64;
 bool Round::spans_partitions(const SerialSteps& steps) const {
   return std::ranges::any_of(
       steps, [&](const SerialStep& step) { return partitions.at(step.key) != partitions.at(steps.front().key); });
-}
-
-bool Round::spans_slots(const SerialSteps& steps) const {
-  const auto slot_of = [this](const SerialStep& step) { return hash_slot(keys.at(step.key)); };
-  return std::ranges::any_of(steps, [&](const SerialStep& step) { return slot_of(step) != slot_of(steps.front()); });
 }
 
 Round& Rounds::current(const Placement& placement, Instant now) {

@@ -44,7 +44,6 @@ struct Round {
   std::array<std::optional<Hint>, kSerialKeys> hints{};
 
   bool spans_partitions(const SerialSteps& steps) const;
-  bool spans_slots(const SerialSteps& steps) const;
 };
 
 class Rounds {

@@ -39,17 +39,6 @@ std::string Senders::name_of(const Sender& sender) {
   return sender.place == kRemote ? "a dht::Client" : "node" + std::to_string(sender.place);
 }
 
-bool Senders::is_below_gate(const Sender& sender) {
-  const auto is_below = [this](std::size_t place) {
-    return cluster_.is_running(place) && !cluster_.node(place).map()->has_cross_partition_transactions();
-  };
-  if (sender.place != kRemote) return is_below(sender.place);
-  for (std::size_t place = 0; place < cluster_.size(); ++place) {
-    if (is_below(place)) return true;
-  }
-  return false;
-}
-
 Senders::Call Senders::begin(const Sender& sender) {
   OpenCall& open = open_[++calls_];
   open.place = sender.place;

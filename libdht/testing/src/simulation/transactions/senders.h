@@ -53,8 +53,6 @@ class Senders {
   /// A node or a dht::Client.
   std::optional<Sender> draw(Dice& dice);
   static std::string name_of(const Sender& sender);
-  /// True if the sender's node, or any node for a dht::Client, has no transactions over several partitions yet.
-  bool is_below_gate(const Sender& sender);
 
   Call begin(const Sender& sender);
   /// Returns false, and adds a finding, if the call was answered before.

@@ -116,7 +116,7 @@ void TransactionClient::send(const Sender& sender, Round& round, SerialSteps ste
   StepRequestOptions options{.deadline = is_running_ ? habits_.deadline : kDeadlineAtRest,
                              .ttl = draw_time(milliseconds(500))};
   if (may_give_up && dice_.percent(kGiveUpPercent)) options.deadline = draw_time(milliseconds(100));
-  const Sent sent{sender, senders_.begin(sender), &round, round.history.size(), senders_.is_below_gate(sender)};
+  const Sent sent{sender, senders_.begin(sender), &round, round.history.size()};
   round.history.push_back({.steps = steps, .invoked = senders_.now(), .by = Senders::name_of(sender)});
   const OperationId id =
       send_steps(*sender.table, round, steps, options,
@@ -156,12 +156,7 @@ bool TransactionClient::is_lawful(const Sent& sent, const StepAnswer& answer) {
   const SerialSteps& steps = sent.round->history[sent.index].steps;
   const std::error_code error = answer.error;
   const bool is_remote = sent.sender.place == kRemote;
-  const bool spans = sent.round->spans_partitions(steps);
-  const bool is_below_gate = senders_.is_below_gate(sent.sender);
-  if (!error)
-    return answer.sights.size() == steps.size() && (!spans || is_remote || !is_below_gate || !sent.was_below_gate);
-  if (error == Errc::different_slots)
-    return (spans || sent.round->spans_slots(steps)) && (sent.was_below_gate || is_below_gate);
+  if (!error) return answer.sights.size() == steps.size();
   if (error == Errc::precondition_failed) return answer.failed_step.value_or(steps.size()) < steps.size();
   if (error == Errc::outcome_unknown) return has_write(steps);
   if (error == Errc::out_of_memory) return habits_.may_lack_room && has_write(steps);
@@ -180,13 +175,7 @@ void TransactionClient::finish() {
     SerialSteps erases;
     for (std::size_t key = 0; key < kSerialKeys; ++key)
       erases.push_back({.key = key, .action = TransactionStep::Action::erase});
-    const std::optional<Sender> node = senders_.draw_node(dice_);
-    if (!node || !senders_.is_below_gate(*node)) {
-      finish(round, erases);
-      continue;
-    }
-    for (std::size_t key = 0; key < kSerialKeys; ++key)
-      finish(round, {{.key = key}});
+    finish(round, erases);
   }
   if (habits_.is_luggage) return;
   for (const std::size_t place : senders_.usable_places()) {

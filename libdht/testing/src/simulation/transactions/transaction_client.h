@@ -81,7 +81,6 @@ class TransactionClient {
     Senders::Call call = 0;
     Round* round = nullptr;
     std::size_t index = 0;  ///< in the round's history
-    bool was_below_gate = false;
   };
 
   void rest();
