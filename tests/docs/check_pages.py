@@ -115,7 +115,7 @@ def main():
     limits = {root / "README.md": MOST_README_LINES, root / "CHANGELOG.md": sys.maxsize}
     limits |= dict.fromkeys([*manual, root / "tests/bench/RESULTS.md", root / "examples/README.md"], MOST_LINES)
     faults = [(page, fault) for page, most in limits.items() for fault in faults_of(page, examples, most)]
-    listed = {file for file, _ in links_of(index)} | {index}
+    listed = {file for page in (index, index.parent / "internals/README.md") for file, _ in links_of(page)} | {index}
     faults += [(page, "the index does not list it") for page in manual if page not in listed]
     faults += [*missing_pages(root, list(limits)), *unlisted_examples(root / "examples")]
     old = old_releases(root)
