@@ -179,11 +179,13 @@ std::error_code TransactionRun::run(std::uint64_t now_ms, std::size_t max_value_
   result_.steps.resize(steps_.size());
   // The result travels in one message, and so do the changes.
   TransactionSize returned;
+  // A peer may refuse a large reply to a read, but not one to a write, which would then break a full connection.
+  const bool may_return_more = steps_.size() > 1 && only_reads(steps_);
   for (std::size_t i = 0; i < steps_.size(); ++i) {
     std::error_code error = run_step(steps_[i], state_of_step(i), result_.steps[i], now_ms, next_version);
     if (KeyState& state = state_of_step(i); state.editor && state.last_edit == i) close_editor(state);
     if (result_.steps[i].value) returned.add(result_.steps[i].value->size());
-    if (returned.exceeds_total()) error = Errc::too_large;
+    if (may_return_more ? returned.exceeds_total() : returned.is_too_large()) error = Errc::too_large;
     if (!error) continue;
     result_ = {.failed_step = i};
     return error;

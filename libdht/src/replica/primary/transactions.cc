@@ -230,7 +230,7 @@ inline void Transactions::count_bytes(const TransactionJob& job, Computed& compu
 
 inline Transactions::Refusal Transactions::check_limits(TransactionJob& job, Computed& computed) const {
   if (copy_.storage.must_refuse(computed.changed_bytes)) return Errc::overloaded;
-  // A change of one key is not counted: it keeps one value, as the reply to a read does.
+  // A change of one key is not counted, because it keeps one value.
   if (computed.outcome.error || (!job.uses_ledger() && computed.changes.size() <= 1)) return std::nullopt;
   return reserve_for_changes(job, computed);
 }
@@ -309,6 +309,11 @@ std::optional<TransactionOutcome> Transactions::answer_unchanged(const Transacti
   for (const base::TransactionRun::KeyState& state : job.run.keys())
     seen = std::max(seen, sequencer_.pending().last_of(state.key));
   if (seen == 0) return outcome;
+  if (const std::size_t bytes = base::value_bytes_in(outcome.result); bytes > kMaxTransactionBytes) {
+    auto memory = reserve(job, bytes);
+    if (!memory) return TransactionOutcome{.error = memory.error()};
+    handler = with_reservation(*std::move(memory), std::move(handler));
+  }
   sequencer_.pending().hold(seen, ReplicaActions::Transaction{std::move(handler), std::move(outcome), false});
   return std::nullopt;
 }
