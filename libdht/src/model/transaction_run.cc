@@ -213,7 +213,8 @@ std::error_code TransactionRun::run_step(const TransactionStep& step, KeyState& 
   if (step.action == TransactionStep::Action::edit || step.returns == TransactionStep::Returns::string_before) {
     if (edited_bytes_ > kMaxEditedBytes) return Errc::too_large;
     const std::string_view value = entry ? entry->value.view() : "";
-    edited_bytes_ += state.editor ? state.editor->value_bytes() : value.size();
+    // An open editor has read the value already, and a further edit costs only its own size.
+    edited_bytes_ += state.editor ? step.value.size() : value.size();
     if (state.index) edited_bytes_ += state.index->value_bytes();
     if (step.returns == Returns::string_before && Collection::in(value)) result.error = Errc::wrong_type;
   }
