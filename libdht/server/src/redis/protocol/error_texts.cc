@@ -51,7 +51,12 @@ std::string error_text(std::error_code error) {
 }
 
 std::string error_text(std::error_code error, const ClusterAdmin& admin) {
-  if (error == Errc::different_slots) return cross_slot_text(admin);
+  if (error == Errc::different_slots) {
+    return fmt::format(
+        "{}. Nothing was changed: a member of release 0.8.0 takes such keys only with protocol version 6. Upgrade all "
+        "members, or run 'dht raise-protocol' at that member.",
+        kCrossSlot);
+  }
   if (error == Errc::no_cluster && admin.has_left())
     return "TRYAGAIN the command was not carried out: this node has left its cluster. Connect to a member.";
   const bool is_refusal = error == Errc::not_applied || (error == Errc::no_cluster && admin.has_cluster());

@@ -288,7 +288,7 @@ std::string to_json(dht::NodeStatus status, const dht::ClusterStatistics& statis
     json["lease_ms"] = map.settings.lease_ms;
     json["protocol"] = map.least_protocol;
     if (map.least_protocol < dht::kNewestProtocol && !status.search) {
-      // Only a leader of release 0.8.0 stays below version 6.
+      // Only an injected membership, or a leader of release 0.8.0, stays below version 6.
       const std::uint16_t next =
           map.has_cross_partition_transactions() ? dht::kNewestProtocol : dht::kTransactionsProtocol;
       json["protocol_raise"] = {{"to", next}, {"in_s", nullptr}};
