@@ -6,6 +6,7 @@
 #include <dht/error.h>
 
 #include "base/handler_scope.h"
+#include "model/transaction_parts.h"
 #include "model/transaction_run.h"
 #include "node/list_call.h"
 #include "node/node_impl.h"
@@ -13,6 +14,19 @@
 #include "node/transactions/snapshot_read.h"
 
 namespace dht {
+namespace {
+
+/// The sender checks the steps by its own map, because the home may not have the raised one yet.
+bool fits_partitions(std::span<const TransactionStep> steps, const node::PartitionTable& table,
+                     bool is_cross_partition) {
+  const std::size_t max_steps = table.max_partition_steps();
+  if (!is_cross_partition) return base::fits_one_partition(steps, max_steps);
+  if (steps.size() <= max_steps) return true;  // the home checks the bytes
+  const base::TransactionParts parts(steps, [&table](std::string_view key) { return table.partition_of(key); });
+  return parts.are_within_limits(max_steps);
+}
+
+}  // namespace
 
 // Each check returns the reason to refuse a new request, or no error.
 
@@ -58,9 +72,7 @@ OperationId Node::Impl::transact(std::span<const TransactionStep> steps, const T
   const node::PartitionTable& table = session->table();
   std::error_code error = check_steps(steps);
   const bool is_cross_partition = !error && !table.share_partition(steps);
-  if (!error && !is_cross_partition && steps.size() > 1 &&
-      !base::fits_one_partition(steps, table.max_partition_steps()))
-    error = Errc::too_large;
+  if (!error && steps.size() > 1 && !fits_partitions(steps, table, is_cross_partition)) error = Errc::too_large;
   error = check_node(error, scope);
   if (!error && is_cross_partition) {
     if (base::only_reads(steps))

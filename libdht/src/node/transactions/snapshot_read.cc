@@ -33,8 +33,7 @@ class SnapshotRead final : public std::enable_shared_from_this<SnapshotRead> {
         handler_(std::move(handler)) {}
 
   OperationId start() {
-    if (!split_.are_within_limits(table_.max_partition_steps()))
-      return base::refuse(Errc::too_large, std::move(handler_));
+    if (!split_.are_within_limits(kMaxPartitionSteps)) return base::refuse(Errc::too_large, std::move(handler_));
     const auto on_error = [self = shared_from_this()](std::error_code error) { self->answer(error, {}); };
     if (parts_.operations.add_call(id_, deadline_, on_error)) read();
     return is_over_ ? 0 : id_;

@@ -250,8 +250,7 @@ void TransactionAttempt::retry() {
 void Coordinators::coordinate(OwnedSteps steps, const wire::WriteAttempt& attempt, Instant deadline,
                               TransactionHandler handler) {
   auto transaction = std::make_shared<CoordinatedTransaction>(parts_, std::move(steps));
-  if (!transaction->parts.are_within_limits(transaction->table.max_partition_steps()))
-    return handler(Errc::too_large, {});
+  if (!transaction->parts.are_within_limits(kMaxPartitionSteps)) return handler(Errc::too_large, {});
   transaction->write = attempt;
   transaction->deadline = deadline;
   transaction->priority = next_priority();
