@@ -1,6 +1,7 @@
 #include "replica/patched_changes.h"
 
 #include <algorithm>
+#include <unordered_map>
 #include <utility>
 
 #include "codec/fixed.h"
@@ -40,12 +41,16 @@ wire::Changes patch_changes(std::span<const StorageChange> changes, std::span<co
                             std::string_view record) {
   std::vector<std::string> values(changes.size());
   bool has_patch = false;
-  for (const PatchBase& base : bases) {
-    const auto change = std::ranges::find(changes, base.key, &StorageChange::key);
-    if (change == changes.end()) continue;
-    const std::optional<std::string> patch = base::small_diff(base.value.view(), change->value);
+  std::unordered_map<std::string_view, const PatchBase*> base_of_key;
+  for (const PatchBase& base : bases)
+    base_of_key.emplace(base.key, &base);
+  for (std::size_t i = 0; i < changes.size(); ++i) {
+    const auto found = base_of_key.find(changes[i].key);
+    if (found == base_of_key.end()) continue;
+    const PatchBase& base = *found->second;
+    const std::optional<std::string> patch = base::small_diff(base.value.view(), changes[i].value);
     if (!patch) continue;
-    values[static_cast<std::size_t>(change - changes.begin())] = with_base_version(base.version, *patch);
+    values[i] = with_base_version(base.version, *patch);
     has_patch = true;
   }
   if (!has_patch) return {};
