@@ -28,7 +28,7 @@ class Trial:
         self.lease_s = options.lease / 1000
         self.rng = random.Random(options.seed)
         self.errors = []
-        self.workload = Workload(nodes, options.seed, CLIENT_PAUSE_S, uses_transactions=True)
+        self.workload = Workload(nodes, options.seed, CLIENT_PAUSE_S)
         self.monitor = Monitor(nodes)
         self._network = private_network
         self._fault_begin_s = 0

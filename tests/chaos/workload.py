@@ -29,6 +29,7 @@ CHECKS = {"entry": history.check_register, "register": history.check_register, "
           "lock": history.check_growth}
 GROUP_CHECKS = {"register-group": functools.partial(history.check_group, history.check_register),
                 "counter-group": functools.partial(history.check_group, history.check_counter)}
+ALL_CHECKS = CHECKS | GROUP_CHECKS
 
 
 class Key(collections.namedtuple("Key", "kind generation number")):
@@ -46,10 +47,11 @@ class Key(collections.namedtuple("Key", "kind generation number")):
 
 class Workload:
 
-    def __init__(self, nodes, seed, pause_s, uses_transactions):
+    def __init__(self, nodes, seed, pause_s, group_clients=(HttpClient, RedisClient), groups=GROUPS):
+        """`group_clients` has functions that make a node's clients for transactions."""
         self._nodes = nodes
-        self._uses_transactions = uses_transactions
-        self._checks = CHECKS | GROUP_CHECKS if uses_transactions else CHECKS
+        self._group_clients = group_clients
+        self._groups = groups
         self._seed = seed
         self._pause_s = pause_s
         self._workers = Workers()
@@ -70,7 +72,7 @@ class Workload:
                 steps += [self._add_entry, *[self._use_register, self._use_counter] * 3]
                 self._workers.repeat(self._pause_s, self._step, steps, client, rng)
             # Transactions wait for more nodes than other requests, and must not slow these down.
-            for client in (HttpClient(node), RedisClient(node)) if self._uses_transactions else ():
+            for client in (make_client(node) for make_client in self._group_clients):
                 rng = random.Random(f"{self._seed} {node} {type(client).__name__} groups")
                 self._workers.repeat(self._pause_s, self._use_group, client, rng)
 
@@ -86,10 +88,10 @@ class Workload:
         for key, operations in self._histories.items():
             if key.generation < len(self._loss_times_s):
                 operations = history.until(operations, self._loss_times_s[key.generation])
-            errors += [f"wrong answer for {key}: {error}" for error in self._checks[key.kind](operations)[:1]]
+            errors += [f"wrong answer for {key}: {error}" for error in ALL_CHECKS[key.kind](operations)[:1]]
         for what, outcomes in self._outcomes.items():
             say(f"{what}: " + ", ".join(f"{count} {outcome}" for outcome, count in sorted(outcomes.items())))
-        return errors + [f"no {kind} was written" for kind in self._checks if not self._was_written(kind)]
+        return errors + [f"no {kind} was written" for kind in ALL_CHECKS if not self._was_written(kind)]
 
     def _check_service(self):
         clients = itertools.cycle([RedisClient(node) for node in self._nodes])
@@ -155,7 +157,7 @@ class Workload:
         self._record(key, True, acquire_and_release)
 
     def _use_group(self, client, rng):
-        key = self._key(rng.choice(list(GROUP_CHECKS)), rng.randrange(GROUPS))
+        key = self._key(rng.choice(list(GROUP_CHECKS)), rng.randrange(self._groups))
         # The first key's partition is the transaction's home. Random orders exercise wound-wait.
         members = rng.sample(key.members(), KEYS_IN_GROUP)
         drawn = rng.random()

@@ -1,52 +1,63 @@
 """Upgrades a cluster of the last release under load, and raises its protocol version.
 
 The raise is refused while a member is old or has --keep-protocol, and no other request makes it. Afterwards the old
-version cannot join, and refuses a data directory without changing it. Requests over several hash slots get the answers
-of the old version until the raise, and are atomic after it. The raise does not change the minimum of copies.
+version cannot join, and refuses a data directory without changing it. Requests over several hash slots are atomic
+before and after the raise, which allows larger transactions and does not change the minimum of copies.
+
+A cluster that begins with version 4 first gets version 6, by a request to an old member.
 """
 import argparse
+import contextlib
 import hashlib
 import re
 import subprocess
 import time
 
-import cross_slot
+import atomicity
+from clients import RedisClient
 from harness import PATIENCE, free_port, require, say, wait_for
 from harness.nodes import Servers
-from rolling import (KEEP, KEPT_PROTOCOL, LEASE_S, NEWEST_PROTOCOL, OLD_PROTOCOL, old_cluster, post,
+from rolling import (KEEP, KEPT_PROTOCOL, LEASE_S, NEWEST_PROTOCOL, OLD_PROTOCOL, old_cluster, post, reply_to,
                      require_fixed_minimum, require_watch)
 
 RAISE = "/dht/raise-protocol"
 DAY_S = 24 * 3600
 # The workload writes such keys at its start.
 WATCHED_PREFIX = "entry-"
-DISK_FORMATS = {KEPT_PROTOCOL: 6, OLD_PROTOCOL: 7, NEWEST_PROTOCOL: 8}
-# Where the leader's day leads.
-NEXT_PROTOCOLS = {KEPT_PROTOCOL: OLD_PROTOCOL, OLD_PROTOCOL: NEWEST_PROTOCOL}
+DISK_FORMATS = {OLD_PROTOCOL: 7, NEWEST_PROTOCOL: 8}
+# More than a partition takes with OLD_PROTOCOL.
+LARGE_TRANSACTION_STEPS = 1100
 
 
-def require_refused_raise(cluster, obstacles, protocol):
+def raise_in_mixed_cluster(cluster):
+    """This is what the refusal of a transaction advises. Leaves only old nodes."""
+    for node in cluster.nodes:
+        cluster.restart(node, "old")
+    upgraded = cluster.follower_with("old")
+    cluster.restart(upgraded, "new")
+    post(cluster.nodes_with("old")[0], RAISE)
+    cluster.wait_for_protocol(OLD_PROTOCOL)
+    cluster.restart(upgraded, "old")
+
+
+def require_refused_raise(cluster, obstacles):
     """Each new node must name exactly the members `obstacles`, and must not count a day that ends the way back."""
     for node in cluster.nodes_with("new"):
         refusal = post(node, RAISE, expected=409)
         say(f"{node} refuses the raise: {refusal.strip()}")
         require(set(re.findall(r"\bn\d\b", refusal)) == {obstacle.name for obstacle in obstacles},
                 f"the refusal does not name exactly {obstacles}: {refusal}")
-        wait_for(f"{node} does not count the day", lambda node=node: keeps_way_back(node.status()["protocol_raise"]))
-    cluster.wait_for_protocol(protocol)
+        wait_for(f"{node} does not count the day", lambda node=node: node.status()["protocol_raise"]["in_s"] is None)
+    cluster.wait_for_protocol(OLD_PROTOCOL)
 
 
-def keeps_way_back(planned_raise):
-    return planned_raise["in_s"] is None or planned_raise["to"] == OLD_PROTOCOL
-
-
-def wait_for_counted_day(node, protocol):
+def wait_for_counted_day(node):
     def seconds_left():
         return node.status().get("protocol_raise", {}).get("in_s")
 
     left_s = wait_for(f"{node} counts the day until the raise", seconds_left)
     require(DAY_S - 2 * PATIENCE < left_s <= DAY_S, f"{node} expects the raise in {left_s} s")
-    require(node.status()["protocol_raise"]["to"] == NEXT_PROTOCOLS[protocol], f"{node} expects another version")
+    require(node.status()["protocol_raise"]["to"] == NEWEST_PROTOCOL, f"{node} expects another version")
 
 
 def require_versions(cluster, protocol, on_disk):
@@ -58,57 +69,49 @@ def require_versions(cluster, protocol, on_disk):
         require(written == f"dht-rocksdb {DISK_FORMATS[protocol]}", f"{node} has the format '{written}'")
 
 
-def upgrade_with_closed_gate(cluster, protocol):
+def upgrade_with_closed_gate(cluster):
     first = cluster.follower_with("old")
     cluster.restart(first, "new")
     # An old leader does not know the version, and so names no member.
-    cluster.check_mix_under("old", lambda: require_refused_raise(cluster, [], protocol))
+    cluster.check_mix_under("old", lambda: require_refused_raise(cluster, []))
 
     cluster.restart(first, "new", KEEP)
     second = cluster.follower_with("old")
     cluster.restart(second, "new", KEEP)
-    cluster.check_mix_under("new", lambda: require_refused_raise(cluster, cluster.nodes, protocol))
+    cluster.check_mix_under("new", lambda: require_refused_raise(cluster, cluster.nodes))
     cluster.restart(first, "new")
     cluster.restart(second, "new")
     last, = cluster.nodes_with("old")
-    # The old version asks for its own newest version. The cluster has that one, or this node's option keeps it out.
-    post(last, RAISE, expected=200 if protocol == OLD_PROTOCOL else 409)
-    cluster.check_mix_under("new", lambda: require_refused_raise(cluster, [last], protocol))
+    # The old version asks for its own newest version, which the cluster has.
+    post(last, RAISE)
+    cluster.check_mix_under("new", lambda: require_refused_raise(cluster, [last]))
+    require_atomic_answers(cluster, OLD_PROTOCOL)
 
     cluster.restart(last, "new", KEEP)
-    require_refused_raise(cluster, [last], protocol)
+    require_refused_raise(cluster, [last])
     cluster.restart(last, "new")
 
 
-def require_old_answers(cluster, protocol):
-    if protocol == OLD_PROTOCOL:
-        require_atomic_answers(cluster)
-        return
+def require_limit_of_steps(node, protocol):
+    key = f"large-{node}-{protocol}"
+    commands = [["MULTI"], *(["SADD", key, number] for number in range(LARGE_TRANSACTION_STEPS)), ["EXEC"]]
+    wait_for(f"{node} answers a large MULTI", lambda: atomicity.call(node, *commands) not in atomicity.TRANSIENT)
+    with contextlib.closing(RedisClient(node)) as client:
+        members = reply_to(client, "SCARD", key)
+    expected = LARGE_TRANSACTION_STEPS if protocol == NEWEST_PROTOCOL else 0
+    require(members == expected, f"a large MULTI at {node} adds {members} members with protocol {protocol}")
+
+
+def require_atomic_answers(cluster, protocol):
     for node in cluster.nodes:
-        cross_slot.require_answers(node, cross_slot.SLOT_BY_SLOT)
-    for node in cluster.nodes_with("new"):
-        require("not yet atomic" in node.status().get("not_atomic", ""), f"the status of {node} lacks the notice")
+        atomicity.require_applied(node)
+        require_limit_of_steps(node, protocol)
+    atomicity.require_no_partial_write(cluster.nodes)
 
 
-def go_back_after_cross_slot_requests(cluster, protocol):
-    """The old version then shows that the expected answers are its own."""
-    require_old_answers(cluster, protocol)
-    node = cluster.follower_with("new")
-    cluster.restart(node, "old")
-    require_old_answers(cluster, protocol)
-    cluster.restart(node, "new")
-
-
-def require_atomic_answers(cluster):
+def use_features_without_raise(cluster):
     for node in cluster.nodes:
-        require("not_atomic" not in node.status(), f"the status of {node} keeps the notice")
-        cross_slot.require_answers(node, cross_slot.ATOMIC)
-    cross_slot.require_no_partial_write(cluster.nodes)
-
-
-def use_features_without_raise(cluster, protocol):
-    for node in cluster.nodes:
-        wait_for_counted_day(node, protocol)
+        wait_for_counted_day(node)
         require_watch(node, WATCHED_PREFIX)
         require(WATCHED_PREFIX in post(node, "/dht/snapshot"), f"the export of {node} lacks the entries")
     time.sleep(LEASE_S)  # gives the leader time for a mistake
@@ -157,17 +160,17 @@ def main():
     parser.add_argument("storage", choices=["memory", "disk"])
     parser.add_argument("protocol", type=int, choices=[KEPT_PROTOCOL, OLD_PROTOCOL])
     arguments = parser.parse_args()
-    protocol = arguments.protocol
     on_disk = arguments.storage == "disk"
-    with old_cluster(arguments.old_dhtd, arguments.new_dhtd, arguments.storage, protocol) as cluster:
+    with old_cluster(arguments.old_dhtd, arguments.new_dhtd, arguments.storage, arguments.protocol) as cluster:
         with cluster.under_load(refused_command="raise-protocol"):
-            upgrade_with_closed_gate(cluster, protocol)
-            go_back_after_cross_slot_requests(cluster, protocol)
-            use_features_without_raise(cluster, protocol)
-            require_versions(cluster, protocol, on_disk)
+            if arguments.protocol == KEPT_PROTOCOL:
+                raise_in_mixed_cluster(cluster)
+            upgrade_with_closed_gate(cluster)
+            use_features_without_raise(cluster)
+            require_versions(cluster, OLD_PROTOCOL, on_disk)
             raise_protocol(cluster)
             require_versions(cluster, NEWEST_PROTOCOL, on_disk)
-            require_atomic_answers(cluster)
+            require_atomic_answers(cluster, NEWEST_PROTOCOL)
             cluster.restart(cluster.leader(), "new")
             require_fixed_minimum(cluster.nodes, 1)
         if on_disk:

@@ -5,16 +5,20 @@ cluster that is not raised. A cluster with the newest version must refuse an old
 Nodes of both releases also bootstrap one cluster together, with the old version and a fixed minimum of copies.
 """
 import argparse
+import contextlib
 
 import processes
+from clients import RedisClient
 from harness import require, say, wait_for
 from harness.nodes import Servers
-from rolling import (KEEP, KEPT_PROTOCOL, LEASE_S, NEWEST_PROTOCOL, OLD_PROTOCOL, Cluster, both_programs, post,
-                     require_fixed_minimum, require_none, require_watch, set_copies, wait_for_protocol)
+from rolling import (KEEP, KEPT_PROTOCOL, LEASE_S, NEWEST_PROTOCOL, OLD_PROTOCOL, Cluster, both_programs, keys_of, post,
+                     reply_to, require_fixed_minimum, require_none, require_watch, set_copies, wait_for_protocol)
 
 # Enough for every member to be the primary of some.
 KEYS_PER_NODE = 24
 OPTIONS = (f"--lease={LEASE_S * 1000}", "--partitions=16", "--threads=2")
+# Together more than 8 MiB.
+LARGE_VALUE, LARGE_READS = b"x" * 1_000_000, 10
 
 
 class Group:
@@ -139,6 +143,18 @@ def upgrade_by_joins(start, on_disk):
     require_fixed_minimum(cluster.nodes, 2)
 
 
+def require_large_reads(nodes):
+    """An old primary refuses to read so much at once, and a new primary sends it even to an old node."""
+    for primary in nodes:
+        key = next(keys_of(primary, "large-"))
+        with contextlib.closing(RedisClient(primary)) as client:
+            reply_to(client, "SET", key, LARGE_VALUE)
+        for node in nodes:
+            with contextlib.closing(RedisClient(node)) as client:
+                require(reply_to(client, "MGET", *[key] * LARGE_READS) == [LARGE_VALUE] * LARGE_READS,
+                        f"{node} gets wrong values from {primary}")
+
+
 def join_new_clusters(start):
     old = start("old").fill()
     cluster = start("new").fill()
@@ -147,11 +163,17 @@ def join_new_clusters(start):
 
     keeping = start("new", KEEP)
     keeping.absorb(old)
-    wait_for_protocol(keeping.nodes, KEPT_PROTOCOL)
+    wait_for_protocol(keeping.nodes, OLD_PROTOCOL)
+    keeping.absorb(start("old", KEEP).fill())
+    wait_for_protocol(keeping.nodes, OLD_PROTOCOL)
+    require_large_reads(keeping.nodes)
 
 
 def bring_entries_to_old_cluster(start):
     start("old").fill().absorb(start("new").fill())
+    unraised = start("old", KEEP).fill()
+    unraised.absorb(start("new").fill())
+    wait_for_protocol(unraised.nodes, KEPT_PROTOCOL if unraised.leader() is unraised.nodes[0] else OLD_PROTOCOL)
 
 
 def bootstrap_together(programs, on_disk):

@@ -2,8 +2,8 @@
 back. In each mix, Redis clients and the Client of each version use strings, hashes, sets, a database and pub/sub.
 Redis clients also use sorted sets and scripts. line_client has no TLS, so make-cluster is tested without it.
 
-The old cluster has the least protocol version 4 or 6. Each leader must keep that version and the minimum of copies.
-Watches run all the time.
+The old cluster has the least protocol version 4 or 6. It has 6 after the first new leader, and keeps its minimum of
+copies. Watches and transactions over several partitions run all the time.
 """
 import argparse
 import itertools
@@ -77,11 +77,12 @@ class Features:
         return delivers_messages(self._subscribers, next(self._channels))
 
 
-def upgrade_and_go_back(cluster, protocol, check):
+def upgrade_and_go_back(cluster, check):
     """Calls `check` after each step. The leader that crashes leaves one node of each version."""
     def check_under(leader_version):
         leader = cluster.check_mix_under(leader_version, check)
-        cluster.wait_for_protocol(protocol)
+        if leader_version == "new" or not cluster.may_be_unraised:
+            cluster.wait_for_protocol(OLD_PROTOCOL)
         return leader
 
     def restart(node, version):
@@ -102,7 +103,7 @@ def upgrade_and_go_back(cluster, protocol, check):
     cluster.restart(cluster.follower_with("new"), "old")
     check_under("old")
     restart(*cluster.nodes_with("new"), "old")
-    cluster.wait_for_protocol(protocol)
+    cluster.wait_for_protocol(OLD_PROTOCOL)
 
 
 def main():
@@ -117,7 +118,7 @@ def main():
           cluster.under_load()):
         features = Features(cluster, clients, on_disk=arguments.kind != "memory")
         features.check()
-        upgrade_and_go_back(cluster, arguments.protocol, features.check)
+        upgrade_and_go_back(cluster, features.check)
         features.finish()
 
 

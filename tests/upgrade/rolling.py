@@ -1,15 +1,18 @@
 """A cluster of three under load, whose nodes change between the "old" and the "new" version."""
 import contextlib
+import functools
+import itertools
 import json
 import os
 import re
 
 import processes
-from clients import TIMEOUT_S
+from clients import TIMEOUT_S, OutcomeUnknownError, RefusedError
 from harness import PATIENCE, require, say, wait_for
 from harness.nodes import Servers
 from harness.site import Site
 from probe import Probe, is_steady
+from unraised_clients import UnraisedHttpClient, UnraisedRedisClient
 from workload import Workload
 
 LEASE_S = 2
@@ -18,11 +21,14 @@ PARTITIONS = 64
 CLIENT_PAUSE_S = 0.05
 MISUNDERSTANDING = re.compile(r".*(malformed|versions? .*of the protocol|reads format|[Dd]amaged).*")
 MAKE_CLUSTER = "make-cluster"
-# An old cluster has one of the first two least versions. Only the last one shuts the old version out.
+# An old cluster has one of the first two least versions, and a new leader raises the first to the second. Only the last
+# one shuts the old version out.
 KEPT_PROTOCOL, OLD_PROTOCOL, NEWEST_PROTOCOL = 4, 6, 7
 KEEP = "--keep-protocol"
 # A busy machine may cause an election, which a node of either version can win.
 LEADER_ATTEMPTS = 6
+# So many groups of keys that some have only new primaries, which take transactions with KEPT_PROTOCOL.
+UNRAISED_GROUPS = 16
 
 
 def post(node, path, body=b"", expected=200):
@@ -33,6 +39,28 @@ def post(node, path, body=b"", expected=200):
         return answer if answer.status == expected else None
 
     return wait_for(f"{node} answers POST {path}", attempt).body.decode()
+
+
+def reply_to(client, *command):
+    """Repeats the command until it is answered, so it must be idempotent."""
+    def attempt():
+        with contextlib.suppress(RefusedError, OutcomeUnknownError):
+            return [client.call(*command)]
+        return None
+
+    return wait_for(f"{command[:2]} is answered", attempt)[0]
+
+
+def keys_of(primary, prefix):
+    """Yields keys that this node serves."""
+    keys = (f"{prefix}{number}" for number in itertools.count())
+
+    def next_if_served():
+        key = next(keys)
+        return json.loads(primary.get(f"/dht/where?key={key}") or "{}").get("primary") == primary.name and key
+
+    while True:
+        yield wait_for(f"{primary} serves a key", next_if_served, pause=0)
 
 
 def set_copies(node):
@@ -74,6 +102,7 @@ class Cluster:
     def __init__(self, nodes, programs):
         self.nodes = nodes
         self.programs = programs
+        self.may_be_unraised = True  # until `wait_for_protocol` has seen a higher version than KEPT_PROTOCOL
         self._added_options = {}
 
     def version_of(self, node):
@@ -102,12 +131,16 @@ class Cluster:
         node.stop()
         self._return(node, version, options)
 
-    def crash(self, node):
+    def fail_over(self, node):
+        """Kills the node, and waits until the others serve all keys."""
         say(f"kill -9 {node}, which has the {self.version_of(node)} version")
         node.kill()
         survivors = [other for other in self.nodes if other is not node]
         with contextlib.closing(Probe(survivors, len(self.nodes), LEASE_S)) as probe:
             wait_for(f"{survivors} serve all keys", lambda: all(map(is_steady, probe.rounds.values())))
+
+    def crash(self, node):
+        self.fail_over(node)
         self._return(node, self.version_of(node), self._added_options[node])
 
     def check_mix_under(self, version, check):
@@ -131,6 +164,7 @@ class Cluster:
 
     def wait_for_protocol(self, protocol):
         wait_for_protocol(self.nodes, protocol)
+        self.may_be_unraised = protocol == KEPT_PROTOCOL
 
     def wait_for_copies(self, count):
         wait_for(f"all nodes know of {count} copies",
@@ -139,9 +173,7 @@ class Cluster:
     @contextlib.contextmanager
     def under_load(self, refused_command=None):
         """Fails in the end if a client got a wrong answer, or if a node could not read a message or a file."""
-        # With the kept version, a transaction takes only keys of one slot.
-        workload = Workload(self.nodes, seed=1, pause_s=CLIENT_PAUSE_S,
-                            uses_transactions=KEPT_PROTOCOL not in self.protocols())
+        workload = self._workload()
         workload.start()
         yield
         errors = workload.finish()
@@ -149,6 +181,12 @@ class Cluster:
                    for match in MISUNDERSTANDING.finditer(node.log())
                    if refused_command is None or f" {refused_command} " not in match[0]]
         require_none(errors)
+
+    def _workload(self):
+        if not self.may_be_unraised:
+            return Workload(self.nodes, seed=1, pause_s=CLIENT_PAUSE_S)
+        clients = [functools.partial(client, self) for client in (UnraisedHttpClient, UnraisedRedisClient)]
+        return Workload(self.nodes, seed=1, pause_s=CLIENT_PAUSE_S, group_clients=clients, groups=UNRAISED_GROUPS)
 
     def _return(self, node, version, options):
         self.start(node, version, *options)

@@ -2,8 +2,9 @@
 import contextlib
 import itertools
 
-from clients import OutcomeUnknownError, RedisClient, RefusedError
-from harness import require, wait_for
+from clients import RedisClient
+from harness import require
+from rolling import reply_to
 
 # Enough for every member to be the primary of some.
 KEYS = 32
@@ -11,16 +12,6 @@ SCRIPT = """
 redis.call('ZADD', KEYS[1], redis.call('ZSCORE', KEYS[1], 'command') + 0.5, 'script')
 return redis.call('ZRANGE', KEYS[1], 0, -1, 'WITHSCORES')
 """
-
-
-def answer(client, *command):
-    """Repeats the command until it is answered, so it must be idempotent."""
-    def attempt():
-        with contextlib.suppress(RefusedError, OutcomeUnknownError):
-            return [client.call(*command)]
-        return None
-
-    return wait_for(f"{command} is answered", attempt)[0]
 
 
 class SortedSets:
@@ -37,7 +28,7 @@ class SortedSets:
         score = next(self._scores)
         with contextlib.closing(RedisClient(node)) as client:
             for key in (f"scores-{number}" for number in range(KEYS)):
-                answer(client, "ZADD", key, score, "command")
-                replies = [answer(client, "ZSCORE", key, "command"), answer(client, "EVAL", SCRIPT, 1, key)]
+                reply_to(client, "ZADD", key, score, "command")
+                replies = [reply_to(client, "ZSCORE", key, "command"), reply_to(client, "EVAL", SCRIPT, 1, key)]
                 require(replies == [b"%d" % score, [b"command", b"%d" % score, b"script", b"%d.5" % score]],
                         f"{node} answers {replies} for {key}, after the score {score} was set")
