@@ -3,6 +3,8 @@ redis_test = {'env': harness_env, 'workdir': meson.project_source_root(), 'suite
 test('redis_answers', system_python, args: ['-B', files('compare_answers.py'), dhtd_exe, '--cases=10'], kwargs: redis_test)
 test('redis_notifications', system_python, args: ['-B', files('compare_notifications.py'), dhtd_exe], kwargs: redis_test)
 test('redis_cut_connection', system_python, args: ['-B', files('cut_connection.py'), dhtd_exe], kwargs: redis_test)
+test('redis_large_transactions', system_python, args: ['-B', files('large_transactions.py'), dhtd_exe],
+     kwargs: redis_test)
 
 # Only the step of these tests installs the client libraries.
 long_redis_test = redis_test + {'suite': 'redis_long'}
