@@ -15,8 +15,8 @@ from harness.nodes import Servers
 from recorded_cluster import check_entries, read_entries, request, start_durable_cluster
 
 # A leader raises a lower version to the first of these by itself.
-KEPT_PROTOCOL, TRANSACTIONS_PROTOCOL, NEWEST_PROTOCOL = 4, 6, 7
-DISK_FORMATS = {KEPT_PROTOCOL: 6, TRANSACTIONS_PROTOCOL: 7, NEWEST_PROTOCOL: 8}
+TRANSACTIONS_PROTOCOL, NEWEST_PROTOCOL = 6, 7
+DISK_FORMATS = {TRANSACTIONS_PROTOCOL: 7, NEWEST_PROTOCOL: 8}
 
 
 def copy_without_sync_file(servers, name):
@@ -69,7 +69,7 @@ def main(release, dhtd, protocol, copies):
         check_power_cut(servers)
         check_lost_manifest_end(servers)
         a, b, c = nodes = start_durable_cluster(servers)
-        check_versions(servers, nodes, max(protocol, KEPT_PROTOCOL), copies)
+        check_versions(servers, nodes, max(protocol, TRANSACTIONS_PROTOCOL), copies)
         check_entries(servers, a, entries)
         # Now the backups answer. Node a has missed the last writes of the recording, and must have caught up.
         b.stop()

@@ -16,9 +16,11 @@ CALL = "return redis.call(unpack(ARGV))"
 
 
 def in_multi(client, *command):
+    """The reply to the command, or the error of an EXEC that is refused as a whole."""
     client.call("MULTI")
     client.call(*command)
-    return client.call("EXEC")[0]
+    replies = client.call("EXEC")
+    return replies if error_code(replies) else replies[0]
 
 
 def flushed_log(node, client):
@@ -100,7 +102,7 @@ def main(dhtd):
     # The long lease keeps a slow machine from causing a failover.
     options = ("--lua", "--partitions=16", "--lease=10000", f"--max-value-bytes={LIMIT}")
     with Servers(dhtd) as servers:
-        node = servers.start_node(*options, "--keep-protocol")
+        node = servers.start_node(*options, "--redis-exec=one-slot")
         with node.redis() as client:
             check_cross_slot(node, client)
     for code, count, flags in (("ERR", 1, ("--full-collection-error=err",)), ("OOM", 3, ())):

@@ -67,7 +67,7 @@ class ObserveTest(NodeTest):
         self.wait_for("the node is ready again", node.start().is_ready)
         self.assertIn("shop:cart", self.dht(node, "export", "-"))
         self.dht(node, "raise-protocol", code=REFUSED)
-        self.assertEqual(node.status()["protocol"], 4)
+        self.assertEqual(node.status()["protocol"], 6)
         self.dht(node, "raise-protocol", token=self.tokens.admin)
         self.assertEqual(node.status()["protocol"], 7)
 

@@ -36,7 +36,7 @@ class CopiesTest(ToolTest):
         self.assertIn(b"up to 3 copies, at least 2", self.dht(a, "set-copies", "--replicas", "3", "--min", "2"))
         self.assertEqual(self.held_copies(a), 3 * 64)
         self.assertIn("up to 3 copies, at least 2", self.status_text(a))
-        self.assertEqual(a.status()["protocol"], 4)
+        self.assertEqual(a.status()["protocol"], 6)
         self.assertIn(b"up to 3 copies, at least 2", self.dht(a, "where", "key-1"))
         self.assertIn(b"\ndhtd_min_copies 2\n", a.get("/metrics"))
 

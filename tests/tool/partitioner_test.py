@@ -38,21 +38,18 @@ class PartitionerTest(ToolTest):
             self.assertEqual([answer["value"] for answer in answers], KEYS)
 
     def test_an_atomic_batch_takes_keys_of_many_partitions(self):
-        node = self.node()
+        self.check_atomic_batch(self.node())
+
+    def test_an_atomic_batch_needs_no_raise_of_the_protocol(self):
+        self.check_atomic_batch(self.node("--keep-protocol"))
+
+    def check_atomic_batch(self, node):
         batch(node, "", puts(KEYS[-1:]))
         [refusal] = batch(node, "atomic", puts(KEYS))
         self.assertEqual(refusal["error"], "precondition_failed")
         self.assertEqual(len(self.entries(node)), 1)
         self.assertEqual([answer["status"] for answer in batch(node, "atomic", puts(KEYS[:-1]))], [201] * 999)
         self.assertEqual(len(self.entries(node)), 1000)
-
-    def test_an_atomic_batch_needs_one_partition_until_the_protocol_is_raised(self):
-        node = self.node("--keep-protocol")
-        [refusal] = batch(node, "atomic", puts(KEYS[:6]))
-        self.assertEqual(refusal["error"], "different_slots")
-        self.assertIn("dht raise-protocol", refusal["message"])
-        self.assertEqual(self.entries(node), set())
-        self.assertEqual([answer["status"] for answer in batch(node, "atomic", puts(KEYS[:5]))], [201] * 5)
 
     def test_where_follows_the_partitioner(self):
         node = self.node()

@@ -36,7 +36,7 @@ class ToolTest(unittest.TestCase):
         return self.servers.start_cluster(count, *NODE_OPTIONS, *options, **settings)
 
     def unraised_node(self, *options, **settings):
-        """Returns the only member of a cluster that uses protocol version 4, and may raise it."""
+        """Returns the only member of a cluster that uses protocol version 6, and may raise it."""
         founder, node = self.node("--keep-protocol", *options, **settings), self.node(*options, **settings)
         self.assertEqual(node.request("POST", "/dht/join", address(founder)).status, 200)
         founder.stop()

@@ -297,7 +297,7 @@ class Access(WatchTest):
             self.dht_as(name, "raise-protocol", code=REFUSED, says="role operate")
             self.dht_as(name, "export", "--consistent", "-", code=REFUSED, says="role operate")
         self.dht_as("admin", "export", "--consistent", "-", says="1 entry")
-        self.assertEqual(self.protocol(), 4)
+        self.assertEqual(self.protocol(), 6)
 
     def test_the_prefix_of_a_token_narrows_the_watch(self):
         for key in ("salary", "shop/bread"):

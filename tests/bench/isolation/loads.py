@@ -39,7 +39,7 @@ def small_sets(count: int) -> bytes:
 
 
 def intersections() -> Load:
-    """Forty of them, in eight hash slots, because a transaction reads at most 8 MiB in each."""
+    """Forty of them, in eight hash slots, so that a transaction reads less than 8 MiB in each."""
     pairs = [(f"{{{slot}}}a", f"{{{slot}}}b") for slot in range(8)]
     return Load([transaction(b"".join(encode("SINTER", *pair) * 5 for pair in pairs))],
                 b"".join(collection("SADD", a) + collection("SADD", b, first=ELEMENTS - 100) for a, b in pairs))
