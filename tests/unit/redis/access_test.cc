@@ -141,6 +141,8 @@ TEST_CASE_FIXTURE(RedisWithTokens, "a client without a token gets little") {
 }
 
 TEST_CASE_FIXTURE(RedisWithTokens, "without memory large commands and reads get TRYAGAIN, and small ones are served") {
+  SUBCASE("atomic") {}
+  SUBCASE("by slot") { service.exec_by_slot = true; }
   const std::string value(500'000, 'v');
   const std::string announcement = "*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$500000\r\n";
   table.put("large", value);

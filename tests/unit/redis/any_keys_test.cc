@@ -1,4 +1,4 @@
-// Commands and transactions over keys of several hash slots, after the cluster's version is raised and before.
+// Commands and transactions over keys of several hash slots.
 #include <chrono>
 #include <deque>
 #include <functional>
@@ -42,8 +42,6 @@ struct RecordingTable final : WithFake, dht::TableDecorator {
 using Transactions = std::vector<std::string>;
 
 struct Recorded : ServiceOver<RecordingTable> {
-  Recorded() { raise_protocol(admin); }
-
   Transactions transactions_of(std::string_view lines) {
     table.transactions.clear();
     replies = wire.ask(lines);
@@ -111,7 +109,7 @@ TEST_CASE_FIXTURE(Recorded, "an EXEC with a command on the whole table and a wri
   CHECK(wire.ask("MULTI\nGET a\nFLUSHDB\nDBSIZE\nEXEC").ends_with("*3\r\n$1\r\n1\r\n+OK\r\n:0\r\n"));
 }
 
-TEST_CASE_FIXTURE(ServedCluster, "above the limits of a transaction, only reads and deletions run slot by slot") {
+TEST_CASE_FIXTURE(UnraisedCluster, "above the limits of protocol 6, only reads and deletions run slot by slot") {
   constexpr std::size_t kKeys = 18'000;  // more than 1024 in each of the 16 partitions
   CHECK(ask(plain, command_on_many("MSETNX", kKeys, "v"))
             .starts_with("-ERR the command was not carried out: it is over"));
@@ -137,21 +135,6 @@ TEST_CASE_FIXTURE(Recorded, "a deletion that is split within one slot is logged"
   CHECK(log.empty());
   CHECK(client.ask("SET {t}last 1\n" + command + " {t}last") == "+OK\r\n:1\r\n");
   CHECK(log.find("a deletion that is too large for one transaction") != std::string::npos);
-}
-
-TEST_CASE_FIXTURE(ServedCluster, "reads of more bytes than a transaction returns run slot by slot") {
-  std::string keys;
-  const dht::HashSlotPartitioner slots;
-  for (int number = 0, found = 0; found < 10; ++number) {
-    const std::string key = std::to_string(number);
-    if (slots.partition_of(key, 16) != 0) continue;
-    cluster.table(1).put(key, std::string(1'000'000, 'x'));
-    keys += ' ' + key;
-    ++found;
-  }
-  CHECK(ask(plain, "TOUCH" + keys) == ":10\r\n");
-  CHECK(ask(plain, "MGET" + keys).size() > 10'000'000);
-  CHECK(ask(plain, "MULTI\nMGET" + keys + "\nEXEC").size() > 10'000'000);
 }
 
 TEST_CASE_FIXTURE(ServedCluster, "random transactions over any keys have the replies of those in one slot") {
@@ -239,20 +222,16 @@ TEST_CASE_FIXTURE(ServedCluster, "no read sees half of an MSET or of a transfer"
   }
 }
 
-void check_refusals(ServedCluster& lab, RedisWire& wire) {
-  lab.ask(wire, "FLUSHALL\nSADD a 1");
-  for (const char* const lines : {"MSETNX b 1 c 1", "SMOVE a b 1", "SUNIONSTORE b a", "MULTI\nRENAME a b\nEXEC",
-                                  "WATCH a b\nMULTI\nDEL a\nEXEC", "WATCH b\nMULTI\nDEL a\nEXEC"}) {
-    CAPTURE(lines);
-    CHECK(lab.ask(wire, lines).find("-CROSSSLOT ") != std::string::npos);
-    CHECK(lab.ask(lab.plain, "KEYS *") == resp_command({"a"}));
-  }
-}
-
 TEST_CASE_FIXTURE(ServedCluster, "--redis-exec one-slot refuses several slots") {
   service.exec_needs_one_slot = true;
-  check_refusals(*this, plain);
-  CHECK(ask(plain, "MULTI\nSET b 1\nSET c 1\nEXEC").find("-CROSSSLOT ") != std::string::npos);
+  ask(plain, "SADD a 1");
+  for (const char* const lines :
+       {"MSETNX b 1 c 1", "SMOVE a b 1", "SUNIONSTORE b a", "RENAME a b", "MULTI\nRENAME a b\nEXEC",
+        "MULTI\nSET b 1\nSET c 1\nEXEC", "WATCH a b\nMULTI\nDEL a\nEXEC", "WATCH b\nMULTI\nDEL a\nEXEC"}) {
+    CAPTURE(lines);
+    CHECK(ask(plain, lines).find("-CROSSSLOT ") != std::string::npos);
+    CHECK(ask(plain, "KEYS *") == resp_command({"a"}));
+  }
 }
 
 TEST_CASE_FIXTURE(ServedCluster, "the cluster port refuses several slots") {
@@ -262,16 +241,9 @@ TEST_CASE_FIXTURE(ServedCluster, "the cluster port refuses several slots") {
     CHECK(ask(routed, lines).starts_with("-CROSSSLOT "));
 }
 
-TEST_CASE_FIXTURE(UnraisedCluster, "several slots are refused or split until the version is raised") {
-  check_refusals(*this, plain);
-  CHECK(ask(plain, "MULTI\nSET b 1\nMSET c 1 d 1\nDBSIZE\nEXEC").ends_with("*3\r\n+OK\r\n+OK\r\n:4\r\n"));
-}
-
-TEST_CASE_FIXTURE(ServiceOver<RecordingTable>, "a raise of the version applies to a transaction that is queued") {
-  CHECK(wire.ask("MSET a 1 b 2\nWATCH e\nMULTI\nRENAME b f") == "+OK\r\n+OK\r\n+OK\r\n+QUEUED\r\n");
-  CHECK(table.transactions == Transactions{"a", "b", "e"});
-  raise_protocol(admin);
-  CHECK(wire.ask("EXEC\nMSETNX g 1 h 1") == "*1\r\n+OK\r\n:1\r\n");
+TEST_CASE_FIXTURE(UnraisedCluster, "commands that need one transaction take several slots with protocol 6, too") {
+  CHECK(ask(plain, "SADD a 1\nMSETNX b 1 c 1\nSMOVE a d 1\nSUNIONSTORE e d") == repeated(":1\r\n", 4));
+  CHECK(ask(plain, "WATCH a b\nMULTI\nRENAME b a\nINCR a\nEXEC").ends_with("*2\r\n+OK\r\n:2\r\n"));
 }
 
 }  // namespace

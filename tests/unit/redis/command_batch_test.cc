@@ -98,7 +98,6 @@ TEST_CASE_FIXTURE(ServedCluster, "random pipelines in few slots have the replies
                                           "EXISTS @ @", "MGET @ @",   "STRLEN @",   "SETNX @ 4",      "MSET @ 5 @ 6",
                                           "SET @",      "PING",       "SET @ 1 EX", "MSETNX @ 7 @ 8"};
   ServiceOver<dht::testing::FakeTable> model;
-  raise_protocol(model.admin);
   std::mt19937_64 random(1);  // NOLINT(cert-msc32-c,cert-msc51-cpp): the test must be repeatable
   for (std::uint64_t round = 0; round < dht::testing::seeds(160); ++round) {
     std::string pipeline;

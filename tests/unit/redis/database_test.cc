@@ -25,10 +25,11 @@ TEST_CASE_FIXTURE(Served, "the keys of a database have its documented prefix") {
 }
 
 TEST_CASE_FIXTURE(Served, "a long command stays in its database, even if a SELECT follows at once") {
+  service.exec_by_slot = true;
   wire.ask("SELECT 1");
-  wire.send("*10001\r\n$4\r\nMSET\r\n" + repeated("$1\r\nk\r\n$1\r\nv\r\n", 5000));
+  wire.send("*10001\r\n$4\r\nMSET\r\n" + repeated("$1\r\nj\r\n$1\r\nv\r\n$1\r\nk\r\n$1\r\nv\r\n", 2500));
   CHECK(wire.ask("SELECT 0\nDBSIZE") == "+OK\r\n+OK\r\n:0\r\n");
-  CHECK(wire.ask("SELECT 1\nDBSIZE") == "+OK\r\n:1\r\n");
+  CHECK(wire.ask("SELECT 1\nDBSIZE") == "+OK\r\n:2\r\n");
 }
 
 TEST_CASE("a key must leave room for the prefix of its database") {

@@ -1,12 +1,11 @@
-// Warnings of full collections, and advice for a rename. tests/redis/hidden_errors.py has the cases with real nodes.
+// Warnings of full collections. tests/redis/hidden_errors.py has the cases with real nodes.
 #include <chrono>
-#include <string>
+#include <string_view>
 
 #include <doctest/doctest.h>
 
 #include "base/accounting/large_values.h"
 #include "metrics/collection_fill.h"
-#include "support/served_cluster.h"
 
 namespace dhtd::testing::hidden_errors_test {
 namespace {
@@ -35,18 +34,6 @@ TEST_CASE("the largest collection is forgotten after two periods") {
   CHECK(values.largest_collection_bytes() == 9000);
   values.begin_period();
   CHECK(values.largest_collection_bytes() == 3000);
-}
-
-TEST_CASE_FIXTURE(UnraisedCluster, "a rename that starves on a busy key advises a target in its slot") {
-  cluster.network().set_latency(20ms, 20ms);
-  const std::string source = key_at(2);
-  ask(plain, "SET " + source + " 0");
-  std::string reply = plain.ask("RENAME " + source + ' ' + key_at(1));
-  for (; reply.empty(); reply = plain.receive())
-    cluster.table(2).put(source, "busy");
-  CHECK(reply.starts_with("-TRYAGAIN "));
-  CHECK(reply.find("a target in the hash slot of the source") != std::string::npos);
-  CHECK(ask(plain, "RENAME " + source + " {" + source + "}:new") == "+OK\r\n");
 }
 
 }  // namespace

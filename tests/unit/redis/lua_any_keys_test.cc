@@ -140,8 +140,8 @@ TEST_CASE_FIXTURE(ScriptCluster, "an EXEC whose script finds a key keeps its pla
   cluster.network().set_latency(5ms, 5ms);
   const std::string far = key_at(2);
   const std::string exec = fmt::format("MULTI\nEVAL_RO \"{}\" 1 {} {}\nEXEC\n", kGetNamed, key_at(1), far);
-  // SETBIT reads first, so it writes a round trip after its start.
-  CHECK(run("SETBIT " + far + " 1 1\n" + exec + "DEL " + far).ends_with("*1\r\n$1\r\n@\r\n:1\r\n"));
+  // INCRBYFLOAT reads first, so it writes a round trip after its start.
+  CHECK(run("INCRBYFLOAT " + far + " 7\n" + exec + "DEL " + far).ends_with("*1\r\n$1\r\n7\r\n:1\r\n"));
 }
 
 TEST_CASE_FIXTURE(ScriptCluster, "with by-slot, an EXEC with a script is refused rather than split") {
@@ -149,8 +149,8 @@ TEST_CASE_FIXTURE(ScriptCluster, "with by-slot, an EXEC with a script is refused
   const std::string begin = "MULTI\nSET b 1\n" + eval(kAddToNamed, "1 a a");
   CHECK(run(begin + "DBSIZE\nEXEC").find("-EXECABORT ") != std::string::npos);
   std::string writes;
-  for (int key = 0; key < 18'000; ++key)  // more than 1024 in each of the 16 partitions
-    writes += fmt::format("{} {} v{}", key % 1000 == 0 ? "MSET" : "", key, key % 1000 == 999 ? "\n" : "");
+  for (int key = 0; key < 9000; ++key)  // more than a partition takes
+    writes += fmt::format("{} {{t}}{} v{}", key % 1000 == 0 ? "MSET" : "", key, key % 1000 == 999 ? "\n" : "");
   CHECK(run(begin + writes + "EXEC").find("it is over a limit") != std::string::npos);
   CHECK(run("DBSIZE") == ":0\r\n");
 }
@@ -203,19 +203,13 @@ TEST_CASE("a script finds keys in any partition of a custom partitioner") {
   CHECK(lab.run(eval(kAddToNamed, "1 a/{x} b/{x}") + eval(kAcquire, "2 a/{x} c/{x} me 1000")) == ":1\r\n:2\r\n");
 }
 
-TEST_CASE("a script over several slots is refused before the raise, on the cluster port, and with one-slot") {
-  Protocol protocol = Protocol::newest;
-  bool uses_cluster_port = false;
-  SUBCASE("before the raise") { protocol = Protocol::kept; }
-  SUBCASE("on the cluster port") { uses_cluster_port = true; }
-  SUBCASE("one-slot") {}
-  ScriptCluster lab({}, nullptr, protocol);
-  lab.service.exec_needs_one_slot = protocol == Protocol::newest && !uses_cluster_port;
-  RedisWire& wire = uses_cluster_port ? lab.routed : lab.plain;
-  const std::string near = lab.key_at(1);
-  CHECK(lab.ask(wire, eval(kAcquire, "2 a b me 1000")).starts_with("-CROSSSLOT "));
-  CHECK(lab.ask(wire, eval(kAddToNamed, "1 " + near + " b")).starts_with("-CROSSSLOT "));
-  CHECK(lab.run("EXISTS a b") == ":0\r\n");
+TEST_CASE_FIXTURE(ScriptCluster, "a script over several slots is refused on the cluster port, and with one-slot") {
+  SUBCASE("on the cluster port") {}
+  SUBCASE("one-slot") { service.exec_needs_one_slot = true; }
+  RedisWire& wire = service.exec_needs_one_slot ? plain : routed;
+  CHECK(ask(wire, eval(kAcquire, "2 a b me 1000")).starts_with("-CROSSSLOT "));
+  CHECK(ask(wire, eval(kAddToNamed, "1 " + key_at(1) + " b")).starts_with("-CROSSSLOT "));
+  CHECK(run("EXISTS a b") == ":0\r\n");
 }
 
 }  // namespace

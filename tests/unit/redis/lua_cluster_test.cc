@@ -219,15 +219,15 @@ TEST_CASE("a loaded script is known to all members, and runs here if the primary
   CHECK(lab.ask(2, {"EVALSHA", sha1, "1", lab.key}).starts_with("-NOSCRIPT"));
 }
 
-TEST_CASE("before the raise, a script across the partitions of a slot changes nothing, and the others run") {
+TEST_CASE("with one-slot, a script across the partitions of a slot changes nothing, and the others run") {
   const TenantPartitioner tenants;
   LuaCluster served(1, [&](const dht::testing::NewProcess& process) {
     process.parts.partitioner = &tenants;
-    process.options.keep_protocol = true;
     return nullptr;
   });
   LuaNode& node = served.nodes[0];
   node.admin.set_partitioner(&tenants);
+  node.service.exec_needs_one_slot = true;
   const std::string_view script = "redis.call('incr', KEYS[1]) return redis.call('incr', ARGV[1])";
   CHECK(served.ask(0, {"EVAL", script, "2", "a/{x}", "b/{x}", "a/{x}"}).starts_with("-CROSSSLOT "));
   node.clients.emplace_back(node.service).send(resp_command({"EVAL", script, "1", "a/{x}", "b/{x}"}));

@@ -1,4 +1,4 @@
-// Scripts over several hash slots, which may only lengthen expiries.
+// Scripts over several hash slots that only lengthen expiries. After a conflict they go on slot by slot.
 #include <chrono>
 #include <deque>
 #include <functional>
@@ -50,6 +50,14 @@ struct RacedTable final : WithFake, dht::TableDecorator {
                                dht::TransactionHandler handler) override {
     const std::string key(steps.front().key);
     const bool is_commit = steps.front().condition.kind != dht::Precondition().kind;
+    if (first_conflict && !is_commit) return fake.transact(steps, options, std::move(handler));
+    if (first_conflict) {
+      std::exchange(first_conflict, nullptr)();
+      commits = 0;
+      handler(dht::Errc::precondition_failed, {.failed_step = 0});
+      return {};
+    }
+    if (is_commit) ++commits;
     if (is_commit && key == hanging_key) {
       hanging_commit = std::move(handler);
       return {};
@@ -58,6 +66,9 @@ struct RacedTable final : WithFake, dht::TableDecorator {
     return fake.transact(steps, options, std::move(handler));
   }
 
+  /// If set, the next commit calls it and meets a conflict. No other event happens before that.
+  std::function<void()> first_conflict;
+  int commits = 0;  ///< since that conflict
   /// By the first key of a transaction. Each event happens once.
   std::multimap<std::string, std::function<void()>> before_read, before_commit;
   std::string hanging_key;
@@ -80,6 +91,14 @@ struct ThreeLocks : ServiceOver<RacedTable> {
     }
     return replies;
   }
+  /// The script's first run, as one transaction, meets a conflict.
+  std::string renew(
+      std::string_view lines, std::function<void()> at_conflict = [] {}) {
+    table.first_conflict = std::move(at_conflict);
+    std::string replies = ask(lines);
+    REQUIRE_FALSE(table.first_conflict);
+    return replies;
+  }
   void race(const std::string& key, const std::string& lines) {
     table.before_commit.emplace(key, [this, lines] { rival.ask(lines); });
   }
@@ -94,32 +113,34 @@ struct ThreeLocks : ServiceOver<RacedTable> {
 
 TEST_CASE_FIXTURE(ThreeLocks, "a renewal leaves a lock alone that another owner takes meanwhile") {
   race("b", lock_lines("b", "other"));
-  CHECK(ask(eval_line(kRenewLocks)) == "*3\r\n:1\r\n:0\r\n:1\r\n");
+  CHECK(renew(eval_line(kRenewLocks)) == "*3\r\n:1\r\n:0\r\n:1\r\n");
   CHECK(ttls() == "30000 10000 30000");
 }
 
 TEST_CASE_FIXTURE(ThreeLocks, "a renewal checks its reads in a slot where it writes nothing") {
   ask("DEL b");
   race("b", lock_lines("b"));
-  CHECK(ask(eval_line(kRenewLocks)) == "*3\r\n:1\r\n:1\r\n:1\r\n");
+  CHECK(renew(eval_line(kRenewLocks)) == "*3\r\n:1\r\n:1\r\n:1\r\n");
   CHECK(ttls() == "30000 30000 30000");
 }
 
 TEST_CASE_FIXTURE(ThreeLocks, "a renewal repeats a committed slot only if the next run asks more of it") {
   race("b", "HSET b me 2");
-  ask(eval_line("for _, k in ipairs(KEYS) do redis.call('pexpire', k, redis.call('pttl', k) + 1000) end"));
+  renew(eval_line("for _, k in ipairs(KEYS) do redis.call('pexpire', k, redis.call('pttl', k) + 1000) end"));
   CHECK(ttls() == "11000 11000 11000");
   race("b", "HSET b me 3");
-  CHECK(ask(eval_line("return redis.call('expire', 'a', 20 * redis.call('hget', 'b', 'me'))")) == ":1\r\n");
+  CHECK(renew(eval_line("return redis.call('expire', 'a', 20 * redis.call('hget', 'b', 'me'))")) == ":1\r\n");
   CHECK(ttls() == "60000 11000 11000");
   race("b", "HSET b me 4\nSET {a}4 found");
-  CHECK(ask(eval_line("redis.call('expire', 'a', 70) return redis.call('get', '{a}' .. redis.call('hget', 'b', "
-                      "'me'))")) == "$5\r\nfound\r\n");
+  CHECK(renew(eval_line("redis.call('expire', 'a', 70) return redis.call('get', '{a}' .. redis.call('hget', 'b', "
+                        "'me'))")) == "$5\r\nfound\r\n");
 }
 
-TEST_CASE_FIXTURE(ThreeLocks, "a script that only reads several slots reads all of them again after a conflict") {
+TEST_CASE_FIXTURE(ThreeLocks, "a renewal that finds nothing to renew reads all slots again after a conflict") {
+  const std::string script =
+      "redis.call('expire', 'c', 30) return redis.call('hget', 'a', 'me') + redis.call('hget', 'b', 'me')";
   race("a", "HSET b me 2\nHSET a me 2");  // the slot of b comes first, so its check has passed
-  CHECK(ask(eval_line("return redis.call('hget', 'a', 'me') + redis.call('hget', 'b', 'me')")) == ":4\r\n");
+  CHECK(renew(eval_line(script), [this] { rival.ask("DEL c"); }) == ":4\r\n");
 }
 
 TEST_CASE_FIXTURE(ThreeLocks, "a slot that fails does not stop the renewal of the others") {
@@ -132,7 +153,7 @@ TEST_CASE_FIXTURE(ThreeLocks, "a slot that fails does not stop the renewal of th
       race("b", "HINCRBY b me 1");
   }
   SUBCASE("it hangs") { table.hanging_key = "b"; }
-  const std::string reply = ask(eval_line(kRenewLocks));
+  const std::string reply = renew(eval_line(kRenewLocks));
   CHECK(ttls() == "30000 10000 30000");
   if (table.hanging_commit) std::exchange(table.hanging_commit, nullptr)(dht::Errc::not_applied, {});
   CHECK((reply + wire.receive()).starts_with("-OUTCOMEUNKNOWN "));
@@ -140,38 +161,42 @@ TEST_CASE_FIXTURE(ThreeLocks, "a slot that fails does not stop the renewal of th
 
 TEST_CASE_FIXTURE(ThreeLocks, "a renewal that is refused after a commit has an unknown outcome") {
   race("b", "PEXPIRE b 90000");
-  CHECK(ask(eval_line(kRenewLocks)).starts_with("-OUTCOMEUNKNOWN "));
+  CHECK(renew(eval_line(kRenewLocks)).starts_with("-OUTCOMEUNKNOWN "));
   CHECK(ttls() == "30000 90000 30000");
 }
 
 TEST_CASE_FIXTURE(ThreeLocks, "a slot that cannot be read blocks the whole renewal") {
   table.before_read.emplace("c", [this] { table.fake.fail_next(dht::Errc::not_applied); });
-  CHECK(ask(eval_line(kRenewLocks)).starts_with("-TRYAGAIN "));
+  CHECK(renew(eval_line(kRenewLocks)).starts_with("-TRYAGAIN "));
   CHECK(ttls() == "10000 10000 10000");
 }
 
 TEST_CASE_FIXTURE(ThreeLocks, "a renewal keeps a TTL that exceeds the new one by the uncertainty of a clock") {
   ask("PEXPIRE a 30000\nPEXPIRE b 30900");
-  CHECK(ask(eval_line(kRenewLocks)) == "*3\r\n:1\r\n:1\r\n:1\r\n");
+  CHECK(renew(eval_line(kRenewLocks)) == "*3\r\n:1\r\n:1\r\n:1\r\n");
   CHECK(ttls() == "30000 30900 30000");
 }
 
-TEST_CASE_FIXTURE(ThreeLocks, "any other script over several slots changes nothing") {
-  ask("SET {b}lasting 1");
+TEST_CASE("a renewal that does more after its conflict is one transaction again") {
   for (const char* const call :
        {"'hset', 'b', 'me', 2", "'del', 'b'", "'set', '{b}new', 1, 'ex', 60", "'set', 'b', 1, 'ex', 60",
         "'persist', 'b'", "'pexpire', 'b', 8000", "'pexpire', 'b', 0", "'expire', '{b}lasting', 60",
-        "'rename', 'b', 'c'", "'get', 'far'", "'publish', 'news', 1", "'spublish', 'b', 1"}) {
-    const std::string script = fmt::format("redis.call('expire', 'a', 30) redis.pcall({})", call);
+        "'rename', 'b', 'c'", "'publish', 'news', 1", "'spublish', 'b', 1"}) {
+    const std::string script = fmt::format(
+        "redis.call('expire', 'a', 30) if redis.call('exists', 'c') == 0 then redis.call({}) end return 7", call);
     CAPTURE(script);
-    CHECK(ask(eval_line(script)).starts_with("-CROSSSLOT "));
-    CHECK(ttls() == "10000 10000 10000");
-    CHECK(ask("HGET b me\nTTL {b}lasting\nEXISTS {b}new") == "$1\r\n1\r\n:-1\r\n:0\r\n");
+    ThreeLocks lab;
+    lab.ask("SET {b}lasting 1");
+    CHECK(lab.renew(eval_line(script), [&lab] { lab.rival.ask("DEL c"); }) == ":7\r\n");
+    CHECK(lab.table.commits == 1);
+    CHECK(lab.ttl_ms("a") == 30'000);
   }
 }
 
-TEST_CASE_FIXTURE(ThreeLocks, "a renewal is refused in MULTI, by EVAL_RO, and with --redis-exec=one-slot") {
-  CHECK(ask("MULTI\n" + eval_line(kRenewLocks) + "\nEXEC").find("-CROSSSLOT ") != std::string::npos);
+TEST_CASE_FIXTURE(ThreeLocks, "a renewal is refused by EVAL_RO, on the cluster port, and with --redis-exec=one-slot") {
+  CHECK(RedisWire(service, redis::View::cluster)
+            .ask("AUTH write\n" + eval_line(kRenewLocks))
+            .starts_with("+OK\r\n-CROSSSLOT "));
   CHECK(ask(eval_line(kRenewLocks).insert(4, "_RO")).starts_with("-ERR Write commands are not allowed"));
   service.exec_needs_one_slot = true;
   CHECK(ask(eval_line(kRenewLocks)).starts_with("-CROSSSLOT "));
@@ -180,24 +205,24 @@ TEST_CASE_FIXTURE(ThreeLocks, "a renewal is refused in MULTI, by EVAL_RO, and wi
 
 TEST_CASE_FIXTURE(ThreeLocks, "a renewal stays within its database and its token's prefix, and is audited") {
   ask("SELECT 2\n" + lock_lines("b"));
-  CHECK(ask(eval_line(kRenewLocks) + "\nTTL b") == "*3\r\n:0\r\n:1\r\n:0\r\n:30\r\n");
+  CHECK(renew(eval_line(kRenewLocks) + "\nTTL b") == "*3\r\n:0\r\n:1\r\n:0\r\n:30\r\n");
   ask("SELECT 0\nAUTH shop\n" + lock_lines("shop/{a}"));
   CHECK(ask(eval_line(kRenewLocks, "2 shop/{a} b 30000")).starts_with("-NOPERM "));
   CHECK(ask(eval_line("redis.call('expire', 'b', 30)", "2 shop/{a} shop/{b}")).starts_with("-NOPERM "));
   CHECK(ttls() == "10000 10000 10000");
   service.log.clear();
-  ask(eval_line(kRenewLocks, "2 shop/{a} shop/{b} 30000"));
+  renew(eval_line(kRenewLocks, "2 shop/{a} shop/{b} 30000"));
   CHECK(service.log.starts_with("audit: write of \"shop/{a}\" requested by token \"shop\" is done\n"));
   CHECK(lua.tenants.back() == &service.control.account_named("shop"));
 }
 
 TEST_CASE_FIXTURE(ThreeLocks, "the slots of a renewal share one limit of bytes") {
-  std::string keys = "11 a";
-  for (int i = 0; i < 10; ++i) {
-    table.fake.put(std::to_string(i), std::string(1'000'000, 'x'));
-    keys += fmt::format(" {}", i);
-  }
-  CHECK(ask(eval_line("redis.call('expire', 'a', 30)", keys)).find("at most 8 MiB") != std::string::npos);
+  const auto store_large_values = [this] {
+    for (int i = 0; i < 10; ++i)
+      rival.ask(fmt::format("SETRANGE {} 999999 x", i));
+  };
+  const std::string line = eval_line("redis.call('expire', 'a', 30)", "11 a 0 1 2 3 4 5 6 7 8 9");
+  CHECK(renew(line, store_large_values).contains("at most 8 MiB"));
   CHECK(ttl_ms("a") == 10'000);
   CHECK(service.memory.used_bytes() == 0);
 }
@@ -208,18 +233,20 @@ TEST_CASE_FIXTURE(ThreeLocks, "a renewal finds the undeclared keys of 100 read l
     ask(fmt::format("HSET {0} me 2\nEXPIRE {0} 10\nSET {{{0}}}:me:1 1 EX 10\nSET {{{0}}}:me:2 1 EX 10", i));
     keys += fmt::format(" {0} {{{0}}}", i);
   }
-  CHECK(ask(eval_line(kRenewReadLocks, keys + " 30000")) == "*100\r\n" + repeated(":1\r\n", 100));
+  const std::string line = eval_line(kRenewReadLocks, keys + " 30000");
+  std::string reply;
+  SUBCASE("as one transaction") { reply = ask(line); }
+  SUBCASE("by slot") {
+    reply = renew(line, [this] { service.scripts_begun = 0; });
+  }
+  CHECK(reply == "*100\r\n" + repeated(":1\r\n", 100));
   CHECK(service.scripts_begun <= 6);
   table.fake.advance_time(20s);
   for (int i = 0; i < 100; ++i)
     CHECK(ask(fmt::format("EXISTS {0} {{{0}}}:me:1 {{{0}}}:me:2", i)) == ":3\r\n");
 }
 
-struct ThreeLocksAfterRaise : ThreeLocks {
-  ThreeLocksAfterRaise() { raise_protocol(admin); }
-};
-
-TEST_CASE_FIXTURE(ThreeLocksAfterRaise, "a renewal is one transaction, and goes on by slot after a conflict") {
+TEST_CASE_FIXTURE(ThreeLocks, "a renewal is one transaction, and goes on by slot after a conflict") {
   SUBCASE("without a conflict it may also shorten an expiry") {
     ask("PEXPIRE b 90000");
     CHECK(ask(eval_line(kRenewLocks)) == "*3\r\n:1\r\n:1\r\n:1\r\n");
@@ -245,31 +272,26 @@ TEST_CASE_FIXTURE(ThreeLocksAfterRaise, "a renewal is one transaction, and goes 
   }
 }
 
-struct RenewingCluster : ServedCluster {
-  using ServedCluster::ServedCluster;
+TEST_CASE("a renewal commits each partition of a custom partitioner by itself") {
+  const TenantPartitioner tenants;
+  ThreeLocks lab;
+  lab.admin.set_partitioner(&tenants);
+  lab.ask(lock_lines("a/{x}") + lock_lines("b/{x}"));
+  CHECK(lab.renew(eval_line(kRenewLocks, "3 a/{x} b/{x} c 30000")) == "*3\r\n:1\r\n:1\r\n:1\r\n");
+  CHECK(lab.table.commits == 3);
+  CHECK(lab.ask("TTL a/{x}\nTTL b/{x}\nTTL c") == repeated(":30\r\n", 3));
+}
 
+struct RenewingCluster : ServedCluster {
   NoMembers members;
   LuaService lua{service, cluster.scheduler(1), members};
 };
 
-TEST_CASE("a renewal spans the partitions of a custom partitioner, but not on the cluster port") {
-  const TenantPartitioner tenants;
-  RenewingCluster lab({}, &tenants, Protocol::kept);
-  lab.ask(lab.plain, lock_lines("a/{x}") + lock_lines("b/{x}") + lock_lines("c"));
-  const std::string renewal = eval_line(kRenewLocks, "3 a/{x} b/{x} c 30000");
-  CHECK(lab.ask(lab.routed, renewal).starts_with("-CROSSSLOT "));
-  CHECK(lab.ask(lab.plain, eval_line("redis.call('get', 'b/{x}')", "2 a/{x} c")).starts_with("-CROSSSLOT "));
-  CHECK(lab.ask(lab.plain, renewal) == "*3\r\n:1\r\n:1\r\n:1\r\n");
-  CHECK(lab.ask(lab.plain, "TTL a/{x}\nTTL b/{x}\nTTL c") == repeated(":30\r\n", 3));
-}
-
 TEST_CASE("100 held locks survive a failover, while other locks of their renewal are taken and released") {
   bool are_read_locks = false;
-  Protocol protocol = Protocol::newest;
   SUBCASE("locks") {}
   SUBCASE("read locks") { are_read_locks = true; }
-  SUBCASE("locks before the raise") { protocol = Protocol::kept; }
-  RenewingCluster lab({}, nullptr, protocol);
+  RenewingCluster lab;
   lab.cluster.network().set_latency(10ms, 30ms);
   std::string keys = are_read_locks ? "208" : "104";
   std::string setup;

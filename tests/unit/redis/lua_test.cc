@@ -2,6 +2,7 @@
 #include <chrono>
 #include <deque>
 #include <list>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -33,14 +34,21 @@ struct WithLua : ServiceOver<dht::testing::FakeTable> {
     return replies;
   }
   std::string ask(std::initializer_list<std::string_view> words) {
-    wire.send(resp_command(words));
-    return replies_of(wire);
+    port->send(resp_command(words));
+    return replies_of(*port);
+  }
+  /// There an EXEC runs by slot even if it has a script.
+  void use_cluster_port() {
+    port = &routed.emplace(service, redis::View::cluster);
+    port->ask("AUTH write");
   }
   std::string eval(std::string_view script, std::string_view key = "k") { return ask({"EVAL", script, "1", key}); }
 
   dht::testing::ManualScheduler scheduler;
   NoMembers members;
   LuaService lua{service, scheduler, members};
+  std::optional<RedisWire> routed;
+  RedisWire* port = &wire;  ///< the connection of `ask` and `eval`
 };
 
 bool has(std::string_view text, std::string_view part) { return text.find(part) != std::string_view::npos; }
@@ -78,8 +86,7 @@ TEST_CASE_FIXTURE(WithLua, "a script over a limit ends with an error that names 
       {"reply of a script", "local s = ('x'):rep(1e6) return {s, s, s, s, s, s, s, s, s, s}"},
       {"at most 8 MiB", "for i = 1, 10 do redis.call('setrange', '{k}' .. i, 1e6, 'x') end"},
       {"1024 keys", "for i = 1, 1e9 do redis.call('get', '{k}' .. i) end"},
-      {"1024 messages", "for i = 1, 1e9 do redis.call('publish', 'news', i) end"},
-      {"CROSSSLOT", "pcall(redis.call, 'rename', KEYS[1], 'other')"}};
+      {"1024 messages", "for i = 1, 1e9 do redis.call('publish', 'news', i) end"}};
   for (const auto& [limit, script] : kOthers) {
     const std::string reply = eval("redis.call('set', KEYS[1], 1) " + std::string(script));
     const bool is_named = reply.starts_with('-') && has(reply, limit);
@@ -89,6 +96,8 @@ TEST_CASE_FIXTURE(WithLua, "a script over a limit ends with an error that names 
   CHECK(has(eval(std::string(300'000, ' ')), "at most 256 KiB"));
   CHECK(has(eval("\033LuaQ"), "Error compiling script"));
   CHECK(has(eval("return unpack({}, 0, 2^31 - 1)"), "too many results"));
+  service.exec_needs_one_slot = true;
+  CHECK(eval("redis.call('set', KEYS[1], 1) pcall(redis.call, 'rename', KEYS[1], 'other')").starts_with("-CROSSSLOT"));
   CHECK(table.size() == 0);
   CHECK(eval("return redis.call('incr', KEYS[1])") == ":1\r\n");
 }
@@ -111,13 +120,14 @@ TEST_CASE_FIXTURE(WithLua, "a script that starts over too often fails its transa
   CHECK_FALSE(table.get("{c}w"));
 }
 
-TEST_CASE_FIXTURE(WithLua, "a script that the server stops fails the whole transaction of its slot") {
+TEST_CASE_FIXTURE(WithLua, "a script that the server stops fails its whole transaction") {
   lua.time_of_reading = 20ms;
   const std::pair<const char*, const char*> kStopped[] = {{"at most 1 s", "while true do end"},
                                                           {"64 MiB", "string.rep('x', 2^30)"},
                                                           {"nested too deeply", "local t = {} t[1] = t return t"},
                                                           {"CROSSSLOT", "redis.call('get', 'other')"}};
   for (const auto& [cause, script] : kStopped) {
+    service.exec_needs_one_slot = has(cause, "CROSSSLOT");
     wire.ask("MULTI\nDECRBY {t}from 10");
     eval("redis.call('incrby', KEYS[1], 10) " + std::string(script), "{t}to");
     wire.ask("SET {t}done 1");
@@ -144,8 +154,9 @@ TEST_CASE_FIXTURE(WithLua, "a script that misses its deadline fails its transact
 }
 
 TEST_CASE_FIXTURE(WithLua, "after a write in another slot, a stopped script gives no error that invites a retry") {
+  use_cluster_port();
   lua.time_of_reading = 20ms;
-  wire.ask("MULTI\nSET other 1\nDECRBY {t}from 10");
+  port->ask("MULTI\nSET other 1\nDECRBY {t}from 10");
   eval("while true do end", "{t}to");
   const std::string replies = ask({"EXEC"});
   CHECK((replies.starts_with("*3\r\n-OUTCOMEUNKNOWN") && has(replies, "at most 1 s")));
@@ -154,32 +165,33 @@ TEST_CASE_FIXTURE(WithLua, "after a write in another slot, a stopped script give
 }
 
 TEST_CASE_FIXTURE(WithLua, "a script that the server refuses to begin fails the whole EXEC") {
-  wire.ask("MULTI\nDECRBY {t}from 10\nSET other 1");
+  std::string script = resp_command({"EVAL", "return 1", "2", "{t}to", "other"});
   std::string_view cause;
   SUBCASE("its text is too long") {
-    eval(std::string(300'000, ' '), "{t}to");
+    script = resp_command({"EVAL", std::string(300'000, ' '), "1", "{t}to"});
     cause = "at most 256 KiB";
   }
   SUBCASE("its keys are in two slots") {
-    ask({"EVAL", "return 1", "2", "{t}to", "other"});
+    use_cluster_port();
     cause = "CROSSSLOT";
   }
   SUBCASE("Lua is off") {
     service.lua = nullptr;
-    eval("return 1", "{t}to");
     cause = "Lua is off";
   }
+  port->ask("MULTI\nDECRBY {t}from 10\nSET other 1\n" + script);
   const std::string replies = ask({"EXEC"});
   CHECK((replies.starts_with("*3\r\n-") && has(replies, cause)));
   CHECK(table.size() == 0);
 }
 
-TEST_CASE_FIXTURE(WithLua, "a stopped script without KEYS ends its EXEC, and the error tells of earlier writes") {
+TEST_CASE_FIXTURE(WithLua, "a stopped script without KEYS ends an EXEC by slot, and tells of earlier writes") {
+  use_cluster_port();
   lua.time_of_reading = 20ms;
   for (const bool writes_before : {false, true}) {
-    wire.ask(writes_before ? "MULTI\nSET {t}before 1" : "MULTI\nGET {t}before");
+    port->ask(writes_before ? "MULTI\nSET {t}before 1" : "MULTI\nGET {t}before");
     ask({"EVAL", "redis.call('set', '{t}to', 1) while true do end", "0"});
-    wire.ask("SET {t}after 1");
+    port->ask("SET {t}after 1");
     CHECK(ask({"EXEC"}).starts_with(writes_before ? "*3\r\n-OUTCOMEUNKNOWN" : "*3\r\n-ERR the script was stopped"));
     CHECK(table.size() == (writes_before ? 1 : 0));
   }
@@ -270,6 +282,7 @@ TEST_CASE_FIXTURE(WithLua, "a script is not repeated after an unknown outcome, a
 }
 
 TEST_CASE_FIXTURE(WithLua, "the scripts that wait for one slot are committed together, each after the other") {
+  service.exec_needs_one_slot = true;
   std::deque<RedisWire> clients;
   for (const char* script :
        {"return redis.call('incr', KEYS[1])", "redis.call('del', KEYS[1]) redis.call('get', 'far')",
@@ -290,6 +303,7 @@ TEST_CASE_FIXTURE(WithLua, "a script keeps an expiry that it does not set, and t
   CHECK(eval("redis.call('incr', KEYS[1]) return redis.call('pttl', KEYS[1])") == ":600\r\n");
   CHECK(table.get("k")->ttl == 600ms);
   wire.ask("SELECT 1");
+  service.exec_needs_one_slot = true;
   CHECK(has(ask({"EVAL", "redis.call('incr', KEYS[1])", "2", "a", "x:{a}"}), "Outside of database 0"));
   CHECK(eval("return redis.call('incr', KEYS[1])") == ":1\r\n");
 }
@@ -325,6 +339,29 @@ TEST_CASE("a question about a script keeps its fields, and any cut of it is refu
     if (const auto cut = redis::decode_script_question(std::string_view(bytes).substr(0, size)))
       CHECK(cut->request.key_count <= cut->request.words.get().size());
   }
+}
+
+TEST_CASE("the outcome of a forwarded script keeps its reason to run again") {
+  using enum redis::Rerun;
+  const std::string cross_slot = "-CROSSSLOT Keys in request don't hash to the same slot\r\n";
+  const redis::ScriptOutcome outcomes[] = {
+      {.error = dht::Errc::conflict, .rerun = as_renewal},
+      {.reply = cross_slot, .was_stopped = true, .rerun = in_any_slots},
+      {.error = dht::Errc::conflict},
+      {.reply = cross_slot, .has_written = true},  // the script's own error must not repeat it
+      {.reply = "-ERR the script was stopped\r\n", .was_stopped = true},
+      {.reply = ":1\r\n"}};
+  for (const redis::ScriptOutcome& sent : outcomes) {
+    CAPTURE(sent.reply);
+    const redis::ScriptOutcome got = redis::decode_script_outcome(redis::encode_script_outcome(sent))
+                                         .value_or(redis::ScriptOutcome{.error = dht::Errc::corrupt});
+    CHECK(got.rerun == sent.rerun);
+    CHECK(got.error == sent.error);
+    CHECK(got.reply == sent.reply);
+  }
+  // Release 0.8.0 asks for a renewal with this error.
+  CHECK(redis::encode_script_outcome(outcomes[0]) ==
+        redis::encode_script_outcome({.error = dht::Errc::precondition_failed}));
 }
 
 }  // namespace

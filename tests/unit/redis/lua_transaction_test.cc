@@ -108,6 +108,7 @@ TEST_CASE_FIXTURE(Counted, "a key that a script finds inside MULTI repeats only 
 }
 
 TEST_CASE_FIXTURE(Counted, "entries of different moments give neither a reply nor a stop") {
+  service.exec_needs_one_slot = true;  // so a key of another slot stops the script
   for (const std::string if_torn : {"return 0", "redis.call('get', 'other slot')"}) {
     wire.ask("MSET {t}a 1 {t}b 1");
     const std::string script = "local a, b = redis.call('get', KEYS[1]), redis.call('get', '{t}b') if a ~= b then " +
@@ -284,7 +285,11 @@ TEST_CASE("found keys share the limit of a forwarded reply") {
 }
 
 TEST_CASE_FIXTURE(Counted, "a script without KEYS that waits beyond its deadline ends its EXEC") {
-  RedisWire& client = send(in_multi(resp_command({"EVAL", "redis.call('incr', '{t}to')", "0"}) + "DECR {t}from\n"));
+  redis::View view = redis::View::one_redis;
+  SUBCASE("as one transaction") {}
+  SUBCASE("by slot") { view = redis::View::cluster; }
+  RedisWire& client = clients.emplace_back(service, view);
+  client.send(in_multi(resp_command({"EVAL", "redis.call('incr', '{t}to')", "0"}) + "DECR {t}from\n"));
   service.time = dht::Instant{1min};
   CHECK(finish(client).find("*2\r\n-TRYAGAIN") != std::string::npos);
   CHECK(table.fake.size() == 0);

@@ -16,7 +16,7 @@ namespace {
 const TenantPartitioner kTenants;
 
 struct TenantCluster : ServedCluster {
-  explicit TenantCluster(Protocol its_protocol = Protocol::newest) : ServedCluster({}, &kTenants, its_protocol) {}
+  TenantCluster() : ServedCluster({}, &kTenants) {}
 
   std::string run(const std::string& lines) { return ask(plain, lines); }
   std::string run_words(const std::vector<std::string>& words) {
@@ -29,12 +29,12 @@ struct TenantCluster : ServedCluster {
   }
 };
 
-struct UnraisedTenantCluster : TenantCluster {
-  UnraisedTenantCluster() : TenantCluster(Protocol::kept) {}
+struct TenantClusterBySlot : TenantCluster {
+  TenantClusterBySlot() { service.exec_by_slot = true; }
 };
 
 TEST_CASE_TEMPLATE("pipelines across the partitions of a slot have the default partitioner's replies", Lab,
-                   TenantCluster, UnraisedTenantCluster) {
+                   TenantCluster, TenantClusterBySlot) {
   Lab lab;
   const std::vector<std::string> commands{"SET @ 1",   "INCR @",       "GET @",        "MSET @ 5 @ 6 @ 7", "MGET @ @ @",
                                           "DEL @ @",   "UNLINK @ @",   "EXISTS @ @",   "TOUCH @ @",        "SADD @s 1",
@@ -61,40 +61,30 @@ TEST_CASE_FIXTURE(TenantCluster, "atomic commands span the partitions of a slot"
   CHECK(run("WATCH a/{x} b/{x}\nMULTI\nINCR b/{x}\nDEL a/{x} c/{x} e/{x}\nEXEC").ends_with("*2\r\n:2\r\n:2\r\n"));
 }
 
-TEST_CASE_FIXTURE(UnraisedTenantCluster,
-                  "before the raise, an atomic command whose slot spans partitions changes nothing") {
+TEST_CASE_FIXTURE(TenantCluster, "with one-slot, an atomic command whose slot spans partitions changes nothing") {
+  service.exec_needs_one_slot = true;
   run("SADD a/{x} 1");
   for (const char* const commands :
        {"MSETNX b/{x} 1 c/{x} 1", "SMOVE a/{x} b/{x} 1", "SUNIONSTORE b/{x} a/{x}", "RENAME a/{x} b/{x}",
-        "COPY a/{x} b/{x}", "MULTI\nSET other 1\nDEL a/{x}\nSET b/{x} 1\nEXEC",
-        "MULTI\nSET other 1\nDBSIZE\nMSET b/{x} 1 c/{x} 1\nEXEC", "MULTI\nSET other 1\nSUNIONSTORE b/{x} a/{x}\nEXEC",
-        "WATCH a/{x} b/{x}\nMULTI\nDEL a/{x}\nEXEC", "WATCH b/{x}\nMULTI\nDEL a/{x}\nEXEC"}) {
+        "RENAMENX a/{x} b/{x}", "COPY a/{x} b/{x}", "MULTI\nSET c/{x} 1\nSUNIONSTORE b/{x} a/{x}\nEXEC",
+        "WATCH a/{x} b/{x}\nMULTI\nDEL a/{x}\nEXEC"}) {
     const std::string replies = run(commands);
     CAPTURE(replies);
     CHECK(replies.find("-CROSSSLOT ") != std::string::npos);
     CHECK(replies.ends_with("the partitioner \"tenant-v1\" keeps in one partition.\r\n"));
     CHECK(run("KEYS *") == resp_command({"a/{x}"}));
   }
-  CHECK(run("MULTI\nMSETNX b/{x}1 1 b/{x}2 1\nINCR b/{x}1\nINCR c/{y}\nEXEC").ends_with("*3\r\n:1\r\n:2\r\n:1\r\n"));
+  CHECK(run("MULTI\nMSETNX b/{x}1 1 b/{x}2 1\nINCR b/{x}1\nEXEC").ends_with("*2\r\n:1\r\n:2\r\n"));
 }
 
-TEST_CASE_FIXTURE(TenantCluster, "one-slot refuses a rename or copy across the partitions of a slot") {
+TEST_CASE_FIXTURE(TenantCluster, "with one-slot, an EXEC in one slot may span partitions") {
   service.exec_needs_one_slot = true;
-  run("SET a/{x} 1");
-  for (const char* const command : {"RENAME a/{x} b/{x}", "RENAMENX a/{x} b/{x}", "COPY a/{x} b/{x}"})
-    CHECK(run(command).starts_with("-CROSSSLOT "));
-  CHECK(run("KEYS *") == resp_command({"a/{x}"}));
+  CHECK(run("WATCH a/{x}\nMULTI\nINCR b/{x}\nMSET c/{x} 1 d/{x} 1\nEXEC").ends_with("*2\r\n:1\r\n+OK\r\n"));
 }
 
-TEST_CASE_FIXTURE(UnraisedTenantCluster, "keys that share a slot by chance can be renamed across partitions") {
-  std::string twin;
-  for (int number = 0; dht::hash_slot(twin) != dht::hash_slot("a/cart"); ++number)
-    twin = "b/" + std::to_string(number);
-  CHECK(run("SET a/cart 1\nRENAME a/cart " + twin + "\nMGET a/cart " + twin) ==
-        "+OK\r\n+OK\r\n*2\r\n$-1\r\n$1\r\n1\r\n");
-}
-
-TEST_CASE_FIXTURE(TenantCluster, "an MSET in slices keeps the order and the size limit in each partition") {
+TEST_CASE_FIXTURE(TenantCluster, "a large MSET keeps the order and the size limit in each partition") {
+  SUBCASE("as one transaction") {}
+  SUBCASE("in slices") { service.exec_by_slot = true; }
   std::vector<std::string> words{"MSET"};
   for (int number = 0; number < 4500; ++number)
     words.insert(words.end(), {std::to_string(number % 9) + "/{x}", std::to_string(number)});

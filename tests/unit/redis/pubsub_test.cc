@@ -99,6 +99,7 @@ TEST_CASE_FIXTURE(FakeService, "the reply to UNSUBSCRIBE follows the messages th
 }
 
 TEST_CASE_FIXTURE(FakeService, "a message does not cut into a long reply") {
+  service.exec_by_slot = true;  // so the reply is written in parts
   const std::string value(200'000, 'v');
   table.put("a", value);
   table.put("b", value);

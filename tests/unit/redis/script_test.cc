@@ -22,6 +22,7 @@ TEST_CASE_FIXTURE(ServiceOver<FakeTable>, "a script is recognized with other com
   table.put("lock", "me");
   CHECK(wire.ask("EVALSHA " + sha1 + " 1 lock you\nEVALSHA " + sha1 + " 1 lock me") == ":0\r\n:1\r\n");
   CHECK(wire.ask("EVALSHA " + sha1 + " 1 lock").starts_with("-ERR "));
+  service.exec_needs_one_slot = true;
   CHECK(wire.ask("EVALSHA " + sha1 + " 2 a b me").starts_with("-CROSSSLOT "));
 
   wire.send(resp_command({"EVAL", text + "0", "2", "a", "b"}));

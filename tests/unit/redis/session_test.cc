@@ -35,6 +35,7 @@ TEST_CASE("a pipeline has the same replies wherever it is cut") {
 
 TEST_CASE_FIXTURE(ServiceOver<FakeTable>,
                   "a command with very many keys runs in slices, and is refused only as a whole") {
+  service.exec_by_slot = true;
   const auto ask = [this](std::string command, std::string_view value, std::string_view last) {
     const std::size_t words = value.empty() ? 1 : 2;
     command =
@@ -114,7 +115,7 @@ TEST_CASE_FIXTURE(ServiceOver<HeldTable>, "a command waits for earlier commands 
   CHECK(table.transactions.empty());
   table.answer(0, "1");
   wire.run();
-  CHECK(table.transactions.size() == 2);
+  CHECK(table.transactions.size() == 1);
 }
 
 TEST_CASE_FIXTURE(ServiceOver<HeldTable>, "each key of a command counts as a request under way") {
@@ -135,7 +136,8 @@ TEST_CASE_FIXTURE(ServiceOver<FakeTable>, "replies that are never read are not m
   CHECK(wire.receive().size() == 200 * (value.size() + 11));
 }
 
-TEST_CASE_FIXTURE(ServiceOver<FakeTable>, "a long reply to MGET is made while the client reads") {
+TEST_CASE_FIXTURE(ServiceOver<FakeTable>, "the long reply to an MGET by slot is made while the client reads") {
+  service.exec_by_slot = true;
   const std::string value(100'000, 'x');
   table.put("a", value);
   limits.max_expected_bytes = 200'000;

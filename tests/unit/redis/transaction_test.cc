@@ -20,6 +20,7 @@ using namespace std::chrono_literals;
 using dht::testing::FakeTable;
 
 TEST_CASE_FIXTURE(ServiceOver<FakeTable>, "a write that is done for some slots only must not be repeated") {
+  service.exec_by_slot = true;
   table.fail_next(dht::Errc::not_applied);
   CHECK(wire.ask("MSET a 1 b 1").starts_with("-OUTCOMEUNKNOWN "));
   CHECK(table.size() == 1);
@@ -59,14 +60,19 @@ TEST_CASE_FIXTURE(ServiceOver<FakeTable>, "EXEC changes nothing") {
     CHECK(wire.ask("EXEC").starts_with("-CROSSSLOT "));
   }
   SUBCASE("with too many steps in one slot") {
+    SUBCASE("atomic") {}
+    SUBCASE("by slot") { service.exec_by_slot = true; }
     wire.ask("MULTI\nINCR b" + repeated("\nINCR a", 1025));
     CHECK(wire.ask("EXEC").starts_with("*1026\r\n-ERR "));
   }
   SUBCASE("with too many steps after a command on the whole table") {
-    wire.ask("MULTI\nINCR b\nDBSIZE" + repeated("\nSETBIT a 1 1", 1024));
+    service.exec_by_slot = true;
+    wire.ask("MULTI\nINCR b\nDBSIZE" + repeated("\nINCRBYFLOAT a 1", 1024));
     CHECK(wire.ask("EXEC").starts_with("*1026\r\n-ERR "));
   }
   SUBCASE("with too many bytes in one slot") {
+    SUBCASE("atomic") {}
+    SUBCASE("by slot") { service.exec_by_slot = true; }
     wire.ask("MULTI\nINCR b\n" + repeated(resp_command({"SET", "a", std::string(1'000'000, 'x')}), 10));
     CHECK(wire.ask("EXEC").starts_with("*11\r\n-ERR "));
   }
@@ -155,15 +161,18 @@ TEST_CASE_FIXTURE(SmallReplyLimit, "an EXEC over the reply limit tells which wri
     CHECK(wire.ask("GET {string}a") == "$1\r\n1\r\n");
   }
   SUBCASE("not those of a later slot") {
+    service.exec_by_slot = true;
     check_refused("\nINCR {string}a" + repeated("\nGET string", 70) + "\nINCR b", kPartlyApplied);
     CHECK(wire.ask("MGET {string}a b") == "*2\r\n$1\r\n1\r\n$-1\r\n");
   }
   SUBCASE("not those after a command on the whole table") {
+    service.exec_by_slot = true;
     check_refused("\nINCR a" + picks + "\nDBSIZE\nINCR a", kPartlyApplied);
     CHECK(wire.ask("GET a") == "$1\r\n1\r\n");
   }
   SUBCASE("no PUBLISH") { check_refused("\nINCR a\nPUBLISH news 1" + picks, kPartlyApplied); }
   SUBCASE("none") {
+    service.exec_by_slot = true;
     check_refused(picks + "\nDBSIZE\nINCR a", kNotApplied);
     CHECK_FALSE(table.get("a"));
   }
@@ -195,8 +204,8 @@ TEST_CASE_FIXTURE(ServiceOver<FakeTable>, "DEL takes more keys of one slot than 
 }
 
 TEST_CASE_FIXTURE(ServiceOver<HeldTable>,
-                  "SETBIT is repeated after another client's write, never after an unknown outcome") {
-  wire.ask("SETBIT a 1 1");
+                  "INCRBYFLOAT is repeated after another client's write, never after an unknown outcome") {
+  wire.ask("INCRBYFLOAT a 1");
   for (const dht::Errc error : {dht::Errc::precondition_failed, dht::Errc::outcome_unknown}) {
     table.transactions.back()({}, {.steps = {dht::StepResult{}}});
     wire.run();

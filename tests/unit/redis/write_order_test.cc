@@ -110,6 +110,16 @@ TEST_CASE_FIXTURE(Pipeline, "after a definite failure the writes of a group go s
   CHECK(reply_words() == "+OK +OK -ERR +OK +OK");
 }
 
+TEST_CASE_FIXTURE(Pipeline, "a group that an unraised member of release 0.8.0 refuses goes singly, in its order") {
+  send("SET a 1\nSET b 1\nINCR c\nDEL d");
+  CHECK(finish() == "b c d");
+  CHECK(finish(dht::Errc::different_slots) == "b");
+  CHECK(finish() == "c");
+  CHECK(finish() == "d");
+  CHECK(finish().empty());
+  CHECK(reply_words() == "+OK +OK :1 :0");
+}
+
 TEST_CASE_FIXTURE(Pipeline, "a group with an unknown outcome is not repeated, and the later writes go on") {
   send("SET a 1\nSET b 1\nSET c 1");
   finish();
@@ -167,10 +177,8 @@ TEST_CASE_FIXTURE(Pipeline, "a bulk load goes in groups as large as the limits a
   }
 }
 
-TEST_CASE_FIXTURE(Pipeline,
-                  "writes of different slots run side by side with by-slot, and before the protocol is raised") {
-  SUBCASE("by-slot") { service.exec_by_slot = true; }
-  SUBCASE("not raised") { set_members(admin, {.least_protocol = dht::kCopiesProtocol}); }
+TEST_CASE_FIXTURE(Pipeline, "writes of different slots run side by side with by-slot") {
+  service.exec_by_slot = true;
   CHECK(send("SET a 1\nSET b 1\nSET a 2\nSET a 3\nSET c 1") == "a | b");
   CHECK(finish() == "b | a a | c");
 }

@@ -1,5 +1,4 @@
 // `POST /batch`: many requests in one, as lines of JSON.
-#include <cstdint>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -31,12 +30,6 @@ std::vector<std::string> run_lines(ServerDouble& server, std::string_view lines)
 
 std::string version_of(ServerDouble& server, std::string_view key) {
   return "\"version\":\"" + std::to_string(server.table.get(key)->version) + "\"";
-}
-
-void set_least_protocol(ServerDouble& server, std::uint16_t version) {
-  dht::ClusterMap map = *server.admin.map();
-  map.least_protocol = version;
-  server.admin.node_status.map = std::make_shared<const dht::ClusterMap>(std::move(map));
 }
 
 /// Sends an atomic batch that puts `value` under `count` keys.
@@ -232,23 +225,19 @@ TEST_CASE("an atomic batch with a malformed line or a reserved key changes nothi
 
 TEST_CASE("an atomic batch has limits for each partition, and larger ones for the whole") {
   ServerDouble server;
-  set_least_protocol(server, dht::kTransactionsProtocol);
   CHECK(contains(put_atomically(server, "key", dht::kMaxTotalTransactionSteps + 1, "v"), "at most 65536 lines"));
-  const std::string crowded = put_atomically(server, "{key}", dht::kMaxTransactionSteps + 1, "v");
+  const std::string crowded = put_atomically(server, "{key}", dht::kMaxPartitionSteps + 1, "v");
   CHECK(status_of(crowded) == "413");
-  CHECK(contains(crowded, "at most 64 MiB, and has at most 1024 lines and 8 MiB in one partition"));
+  CHECK(contains(crowded, "In one partition it writes at most 8 MiB, and has at most 8192 lines"));
+  CHECK(status_of(put_atomically(server, "{key}", 1000, std::string(8500, 'v'))) == "413");
   CHECK(server.table.size() == 0);
   CHECK(status_of(put_atomically(server, "key", 2000, std::string(4300, 'v'))) == "200");
   CHECK(server.table.size() == 2000);
+  CHECK(status_of(put_atomically(server, "{key}", dht::kMaxPartitionSteps, "v")) == "200");
 }
 
-TEST_CASE("until the protocol is raised, an atomic batch has the limits of one partition") {
+TEST_CASE("an atomic batch that an unraised member of release 0.8.0 refuses tells what to do") {
   ServerDouble server;
-  set_least_protocol(server, dht::kCopiesProtocol);
-  const std::string too_many = put_atomically(server, "key", dht::kMaxTransactionSteps + 1, "v");
-  CHECK(status_of(too_many) == "413");
-  CHECK(contains(too_many, "at most 1024 lines"));
-  CHECK(contains(put_atomically(server, "key", 1000, std::string(8500, 'v')), "at most 8 MiB."));
   server.table.fail_next(dht::Errc::different_slots);
   CHECK(contains(put_atomically(server, "key", 2, "v"), "run 'dht raise-protocol'"));
   CHECK(server.table.size() == 0);

@@ -103,29 +103,34 @@ TEST_CASE("a client has blocking calls, handlers and futures, and keeps the serv
   CHECK(fetch(server, "GET /dht/client").starts_with("HTTP/1.1 426"));
 }
 
-TEST_CASE("a client's transaction takes any keys, and the limits for several partitions, once the protocol is raised") {
+TEST_CASE("a client's transaction takes any keys, and with protocol 7 more than 1024 of one partition") {
   dht::ServerOptions options = small_server();
-  SUBCASE("raised") {}
-  SUBCASE("not raised") { options.keep_protocol = true; }
+  std::string prefix = "key";
+  SUBCASE("several partitions, protocol 6") { options.keep_protocol = true; }
+  SUBCASE("one partition, protocol 7") { prefix = "{key}"; }
+  SUBCASE("one partition, protocol 6") {
+    prefix = "{key}";
+    options.keep_protocol = true;
+  }
+  const bool is_spread = prefix == "key";
+  const bool fits = is_spread || !options.keep_protocol;
   const RunningServer server(options);
   dht::Client client{{.servers = server.where()}};
-  std::error_code error;
-  client.transact({dht::TransactionStep::put("a", "1"), dht::TransactionStep::put("b", "2")}, error);
-  CHECK(error == (options.keep_protocol ? Errc::different_slots : std::error_code()));
 
-  const std::string value(6000, 'v');
+  const std::string value(is_spread ? 6000 : 10, 'v');
   std::vector<std::string> keys(2 * dht::kMaxTransactionSteps);
   std::vector<dht::TransactionStep> steps;
   for (std::string& key : keys) {
-    key = "key" + std::to_string(steps.size());
+    key = prefix + std::to_string(steps.size());
     steps.push_back(dht::TransactionStep::put(key, value));
   }
+  std::error_code error;
   client.transact(steps, {.deadline = 1min}, error);
-  CHECK(error == (options.keep_protocol ? Errc::too_large : std::error_code()));
+  CHECK(error == (fits ? std::error_code() : Errc::too_large));
   client.put(keys.front(), value);
   const auto entries = client.multi_get(keys, {.deadline = 1min});
   const auto has_value = [&](const std::optional<dht::Entry>& entry) { return entry && entry->value == value; };
-  CHECK(std::ranges::count_if(entries, has_value) == (options.keep_protocol ? 1 : std::ssize(keys)));
+  CHECK(std::ranges::count_if(entries, has_value) == (fits ? std::ssize(keys) : 1));
 }
 
 TEST_CASE("a client runs on the program's loop with co_await") {

@@ -128,7 +128,7 @@ TEST_CASE("/dht/status has the fields that other programs rely on") {
   map.revision = 17;
   map.settings.replicas = 2;
   map.settings.lease_ms = 2500;
-  map.least_protocol = dht::kCopiesProtocol;
+  map.least_protocol = dht::kTransactionsProtocol;
   map.leader = dht::NodeId{1};
   map.voters = {dht::NodeId{1}};
   map.nodes = {{dht::NodeId{1}, "a", {"localhost", 9876}, dht::NodeState::active}};
@@ -152,16 +152,12 @@ TEST_CASE("/dht/status has the fields that other programs rely on") {
   const auto answer = server.exchange("GET /dht/status HTTP/1.1\r\nHost: a\r\n\r\n");
   CHECK(status_of(answer) == "200");
   CHECK(field_of(answer, "Content-Type") == "application/json");
-  nlohmann::json json = nlohmann::json::parse(body_of(answer));
-  CHECK(json.at("not_atomic") ==
-        "Commands and transactions over several hash slots are not yet atomic. To make them atomic, upgrade all "
-        "members, and run 'dht raise-protocol'.");
-  json.erase("not_atomic");
+  const nlohmann::json json = nlohmann::json::parse(body_of(answer));
   CHECK(json == nlohmann::json::parse(R"({
     "name": "a", "id": "0000000000000001", "address": "localhost:9876", "cluster": "000000000000004c", "revision": 17,
     "leader": "a", "voters": ["a"], "replicas": 2, "min_copies": 1, "wanted_min_copies": 1,
     "min_copies_automatic": false,
-    "lease_ms": 2500, "protocol": 4, "protocol_raise": {"to": 6, "in_s": 90}, "ready": true, "symptoms": [],
+    "lease_ms": 2500, "protocol": 6, "protocol_raise": {"to": 7, "in_s": 90}, "ready": true, "symptoms": [],
     "warnings": [], "copy_faults": [], "room_for_loss": {"member": null, "zone": null},
     "partitions": {"total": 1024, "healthy": 1020, "under_replicated": 1, "unserved": 2, "moving": 1,
                    "no_durable_copy": 0, "below_minimum": 0},

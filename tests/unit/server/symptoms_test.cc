@@ -339,13 +339,6 @@ TEST_CASE_FIXTURE(ThreeMembers, "the metrics count transactions") {
     CHECK_MESSAGE(contains(metrics_text(), line), line);
 }
 
-TEST_CASE_FIXTURE(ThreeMembers, "only a cluster that is not raised says that its transactions are not atomic") {
-  map.least_protocol = dht::kCopiesProtocol;
-  CHECK(contains(fetch_status().at("not_atomic").get<std::string>(), "'dht raise-protocol'"));
-  map.least_protocol = dht::kTransactionsProtocol;
-  CHECK_FALSE(fetch_status().contains("not_atomic"));
-}
-
 TEST_CASE_FIXTURE(ThreeMembers, "a warning forbids no stop, but explains a missing copy") {
   status.warnings = {{dht::Warning::Kind::puts_refused, kMemberB},
                      {dht::Warning::Kind::no_room_for_copies, {}, 3, 2048}};

@@ -82,6 +82,15 @@ TEST_CASE_FIXTURE(HttpPipeline, "after a definite failure the requests of a grou
   CHECK(statuses() == "201 507 201 201");
 }
 
+TEST_CASE_FIXTURE(HttpPipeline, "a group that an unraised member of release 0.8.0 refuses goes singly") {
+  send(put("a") + put("b") + put("c"));
+  CHECK(finish() == "b c");
+  CHECK(finish(dht::Errc::different_slots) == "b");
+  CHECK(finish() == "c");
+  CHECK(finish().empty());
+  CHECK(statuses() == "201 201 201");
+}
+
 TEST_CASE_FIXTURE(HttpPipeline, "a write that must read its entry first keeps its place") {
   CHECK(send(put("a") + put("b", "If-None-Match: \"1\", \"2\"\r\n") + put("c")) == "a");
   CHECK(finish() == "b");
@@ -108,12 +117,8 @@ TEST_CASE_FIXTURE(HttpPipeline, "the writes that have not begun are refused when
   CHECK(statuses() == "201 503");
 }
 
-TEST_CASE_FIXTURE(HttpPipeline,
-                  "no request waits before the protocol is raised, or for a write that is already ordered") {
-  SUBCASE("not raised") { set_members(admin, {.least_protocol = dht::kCopiesProtocol}); }
-  SUBCASE("ordered") {
-    table.on_write = [this] { wire.flow().is_write_ordered = true; };
-  }
+TEST_CASE_FIXTURE(HttpPipeline, "no request waits for a write that is already ordered") {
+  table.on_write = [this] { wire.flow().is_write_ordered = true; };
   CHECK(send(put("a") + put("b") + put("c")) == "a | b | c");
 }
 

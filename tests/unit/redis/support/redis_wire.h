@@ -148,10 +148,10 @@ struct ServiceOver {
   RedisWire wire{service};
 };
 
-/// A FakeAdmin begins without transactions over several partitions.
+/// A FakeAdmin begins with an old protocol version, and so with kMaxTransactionSteps in a partition.
 inline void raise_protocol(FakeAdmin& admin) {
   dht::ClusterMap map = *admin.map();
-  map.least_protocol = dht::kTransactionsProtocol;
+  map.least_protocol = dht::kNewestProtocol;
   admin.node_status.map = std::make_shared<const dht::ClusterMap>(std::move(map));
 }
 

@@ -15,7 +15,7 @@
 
 namespace dhtd::testing {
 
-/// `kept`: as after an upgrade, the cluster has no transactions over several partitions until its version is raised.
+/// `kept`: as after an upgrade, the cluster has protocol version 6.
 enum class Protocol : std::uint8_t { newest, kept };
 
 struct ServedCluster {

@@ -1,5 +1,5 @@
 // SteppedTable: a FakeTable whose gets, writes and transactions take effect only when the test lets them, in any order.
-// set_members: gives a FakeAdmin a map with transactions over several partitions.
+// set_members: gives a FakeAdmin a map with several members.
 //
 // Thread rule: one thread.
 #pragma once
@@ -95,13 +95,11 @@ class SteppedTable final : public SteppedEntries, public dht::TableDecorator {
 struct TestMembers {
   std::size_t count = 2;
   bool is_durable = false;
-  std::uint16_t least_protocol = dht::kTransactionsProtocol;
   std::vector<std::string> unserved_keys{};  ///< their primary is the last member, which is then down
 };
 
 inline void set_members(FakeAdmin& admin, const TestMembers& members) {
   dht::ClusterMap map = *admin.node_status.map;
-  map.least_protocol = members.least_protocol;
   std::vector<dht::NodeRecord> nodes;
   for (std::uint64_t id = 1; id <= members.count; ++id)
     nodes.push_back({.id = dht::NodeId{id}, .state = dht::NodeState::active, .is_durable = members.is_durable});
