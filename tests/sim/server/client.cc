@@ -143,7 +143,7 @@ void Client::watch_deadline() {
   Duration waited = std::min(timeline_.now() - first_since_, fleet_.time_since_pause(*place_));
   if (first.has_script) waited = std::min(waited, fleet_.server(*place_).scripts().time_since_busy()) - kScriptMargin;
   if (waited > deadline - 100ms) seen_.reach("deadline");
-  if (waited <= first.deadlines * deadline * 21 / 20 + kDeadlineMargin) return;
+  if (waited <= deadline * 21 / 20 + kDeadlineMargin) return;
   seen_.stall("answered in time", fmt::format("node{} has not answered {} for {} ms", *place_, first.name,
                                               (timeline_.now() - first_since_) / 1ms));
 }

@@ -25,7 +25,6 @@ struct Request {
   std::deque<std::string> preamble{};  ///< the expected replies before the last one; an empty text allows any
   bool has_script = false;
   bool holds_connection = false;  ///< no other request follows before `on_reply` has returned
-  int deadlines = 1;              ///< how many of its steps may each wait for a whole deadline
   std::function<void(const Reply&)> on_reply{};
 };
 

@@ -54,9 +54,10 @@ struct Fleet::Process {
   std::optional<Server> server;
 };
 
-Fleet::Fleet(const Setting& setting, const dht::testing::SimulationOptions& options, Observations& seen,
-             std::uint64_t seed)
+Fleet::Fleet(const Setting& setting, bool runs_by_slot, const dht::testing::SimulationOptions& options,
+             Observations& seen, std::uint64_t seed)
     : setting_(setting),
+      runs_by_slot_(runs_by_slot),
       seen_(seen),
       dice_(seed),
       log_watch_(options.trace, seen.findings),
@@ -101,7 +102,7 @@ void Fleet::serve(std::size_t place) {
     after(0s, place, [this, place] { stop(place); });
   };
   process.server.emplace(Server::Parts{cluster().node(place), cluster().scheduler(place), *process.memory, seen_,
-                                       process.log, setting_.durable, on_stopped},
+                                       process.log, setting_.durable, runs_by_slot_, on_stopped},
                          dice_.roll());
 }
 

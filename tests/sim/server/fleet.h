@@ -24,7 +24,9 @@ class Fleet {
  public:
   using Setting = dht::testing::simulation::Setting;
 
-  Fleet(const Setting& setting, const dht::testing::SimulationOptions& options, Observations& seen, std::uint64_t seed);
+  /// With `runs_by_slot`, the servers have --redis-exec by-slot.
+  Fleet(const Setting& setting, bool runs_by_slot, const dht::testing::SimulationOptions& options, Observations& seen,
+        std::uint64_t seed);
 
   void inject_faults();
   Duration time_of_faults() const noexcept { return setting_.duration + (has_long_faults_ ? 15s : 2s); }
@@ -37,6 +39,7 @@ class Fleet {
 
   dht::testing::Cluster& cluster() noexcept { return world_.cluster(); }
   const Setting& setting() const noexcept { return setting_; }
+  bool runs_by_slot() const noexcept { return runs_by_slot_; }
   const Trace& trace() const noexcept { return trace_; }
   const dht::testing::FaultCounts& counts() const noexcept { return counts_; }
   std::vector<std::size_t> running() const { return world_.running(); }
@@ -70,6 +73,7 @@ class Fleet {
   void restart_later(std::size_t place);
 
   const Setting setting_;
+  const bool runs_by_slot_;
   Observations& seen_;
   Dice dice_;
   const bool has_lasting_pressure_ = dice_.percent(30);

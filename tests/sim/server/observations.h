@@ -39,8 +39,8 @@ struct Observations {
 
   dht::testing::simulation::Findings findings;
   /// The Workload adds its kinds of requests.
-  Coverage coverage{{"admission_wait", 0}, {"forwarded_script", 0}, {"disconnect", 0},
-                    {"deadline", 0},       {"refused", 0},          {"unknown", 0}};
+  Coverage coverage{{"admission_wait", 0}, {"forwarded_script", 0}, {"disconnect", 0}, {"deadline", 0},
+                    {"refused", 0},        {"unknown", 0},          {"long_read", 0}};
   std::uint64_t fingerprint = 0xCBF29CE484222325U;
   std::size_t requests = 0;
   bool is_healed = false;  ///< every request must succeed

@@ -20,8 +20,8 @@ void Renames::set(Client& client, const std::string& key, const std::string& val
 void Renames::begin_race(std::string_view kind, bool is_in_one_slot, std::array<Client*, 3> clients) {
   std::string stem = fmt::format("race{}", races_.size());
   if (is_in_one_slot) stem = '{' + stem + '}';
-  Race& race = races_.emplace_back(Race{
-      kind, is_in_one_slot || is_raised_, stem + "source", {Rename{stem + "left", "former"}, Rename{stem + "right"}}});
+  Race& race =
+      races_.emplace_back(Race{kind, stem + "source", {Rename{stem + "left", "former"}, Rename{stem + "right"}}});
   const auto begin = [this, &race, clients](Fate of_source) {
     race.has_begun = of_source == Fate::applied;
     if (!race.has_begun) return;
@@ -46,7 +46,6 @@ void Renames::send(const Race& race, Rename& rename, Client& client) {
   };
   client.send({.name = command + " to " + rename.target,
                .bytes = redis_command({command, race.source, rename.target}),
-               .deadlines = race.is_atomic ? 1 : 6,  // earlier attempts, and the five steps of the last
                .on_reply = on_reply});
 }
 
@@ -60,7 +59,6 @@ Words Renames::all_keys() const {
 std::string_view Renames::broken_promise(const Race& race, const Entries& entries) {
   const std::string source = value_in(entries, race.source);
   std::multiset<std::string> values{source};
-  std::multiset<std::string> owned{source};  // without the copies that a failure may leave
   for (const Rename& rename : race.renames) {
     const std::string target = value_in(entries, rename.target);
     const bool has_moved = target == kFirstValue || target == kSecondValue;
@@ -69,9 +67,8 @@ std::string_view Renames::broken_promise(const Race& race, const Entries& entrie
     if (rename.found_no_source && source == kFirstValue) return "a rename missed its source";
     if (!target.empty() && !entries.at(rename.target).ttl) return "an expiry is lost";
     values.insert(target);
-    if (race.is_atomic || rename.fate == Fate::applied) owned.insert(target);
   }
-  if (owned.count(kFirstValue) > 1 || owned.count(kSecondValue) > 1) return "a value is under two keys";
+  if (values.count(kFirstValue) > 1 || values.count(kSecondValue) > 1) return "a value is under two keys";
   if (values.contains(kSecondValue)) return race.overwrite == Fate::refused ? "a refused write was applied" : "";
   if (race.overwrite == Fate::applied) return "a write to the source is lost";
   return values.contains(kFirstValue) ? "" : "the value is under no key";

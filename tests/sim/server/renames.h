@@ -12,8 +12,7 @@ namespace sim::server {
 
 class Renames {
  public:
-  /// With `is_raised`, a rename across slots is atomic, too.
-  Renames(Observations& seen, bool is_raised, std::uint64_t seed) : seen_(seen), is_raised_(is_raised), dice_(seed) {}
+  Renames(Observations& seen, std::uint64_t seed) : seen_(seen), dice_(seed) {}
 
   /// The clients speak the Redis protocol, and need not differ. `kind` must be static.
   void begin_race(std::string_view kind, bool is_in_one_slot, std::array<Client*, 3> clients);
@@ -30,7 +29,6 @@ class Renames {
   };
   struct Race {
     std::string_view kind;
-    bool is_atomic = false;
     std::string source;
     std::array<Rename, 2> renames;
     Fate overwrite = Fate::refused;
@@ -43,7 +41,6 @@ class Renames {
   static std::string_view broken_promise(const Race& race, const Entries& entries);
 
   Observations& seen_;
-  const bool is_raised_;
   Dice dice_;
   std::deque<Race> races_;
 };

@@ -44,14 +44,23 @@ void Renewals::renew(Race& race, Client& owner, Client& rival) {
               .bytes = redis_command(words),
               .has_script = true,
               .on_reply = [this, &race, &owner](const Reply& reply) { settle(race, owner, reply); }});
+  if (has_busy_locks_) return take_in_turn(race, 0, rival);
   for (const Lock& lock : race.locks) {
     if (dice_.percent(50)) rival.send(lock_request(lock.key, "rival"));
   }
 }
 
+void Renewals::take_in_turn(const Race& race, std::size_t lock, Client& rival) {
+  Request request = lock_request(race.locks[lock].key, "rival");
+  request.on_reply = [this, &race, lock, &rival](const Reply& reply) {
+    const std::size_t next = dice_.percent(60) ? lock : lock + 1;
+    if (rival.fate_of(reply[0]) == Fate::applied && next < race.locks.size()) take_in_turn(race, next, rival);
+  };
+  rival.send(std::move(request));
+}
+
 void Renewals::settle(Race& race, Client& owner, const Reply& reply) {
-  const bool was_stopped =
-      reply[0].text.starts_with("CROSSSLOT") || reply[0].text.starts_with("ERR the script was stopped");
+  const bool was_stopped = reply[0].text.starts_with("ERR the script was stopped");
   if (!race.refused_end.empty() && was_stopped) return seen_.reach(race.kind);
   race.fate = owner.fate_of(reply[0]);
   if (race.fate != Fate::applied) return;

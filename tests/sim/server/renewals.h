@@ -12,7 +12,10 @@ namespace sim::server {
 
 class Renewals {
  public:
-  Renewals(Observations& seen, std::uint64_t seed) : seen_(seen), dice_(seed) {}
+  /// With `has_busy_locks`, a rival writes one lock several times before it takes the next. So a renewal meets a
+  /// conflict, and can meet another one while it goes on by slot.
+  Renewals(Observations& seen, bool has_busy_locks, std::uint64_t seed)
+      : seen_(seen), has_busy_locks_(has_busy_locks), dice_(seed) {}
 
   /// The clients speak the Redis protocol, and need not differ. `kind` must be static. A script with a `refused_end`
   /// ends with that Lua, and must change nothing.
@@ -38,11 +41,13 @@ class Renewals {
   };
 
   void renew(Race& race, Client& owner, Client& rival);
+  void take_in_turn(const Race& race, std::size_t lock, Client& rival);
   void settle(Race& race, Client& owner, const Reply& reply);
   /// Empty if the race has kept all promises.
   static std::string_view broken_promise(Fate fate, const Lock& lock, const Entries& entries);
 
   Observations& seen_;
+  const bool has_busy_locks_;
   Dice dice_;
   std::deque<Race> races_;
 };

@@ -35,6 +35,7 @@ Server::Server(Parts parts, std::uint64_t seed)
     tokens.push_back({name, dhtd::access::Role::write, "", dhtd::access::sha256_of(name)});
   access_.set_tokens(tokens);
   admin_.read_lease_from(dht::detail::NodeHooks::inspection(parts_.node).lease);
+  redis_.exec_by_slot = parts_.runs_by_slot;
   redis_.accounts = &access_;
   redis_.lua = &script_router_;
   dht::detail::NodeHooks::inspection(parts_.node).queries.set_answerer(std::bind_front(&Server::answer_member, this));

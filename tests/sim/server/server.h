@@ -30,6 +30,7 @@ class Server {
     Observations& seen;
     dht::LogSink log;
     bool is_durable = false;
+    bool runs_by_slot = false;
     std::function<void(dht::Status)> on_stopped;  ///< at the end of the StopSequence
   };
 

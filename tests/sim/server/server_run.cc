@@ -10,6 +10,13 @@ namespace {
 
 constexpr Duration kPatience = 2min;
 
+// The variants of a run. A long read is atomic only with the newest protocol version.
+bool keeps_protocol(std::uint64_t seed) { return seed % 4 == 1; }
+bool runs_by_slot(std::uint64_t seed) { return seed % 8 == 1; }
+Workload::Options workload_options(std::uint64_t seed) {
+  return {.has_long_reads = seed % 8 == 3, .has_busy_locks = seed % 4 == 1};
+}
+
 Fleet::Setting draw_server_setting(Dice& dice, const dht::testing::SimulationOptions& options) {
   dht::testing::FaultSet faults = fleet_faults();
   for (const auto& description : dht::testing::fault_descriptions()) {
@@ -21,9 +28,9 @@ Fleet::Setting draw_server_setting(Dice& dice, const dht::testing::SimulationOpt
   setting.pace = std::clamp<Duration>(setting.pace, 100ms, 500ms);
   if (!setting.durable) setting.node.replicas = std::max(*setting.node.replicas, 2U);
   setting.node.refuse_after_leave = true;  // as in every server
-  // As after an upgrade: renames across slots and renewals take other paths, and other scripts need one slot.
-  setting.node.keep_protocol = options.seed % 4 == 1;
+  setting.node.keep_protocol = keeps_protocol(options.seed);
   if (options.trace) options.trace(describe(setting));
+  if (options.trace && runs_by_slot(options.seed)) options.trace("the servers have --redis-exec by-slot");
   return setting;
 }
 
@@ -32,8 +39,8 @@ class ServerRun {
   explicit ServerRun(const dht::testing::SimulationOptions& options)
       : dice_(options.seed),
         setting_(draw_server_setting(dice_, options)),
-        fleet_(setting_, options, seen_, dice_.roll()),
-        workload_(fleet_, seen_, dice_.roll()) {}
+        fleet_(setting_, runs_by_slot(options.seed), options, seen_, dice_.roll()),
+        workload_(fleet_, seen_, workload_options(options.seed), dice_.roll()) {}
   ~ServerRun() { fleet_.end_all(); }
 
   Report run() {

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include <dht/partitioner.h>
+
 namespace sim::server {
 
 struct Workload::Kind {
@@ -43,14 +45,9 @@ Request transaction_of(const std::vector<Words>& commands) {
 bool is_own_error(const Item& item) { return item.is_error && item.text.find("half-way") != std::string::npos; }
 
 /// Lua that makes the server stop a script.
-std::string stopping_call(const Fleet& fleet) {
-  if (fleet.setting().node.keep_protocol) return "redis.call('get', 'far') ";
-  return "for j = 0, 1024 do redis.call('publish', 'far', '') end ";
-}
+constexpr const char* kStoppingCall = "for j = 0, 1024 do redis.call('publish', 'far', '') end ";
 
-bool is_stop(const Item& item) {
-  return item.text.starts_with("CROSSSLOT") || item.text.starts_with("ERR the script was stopped");
-}
+bool is_stop(const Item& item) { return item.text.starts_with("ERR the script was stopped"); }
 
 }  // namespace
 
@@ -86,13 +83,14 @@ std::span<const Workload::Kind> Workload::kinds() {
 }
 
 /// Half of the runs have only some kinds, so that these meet the faults and each other more often.
-Workload::Workload(Fleet& fleet, Observations& seen, std::uint64_t seed)
+Workload::Workload(Fleet& fleet, Observations& seen, const Options& options, std::uint64_t seed)
     : fleet_(fleet),
       seen_(seen),
+      has_long_reads_(options.has_long_reads),
       dice_(seed),
-      banks_(seen, 2 + dice_.below(4), is_raised(), ~seed),
-      renames_(seen, is_raised(), dice_.roll()),
-      renewals_(seen, dice_.roll()),
+      banks_(seen, 2 + dice_.below(4), !fleet.runs_by_slot(), ~seed),
+      renames_(seen, dice_.roll()),
+      renewals_(seen, options.has_busy_locks, dice_.roll()),
       planned_(fleet.cluster().timeline()) {
   const unsigned share = dice_.percent(50) ? 100 : 25;
   for (const Kind& kind : kinds()) {
@@ -161,7 +159,7 @@ Words Workload::eval(Script script, std::span<const Addition> additions) {
   std::string text =
       "local sums = {} for i = 1, #ARGV, 2 do sums[#sums + 1] = redis.call('incrby', ARGV[i], ARGV[i + 1]) ";
   if (script == Script::is_slow) text += "for j = 1, 5000 do end ";
-  if (script == Script::is_stopped) text += dice_.percent(10) ? "while true do end " : stopping_call(fleet_);
+  if (script == Script::is_stopped) text += dice_.percent(10) ? "while true do end " : kStoppingCall;
   text += "end ";
   if (script == Script::raises_error) text += "error('half-way') redis.call('incr', KEYS[1]) ";
   const std::size_t declared = script == Script::has_hidden_keys ? 1 : additions.size();
@@ -202,17 +200,28 @@ void Workload::settle(const Call& call, const std::vector<Transfer*>& transfers,
     banks_.check_reply(*transfers[i], std::span(reply).subspan(i * each, each), call.client);
 }
 
-/// The request reads `Banks::keys_of` atomically. Its own `on_reply` is called after the checks.
-void Workload::send_read(const Call& call, Request request) {
+/// The request reads `Banks::keys_of` atomically, and `padding` other keys after the first one. Its own `on_reply` is
+/// called after the checks.
+void Workload::send_read(const Call& call, Request request, std::size_t padding) {
   request.name = fmt::format("{} of bank {}", call.kind.name, call.bank);
   request.has_script = call.kind.script != Script::none;
-  request.on_reply = [this, call, before = banks_.serial_of(call.bank), then = request.on_reply](const Reply& reply) {
+  request.on_reply = [this, call, padding, before = banks_.serial_of(call.bank), then = request.on_reply](Reply reply) {
     const bool has_values = call.client.fate_of(reply.front()) == Fate::applied;
+    if (reply.size() > padding)
+      reply.erase(reply.begin() + 1, reply.begin() + 1 + static_cast<std::ptrdiff_t>(padding));
     if (has_values) banks_.check_read(call.bank, before, reply, call.client);
     if (then) return then(reply);
-    if (has_values) seen_.reach(call.kind.name);
+    if (has_values) seen_.reach(padding > 0 ? "long_read" : call.kind.name);
   };
   call.client.send(std::move(request));
+}
+
+/// Absent keys of its slot separate the first account from the others, so a read in parts can see half a transfer.
+void Workload::send_long_read(const Call& call) {
+  Words keys = banks_.keys_of(call.bank);
+  const std::string absent = (dht::has_hash_tag(keys.front()) ? keys.front() : '{' + keys.front() + '}') + "-absent";
+  keys.insert(keys.begin() + 1, dht::kMaxTransactionSteps, absent);
+  send_read(call, request_of(redis_command(joined({"MGET"}, keys))), dht::kMaxTransactionSteps);
 }
 
 void Workload::http_transfer(const Call& call) {
@@ -282,6 +291,7 @@ void Workload::redis_read(const Call& call) {
     const Words command{dice_.percent(50) ? "EVAL" : "EVAL_RO", "return redis.call('mget', unpack(KEYS))", "4"};
     return send_read(call, request_of(redis_command(joined(command, keys))));
   }
+  if (has_long_reads_ && dice_.percent(50)) return send_long_read(call);
   std::vector<Words> gets;
   for (const std::string& key : keys)
     gets.push_back({"GET", key});
@@ -319,7 +329,7 @@ void Workload::mset_in_two_slots(const Call& call) {
   call.client.send({.name = "MSET of " + value, .bytes = redis_command({"MSET", keys[0], value, keys[1], value})});
   const auto on_reply = [this, call](const Reply& values) {
     if (call.client.fate_of(values.front()) != Fate::applied) return;
-    if (is_raised() && values.front().text != values.back().text)
+    if (!fleet_.runs_by_slot() && values.front().text != values.back().text)
       seen_.wrong("whole transactions", "an MGET of the pair gets " + describe(values));
     seen_.reach(call.kind.name);
   };
@@ -369,9 +379,7 @@ void Workload::rename(const Call& call, bool is_in_one_slot) {
 }
 
 void Workload::renewal(const Call& call) {
-  // Before the raise, the write alone makes the server refuse the script.
-  std::string refused_end = "redis.call('del', KEYS[1]) ";
-  if (is_raised()) refused_end += stopping_call(fleet_);
+  const std::string refused_end = std::string("redis.call('del', KEYS[1]) ") + kStoppingCall;
   renewals_.begin_race(call.kind.name, call.kind.script == Script::is_stopped ? refused_end : "", call.client,
                        *dice_.pick(redis_clients_));
 }

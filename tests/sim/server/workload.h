@@ -15,8 +15,12 @@ namespace sim::server {
 class Workload {
  public:
   struct Kind;
+  struct Options {
+    bool has_long_reads = false;  ///< some MGETs have more than kMaxTransactionSteps keys of one slot
+    bool has_busy_locks = false;  ///< see Renewals
+  };
 
-  Workload(Fleet& fleet, Observations& seen, std::uint64_t seed);
+  Workload(Fleet& fleet, Observations& seen, const Options& options, std::uint64_t seed);
 
   /// The clients send bursts of requests, and sometimes disconnect, until `stop`.
   void start();
@@ -38,13 +42,12 @@ class Workload {
   };
 
   static std::span<const Kind> kinds();
-  /// True if commands over several slots are atomic.
-  bool is_raised() const { return !fleet_.setting().node.keep_protocol; }
   void act(Client& client);
   Words eval(Script script, std::span<const Addition> additions);
   void send_transfers(const Call& call, Request request, const std::vector<Transfer*>& transfers);
   void settle(const Call& call, const std::vector<Transfer*>& transfers, const Reply& reply);
-  void send_read(const Call& call, Request request);
+  void send_read(const Call& call, Request request, std::size_t padding = 0);
+  void send_long_read(const Call& call);
 
   // The kinds.
   void http_transfer(const Call& call);
@@ -65,6 +68,7 @@ class Workload {
 
   Fleet& fleet_;
   Observations& seen_;
+  const bool has_long_reads_;
   Dice dice_;
   const unsigned disconnect_percent_ = dice_.percent(40) ? 3 : 0;
   Banks banks_;
