@@ -182,8 +182,7 @@ Call sample_call_with_health() {
 }
 
 Answer sample_answer_with_health() {
-  return {.heartbeat = {.checks_process = true,
-                        .symptoms = {{Symptom::Kind::excluded, kA, kB, 1}},
+  return {.heartbeat = {.symptoms = {{Symptom::Kind::excluded, kA, kB, 1}},
                         .sync_median_ms = 2,
                         .write_pressure = 3,
                         .expiring_elsewhere = 5}};

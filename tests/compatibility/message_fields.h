@@ -76,10 +76,9 @@ inline auto fields(const HelloAnswer& m) {
                   m.is_refusing, m.has_seeds, m.is_stopping, m.allowed_protocol);
 }
 inline auto fields(const HeartbeatAnswer& m) {
-  return std::tie(m.conditions, m.eviction_ppm, m.member_claims, m.entries_elsewhere, m.grant, m.checks_process,
-                  m.symptoms, m.sync_median_ms, m.write_pressure, m.expiring_elsewhere, m.warnings, m.least_room_bytes,
-                  m.draining, m.scrub_request, m.lacks_reports, m.compares_copies, m.confirmed_copies,
-                  m.protocol_raise_in_s);
+  return std::tie(m.conditions, m.eviction_ppm, m.member_claims, m.entries_elsewhere, m.grant, m.symptoms,
+                  m.sync_median_ms, m.write_pressure, m.expiring_elsewhere, m.warnings, m.least_room_bytes, m.draining,
+                  m.scrub_request, m.lacks_reports, m.compares_copies, m.confirmed_copies, m.protocol_raise_in_s);
 }
 inline auto fields(const Call& m) {
   return std::tie(m.id, m.kind, m.node, m.from, m.requested, m.is_trial, m.wall_ms, m.report, m.hand_overs, m.map,

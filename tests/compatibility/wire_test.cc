@@ -33,9 +33,10 @@ std::string from_hex(const std::string& hex) {
 }
 
 /// True for what only release 0.8.0 writes. This version reads its mode of an automatic join as `check`, and skips the
-/// age of a cluster.
+/// age of a cluster and the field 30 of an answer.
 bool is_only_read(std::string_view sample) {
-  return sample == "merge.cluster_wins" || sample == "answer.age" || sample == "answer.stopping";
+  return sample == "merge.cluster_wins" || sample == "answer.health" || sample == "answer.age" ||
+         sample == "answer.stopping";
 }
 
 struct RecordedWire {

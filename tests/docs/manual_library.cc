@@ -278,7 +278,7 @@ void use_fixed_list() {
 
   const auto raised = dht::make_static_membership_with_protocol(dht::ClusterId{7}, {.partitions = 64}, nodes,
                                                                 dht::kTransactionsProtocol);
-  check(raised->map()->has_cross_partition_transactions(), "a raised static list allows transactions over any keys");
+  check(raised->map()->least_protocol == dht::kTransactionsProtocol, "a static list has the version that it is given");
 }
 
 void ask_placement(dht::Node& node) {

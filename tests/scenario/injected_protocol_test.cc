@@ -18,6 +18,7 @@
 #include <dht/transport_decorator.h>
 
 #include "support/static_nodes.h"
+#include "wire/static_list.h"
 
 namespace dht::testing::injected_protocol {
 namespace {
@@ -202,7 +203,7 @@ TEST_CASE_FIXTURE(InjectedCluster, "a static cluster keeps the way back until al
   REQUIRE(write(0, "old") == kKeys);
   REQUIRE(cluster.node(0).status().statistics.entries != 0);
   REQUIRE(cluster.node(1).status().statistics.entries != 0);
-  CHECK(transact(0, "refused") == Errc::different_slots);
+  CHECK_FALSE(transact(0, "old"));
   const Status refusal = raise_protocol(0);
   CHECK(refusal.code == std::errc::operation_not_supported);
   CHECK(refusal.message.find("make_static_membership_with_protocol") != std::string::npos);
@@ -214,6 +215,23 @@ TEST_CASE_FIXTURE(InjectedCluster, "a static cluster keeps the way back until al
   CHECK(count(1, "old") == kKeys);
   CHECK_FALSE(transact(0, "new"));
   CHECK(count(1, "new") == kKeys);
+}
+
+TEST_CASE_FIXTURE(InjectedCluster, "a static list with the default version has transactions, and keeps its digest") {
+  start_both({.size = 3});
+  start(2, {.size = 3});
+  for (std::size_t i = 0; i < cluster.size(); ++i) {
+    const std::string value = std::to_string(i);
+    CHECK_FALSE(transact(i, value));
+    CHECK(count((i + 1) % cluster.size(), value) == kKeys);
+  }
+  start(1, {.size = 3});
+  CHECK(count(0, "2") == kKeys);
+  for (std::size_t i = 0; i < cluster.size(); ++i) {
+    CHECK(cluster.node(i).status().statistics.entries != 0);
+    CHECK(wire::list_digest(*cluster.node(i).map()) == 14340609653180047833U);  // as release 0.8.0 computes it
+    CHECK(admits_older(i));
+  }
 }
 
 TEST_CASE("a static cluster in memory has transactions right after its start") {
@@ -289,13 +307,15 @@ TEST_CASE_FIXTURE(InjectedCluster, "a static list of one begins raised only with
     CHECK_FALSE(transact(0, "new"));
     CHECK(demands[0].of_format == kTransactionsProtocol);
     start(0, {.size = 1});
+    CHECK(is_raised(0));
     CHECK_FALSE(transact(0, "newer"));
   }
   SUBCASE("upgraded") {
     start(0, {.size = 1, .keep_protocol = true});
     REQUIRE(write(0, "old") == kKeys);
     start(0, {.size = 1});
-    CHECK(transact(0, "refused") == Errc::different_slots);
+    CHECK_FALSE(transact(0, "new"));
+    CHECK_FALSE(is_raised(0));
     CHECK(admits_older(0));
   }
   SUBCASE("a wrong list without entries can be corrected") {
@@ -326,7 +346,7 @@ TEST_CASE_FIXTURE(InjectedCluster, "a node follows the version in the maps of a 
   SUBCASE("in the first map") { start_both({.protocol = kTransactionsProtocol, .is_own = true}); }
   SUBCASE("in a later map") {
     start_both({.is_own = true});
-    CHECK(transact(0, "refused") == Errc::different_slots);
+    CHECK_FALSE(transact(0, "old"));
     CHECK(raise_protocol(0).code == std::errc::operation_not_supported);
     CHECK(admits_older(0));
     own[0]->set_protocol(kTransactionsProtocol);

@@ -1,8 +1,9 @@
-// Transactions whose steps are small, but whose values are large.
+// Transactions at their limits: with many steps, or with small steps on large values.
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <string>
+#include <string_view>
 #include <system_error>
 #include <vector>
 
@@ -93,6 +94,92 @@ TEST_CASE("a node refuses a transaction before it has stored more than the limit
   cluster.network().set_filter({});
   CHECK(most_bytes > dht::base::kMaxTotalTouchedBytes / 2);
   CHECK(most_bytes < dht::base::kMaxTotalTouchedBytes + kPaddedBytes);
+}
+
+/// Returns `count` steps on different keys in the partition of `key`.
+Steps steps_beside(const std::string& key, std::size_t count, Step (*make)(std::string_view)) {
+  Steps steps;
+  steps.reserve(count);
+  for (std::size_t i = 0; i < count; ++i)
+    steps.push_back(make("{" + key + "}" + std::to_string(i)));
+  return steps;
+}
+Step increment(std::string_view key) { return Step::add(key, 1); }
+Step read_value(std::string_view key) { return Step::read(key); }
+
+Steps joined(Steps first, const Steps& second) {
+  first.append_range(second);
+  return first;
+}
+
+std::size_t count_values(const Answer& answer, std::string_view value) {
+  const auto has_value = [value](const dht::StepResult& step) { return step.value && step.value->view() == value; };
+  return static_cast<std::size_t>(std::ranges::count_if(answer.result.steps, has_value));
+}
+
+/// Tries `count` steps in the partition of `b`: alone, at the home, and at a participant. They write, or only read.
+void check_step_count(const Accounts& site, dht::Table& table, std::size_t count, std::error_code expected) {
+  CAPTURE(count);
+  for (const auto make : {increment, read_value}) {
+    const Steps many = steps_beside(site.b, count, make);
+    const Steps other{make(site.a)};
+    for (const Steps& steps : {many, joined(many, other), joined(other, many)}) {
+      std::error_code error;
+      table.transact(steps, error);
+      CHECK(error == expected);
+    }
+  }
+}
+
+TEST_CASE("the protocol version decides how many steps a partition takes") {
+  bool keeps_protocol = false;
+  SUBCASE("version 7") {}
+  SUBCASE("version 6") { keeps_protocol = true; }
+  Accounts site(ClusterOptions{.node = {.partitions = kPartitions, .replicas = 1, .keep_protocol = keeps_protocol}});
+  const std::size_t limit = keeps_protocol ? 1024 : 8192;
+  for (dht::Table* const table : {&site.cluster.table(0), &site.cluster.table(1), &site.cluster.add_client()}) {
+    check_step_count(site, *table, limit, {});
+    check_step_count(site, *table, limit + 1, Errc::too_large);
+  }
+  CHECK(count_values(site.run(2, steps_beside(site.b, limit, read_value)), "9") == limit);
+  CHECK(read(site.cluster, 2, site.a) == "106");
+}
+
+TEST_CASE_FIXTURE(ThreeCopies, "the most steps of one partition survive a failover") {
+  Steps steps = steps_beside(b, dht::kMaxPartitionSteps, increment);
+  std::string balance = "101";
+  SUBCASE("alone") { balance = "100"; }
+  SUBCASE("at the home") { steps.push_back(increment(a)); }
+  SUBCASE("in an intent") { steps.insert(steps.begin(), increment(a)); }
+  break_frames(
+      [](const dht::Address&, MessageType type) { return type == MessageType::finish || type == MessageType::push; });
+  REQUIRE_FALSE(run(2, steps).error);
+  cluster.crash(1);
+  heal();
+  CHECK(read(cluster, 2, a) == balance);
+  const Answer all = wait_for(begin(2, steps_beside(b, dht::kMaxPartitionSteps, read_value), 20s));
+  CHECK(count_values(all, "1") == dht::kMaxPartitionSteps);
+  cluster.restart(1);
+  check_nothing_is_left();
+}
+
+TEST_CASE("a transaction reads 64 MiB in one partition, even before the protocol version is raised") {
+  Accounts site(ClusterOptions{.node = {.partitions = kPartitions, .replicas = 2, .keep_protocol = true}});
+  const std::string value(dht::kDefaultMaxValueBytes, 'v');
+  const std::size_t most = dht::kMaxTotalTransactionBytes / value.size();
+  const Steps too_many = steps_beside(site.b, most + 1, read_value);
+  for (const Step& step : too_many)
+    site.cluster.table(1).put(step.key, value);
+  for (const std::size_t node : {1U, 0U}) {
+    CAPTURE(node);
+    CHECK(count_values(site.run(node, steps_beside(site.b, most, read_value)), value) == most);
+    CHECK(site.run(node, too_many).error == Errc::too_large);
+  }
+  const Steps reads = steps_beside(site.b, most - 1, read_value);
+  for (const Step& other : {read_value(site.a), increment(site.a)})
+    CHECK(count_values(site.run(2, joined({other}, reads)), value) == reads.size());
+  // Steps that write in this partition return only kMaxTransactionBytes.
+  CHECK(site.run(2, joined({increment(site.b)}, reads)).error == Errc::too_large);
 }
 
 struct LittleRequestMemory : Accounts {

@@ -2,6 +2,7 @@
 
 #include <chrono>
 #include <map>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -217,7 +218,7 @@ TEST_CASE("bad transactions are refused as a whole") {
   CHECK(fails({}) == Errc::invalid_argument);
   CHECK(fails({TransactionStep::put("a", "1"), TransactionStep::put("", "1")}) == Errc::invalid_argument);
   CHECK(fails({TransactionStep::put("a", "1", {}, -1s)}) == Errc::invalid_argument);
-  CHECK(fails(std::vector(2000, TransactionStep::read("a"))) == Errc::too_large);
+  CHECK(fails(std::vector(dht::kMaxPartitionSteps + 1, TransactionStep::read("a"))) == Errc::too_large);
   table.put("text", "x");
   CHECK(fails({TransactionStep::add("text", 1)}) == Errc::not_an_integer);
   table.put("large", "9223372036854775807");
@@ -230,13 +231,14 @@ TEST_CASE("a small transaction that would read, return or change too many bytes 
   dht::Table& table = cluster.table(0);
   const std::string large(dht::kDefaultMaxValueBytes, 'x');
   std::vector<std::string> keys;
-  for (int i = 0; i < 12; ++i)
+  for (std::size_t i = 0; i <= dht::kMaxTotalTransactionBytes / large.size(); ++i)
     table.put(keys.emplace_back("{a}" + std::to_string(i)), large);
   std::vector reads{TransactionStep::put("{a}new", "1")};
   std::vector returns = reads;
   std::vector changes = reads;
-  for (const std::string& key : keys) {
+  for (const std::string& key : keys)
     reads.push_back({.key = key, .condition = Precondition::equals("other"), .skips = true});
+  for (const std::string& key : std::span(keys).first(12)) {
     returns.push_back(TransactionStep::read(keys.front()));
     changes.push_back(changes.size() % 2 == 0 ? TransactionStep::expire(key, 1h) : TransactionStep::put(key, large));
   }

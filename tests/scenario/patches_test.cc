@@ -3,7 +3,6 @@
 #include <cstddef>
 #include <cstdint>
 #include <map>
-#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -12,7 +11,6 @@
 #include <doctest/doctest.h>
 
 #include <dht/collections.h>
-#include <dht/transport_decorator.h>
 
 #include "replica/partition_copy.h"
 #include "support/accounts.h"
@@ -132,26 +130,16 @@ TEST_CASE_FIXTURE(LargeValue, "a stalled backup gets whole values before the pat
   CHECK(bytes_at(0) < 15 * kLargeBytes);
 }
 
-/// Says that node 0 speaks only the protocol of release 0.7.0.
-struct BesideOldNode : dht::TransportDecorator {
-  using TransportDecorator::TransportDecorator;
-  std::uint16_t protocol_of(const dht::Peer& peer, dht::Lane lane) override {
-    return peer.address.host == "node0" ? dht::kTransactionsProtocol - 1 : inner().protocol_of(peer, lane);
-  }
-};
-
-TEST_CASE("before the raise, only a backup of this release gets patches") {
+TEST_CASE("backups get patches before the protocol version is raised, too") {
   const auto keep_protocol = [](const dht::testing::NewProcess& process) {
     process.options.keep_protocol = true;
-    auto transport = std::make_shared<BesideOldNode>(process.parts.transport);
-    process.parts.transport = transport.get();
-    return transport;
+    return nullptr;
   };
   LargeValue lab({.durable = true, .on_new_process = keep_protocol});
   REQUIRE_FALSE(lab.run(1, {lab.append.on(lab.b)}).error);
   lab.value += "!";
   lab.check_copies();
-  CHECK(lab.bytes_at(0) > kLargeBytes);
+  CHECK(lab.bytes_at(0) < kFewBytes);
   CHECK(lab.bytes_at(2) < kFewBytes);
 }
 

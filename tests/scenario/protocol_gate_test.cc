@@ -5,6 +5,7 @@
 #include <string>
 #include <system_error>
 #include <utility>
+#include <vector>
 
 #include <doctest/doctest.h>
 
@@ -29,7 +30,7 @@ dht::Status raise_protocol(Cluster& cluster, std::size_t node) {
   return *status;
 }
 
-/// A cluster that has begun with the version of release 0.7.0, and whose members now allow the newest one.
+/// A cluster that has begun with the version of release 0.8.0, and whose members now allow the newest one.
 struct UpgradedCluster {
   UpgradedCluster() : cluster(options()) {
     keeps = false;
@@ -55,7 +56,7 @@ TEST_CASE("a new cluster begins with the newest protocol version, unless its fou
     for (const bool keeps : {false, true}) {
       Cluster cluster{{.nodes = 1, .node = {.join = seeds, .expect = *seeds != 0 ? 1U : 0U, .keep_protocol = keeps}}};
       REQUIRE(cluster.run_until([&] { return cluster.node(0).is_ready(); }, 1min));
-      CHECK(least_protocol(cluster, 0) == (keeps ? dht::kCopiesProtocol : dht::kNewestProtocol));
+      CHECK(least_protocol(cluster, 0) == (keeps ? dht::kTransactionsProtocol : dht::kNewestProtocol));
     }
   }
 }
@@ -70,7 +71,7 @@ TEST_CASE("each founder of a bootstrapping cluster can keep the older protocol v
     while (cluster.size() < 3)
       cluster.add_node();
     REQUIRE(cluster.run_until([&] { return cluster.node(0).is_ready(); }, 1min));
-    CHECK(least_protocol(cluster, 0) == (keeper < cluster.size() ? dht::kCopiesProtocol : dht::kNewestProtocol));
+    CHECK(least_protocol(cluster, 0) == (keeper < cluster.size() ? dht::kTransactionsProtocol : dht::kNewestProtocol));
   }
 }
 
@@ -82,7 +83,7 @@ TEST_CASE("a watch and a change of the copies raise nothing, but a request does,
   cluster.node(1).set_copies({3, 2}, [](const dht::Status& status) { CHECK_FALSE(status); });
   cluster.run_for(10s);
   CHECK(cluster.node(1).map()->copies.minimum == 2);
-  CHECK(least_protocol(cluster, 0) == dht::kCopiesProtocol);
+  CHECK(least_protocol(cluster, 0) == dht::kTransactionsProtocol);
 
   CHECK_FALSE(raise_protocol(cluster, 2));
   cluster.run_for(1s);
@@ -93,6 +94,24 @@ TEST_CASE("a watch and a change of the copies raise nothing, but a request does,
     cluster.restart(node);
     CHECK(least_protocol(cluster, node) == dht::kNewestProtocol);
   }
+}
+
+TEST_CASE("the raise lifts the limit of steps at every running member") {
+  UpgradedCluster upgraded;
+  Cluster& cluster = upgraded.cluster;
+  const std::vector steps(dht::kMaxTransactionSteps + 1, dht::TransactionStep::add("counter", 1));
+  const auto error_at = [&](std::size_t node) {
+    std::error_code error;
+    cluster.table(node).transact(steps, error);
+    return error;
+  };
+  for (std::size_t node = 0; node < cluster.size(); ++node)
+    CHECK(error_at(node) == dht::Errc::too_large);
+  REQUIRE_FALSE(raise_protocol(cluster, 2));
+  cluster.run_for(1s);
+  for (std::size_t node = 0; node < cluster.size(); ++node)
+    CHECK_FALSE(error_at(node));
+  CHECK(read(cluster, 0, "counter") == std::to_string(cluster.size() * steps.size()));
 }
 
 TEST_CASE("a member with keep_protocol, or one that is down, holds the version down and is named") {
@@ -107,7 +126,7 @@ TEST_CASE("a member with keep_protocol, or one that is down, holds the version d
   cluster.crash(0);
   cluster.run_for(5s);
   CHECK(raise_protocol(cluster, 1).message.ends_with("which are down: node0."));
-  CHECK(least_protocol(cluster, 1) == dht::kCopiesProtocol);
+  CHECK(least_protocol(cluster, 1) == dht::kTransactionsProtocol);
 }
 
 TEST_CASE("a member that has just crashed holds the version down, although its lease has not ended") {
@@ -118,7 +137,7 @@ TEST_CASE("a member that has just crashed holds the version down, although its l
     cluster.crash(victim);
     CHECK(raise_protocol(cluster, other));
     cluster.run_for(10s);
-    CHECK(least_protocol(cluster, other) == dht::kCopiesProtocol);
+    CHECK(least_protocol(cluster, other) == dht::kTransactionsProtocol);
   }
 }
 
@@ -142,7 +161,7 @@ TEST_CASE("a member drops the time until the raise with the map that raises the 
   Cluster& cluster = upgraded.cluster;
   REQUIRE(cluster.node(2).status().protocol_raise_in);
   cluster.node(0).raise_protocol([](const dht::Status&) {});
-  REQUIRE(cluster.run_until([&] { return least_protocol(cluster, 2) > dht::kCopiesProtocol; }, 1min));
+  REQUIRE(cluster.run_until([&] { return least_protocol(cluster, 2) > dht::kTransactionsProtocol; }, 1min));
   CHECK_FALSE(cluster.node(2).status().protocol_raise_in);
 }
 
@@ -157,7 +176,7 @@ TEST_CASE("a node that has left an upgraded cluster does not count towards a rai
   const dht::Status refusal = raise_protocol(cluster, 2);
   CHECK(refusal.code == dht::Errc::incompatible);
   CHECK(refusal.message.starts_with("Nothing was changed: this node has left its cluster."));
-  CHECK(least_protocol(cluster, 2) == dht::kCopiesProtocol);
+  CHECK(least_protocol(cluster, 2) == dht::kTransactionsProtocol);
 }
 
 TEST_CASE("a node that looks for its cluster does not raise its own protocol version") {
@@ -165,7 +184,7 @@ TEST_CASE("a node that looks for its cluster does not raise its own protocol ver
   cluster.run_for(25h);
   REQUIRE_FALSE(cluster.node(0).has_cluster());
   CHECK(raise_protocol(cluster, 0).code == dht::Errc::no_cluster);
-  CHECK(cluster.node(0).map()->least_protocol == dht::kCopiesProtocol);
+  CHECK(cluster.node(0).map()->least_protocol == dht::kTransactionsProtocol);
 }
 
 TEST_CASE("a node that leaves keeps the protocol version") {

@@ -276,13 +276,13 @@ TEST_CASE("a full node refuses a transaction that adds an entry, and completes o
 
 TEST_CASE_FIXTURE(OneCopy, "the limit of steps holds for each partition") {
   std::vector<std::string> keys;
-  for (std::size_t i = 0; i < 2 * dht::kMaxTransactionSteps; ++i)
+  for (std::size_t i = 0; i < 2 * dht::kMaxPartitionSteps; ++i)
     keys.push_back("key" + std::to_string(i));
   Steps steps;
   for (const std::string& key : keys)
     steps.push_back(Step::put(key, "v"));
   CHECK_FALSE(run(0, steps).error);
-  steps.assign(dht::kMaxTransactionSteps + 1, Step::add(b, 1));
+  steps.assign(dht::kMaxPartitionSteps + 1, Step::add(b, 1));
   steps.push_back(Step::add(a, 1));
   CHECK(run(0, steps).error == Errc::too_large);
 }

@@ -2,7 +2,6 @@
 #include <algorithm>
 #include <array>
 #include <cmath>
-#include <deque>
 #include <map>
 #include <random>
 #include <set>
@@ -143,27 +142,37 @@ TEST_CASE("random edits of a hash agree with a map") {
   }
 }
 
-TEST_CASE("random steps on one key give the same results in one transaction as one by one") {
+/// Gives each key a hash, continues with steps on random keys, and ends with a read of each key.
+std::vector<TransactionStep> random_steps(const std::vector<std::string>& keys, unsigned seed) {
   const std::array kinds{Kind::put_fields,   Kind::put_fields,  Kind::put_absent_fields, Kind::erase_fields,
                          Kind::add_to_field, Kind::find_fields, Kind::add_members,       Kind::erase_members};
+  std::minstd_rand random(seed);
+  std::vector<TransactionStep> steps;
+  steps.reserve(31 * keys.size());
+  for (const std::string& key : keys)
+    steps.push_back(Edit(Kind::put_fields, {"0", std::string(random() % 300, 'p')}).on(key));
+  while (steps.size() < 30 * keys.size()) {
+    const std::string& key = keys.at(random() % keys.size());
+    std::vector<std::string> words(2 + 2 * (random() % 4 / 3));
+    std::ranges::generate(words, [&] { return std::to_string(random() % 4); });
+    const Edit edit(kinds.at(random() % kinds.size()), std::vector<std::string_view>(words.begin(), words.end()));
+    const std::array others{TransactionStep::read(key), TransactionStep::erase(key), edit.on(key),
+                            TransactionStep::expire(key, 1s), TransactionStep::expire(key, 2s)};
+    steps.push_back(random() % 6 == 0 ? others.at(random() % others.size()) : edit.on(key));
+    steps.back().skips = true;
+  }
+  for (const std::string& key : keys)
+    steps.push_back(TransactionStep::read(key));
+  return steps;
+}
+
+TEST_CASE("random steps give the same results in one transaction as one by one") {
+  std::vector<std::string> keys;
+  SUBCASE("on one key") { keys = {"k"}; }
+  SUBCASE("on interleaved keys of one partition") { keys = {"{k}a", "{k}b", "{k}c"}; }
   for (unsigned seed = 0; seed < 300; ++seed) {
     CAPTURE(seed);
-    std::minstd_rand random(seed);
-    std::deque<Edit> edits;
-    std::vector<TransactionStep> steps;
-    const std::string padding(random() % 300, 'p');
-    steps.push_back(edits.emplace_back(Edit(Kind::put_fields, {"0", padding})).on("k"));
-    while (steps.size() < 30) {
-      std::vector<std::string> words(2 + 2 * (random() % 4 / 3));
-      std::ranges::generate(words, [&] { return std::to_string(random() % 4); });
-      const Edit& edit = edits.emplace_back(kinds.at(random() % kinds.size()),
-                                            std::vector<std::string_view>(words.begin(), words.end()));
-      const std::array others{TransactionStep::read("k"), TransactionStep::erase("k"), edit.on("k"),
-                              TransactionStep::expire("k", 1s), TransactionStep::expire("k", 2s)};
-      steps.push_back(random() % 6 == 0 ? others.at(random() % others.size()) : edit.on("k"));
-      steps.back().skips = true;
-    }
-    steps.push_back(TransactionStep::read("k"));
+    const std::vector<TransactionStep> steps = random_steps(keys, seed);
     testing::FakeTable together;
     testing::FakeTable alone;
     const TransactionResult all = together.transact(steps);
@@ -230,6 +239,16 @@ TEST_CASE("a transaction rewrites only so many bytes") {
   CHECK(error == Errc::too_large);
   CHECK(results.empty());
   CHECK(failed_step == kMaxEditedBytes / kDefaultMaxValueBytes + 1);
+}
+
+TEST_CASE("many small edits of one set do not count as rewrites of the whole set") {
+  testing::FakeTable table;
+  std::vector<TransactionStep> steps;
+  steps.reserve(kMaxPartitionSteps);
+  while (steps.size() < kMaxPartitionSteps)
+    steps.push_back(Edit(Kind::add_members, {std::string(32, 'm') + std::to_string(steps.size())}).on("k"));
+  table.transact(steps);
+  CHECK(Set(table, "k").members().size() == kMaxPartitionSteps);
 }
 
 }  // namespace

@@ -65,12 +65,12 @@ TEST_CASE_FIXTURE(TwoEntries, "multi_get: a table without such transactions gets
 }
 
 TEST_CASE_FIXTURE(TwoEntries, "multi_get: keys above the limits are read in parts, but a key that is too large fails") {
-  std::vector<std::string> keys(kMaxTransactionSteps + 1, "a");
+  std::vector<std::string> keys(kMaxPartitionSteps + 1, "a");
   keys.emplace_back("b");
   Entries expected(keys.size(), fake.get("a"));
   expected.back() = fake.get("b");
   CHECK(table.multi_get(keys) == expected);
-  CHECK(table.calls == std::vector<std::size_t>{1026, 513, 513});
+  CHECK(table.calls == std::vector<std::size_t>{8194, 4097, 4097});
 
   keys[7].assign(kMaxKeyBytes + 1, 'k');
   std::error_code error;

@@ -24,13 +24,14 @@ TEST_CASE("a request raises the protocol version only when every member is upgra
 
   bench.upgraded.insert(2);
   bench.pass(milliseconds(200));
-  CHECK_FALSE(bench.want_protocol(kWatchProtocol).error);
+  // A member of release 0.8.0 asks for the version that it speaks.
+  CHECK_FALSE(bench.want_protocol(kTransactionsProtocol).error);
   bench.choose_all();
-  CHECK(bench.map().least_protocol == kCopiesProtocol);
+  CHECK(bench.map().least_protocol == kTransactionsProtocol);
 
   CHECK(bench.want_protocol(kNewestProtocol).try_later);
   bench.choose_all();
-  CHECK(bench.map().least_protocol == kCopiesProtocol);
+  CHECK(bench.map().least_protocol == kTransactionsProtocol);
   bench.pass(milliseconds(200));
   CHECK(bench.want_protocol(kNewestProtocol).try_later);
   bench.choose_all();
@@ -38,14 +39,14 @@ TEST_CASE("a request raises the protocol version only when every member is upgra
   CHECK_FALSE(bench.want_protocol(kNewestProtocol).error);
 }
 
-TEST_CASE("a leader sets the least versions 2 and 3 to 4, also beside older members") {
-  for (const std::uint16_t stored : {kBaseProtocol, kWatchProtocol}) {
+TEST_CASE("a leader sets the least versions 2, 3 and 4 to 6, even beside older members") {
+  for (const std::uint16_t stored : {kBaseProtocol, kWatchProtocol, kCopiesProtocol}) {
     ClusterMap map = copied_map(3, 4, 2);
     map.least_protocol = stored;
     LeaderBench bench{map};
-    bench.pass(milliseconds(200));
+    bench.tick();
     bench.choose_all();
-    CHECK(bench.map().least_protocol == kCopiesProtocol);
+    CHECK(bench.map().least_protocol == kTransactionsProtocol);
   }
 }
 
@@ -96,56 +97,72 @@ struct GateBench {
 TEST_CASE_FIXTURE(GateBench, "the leader raises the protocol version a day after the last member was upgraded") {
   using std::chrono::hours;
   cluster::TrackedMember& member = *members.find(NodeId{3});
-  CHECK(after(hours(0)) == kCopiesProtocol);
+  CHECK(after(hours(0)) == kTransactionsProtocol);
   SUBCASE("a member goes back") { member.protocol = wire::kMinProtocolVersion; }
   SUBCASE("a member keeps the version") { member.keeps_protocol = true; }
-  CHECK(after(hours(23)) == kCopiesProtocol);
-  CHECK(after(hours(100)) == kCopiesProtocol);
+  CHECK(after(hours(23)) == kTransactionsProtocol);
+  CHECK(after(hours(100)) == kTransactionsProtocol);
   CHECK_FALSE(gate.time_left(now));
 
   member.protocol = kNewestProtocol;
   member.keeps_protocol = false;
-  CHECK(after(hours(0)) == kCopiesProtocol);
-  CHECK(after(hours(23)) == kCopiesProtocol);
-  CHECK(gate.time_left(now) == hours(1) - milliseconds(2));
-  set_state(NodeId{3}, NodeState::down);
-  CHECK(after(hours(2)) == kCopiesProtocol);
-  set_state(NodeId{3}, NodeState::active);
-  CHECK(after(hours(0)) == kTransactionsProtocol);
-}
-
-TEST_CASE_FIXTURE(GateBench, "each version has a day of its own, and a member of the last release stops the second") {
-  using std::chrono::hours;
-  cluster::TrackedMember& member = *members.find(NodeId{3});
-  SUBCASE("all are upgraded") {}
-  SUBCASE("one runs the last release") { member.protocol = kTransactionsProtocol; }
-  CHECK(after(hours(0)) == kCopiesProtocol);
-  CHECK(after(hours(24)) == kTransactionsProtocol);
-  CHECK_FALSE(gate.time_left(now));  // a new leader would go on from this time
-  set_protocol(kTransactionsProtocol);
   CHECK(after(hours(0)) == kTransactionsProtocol);
   CHECK(after(hours(23)) == kTransactionsProtocol);
-  CHECK(after(hours(1)) == member.protocol);
+  CHECK(gate.time_left(now) == hours(1) - milliseconds(2));
+  set_state(NodeId{3}, NodeState::down);
+  CHECK(after(hours(2)) == kTransactionsProtocol);
+  set_state(NodeId{3}, NodeState::active);
+  CHECK(after(hours(0)) == kNewestProtocol);
+  CHECK_FALSE(gate.time_left(now));  // a new leader would go on from this time
+}
+
+TEST_CASE_FIXTURE(GateBench, "no member delays the raise to version 6") {
+  SUBCASE("one keeps the version") { members.find(NodeId{3})->keeps_protocol = true; }
+  SUBCASE("one runs the last release") { members.find(NodeId{3})->protocol = wire::kMinProtocolVersion; }
+  SUBCASE("one is down") { set_state(NodeId{3}, NodeState::down); }
+  for (const std::uint16_t stored : {kBaseProtocol, kWatchProtocol, kCopiesProtocol}) {
+    set_protocol(stored);
+    CHECK(proposed() == kTransactionsProtocol);
+  }
+}
+
+TEST_CASE_FIXTURE(GateBench, "a new leader goes on with the day of version 7, but not with that of version 6") {
+  using std::chrono::hours;
+  gate = cluster::ProtocolGate(hours(1), now);
+  Duration left = hours(1);
+  SUBCASE("version 7") {}
+  SUBCASE("version 6") {
+    set_protocol(kCopiesProtocol);
+    CHECK(proposed() == kTransactionsProtocol);
+    CHECK_FALSE(gate.time_left(now));
+    set_protocol(kTransactionsProtocol);
+    left = cluster::kUntilProtocolIsRaised;
+  }
+  CHECK(after({}) == kTransactionsProtocol);
+  CHECK(after(left - milliseconds(10)) == kTransactionsProtocol);
+  CHECK(after(milliseconds(10)) == kNewestProtocol);
 }
 
 TEST_CASE("the request of a member of the last release raises the version only to the one that it speaks") {
-  LeaderBench bench{copied_map(3, 4, 2)};
+  ClusterMap map = copied_map(3, 4, 2);
+  map.least_protocol = kCopiesProtocol;
+  LeaderBench bench{map};
   bench.upgraded = {1, 2, 3};
   for (int attempt = 0; attempt < 2; ++attempt) {
     bench.pass(milliseconds(200));
     CHECK(bench.want_protocol(kTransactionsProtocol).try_later);
-    bench.choose_all();
   }
+  bench.choose_all();
   CHECK(bench.map().least_protocol == kTransactionsProtocol);
   CHECK_FALSE(bench.want_protocol(kTransactionsProtocol).error);
 }
 
 TEST_CASE_FIXTURE(GateBench, "a node that waits to be admitted delays the raise") {
-  CHECK(after({}) == kCopiesProtocol);
-  waiting.add(wire::CallKind::join, NodeId{9}, 1, effects);
-  CHECK(after(cluster::kUntilProtocolIsRaised) == kCopiesProtocol);
-  waiting.answer(wire::CallKind::join, NodeId{9}, {}, effects);
   CHECK(after({}) == kTransactionsProtocol);
+  waiting.add(wire::CallKind::join, NodeId{9}, 1, effects);
+  CHECK(after(cluster::kUntilProtocolIsRaised) == kTransactionsProtocol);
+  waiting.answer(wire::CallKind::join, NodeId{9}, {}, effects);
+  CHECK(after({}) == kNewestProtocol);
 }
 
 TEST_CASE("a node of an older release cannot join a cluster with the newest protocol version") {

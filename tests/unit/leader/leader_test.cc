@@ -230,7 +230,6 @@ TEST_CASE("a resigned leader makes no proposal until it resumes, and names alive
 
 TEST_CASE("a member whose leave was refused is the last choice as a successor") {
   ClusterMap map = durable(copied_map(3, 4, 1));
-  map.least_protocol = kCopiesProtocol;
   map.copies = {.replicas = 4, .minimum = 3, .wanted_minimum = 3};
   LeaderBench bench(map);
   using Nodes = std::vector<NodeId>;

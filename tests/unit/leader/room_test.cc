@@ -81,7 +81,6 @@ TEST_CASE("a full storage that tells no size has no more room because further co
 /// The only partition has three copies, and a minimum of two. Node 2 is the member without a copy.
 LeaderBench bench_with_minimum(std::uint64_t primary, std::vector<NodeId> backups) {
   ClusterMap map = durable(copied_map(4, 3, 1));
-  map.least_protocol = kCopiesProtocol;
   map.copies = {.replicas = 3, .minimum = 2, .wanted_minimum = 2};
   map.partitions.edit(0).primary = NodeId{primary};
   map.partitions.edit(0).backups = std::move(backups);

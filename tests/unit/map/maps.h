@@ -22,7 +22,7 @@ inline NodeRecord node_record(std::uint64_t k, NodeState state = NodeState::acti
 /// voters.
 inline ClusterMap even_map(std::uint32_t nodes, std::uint32_t partitions) {
   ClusterMap map = found_cluster(ClusterId{77}, {.partitions = partitions}, NodeId{1}, "n1", {"host1", 9876});
-  map.least_protocol = kCopiesProtocol;
+  map.least_protocol = kTransactionsProtocol;
   for (std::uint64_t k = 2; k <= nodes; ++k)
     map.nodes.push_back(node_record(k));
   for (std::uint64_t k = 2; k <= (nodes % 2 == 1 ? nodes : nodes - 1) && k <= 5; ++k)

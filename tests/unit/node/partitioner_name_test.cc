@@ -47,25 +47,13 @@ TEST_CASE("a node joins only a cluster whose partitioner has the same name") {
 
 TEST_CASE("a transaction takes keys of one hash slot that the partitioner separates") {
   const ByLength by_length;
-  Node node{{.listen = "localhost:0"}, {.partitioner = &by_length}};
+  NodeOptions options{.listen = "localhost:0"};
+  SUBCASE("with the newest protocol version") {}
+  SUBCASE("with keep_protocol") { options.keep_protocol = true; }
+  Node node{options, {.partitioner = &by_length}};
   node.transact({TransactionStep::put("{a}1", "x"), TransactionStep::put("{a}22", "y")});
   CHECK(node.get("{a}1")->value.view() == "x");
   CHECK(node.get("{a}22")->value.view() == "y");
-}
-
-TEST_CASE("until the protocol is raised, a transaction is refused if the partitioner separates its keys") {
-  const ByLength by_length;
-  Node node{{.listen = "localhost:0", .keep_protocol = true}, {.partitioner = &by_length}};
-  try {
-    node.transact({TransactionStep::put("{a}1", "x"), TransactionStep::put("{a}22", "y")});
-    FAIL("the transaction was not refused");
-  } catch (const std::system_error& error) {
-    CHECK(error.code() == Errc::different_slots);
-  }
-  CHECK_FALSE(node.get("{a}1"));
-  CHECK_FALSE(node.get("{a}22"));
-  node.transact({TransactionStep::put("{a}1", "x"), TransactionStep::put("{a}2", "y")});
-  CHECK(node.get("{a}2")->value.view() == "y");
 }
 
 TEST_CASE("a partitioner without a valid name is refused") {

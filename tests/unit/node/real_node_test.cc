@@ -1,6 +1,7 @@
 // Nodes with their own threads and TCP over loopback.
 
 #include <atomic>
+#include <chrono>
 #include <memory>
 #include <string>
 #include <thread>
@@ -19,6 +20,19 @@ TEST_CASE("a value that is larger than a transaction can be compared and replace
   const std::string value(dht::kMaxTransactionBytes + 1, 'v');
   node.put("key", value);
   CHECK(node.put("key", value + "new", {.precondition = dht::Precondition::equals(value)}).existed);
+}
+
+TEST_CASE("the largest read of one partition passes a TCP connection") {
+  Node first{{.listen = "localhost:0", .partitions = 1, .replicas = 1}};
+  Node second{{.listen = "localhost:0"}};
+  second.join(to_string(first.address()));
+  const std::string value(kDefaultMaxValueBytes, 'v');
+  first.put("key", value);
+  const std::vector reads(kMaxTotalTransactionBytes / value.size(), TransactionStep::read("key"));
+  for (Node* const node : {&first, &second}) {
+    const TransactionResult result = node->transact(reads, {.deadline = std::chrono::minutes(1)});
+    CHECK((result.steps.back().value == value));
+  }
 }
 
 TEST_CASE("a node needs nothing but an address to listen on") {

@@ -72,20 +72,17 @@ TEST_CASE("a directory of another format is refused") {
   }
 }
 
-TEST_CASE("a directory has format 6 until the protocol version is raised, and opens whole in each format") {
+TEST_CASE("a directory has format 7 until the protocol version is raised to 7, and opens whole in each format") {
   Trial trial;
   fill(trial);
-  CHECK(files_in(trial.path()).at("format") == "dht-rocksdb 6\n");
-  for (const int older : {4, 5}) {
+  CHECK(files_in(trial.path()).at("format") == "dht-rocksdb 7\n");
+  for (const int older : {4, 5, 6}) {
     write_file(trial.path() / "format", fmt::format("dht-rocksdb {}\n", older));
     REQUIRE(trial.open().is_durable());
     CHECK(scan(*trial.partition()).chunk.entries.size() == 1);
     trial.close();
-    CHECK(files_in(trial.path()).at("format") == "dht-rocksdb 6\n");
+    CHECK(files_in(trial.path()).at("format") == "dht-rocksdb 7\n");
   }
-  REQUIRE_FALSE(trial.open().raise_format_for(kCopiesProtocol));
-  trial.close();
-  CHECK(files_in(trial.path()).at("format") == "dht-rocksdb 6\n");
   REQUIRE_FALSE(trial.open().raise_format_for(kTransactionsProtocol));
   trial.close();
   CHECK(files_in(trial.path()).at("format") == "dht-rocksdb 7\n");

@@ -28,7 +28,6 @@ struct LargeEntry {
   LargeEntry(const LargeEntry&) = delete;
   LargeEntry& operator=(const LargeEntry&) = delete;
 
-  void raise() { REQUIRE_FALSE(trial.storage().raise_format_for(kTransactionsProtocol)); }
   StorageChange as_put() const { return {.key = "large", .value = value, .version = version}; }
   void store() {
     ++version;
@@ -68,9 +67,7 @@ struct LargeEntry {
   Version version = 0;
 };
 
-TEST_CASE_FIXTURE(LargeEntry, "patches: they begin with the newest format, and a whole value ends each chain") {
-  CHECK(logged_bytes_of(2) > 2 * kValueBytes);
-  raise();
+TEST_CASE_FIXTURE(LargeEntry, "patches: a small change logs few bytes, and a whole value ends each chain") {
   CHECK(logged_bytes_of(20) < 20 * 200);
   check_value();
   reopen();
@@ -84,7 +81,6 @@ TEST_CASE_FIXTURE(LargeEntry, "patches: they begin with the newest format, and a
 }
 
 TEST_CASE_FIXTURE(LargeEntry, "patches: no other change leaves an outdated value in the cache") {
-  raise();
   edit(2);
   SUBCASE("a long write") { value = noise(2, 2'000'000); }
   SUBCASE("a small value") { value = "small"; }
@@ -107,7 +103,6 @@ TEST_CASE_FIXTURE(LargeEntry, "patches: no other change leaves an outdated value
 }
 
 TEST_CASE_FIXTURE(LargeEntry, "patches: a wrong one is damage, ends no write, and a put replaces its entry") {
-  raise();
   REQUIRE_FALSE(put(*partition, "other", "value"));
   const std::string patch = base::small_diff(value, value + "!").value_or("");
   std::string operand = rocks::patch_operand({.version = version}, as_put(), patch);

@@ -27,7 +27,6 @@ class StorageLoad {
       : trial_(trial), model_(model), random_(random) {
     for (PartitionId id = 0; id < StorageModel::kPartitions; ++id)
       partitions_[id] = trial.partition(id);
-    static_cast<void>(trial.storage().raise_format_for(kNewestProtocol));
   }
 
   /// Returns false if a call has failed. The load must then end.

@@ -31,7 +31,6 @@ std::string record_of(std::uint64_t id, std::string_view result = "result") {
   });
 }
 
-// A primary of release 0.7.0 sends no records if its transport does not tell the version of a connection.
 TEST_CASE("records: a backup proves no absence across a change that came without a record") {
   for (const bool has_record : {true, false}) {
     dht::testing::ManualScheduler clock;

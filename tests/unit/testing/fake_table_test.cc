@@ -144,8 +144,8 @@ TEST_CASE("transactions that a node refuses are refused") {
   CHECK(error_of(table, {TransactionStep::read("")}) == Errc::invalid_argument);
   CHECK(error_of(table, {TransactionStep::expire("k", -1s)}) == Errc::invalid_argument);
   CHECK(error_of(table, {TransactionStep::put("k", "123456789")}) == Errc::too_large);
-  std::vector<TransactionStep> steps(kMaxTransactionSteps, TransactionStep::add("k", 1));
-  CHECK(table.transact(steps).steps.back().value == "1024");
+  std::vector<TransactionStep> steps(kMaxPartitionSteps, TransactionStep::add("k", 1));
+  CHECK(table.transact(steps).steps.back().value == "8192");
   steps.push_back(steps.front());
   std::error_code error;
   table.transact(steps, {}, error);
@@ -186,7 +186,7 @@ TEST_CASE("the limits of a transaction hold for each partition, and larger ones 
   const TransactionStep read = TransactionStep::read({});
   CHECK_FALSE(error_for("key", kMaxTotalTransactionSteps, read));
   CHECK(error_for("key", kMaxTotalTransactionSteps + 1, read) == Errc::too_large);
-  CHECK(error_for("{key}", kMaxTransactionSteps + 1, read) == Errc::too_large);
+  CHECK(error_for("{key}", kMaxPartitionSteps + 1, read) == Errc::too_large);
 
   const std::string value(kDefaultMaxValueBytes, 'v');
   const TransactionStep put = TransactionStep::put({}, value);
@@ -199,6 +199,11 @@ TEST_CASE("the limits of a transaction hold for each partition, and larger ones 
   CHECK_FALSE(error_for("key", 64, read));
   CHECK(error_for("key", 65, read) == Errc::too_large);
   CHECK(table.multi_get(keys).back() == table.get("key64"));
+
+  for (int i = 0; i <= 64; ++i)
+    table.put("{key}" + std::to_string(i), value);
+  CHECK_FALSE(error_for("{key}", 64, read));
+  CHECK(error_for("{key}", 65, read) == Errc::too_large);
 }
 
 TEST_CASE("reserved keys are refused, and the exception says so") {

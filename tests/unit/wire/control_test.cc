@@ -42,8 +42,8 @@ bool same(const VoterReply& a, const VoterReply& b) {
 
 bool same(const Answer& a, const Answer& b) {
   return a.id == b.id && a.error == b.error && a.hello.is_padded == b.hello.is_padded &&
-         a.heartbeat.checks_process == b.heartbeat.checks_process && a.heartbeat.symptoms == b.heartbeat.symptoms &&
-         a.heartbeat.warnings == b.heartbeat.warnings && a.heartbeat.least_room_bytes == b.heartbeat.least_room_bytes &&
+         a.heartbeat.symptoms == b.heartbeat.symptoms && a.heartbeat.warnings == b.heartbeat.warnings &&
+         a.heartbeat.least_room_bytes == b.heartbeat.least_room_bytes &&
          a.heartbeat.sync_median_ms == b.heartbeat.sync_median_ms &&
          a.heartbeat.write_pressure == b.heartbeat.write_pressure && a.try_later == b.try_later &&
          a.message == b.message && a.drop_copies == b.drop_copies && same_pointee(a.map, b.map) &&
@@ -137,7 +137,6 @@ class Maker {
     answer.hello.serves_old_copy = coin();
     if (coin()) answer.hello.seeker = a_map()->nodes.front();
     answer.hello.holds_lease = coin();
-    answer.heartbeat.checks_process = coin();
     answer.heartbeat.symptoms = symptoms();
     answer.heartbeat.sync_median_ms = capped_ms(number());
     answer.heartbeat.write_pressure = static_cast<std::uint32_t>(answer.heartbeat.sync_median_ms % 1001);

@@ -73,10 +73,6 @@ TEST_CASE("requests are decoded as they were encoded") {
     const auto merge = decode_request<Merge>(encode(Request<Merge>{kHeader, {batch}}));
     REQUIRE(merge);
     CHECK(merge->body.batch == batch);
-    // Release 0.7.0 refuses a mode only if the batch has the length that it knows.
-    MergeBatch forced = batch;
-    forced.mode = MergeMode::newer_wins;
-    CHECK(encode(Request<Merge>{kHeader, {batch}}).size() == encode(Request<Merge>{kHeader, {forced}}).size());
   }
   const MergeBatch later{.number = 2, .mode = MergeMode::check, .replaced = 7};
   CHECK(decode_request<Merge>(encode(Request<Merge>{kHeader, {later}})).value_or(Request<Merge>{}).body.batch == later);
