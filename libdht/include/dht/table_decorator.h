@@ -5,7 +5,7 @@
 //
 // - To refuse a call, pass an error to its handler, and return 0. Return your error message from `do_explain`.
 // - Reads such as `Hash::get` and `multi_get` arrive in `do_transact`, so a read-only decorator checks `may_write()` of
-//   each step.
+//   each step. A step that you pass on in another form must keep its `flags`.
 // - A decorator cannot filter single channels. To refuse all pub/sub, return null from `do_broker`.
 // - A `do_list` that produces entries itself must return only those of `ListOptions::segment`, or a parallel listing
 //   gets duplicates. The simplest way is to return all entries for segment 0, and none for the others.

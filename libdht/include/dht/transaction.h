@@ -33,8 +33,8 @@ inline constexpr std::size_t kMaxPartitionSteps = 8192;
 /// The same for an older protocol version. So every cluster takes this many steps, wherever their keys are.
 inline constexpr std::size_t kMaxTransactionSteps = 1024;
 /// The most bytes of keys and values that a transaction has in one partition, not counting its largest entry. The limit
-/// holds separately for the steps, and for the changed entries. Above it the error is Errc::too_large. The values that
-/// the steps read in one partition may also have kMaxTotalTransactionBytes, and so may those in the result.
+/// holds separately for the steps, the changed entries and the result. Above it the error is Errc::too_large. The steps
+/// may read kMaxTotalTransactionBytes in one partition, and if none of them writes, they may also return as much.
 inline constexpr std::size_t kMaxTransactionBytes = 8 * 1024 * 1024;
 /// The limits of a transaction over several partitions as a whole. The bytes count separately for the keys and values
 /// of the steps, and for the values in the result. If it writes, the values that it reads and writes have at most twice
@@ -42,7 +42,7 @@ inline constexpr std::size_t kMaxTransactionBytes = 8 * 1024 * 1024;
 inline constexpr std::size_t kMaxTotalTransactionSteps = std::size_t{64} * 1024;
 inline constexpr std::size_t kMaxTotalTransactionBytes = std::size_t{64} * 1024 * 1024;
 /// A transaction fails with Errc::too_large if its edits work on more than this many bytes of values before the last
-/// one.
+/// one. Edits of a hash or set that follow each other count its value once.
 inline constexpr std::size_t kMaxEditedBytes = 64 * 1024 * 1024;
 
 /// A step from a factory (`read`, `put`, `erase`, `add`, `expire`, `Edit::on`, `Lock::guard`) owns copies of its key,

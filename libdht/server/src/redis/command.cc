@@ -176,6 +176,7 @@ void check_key(const listener::ConnectionLimits& limits, access::Database databa
 
 Translation checked_translation(const KeyCall& call) {
   Translation translation = call.command.translate(call);
+  // A RefusedEntry also refuses an atomic EXEC as a whole.
   if (translation.decide && refuses_slots(call)) throw RefusedEntry(cross_slot_text(call.service.admin));
   const listener::ConnectionLimits& limits = call.service.limits;
   const bool is_oom = call.service.full_collection_is_oom;

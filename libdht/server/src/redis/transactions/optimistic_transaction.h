@@ -45,7 +45,7 @@ struct ClientWork {
   bool runs_last = false;                ///< it may lose again, so others should not build on its writes
 };
 
-/// The limits of a transaction in one partition, or those of a transaction over several.
+/// The limits of a round of scripts, or the total ones of a transaction.
 struct TransactionLimits {
   bool are_total = false;
 
