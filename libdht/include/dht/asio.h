@@ -100,7 +100,7 @@ struct TcpTransportOptions {
   /// `adopt`.
   std::optional<Address> listen{};
   /// The limit for the bytes that are queued on one connection. If a frame does not fit, `send` fails and `reply`
-  /// closes the connection. A frame of any size fits into an empty queue.
+  /// closes the connection. A frame of any size fits into an empty queue, and a large one leaves room for others.
   std::size_t max_queue_bytes = queue_bytes_for(0);
   /// The limit for the time to resolve the host and connect to one of its addresses.
   std::chrono::milliseconds connect_timeout{3000};

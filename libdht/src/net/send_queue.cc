@@ -12,9 +12,17 @@ constexpr std::size_t kChunkBytes = 64 * 1024;
 
 }  // namespace
 
+bool SendQueue::fits(std::size_t bytes) const noexcept {
+  if (size() == 0 || size() + bytes <= limit_) return true;
+  if (long_.empty() || !long_.front().is_beside_limit) return false;
+  const LongMessage& first = long_.front();
+  const std::size_t unsent = first.payload.size() + first.rest.bytes.size() - first.sent;
+  return size() - unsent + bytes <= limit_;
+}
+
 bool SendQueue::add(const wire::FrameHeader& header, std::string_view payload) {
   const std::size_t size = header.size() + payload.size();
-  if (this->size() != 0 && this->size() + size > limit_) return false;
+  if (!fits(size)) return false;
   std::vector<std::string>& chunks = long_.empty() ? chunks_ : long_.back().behind;
   if (chunks.empty() || chunks.back().size() + size > kChunkBytes) {
     chunks.push_back(std::move(spare_));
@@ -33,8 +41,9 @@ bool SendQueue::add(const wire::FrameHeader& header, std::string_view payload) {
 }
 
 bool SendQueue::add_long(Frame message, Lane lane) {
-  if (this->size() != 0 && this->size() + message.size() > limit_) return false;
+  if (!fits(message.size())) return false;
   LongMessage& added = long_.emplace_back();
+  added.is_beside_limit = size() == 0 && message.size() > limit_ / 2;
   added.type = message.type;
   added.lane = lane;
   added.payload = message.payload;

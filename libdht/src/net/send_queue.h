@@ -23,7 +23,9 @@ class SendQueue {
 
   /// Adds a frame. Returns false if the queue would exceed its limit. An empty queue takes a frame of any size.
   bool add(const wire::FrameHeader& header, std::string_view payload);
-  /// Like `add`, but for a message that must be sent in fragments.
+  /// Like `add`, but for a message that must be sent in fragments. If an empty queue takes one of more than half its
+  /// limit, that message does not count for later frames. Otherwise one large reply would leave no room for a small
+  /// one.
   bool add_long(Frame message, Lane lane);
   /// The number of bytes that are queued or being written.
   std::size_t size() const noexcept { return waiting_ + held_ + leaving_; }
@@ -42,8 +44,10 @@ class SendQueue {
     std::size_t sent = 0;
     std::vector<std::string> behind;  ///< frames to send after this message
     std::size_t bytes_behind = 0;
+    bool is_beside_limit = false;
   };
 
+  bool fits(std::size_t bytes) const noexcept;
   void take_fragment(std::vector<std::string>& chunks);
 
   std::size_t limit_;

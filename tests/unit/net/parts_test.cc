@@ -179,12 +179,21 @@ TEST_CASE("the part of a long message that is not written yet counts against the
   CHECK(queue.add_long({1, message}, Lane::request));
   CHECK(queue.size() == message.size());
   CHECK_FALSE(queue.add_long({1, message}, Lane::request));
-  CHECK_FALSE(queue.add(wire::encode_frame_header({1, ""}, Lane::request), ""));
   std::vector<std::string> chunks;
   queue.take(chunks);
   CHECK(queue.size() == message.size());
   queue.written(chunks);
   CHECK(queue.size() == message.size() - wire::kFragmentBytes);
+}
+
+TEST_CASE("a long message that fills an empty queue leaves the limit to later frames") {
+  SendQueue queue(1'000'000);
+  const std::string large(1'000'000, 'l');
+  const std::string half(500'000, 'h');
+  REQUIRE(queue.add_long({1, large}, Lane::request));
+  CHECK(queue.add(wire::encode_frame_header({2, "small"}, Lane::request), "small"));
+  CHECK(queue.add_long({3, half}, Lane::request));
+  CHECK_FALSE(queue.add_long({4, half}, Lane::request));
 }
 
 TEST_CASE("an empty queue takes one frame of any size") {
