@@ -156,7 +156,7 @@ void UnsupportedLog::note_error(std::string_view reply, const activity::Client& 
 
 void UnsupportedLog::note_split_write() {
   log_once(logged_commands_, "a deletion that is too large for one transaction",
-           fmt::format("it runs slot by slot, so it is not atomic. The limits: {}.", kPartitionLimits));
+           "it runs slot by slot, so it is not atomic. limits.md has the limits of a transaction.");
 }
 
 void UnsupportedLog::log_once(std::set<std::string>& logged, const std::string& subject, std::string_view advice) {

@@ -101,7 +101,7 @@ bool run_mget(const CommandCall& call, Replier& replier) {
     check_entry(call.service.limits, key);
   KeyWork work = work_of(call, KeyWork::Kind::reads);
   const Execution execution = choose_execution(work, call.service);
-  if (execution == Execution::refused) throw CommandError(limit_text(kPartitionLimits));
+  if (execution == Execution::refused) throw CommandError(limit_text(limits_of(work)));
   OwnedArguments keys(call.arguments.subspan(1));
   if (execution == Execution::by_slot) {
     const std::size_t expected_bytes = replier.expected_reply_bytes();
@@ -116,7 +116,7 @@ bool run_mget(const CommandCall& call, Replier& replier) {
         if (error != dht::Errc::too_large) return replier.send_error(error);
         work.is_too_large = true;
         if (choose_execution(work, context.service) == Execution::refused)
-          return replier.send_raw(error_reply(limit_text(kPartitionLimits)));
+          return replier.send_raw(error_reply(limit_text(limits_of(work))));
         context.host.shared_from_this()->post(
             [reply = std::make_shared<MultiGetReply>(context, std::move(keys), std::move(replier),
                                                      context.service.limits.max_value_bytes)] { reply->read_group(); });

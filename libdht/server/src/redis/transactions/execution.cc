@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "model/transaction_run.h"
+#include "redis/protocol/error_texts.h"
 
 namespace dhtd::redis {
 
@@ -24,6 +25,10 @@ Execution choose_execution(const KeyWork& work, const RedisService& service) {
   if (work.rules.runs_by_slot || work.kind == erases) return by_slot;
   // The limits of protocol 6 would refuse ordinary reads, which the members of release 0.8.0 answer.
   return work.kind == reads && service.max_partition_steps() < dht::kMaxPartitionSteps ? by_slot : refused;
+}
+
+std::string_view limits_of(const KeyWork& work) noexcept {
+  return work.kind == KeyWork::Kind::reads ? kSnapshotLimits : kPartitionLimits;
 }
 
 }  // namespace dhtd::redis

@@ -5,6 +5,7 @@
 #pragma once
 
 #include <cstdint>
+#include <string_view>
 
 #include "redis/service.h"
 #include "redis/transactions/translation.h"
@@ -38,5 +39,7 @@ inline constexpr KeyWork kWorkBySlot{.rules = {.runs_by_slot = true}, .is_scatte
 
 KeyWork::Kind kind_of(const Translation& translation) noexcept;
 Execution choose_execution(const KeyWork& work, const RedisService& service);
+/// The limits that work has hit if it is refused for its size, for `limit_text`.
+std::string_view limits_of(const KeyWork& work) noexcept;
 
 }  // namespace dhtd::redis

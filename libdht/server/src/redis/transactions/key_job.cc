@@ -75,7 +75,7 @@ std::string_view group_steps(KeyJob& job, const JobContext& context, std::deque<
     if (fits) return {};
     job.work.is_too_large = true;
   }
-  if (choose_execution(job.work, context.service) == Execution::refused) return kPartitionLimits;
+  if (choose_execution(job.work, context.service) == Execution::refused) return limits_of(job.work);
   transactions = group_by_slot(job, context);
   for (const CommandTransaction& transaction : transactions) {
     if (const std::string_view limit = transaction.exceeded_limit(); !limit.empty()) return limit;

@@ -123,7 +123,7 @@ bool run_in_slices(const CommandCall& call, Replier& replier) {
   const KeyWork work = work_of(call, kind_of(call.command.translate(on_first_key)));
   const Execution execution = choose_execution(work, call.service);
   if (execution == Execution::one_transaction) return false;
-  if (execution == Execution::refused) throw CommandError(limit_text(kPartitionLimits));
+  if (execution == Execution::refused) throw CommandError(limit_text(limits_of(work)));
   // A command is refused as a whole, or not at all.
   for (std::size_t word = 1; word < call.size(); word += stride)
     check_entry(call.service.limits, call[word], stride == 1 ? "" : call[word + 1]);
