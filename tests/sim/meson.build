@@ -43,6 +43,8 @@ if not is_sanitized
   test('sim_seed_second_restart', sim, args: ['--first', '7000444', '--runs', '1'], suite: 'sim')
   # The only holder of a short partition loses its disk, and the member with the old copy was killed.
   test('sim_seed_doubtful_copy', sim, args: ['--first', '8100774', '--runs', '1'], suite: 'sim')
+  # A backup that was sealed, and then force-removed, must learn from the same primary again.
+  test('sim_seed_sealed_learner', sim, args: ['--first', '9100167', '--runs', '1'], suite: 'sim')
   # This found a copy to a full disk that was repeated for ever.
   test('sim_seed_room', sim, args: ['--kind', 'room', '--first', '1363178113640', '--runs', '1'], suite: 'sim')
   # A damaged last copy below the minimum is served when the operator has followed the status.

@@ -62,7 +62,11 @@ bool FollowerRole::fits(const wire::StreamPiece& piece) const noexcept {
 /// True if `piece` may begin a newer stream.
 bool FollowerRole::may_begin(const wire::StreamPiece& piece) const noexcept {
   const bool is_beginning = piece.start == wire::PieceKind::copy || piece.start == wire::PieceKind::resume;
-  if (piece.index != 1 || !is_beginning || piece.stream.term <= sealed_until_) return false;
+  // A sealed backup may have been removed while its primary was down. A primary without backups returns in the same
+  // term, and must then be able to make that copy a learner.
+  const bool learns_again = copy_.role == Role::learner && piece.stream.since != 0;
+  const bool is_sealed_off = piece.stream.term < sealed_until_ || (piece.stream.term == sealed_until_ && !learns_again);
+  if (piece.index != 1 || !is_beginning || is_sealed_off) return false;
   const wire::StreamId& present = resuming_ ? *resuming_ : copy_.stream;
   const auto age = [](const wire::StreamId& id) { return std::tie(id.term, id.since, id.attempt); };
   return age(piece.stream) > age(present);
