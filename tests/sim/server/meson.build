@@ -15,6 +15,8 @@ if not is_sanitized
   # An EXEC has conflicts, and then its commit meets a cut link.
   test('server_sim_late_commit', server_sim, args: ['--first', '1267832901570', '--runs', '1'], suite: 'sim',
        timeout: 120)
+  # An MGET of two keys runs by slot, on a new connection of a node that is cut off.
+  test('server_sim_short_mget', server_sim, args: ['--first', '9301241', '--runs', '1'], suite: 'sim', timeout: 120)
 endif
 if get_option('all_checks')
   test('server_sim_long', sh, args: [files('../fresh_campaign.sh'), server_sim, '2000'], suite: 'campaign', timeout: 0,

@@ -1,6 +1,7 @@
 // MGET. If it runs by slot, the keys are read in groups, only as fast as the client reads the reply.
 
 #include <algorithm>
+#include <chrono>
 #include <memory>
 #include <string>
 #include <utility>
@@ -27,12 +28,13 @@ class MultiGetReply : public std::enable_shared_from_this<MultiGetReply> {
   void read_group() {
     const dht::base::FlowScope scope(context_.host.client());
     const Arguments left = keys_.get().subspan(next_);
+    const std::chrono::milliseconds timeout = time_left();
     group_.assign(std::min({window_.begin_group(), context_.service.limits.max_in_flight, left.size()}), std::nullopt);
     context_.table.expect(left.first(group_.size()));
     missing_ = 1;
     for (std::size_t i = 0; i < group_.size() && !window_.is_full(); ++i) {
       ++missing_;
-      context_.table.get(left[i], {context_.service.deadline()},
+      context_.table.get(left[i], {timeout},
                          [self = shared_from_this(), i](std::error_code error, std::optional<dht::Entry> entry) {
                            if (self->window_.keep(entry ? entry->value.size() : 0, i == 0))
                              self->group_[i] = KeyRead{error, std::move(entry)};
@@ -47,6 +49,17 @@ class MultiGetReply : public std::enable_shared_from_this<MultiGetReply> {
     std::error_code error;
     std::optional<dht::Entry> entry;
   };
+
+  /// A new connection begins with groups of one key. These share a deadline, so that a short command ends in time.
+  std::chrono::milliseconds time_left() {
+    constexpr std::size_t kKeysOfDeadline = 32;
+    const dht::Instant now = context_.service.now();
+    if (next_ >= next_renewal_) {
+      deadline_ = now + context_.service.deadline();
+      next_renewal_ = next_ + kKeysOfDeadline;
+    }
+    return std::max(std::chrono::ceil<std::chrono::milliseconds>(deadline_ - now), std::chrono::milliseconds(1));
+  }
 
   void end_read() {
     if (--missing_ > 0) return;
@@ -66,6 +79,7 @@ class MultiGetReply : public std::enable_shared_from_this<MultiGetReply> {
     if (next_ == keys_.get().size()) return replier_.send_raw(unsent_);
     if (unsent_.size() < context_.service.limits.max_output_bytes) return read_group();
     has_begun_ = true;
+    next_renewal_ = next_;  // the client may take long to read this part
     replier_.send_part(std::exchange(unsent_, {}), [self = shared_from_this()] { self->read_group(); });
   }
 
@@ -79,6 +93,8 @@ class MultiGetReply : public std::enable_shared_from_this<MultiGetReply> {
   std::vector<std::optional<KeyRead>> group_;  ///< nullopt: not read, or dropped
   std::atomic<std::size_t> missing_ = 0;
   std::size_t next_ = 0;
+  dht::Instant deadline_{};
+  std::size_t next_renewal_ = 0;  ///< the group that begins at this key, or later, gets a new deadline
   std::string unsent_;
   bool has_begun_ = false;
 };
