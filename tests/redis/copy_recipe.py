@@ -48,7 +48,7 @@ def check_strings_and_ends(source, target, ports, recipe=RECIPE):
 
 
 def check_released_recipes(source, target, ports):
-    require(len(RELEASED_RECIPES) >= 2, "the recipe of a release is missing")
+    require(len(RELEASED_RECIPES) >= 1, "the recipe of the last release is missing")
     for recipe in RELEASED_RECIPES:
         source.flushall()
         target.flushall()

@@ -10,7 +10,7 @@ HELLO, CONFIRM, PROOF, CALL, ANSWER = 0xFF01, 0xFF03, 0xFF04, 32, 33
 ACCEPTED, NEEDS_SECRET, ONLY_LOOPBACK = 0, 5, 7
 _NODE_ID = 42
 # The protocol version of a new cluster. A node refuses an older one before it asks for a proof.
-_VERSION = 6
+_VERSION = 7
 # Three fields of tag, length and bytes: the id, the kind, and the caller.
 _CALL_OF_KIND_HELLO = bytes([1, 1, 1] + [2, 1, 1] + [3, 3, 1, 1, _NODE_ID])
 
