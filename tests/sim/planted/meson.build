@@ -26,8 +26,10 @@ replaceable_lib = shared_library('dht_replaceable', link_whole: planted_parts,
 finders = []
 foreach program : [sim, register_sim, scenario_exe, unit_agreement, unit_leader, unit_lease, unit_map, unit_membership,
                    unit_net, unit_replica, unit_rocksdb, unit_session]
+  # The linker could take a template instance from doctest's object, and with it a second `main`.
+  main_lib = program.name() in ['sim', 'register_sim'] ? [] : [doctest_main]
   finders += executable(program.name(), objects: program.extract_all_objects(recursive: false),
-                        link_with: [register_world, doctest_main, replaceable_lib, dht_gnutls_lib],
+                        link_with: [register_world, main_lib, replaceable_lib, dht_gnutls_lib],
                         dependencies: [fmt_dep, rocksdb_dep, threads_dep], link_language: 'cpp')
 endforeach
 
