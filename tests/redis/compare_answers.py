@@ -2,6 +2,7 @@
 """Sends the same commands to redis-server and to three dhtd nodes, and compares the answers byte by byte.
 
 The commands are those of commands.txt and scripts.txt, and random ones. They run in RESP2 and RESP3, one by one and pipelined.
+Only the scores in the answers of Redis are rewritten first, see score_text.py.
 """
 import argparse
 import contextlib
@@ -15,6 +16,7 @@ from harness import PATIENCE, require
 from harness.nodes import Servers
 from random_commands import random_cases, random_pattern_cases
 from harness.resp import Connection, encode, parse
+from score_text import with_short_scores
 
 TABLE = pathlib.Path(__file__).with_name("commands.txt")
 # The long lease keeps a slow machine from causing a failover. Like redis-server, the nodes have no memory limit.
@@ -133,7 +135,7 @@ class Comparison:
 
     def compare_cases(self, cases, protocol):
         # Redis' answers do not depend on pipelining, so the faster way is enough.
-        expected = list(answers_of([self._redis.port] * 2, cases, protocol, 200))
+        expected = [with_short_scores(answer) for answer in answers_of([self._redis.port] * 2, cases, protocol, 200)]
         for mode, pipeline in (("one by one", 1), ("pipelined", 200)):
             self._nodes = [*self._nodes[1:], self._nodes[0]]
             ports = [self._nodes[0].redis_port, self._nodes[1].port]

@@ -6,6 +6,27 @@
 #include <cmath>
 
 namespace dhtd::redis {
+namespace {
+
+/// The shortest exact form of a finite number that is not whole. Like Valkey, it has no exponent if there are at most
+/// 6 digits after the point, or if the magnitude is at least 0.001 and below 10,000.
+std::string fraction_text(double number) {
+  std::array<char, 32> text{};
+  char* const begin = text.data();
+  char* const end = std::to_chars(begin, begin + text.size(), number, std::chars_format::scientific).ptr;
+  char* const sign = std::find(begin, end, 'e') + 1;
+  int magnitude = 0;
+  std::from_chars(sign + 1, end, magnitude);
+  const int exponent = *sign == '-' ? -magnitude : magnitude;
+  const auto digits = std::count_if(begin, sign, [](char c) { return c >= '0' && c <= '9'; });
+  const auto digits_after_point = digits - 1 - exponent;
+  if (digits_after_point <= 6 || magnitude < 4)
+    return {begin, std::to_chars(begin, begin + text.size(), number, std::chars_format::fixed).ptr};
+  // Valkey does not pad the exponent to two digits.
+  return {begin, std::to_chars(sign + 1, end, magnitude).ptr};
+}
+
+}  // namespace
 
 ReplyWriter& ReplyWriter::bulk(std::string_view bytes) {
   // A reply may have a million short elements, and each call of `raw` costs more than copying one.
@@ -48,9 +69,10 @@ ReplyWriter& ReplyWriter::line(char type, std::string_view text) {
 }
 
 std::string double_text(double number) {
+  if (std::isfinite(number) && number != std::trunc(number)) return fraction_text(number);
   std::array<char, 32> text{};
   // The same digits, but faster. Most scores are times or counts.
-  const bool is_integer = std::abs(number) < 1e17 && number != 0 && number == std::trunc(number);
+  const bool is_integer = std::abs(number) < 1e17 && number != 0;
   char* const end = is_integer ? std::to_chars(text.begin(), text.end(), static_cast<std::int64_t>(number)).ptr
                                : std::to_chars(text.begin(), text.end(), number, std::chars_format::general, 17).ptr;
   return {text.data(), end};

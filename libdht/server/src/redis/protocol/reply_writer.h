@@ -78,7 +78,7 @@ class ReplyWriter {
   std::size_t dropped_bytes_ = 0;
 };
 
-/// As Redis 7.0 writes a score: with up to 17 digits.
+/// A score. A whole number has up to 17 digits, as in Redis 7.0. Any other has its shortest exact form, as in Valkey.
 std::string double_text(double number);
 /// Returns the bytes of an error reply, which are the same in both versions.
 std::string error_reply(std::string_view text);
