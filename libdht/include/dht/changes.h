@@ -66,6 +66,7 @@ struct WatchEvent {
   /// For `synced` and `progress`: resumes a watch after this event. Empty while the entries are being listed.
   std::string token{};
   PartitionStamp position{};  ///< the stamp is zero for a listed entry
+  std::string events{};       ///< only for the keyspace notifications of libdht's server
 
   bool operator==(const WatchEvent&) const = default;
 };

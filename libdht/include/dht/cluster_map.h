@@ -126,6 +126,8 @@ inline constexpr std::uint16_t kTransactionsProtocol = 6;
 inline constexpr std::uint16_t kAutomaticMinimumProtocol = 7;
 /// The `least_protocol` for kMaxPartitionSteps. A home of release 0.8.0 would refuse so many steps.
 inline constexpr std::uint16_t kLargeTransactionsProtocol = 7;
+/// The `least_protocol` for the events of each caller with their names, and for the claims and records of scripts.
+inline constexpr std::uint16_t kSharedKeysProtocol = 7;
 
 /// The settings that `Node::set_copies` changes.
 struct CopySettings {

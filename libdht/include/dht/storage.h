@@ -76,6 +76,7 @@ struct StorageChange {
   Version version = 0;              ///< only for a put, and never zero
   ClusterId copy_of{};              ///< only for a put
   std::uint64_t expires_at_ms = 0;  ///< only for a put
+  std::string_view events{};        ///< for keyspace notifications; a storage ignores them
 };
 
 /// Returns the change that stores `entry` under `key`, with a view of the entry's value. Use this function for every

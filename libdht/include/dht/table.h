@@ -62,6 +62,18 @@ struct WriteAttempt {
   explicit operator bool() const noexcept { return term != 0; }
   bool operator==(const WriteAttempt&) const = default;
 };
+
+/// What libdht and its server ask of a transaction beyond its steps. It needs kSharedKeysProtocol.
+struct TransactionExtras {
+  /// Unless it is zero: the priority under which a read claims its keys, or under which they were claimed.
+  std::uint64_t claim = 0;
+  bool ends_claim = false;
+  /// True: it fails at once if a key has been locked for long, so that it delays none of the callers that it serves.
+  bool fails_if_locked = false;
+  std::string_view records{};  ///< the write records of remote callers; valid during the call
+
+  explicit operator bool() const noexcept { return claim != 0 || fails_if_locked || !records.empty(); }
+};
 }  // namespace detail
 
 struct WriteOptions {
@@ -74,6 +86,7 @@ struct WriteOptions {
 struct TransactionOptions {
   std::chrono::milliseconds deadline{5000};
   detail::WriteAttempt attempt{};
+  detail::TransactionExtras extras{};
 };
 
 struct IncrementOptions {

@@ -76,8 +76,11 @@ struct TransactionStep {
   Ttl ttl{};
   OnlyIf only_if = OnlyIf::always;
   Returns returns = Returns::nothing;  ///< which value goes into `StepResult::value`
-  std::uint8_t flags = 0;              ///< only libdht and its server set these; a copy of the step must keep them
-  detail::SharedBuffer buffer{};       ///< owns the key and the value that a factory has copied
+  // Only libdht and its server set the next three fields. A copy of the step must keep them.
+  std::uint8_t flags = 0;
+  std::uint16_t member = 0;       ///< tells the callers apart if a transaction has the steps of several
+  std::string_view events{};      ///< the keyspace notifications of its change, if they do not follow from the step
+  detail::SharedBuffer buffer{};  ///< owns the key and the value that a factory has copied
 
   /// False for a read, and for an edit that only searches, such as that of `Hash::get`.
   bool may_write() const noexcept;
@@ -98,10 +101,11 @@ class OwnedSteps {
       : steps_(steps.begin(), steps.end()), bytes_(std::make_shared<std::string>()) {
     std::size_t size = 0;
     for (const TransactionStep& step : steps_)
-      size += step.key.size() + step.value.size() + step.condition.value.size();
+      size += step.key.size() + step.value.size() + step.condition.value.size() + step.events.size();
     bytes_->reserve(size);  // the views stay valid, because the bytes never move
     for (TransactionStep& step : steps_) {
-      for (std::string_view* view : {&step.key, &step.value, &step.condition.value}) {
+      for (std::string_view* view : {&step.key, &step.value, &step.condition.value, &step.events}) {
+        if (view->empty()) continue;
         const std::size_t begin = bytes_->size();
         bytes_->append(*view);
         *view = std::string_view(*bytes_).substr(begin);

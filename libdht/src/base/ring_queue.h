@@ -38,6 +38,8 @@ class RingQueue {
 
   bool empty() const noexcept { return size_ == 0; }
   std::size_t size() const noexcept { return size_; }
+  /// It doubles when a full queue gets another item.
+  std::size_t capacity() const noexcept { return capacity_; }
   Item& operator[](std::size_t index) noexcept { return *place(index); }
   const Item& operator[](std::size_t index) const noexcept { return *place(index); }
   Item& front() noexcept { return *place(0); }

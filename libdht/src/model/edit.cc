@@ -79,7 +79,9 @@ EditResult set_bit(std::string_view words, std::string_view before, std::size_t 
   const unsigned byte = static_cast<unsigned char>(after[at]);
   after[at] = static_cast<char>(bit == "1" ? byte | mask : byte & ~mask);
   if (Collection::in(after)) return {Errc::invalid_argument};
-  return {{}, true, std::move(after), (byte & mask) != 0 ? "1" : "0"};
+  const std::string_view former = (byte & mask) != 0 ? "1" : "0";
+  if (former == bit && at < before.size()) return {.answer = std::string(former)};
+  return {{}, true, std::move(after), std::string(former)};
 }
 
 }  // namespace

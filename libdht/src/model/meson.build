@@ -10,6 +10,8 @@ dht_model_sources = files(
   'indexed_collection.cc',
   'indexed_edit.cc',
   'indexed_query.cc',
+  'key_events.cc',
+  'member_changes.cc',
   'patch.cc',
   'scan_order.cc',
   'sorted_set.cc',

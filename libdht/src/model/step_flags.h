@@ -1,4 +1,4 @@
-// The bits of `TransactionStep::flags`. An `add` has none, because they travel in its `amount` (request/transact.h).
+// The bits of `TransactionStep::flags`. request/transact.h says how they travel.
 //
 // Thread rule: pure functions.
 #pragma once
@@ -13,19 +13,37 @@ namespace dht::base {
 inline constexpr std::uint8_t kExpiryOfNextKey = 1;
 /// For a read: the step's `value` is an encoded query (model/collection_query.h).
 inline constexpr std::uint8_t kReadHasQuery = 2;
-/// For a step that only reads: if the key is absent, `StepResult::version` is an absence mark.
+/// For a step that only reads: if the key is absent, `StepResult::version` is an absence mark. If its condition has a
+/// mark that the partition cannot judge, it fails with kAbsenceUnknown.
 inline constexpr std::uint8_t kMarksAbsence = 4;
 /// For a read: `StepResult::ttl` is the entry's expiry in cluster time, but at most Ttl::kLongest. For a put: `ttl` is
 /// such an expiry. So an expiry can move to another partition unchanged.
 inline constexpr std::uint8_t kAbsoluteExpiry = 8;
 /// For a read: no backup answers it, so an answer shows that the primary is alive.
 inline constexpr std::uint8_t kAsksPrimary = 16;
-inline constexpr std::uint8_t kAllStepFlags = 31;
+/// The flags so far. An `add` has none of them. The further ones need kSharedKeysProtocol.
+inline constexpr std::uint8_t kBaseStepFlags = 31;
+/// For an edit that `skips`: a value above the limit fails the transaction all the same, with kValueIsFull.
+inline constexpr std::uint8_t kFailsIfFull = 32;
+/// The step has the changes of several callers, so it fails with kKeyIsWatched if each of them must give an event.
+inline constexpr std::uint8_t kIsMerged = 64;
+inline constexpr std::uint8_t kSharedKeysFlags = kFailsIfFull | kIsMerged;
 
 constexpr bool has_flag(const TransactionStep& step, std::uint8_t flag) noexcept { return (step.flags & flag) != 0; }
 
+/// True if the step has a field or a flag that needs kSharedKeysProtocol.
+constexpr bool has_extras(const TransactionStep& step) noexcept {
+  return step.member != 0 || !step.events.empty() || has_flag(step, kSharedKeysFlags);
+}
+
+constexpr void drop_extras(TransactionStep& step) noexcept {
+  step.flags &= kBaseStepFlags;
+  step.member = 0;
+  step.events = {};
+}
+
 /// An *absence mark* stands for the version of an absent key. `Precondition::matches(mark)` holds in a transaction only
-/// if the key has been absent ever since. It may also fail after a failover, or after the erase of another key.
+/// if the key has been absent ever since. It also fails if the partition no longer knows (replica/erase_history.h).
 inline constexpr Version kAbsenceMarkBit = Version{1} << 63U;
 constexpr bool is_absence_mark(Version version) noexcept { return version >= kAbsenceMarkBit; }
 

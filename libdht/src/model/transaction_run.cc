@@ -15,6 +15,7 @@
 #include "model/entry_index.h"
 #include "model/indexed_edit.h"
 #include "model/indexed_query.h"
+#include "model/key_events.h"
 #include "model/patch.h"
 
 bool dht::TransactionStep::may_write() const noexcept {
@@ -74,6 +75,17 @@ void prepare_index(const TransactionStep& step, TransactionRun::KeyState& state)
 
 std::size_t size_of_change(const TransactionRun::KeyState& state) noexcept {
   return state.is_changed ? state.key.size() + (state.entry ? state.entry->value.size() : 0) : 0;
+}
+
+/// A copy of the entry, also while an editor or an index has its value.
+std::optional<StoredEntry> present_entry(const TransactionRun::KeyState& state) {
+  if (!state.entry || (!state.editor && !is_indexed(state))) return state.entry;
+  std::string value = state.editor ? state.editor->value().value_or("") : state.index->collection().encode();
+  return StoredEntry{Value(std::move(value)), state.entry->version, state.entry->copy_of, state.entry->expires_at_ms};
+}
+
+StorageChange change_to(std::string_view key, const std::optional<StoredEntry>& entry) noexcept {
+  return entry ? put_of(key, *entry) : StorageChange{.kind = StorageChange::Kind::erase, .key = key};
 }
 
 }  // namespace
@@ -171,6 +183,11 @@ void TransactionRun::set_entry(std::size_t index, std::optional<StoredEntry> ent
   if (state.needs_value) read_.add(state.entry->value.size());
 }
 
+void TransactionRun::watch(std::size_t index) {
+  keys()[index].is_watched = true;
+  if (!member_changes_) member_changes_ = std::make_unique<MemberChanges>(keys().size());
+}
+
 std::error_code TransactionRun::run(std::uint64_t now_ms, std::size_t max_value_bytes, Function<Version()> next_version,
                                     const AbsenceMarks* marks) {
   max_value_bytes_ = max_value_bytes;
@@ -182,23 +199,57 @@ std::error_code TransactionRun::run(std::uint64_t now_ms, std::size_t max_value_
   // A peer may refuse a large reply to a read, but not one to a write, which would then break a full connection.
   const bool may_return_more = steps_.size() > 1 && only_reads(steps_);
   for (std::size_t i = 0; i < steps_.size(); ++i) {
-    std::error_code error = run_step(steps_[i], state_of_step(i), result_.steps[i], now_ms, next_version);
-    if (KeyState& state = state_of_step(i); state.editor && state.last_edit == i) close_editor(state);
+    KeyState& state = state_of_step(i);
+    std::error_code error = state.is_watched ? run_watched_step(i, now_ms, next_version)
+                                             : run_step(steps_[i], state, result_.steps[i], now_ms, next_version);
+    if (state.editor && state.last_edit == i) close_editor(state);
     if (result_.steps[i].value) returned.add(result_.steps[i].value->size());
     if (may_return_more ? returned.exceeds_total() : returned.is_too_large()) error = Errc::too_large;
     if (!error) continue;
-    result_ = {.failed_step = i};
+    // No single member is the cause if their changes together are too large.
+    result_ = {.failed_step = changed_.is_too_large() ? std::nullopt : std::optional(i)};
     return error;
   }
-  TransactionSize changed;
   for (KeyState& state : keys()) {
     if (is_indexed(state) && state.entry && state.is_changed && steps_.size() > 1)
       state.entry->value = Value(state.index->collection().encode());
-    changed.add(size_of_change(state));
+    changed_.add(size_of_change(state));
   }
-  if (!changed.is_too_large()) return {};
+  if (!changed_.is_too_large()) return {};
   result_ = {};
   return Errc::too_large;
+}
+
+std::error_code TransactionRun::run_watched_step(std::size_t i, std::uint64_t now_ms,
+                                                 Function<Version()>& next_version) {
+  const TransactionStep& step = steps_[i];
+  if (has_flag(step, kIsMerged)) return kKeyIsWatched;
+  KeyState& state = state_of_step(i);
+  if (step.may_write() && member_changes_->must_keep(key_of_step(i), step.member)) {
+    std::optional<StoredEntry> entry = present_entry(state);
+    changed_.add(state.key.size() + (entry ? entry->value.size() : 0));
+    if (changed_.is_too_large()) return Errc::too_large;
+    member_changes_->keep(key_of_step(i), std::move(entry));
+  }
+  std::string events;
+  state.events = &events;
+  const std::error_code error = run_step(step, state, result_.steps[i], now_ms, next_version);
+  state.events = nullptr;
+  if (!events.empty()) member_changes_->add(key_of_step(i), step.member, events);
+  return error;
+}
+
+/// For a condition that does not hold by the key's entry. It still holds if it has a mark of an absence that has
+/// lasted.
+std::optional<Errc> TransactionRun::refusal_of_condition(const TransactionStep& step,
+                                                         const KeyState& state) const noexcept {
+  const Precondition& condition = step.condition;
+  const bool has_mark = condition.kind == Precondition::Kind::version && is_absence_mark(condition.version);
+  if (!has_mark || marks_ == nullptr || state.entry || state.is_changed) return Errc::precondition_failed;
+  const AbsenceMarks::Erased erased = marks_->erased_since(condition.version, state.key);
+  if (erased == AbsenceMarks::Erased::no) return std::nullopt;
+  const bool tells_doubt = erased == AbsenceMarks::Erased::perhaps && has_flag(step, kMarksAbsence);
+  return tells_doubt ? kAbsenceUnknown : Errc::precondition_failed;
 }
 
 std::error_code TransactionRun::run_step(const TransactionStep& step, KeyState& state, StepResult& result,
@@ -220,12 +271,12 @@ std::error_code TransactionRun::run_step(const TransactionStep& step, KeyState& 
   }
   const Returns returns = result.error || step.action == Action::edit ? Returns::nothing : step.returns;
   if ((returns == Returns::value_before || returns == Returns::string_before) && entry) result.value = entry->value;
-  const bool holds = entry ? step.condition.holds(entry->version, entry->value.view())
-                           : holds_if_absent(step.condition, state.key, state.is_changed ? nullptr : marks_);
-  if (!holds && !step.skips) return Errc::precondition_failed;
+  const bool holds = step.condition.holds(entry ? entry->version : 0, entry ? entry->value.view() : "");
+  const std::optional<Errc> refusal = holds ? std::nullopt : refusal_of_condition(step, state);
+  if (refusal && !step.skips) return *refusal;
   const std::uint64_t ends_at_ms = entry ? entry->expires_at_ms : 0;
   const std::uint64_t next_end_ms = expiry_after(step.ttl, now_ms, ends_at_ms);
-  result.is_done = holds && !result.error;
+  result.is_done = !refusal && !result.error;
   if (step.action == Action::expire) result.is_done &= entry && allows(step.only_if, ends_at_ms, next_end_ms);
   if (result.is_done && step.action != Action::read) {
     bool is_change = true;
@@ -256,10 +307,12 @@ std::error_code TransactionRun::run_step(const TransactionStep& step, KeyState& 
       entry->copy_of = {};
     }
     state.is_changed |= is_change;
+    if (is_change && state.events != nullptr) append_events(step, result.existed, entry.has_value(), *state.events);
     state.has_new_ttl |=
         step.ttl.kind() == Ttl::Kind::after && (step.action == Action::put || step.action == Action::expire);
   }
   if (result.error && !step.skips) return result.error;
+  if (result.error && result.error == Errc::too_large && has_flag(step, kFailsIfFull)) return kValueIsFull;
   if (!entry && marks_ != nullptr && has_flag(step, kMarksAbsence) && !step.may_write())
     result.version = marks_->present_mark();
   if (!entry) return {};
@@ -382,11 +435,16 @@ std::error_code TransactionRun::add(const TransactionStep& step, std::optional<S
 std::span<const StorageChange> TransactionRun::changes() {
   changes_.clear();
   for (const KeyState& state : keys()) {
-    if (!state.is_changed || (!state.entry && state.version_before == 0)) continue;
-    only_change_ = state.entry ? put_of(state.key, *state.entry)
-                               : StorageChange{.kind = StorageChange::Kind::erase, .key = state.key};
+    if (!state.is_changed || state.is_watched) continue;
+    only_change_ = change_to(state.key, state.entry);
     if (keys_.empty()) return {&only_change_, 1};
     changes_.push_back(only_change_);
+  }
+  if (!member_changes_) return changes_;
+  for (const MemberChanges::Change& change : member_changes_->all()) {
+    const KeyState& state = keys()[change.key];
+    changes_.push_back(change_to(state.key, change.has_own_entry ? change.entry : state.entry));
+    changes_.back().events = change.events;
   }
   return changes_;
 }

@@ -10,6 +10,7 @@
 #include <memory>
 #include <optional>
 #include <span>
+#include <string>
 #include <string_view>
 #include <system_error>
 #include <vector>
@@ -22,6 +23,8 @@
 
 #include "model/collection_editor.h"
 #include "model/edit.h"
+#include "model/internal_errors.h"
+#include "model/member_changes.h"
 #include "model/reserved_keys.h"
 #include "model/sorted_set.h"
 #include "model/step_flags.h"
@@ -82,7 +85,7 @@ class TransactionSize {
   }
   void add(const TransactionStep& step) noexcept {
     // A step may replace a value by comparing it. Both values count as one entry, if a frame has room for both.
-    const std::size_t written = step.key.size() + step.value.size();
+    const std::size_t written = step.key.size() + step.value.size() + step.events.size();
     const std::size_t compared = step.condition.value.size();
     if (written + compared <= kMaxValueBytes) return add(written + compared);
     add(written);
@@ -113,19 +116,15 @@ inline std::size_t memory_of_steps(std::span<const TransactionStep> steps) noexc
 /// What a partition knows about the past of its absent keys; see kAbsenceMarkBit.
 class AbsenceMarks {
  public:
+  enum class Erased : std::uint8_t { no, yes, perhaps };
+
   virtual Version present_mark() const noexcept = 0;
-  /// False if the key may have been erased after `mark` was the present mark.
-  virtual bool has_no_erase_since(Version mark, std::string_view key) const noexcept = 0;
+  /// Whether the key was erased after `mark` was the present mark.
+  virtual Erased erased_since(Version mark, std::string_view key) const noexcept = 0;
 
  protected:
   ~AbsenceMarks() = default;
 };
-
-/// True if the condition holds for a key that is absent. Without `marks`, no condition with a mark holds.
-inline bool holds_if_absent(const Precondition& condition, std::string_view key, const AbsenceMarks* marks) noexcept {
-  if (!is_absence_mark(condition.version) || condition.kind != Precondition::Kind::version) return condition.holds(0);
-  return marks != nullptr && marks->has_no_erase_since(condition.version, key);
-}
 
 class EntryIndex;
 
@@ -143,7 +142,9 @@ class TransactionRun {
     bool has_version_condition = false;
 
     bool is_changed = false;
-    bool has_new_ttl = false;  ///< a put or an expire step has set it
+    bool has_new_ttl = false;       ///< a put or an expire step has set it
+    bool is_watched = false;        ///< see `watch`
+    std::string* events = nullptr;  ///< if set, each change appends its events (model/key_events.h)
     /// While this is set, it has the entry's value. It covers the edits of this key up to step `last_edit`.
     std::unique_ptr<CollectionEditor> editor{};
     std::size_t last_edit = 0;
@@ -171,6 +172,8 @@ class TransactionRun {
 
   /// Takes the present entry of `keys()[index]`. Call this for each key before `run`.
   void set_entry(std::size_t index, std::optional<StoredEntry> entry) noexcept;
+  /// Call this before `run` for each key of which watchers must see the change of each member, with its events.
+  void watch(std::size_t index);
   /// True if the values that were read exceed their limit. `run` then fails, so read no further entries.
   bool has_read_too_much() const noexcept { return read_.exceeds_total(); }
   std::size_t read_bytes() const noexcept { return read_.bytes(); }
@@ -181,13 +184,17 @@ class TransactionRun {
   std::error_code run(std::uint64_t now_ms, std::size_t max_value_bytes, Function<Version()> next_version,
                       const AbsenceMarks* marks = nullptr);
   TransactionResult& result() noexcept { return result_; }
-  /// The changes to store: one for each changed key. The span and its views refer to this object and the steps.
+  /// The changes to store: the last one of each key, or that of each member if the key is watched. A key that the steps
+  /// have created and erased has an erase, so that absence marks fail. The views refer to this object and the steps.
   std::span<const StorageChange> changes();
+  bool changes_a_key_twice() const noexcept { return member_changes_ && member_changes_->repeats_a_key(); }
 
  private:
   KeyState& state_of_step(std::size_t i) noexcept { return keys()[key_of_step(i)]; }
   std::error_code run_step(const TransactionStep& step, KeyState& state, StepResult& result, std::uint64_t now_ms,
                            Function<Version()>& next_version);
+  std::error_code run_watched_step(std::size_t i, std::uint64_t now_ms, Function<Version()>& next_version);
+  std::optional<Errc> refusal_of_condition(const TransactionStep& step, const KeyState& state) const noexcept;
   std::uint64_t expiry_of_put(const TransactionStep& step, std::uint64_t by_ttl_ms) noexcept;
   bool edit(const TransactionStep& step, KeyState& state, StepResult& result, std::uint64_t now_ms);
   EditResult edit_value(const TransactionStep& step, KeyState& state);
@@ -205,7 +212,9 @@ class TransactionRun {
   std::vector<std::uint32_t> next_on_key_;  ///< empty until the first `next_on_key`
   StorageChange only_change_;
   std::vector<StorageChange> changes_;
+  std::unique_ptr<MemberChanges> member_changes_;  ///< null unless a key is watched
   TransactionSize read_;
+  TransactionSize changed_;
   std::size_t max_value_bytes_ = 0;
   const AbsenceMarks* marks_ = nullptr;
   std::size_t edited_bytes_ = 0;

@@ -22,6 +22,7 @@
 
 #include "base/accounting/large_values.h"
 #include "base/member_answer.h"
+#include "model/old_intent.h"
 
 namespace dht::node {
 
@@ -91,4 +92,6 @@ struct dht::detail::Inspection {
   std::atomic<bool> has_storage_failed = false;    ///< tells this cause of `NodeOptions::on_failure` from the others
   /// The sum of the long pauses in which the node's clock stood still. Shared, because a listener outlives its node.
   const std::shared_ptr<std::atomic<Duration>> missed_time = std::make_shared<std::atomic<Duration>>();
+  /// Returns the old intents of this node's primaries. Cheap if there are none.
+  std::function<std::vector<base::OldIntent>()> old_intents{};
 };

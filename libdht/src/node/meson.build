@@ -60,6 +60,7 @@ dht_node_sources = files(
   'session/table/partition_table.cc',
   'session/transactions/coordinator.cc',
   'session/transactions/ledger_sweep.cc',
+  'session/transactions/old_intents.cc',
   'session/transactions/resolver.cc',
   'session/transactions/transaction_drain.cc',
   'takeover_wait.cc',

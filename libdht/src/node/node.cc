@@ -211,6 +211,8 @@ detail::Inspection& detail::NodeHooks::inspection(Node& node) noexcept { return 
 
 detail::OutcomeFinder& detail::NodeHooks::outcome_finder(Node& node) noexcept { return *node.impl_; }
 
+std::uint64_t detail::NodeHooks::cluster_time_ms(Node& node) { return node.impl_->cluster_time_ms(); }
+
 std::shared_ptr<pubsub::Broker> Node::do_broker() {
   return impl_->is_inherited() ? pubsub::stopped_broker() : impl_->broker();
 }

@@ -18,6 +18,7 @@
 #include "node/runtime/node_setup.h"
 #include "node/runtime/static_member.h"
 #include "node/runtime/stored_partitions.h"
+#include "node/session/transactions/old_intents.h"
 
 namespace dht {
 namespace {
@@ -118,6 +119,11 @@ Node::Impl::Impl(NodeOptions options, NodeParts given)
     throw;
   }
   inspection_.keeps_table = membership_->origin().keeps_table;
+  inspection_.old_intents = [this] {
+    const SessionPtr session = current();
+    if (!session->oldest_intent()) return std::vector<base::OldIntent>();
+    return node::list_old_intents(session->table(), strand_.now());
+  };
   const MembershipOrigin origin = membership_->origin();
   const bool awaits_greeting =
       has_known_address(options_) && options_.greeting_wait > std::chrono::milliseconds::zero();

@@ -64,6 +64,8 @@ class Node::Impl final : public detail::OutcomeFinder,
                     node::Scope scope = {});
   OperationId transact(std::span<const TransactionStep> steps, const TransactionOptions& options,
                        TransactionHandler handler, node::Scope scope);
+  wire::WriteAttempt new_attempt(std::string_view key) override;
+  std::uint64_t cluster_time_ms() const { return membership_->cluster_time(strand_.now()).now_ms; }
   OperationId find_outcome(const request::FindOutcome& question, std::chrono::milliseconds deadline,
                            request::Handler<request::FindOutcome> handler) override;
   OperationId list(TableCursor from, const ListOptions& options, TablePageHandler handler, node::Scope scope = {});

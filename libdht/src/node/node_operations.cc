@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <utility>
+#include <vector>
 
 #include <dht/error.h>
 
@@ -24,6 +25,14 @@ bool fits_partitions(std::span<const TransactionStep> steps, const node::Partiti
   if (steps.size() <= max_steps) return true;  // the home checks the bytes
   const base::TransactionParts parts(steps, [&table](std::string_view key) { return table.partition_of(key); });
   return parts.are_within_limits(max_steps);
+}
+
+/// A member of release 0.8.0 could not read the extras. Only a node with a raised map makes records, so they prove that
+/// this node's map is behind.
+bool has_early_extras(std::span<const TransactionStep> steps, const TransactionOptions& options,
+                      const node::PartitionTable& table) {
+  if (table.shares_keys() || !options.extras.records.empty()) return false;
+  return options.extras || std::ranges::any_of(steps, base::has_extras);
 }
 
 }  // namespace
@@ -70,20 +79,32 @@ OperationId Node::Impl::transact(std::span<const TransactionStep> steps, const T
                                  TransactionHandler handler, node::Scope scope) {
   const SessionPtr session = current();
   const node::PartitionTable& table = session->table();
+  if (has_early_extras(steps, options, table)) {
+    std::vector<TransactionStep> plain(steps.begin(), steps.end());
+    std::ranges::for_each(plain, base::drop_extras);
+    return transact(plain, {options.deadline, options.attempt}, std::move(handler), scope);
+  }
   std::error_code error = check_steps(steps);
   const bool is_cross_partition = !error && !table.share_partition(steps);
   if (!error && steps.size() > 1 && !fits_partitions(steps, table, is_cross_partition)) error = Errc::too_large;
   error = check_node(error, scope);
   if (!error && is_cross_partition) {
     if (base::only_reads(steps))
-      return node::read_snapshot({session, operations_, metrics_, *request_memory_}, steps, options.deadline,
+      return node::read_snapshot({session, operations_, metrics_, *request_memory_}, steps, options,
                                  std::move(handler));
-    // An attempt needs a write record of its own. A transaction that must wait for a failover would delay its group.
-    if (!options.attempt && !table.lacks_primary(steps))
-      return hot_keys_.submit(session, steps, options.deadline, std::move(handler));
+    // Records need their own home, and a group may wait for the claim. A transaction that must wait for a failover
+    // would delay its group.
+    const bool goes_alone = options.attempt || !options.extras.records.empty() || options.extras.claim != 0;
+    if (!goes_alone && !table.lacks_primary(steps)) return hot_keys_.submit(session, steps, options, std::move(handler));
   }
-  return session->requests().submit(request::Transact{steps, {}, options.attempt, is_cross_partition}, options.deadline,
-                                    handler, error);
+  return session->requests().submit(request::Transact{steps, {}, options.attempt, is_cross_partition, options.extras},
+                                    options.deadline, handler, error);
+}
+
+wire::WriteAttempt Node::Impl::new_attempt(std::string_view key) {
+  if (check_key(key)) return {};
+  const SessionPtr session = current();
+  return session->forwarder().new_attempt(session->table().partition_of(key));
 }
 
 OperationId Node::Impl::find_outcome(const request::FindOutcome& question, std::chrono::milliseconds deadline,

@@ -1,65 +1,87 @@
-// EraseHistory: when the keys of a partition were last erased. An absent key has no version, so only this shows that it
-// was not put and erased between two reads. Keys share 64 buckets; with one, a cache's expiries would fail many reads.
+// EraseHistory: when the keys of a partition were erased. An absent key has no version, so only this shows that it was
+// not put and erased between two reads.
 //
-// An absence mark is a position in the history of one term, because a later term may use uncommitted numbers again.
-// So a mark from one copy is valid at the others.
+// An absence mark is a term and a position in its history, so a mark from one copy is valid at the others, and after a
+// failover. Recent erases are known by the hashes of their keys. Older ones share 64 buckets, which can only exclude an
+// erase.
 //
-// Thread rule: guarded by the replica's lock. Pure.
+// Thread rule: guarded by the replica's lock. The budget may be used from any thread.
 #pragma once
 
-#include <algorithm>
 #include <array>
-#include <functional>
+#include <atomic>
+#include <cstddef>
+#include <cstdint>
 #include <memory>
+#include <optional>
 #include <span>
 #include <string_view>
 
+#include <dht/scheduler.h>
 #include <dht/storage.h>
 
+#include "base/ring_queue.h"
 #include "model/transaction_run.h"
 #include "replica/replication_log.h"
 
 namespace dht::replica {
 
+/// What the copies on one node share.
+struct EraseBudget {
+  const Scheduler& clock;
+  const std::uint64_t limit_bytes;
+  std::atomic<std::uint64_t> used_bytes = 0;
+
+  bool is_tight() const noexcept { return used_bytes > limit_bytes / 2; }
+};
+
 class EraseHistory final : public base::AbsenceMarks {
  public:
-  /// `term` is that of the primary which the copy follows, or its own.
-  EraseHistory(const ReplicationLog& history, const Epoch& term) noexcept : history_(history), term_(term) {}
+  /// `term` is that of the primary which the copy follows, or its own. Without a budget only a few erases are recent.
+  EraseHistory(const ReplicationLog& history, const Epoch& term, EraseBudget* budget) noexcept
+      : history_(history), term_(term), budget_(budget) {}
+  ~EraseHistory() { begin_at(0); }
+  EraseHistory(const EraseHistory&) = delete;
+  EraseHistory& operator=(const EraseHistory&) = delete;
 
   /// Call it for the changes that get the next number.
   void note(std::span<const StorageChange> changes) {
     for (const StorageChange& change : changes) {
-      if (change.kind == StorageChange::Kind::erase) note_erase(change.key);
+      if (change.kind == StorageChange::Kind::erase && !base::is_reserved_key(change.key)) note_erase(change.key);
     }
   }
-  /// Takes each key as erased at `seq`. Call it if the copy has not seen all changes up to there.
-  void begin_at(Seq seq) noexcept {
-    known_after_ = seq;
-    last_erases_.reset();
-  }
+  /// Forgets the erases up to `seq`. Call it if the copy has not seen all changes up to there.
+  void begin_at(Seq seq) noexcept;
+  /// Frees the memory of old erases. Call it from time to time while the budget is tight.
+  void sweep();
 
-  Version present_mark() const noexcept override { return mark_of_term() | (history_.seq() & kSeqMask); }
-  bool has_no_erase_since(Version mark, std::string_view key) const noexcept override {
-    const Seq last_erase = std::max(known_after_, last_erases_ ? (*last_erases_)[bucket_of(key)] : 0);
-    return (mark & ~kSeqMask) == mark_of_term() && (last_erase & kSeqMask) <= (mark & kSeqMask);
-  }
+  Version present_mark() const noexcept override;
+  Erased erased_since(Version mark, std::string_view key) const noexcept override;
 
  private:
   static constexpr std::size_t kBuckets = 64;
-  static constexpr unsigned kSeqBits = 47;
-  static constexpr Version kSeqMask = (Version{1} << kSeqBits) - 1;
 
-  static std::size_t bucket_of(std::string_view key) noexcept { return std::hash<std::string_view>{}(key) % kBuckets; }
-  Version mark_of_term() const noexcept { return base::kAbsenceMarkBit | term_ << kSeqBits; }
-  void note_erase(std::string_view key) {
-    if (!last_erases_) last_erases_ = std::make_unique<std::array<Seq, kBuckets>>();
-    (*last_erases_)[bucket_of(key)] = history_.seq() + 1;
-  }
+  struct Erase {
+    std::size_t key_hash = 0;
+    Seq seq = 0;
+    Instant at{};
+  };
+
+  void note_erase(std::string_view key);
+  bool may_grow(Instant now) const noexcept;
+  bool is_old(const Erase& erase, Instant now) const noexcept;
+  void drop_oldest();
+  void count_memory() noexcept;
+  /// The last change of this history that the giver of the mark had. Nullopt if that is not known.
+  std::optional<Seq> position_of(Version mark) const noexcept;
 
   const ReplicationLog& history_;
   const Epoch& term_;
+  EraseBudget* const budget_;
   Seq known_after_ = 0;
-  std::unique_ptr<std::array<Seq, kBuckets>> last_erases_;  ///< null before the first erase
+  base::RingQueue<Erase> recent_;
+  std::uint64_t counted_bytes_ = 0;
+  std::unique_ptr<std::array<Seq, kBuckets>> last_dropped_;  ///< null until an erase is no longer recent
 };
 
 }  // namespace dht::replica

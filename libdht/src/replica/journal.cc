@@ -5,12 +5,14 @@
 
 #include "base/hash.h"
 #include "model/reserved_keys.h"
+#include "replica/changes.h"
 
 namespace dht::replica {
 namespace {
 
 /// Far more than the changes of one partition in a millisecond, so the ticks do not run ahead of the time.
 constexpr std::uint64_t kTicksPerMs = 4096;
+constexpr std::size_t kLargestSharedRecordBytes = 256;
 
 using PollStatus = wire::PollAnswer::Status;
 
@@ -216,6 +218,9 @@ void Journal::follow(const std::optional<wire::JournalState>& state) {
 void Journal::add(wire::JournalRecord record) {
   last_ = std::max(last_, record.mark.stamp);
   if (feeds_.empty()) return;
+  // The changes share their memory with their write record, which would use up the history of all watchers.
+  if (record.changes.record().value_or("").size() > kLargestSharedRecordBytes)
+    record.changes = wire::Changes(ChangeViews(record.changes));
   feeds_.note_added(record);
   const std::size_t bytes = bytes_of(record);
   records_.push_back(std::move(record));

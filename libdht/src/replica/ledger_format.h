@@ -1,6 +1,6 @@
 // The entries in which a partition keeps its transactions: the *ledger*, which lists its intents and has its decisions,
 // and one entry for each intent. They are ordinary entries, so replication, moves and the scrub carry them. Their bytes
-// are a part of disk format 7 (libdht/doc/internals/transactions.md).
+// are a part of the disk format (libdht/doc/internals/transactions.md).
 //
 // Thread rule: plain values and pure functions.
 #pragma once
@@ -55,7 +55,7 @@ struct StoredIntent {
 
   wire::TransactionRef transaction{};
   std::vector<Lock> locks{};
-  std::vector<StorageChange> changes{};  ///< in the order of their keys in `locks`
+  std::vector<StorageChange> changes{};  ///< see `TransactionRun::changes`
   bool is_patched = false;               ///< see replica/patched_changes.h
 };
 

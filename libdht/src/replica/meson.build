@@ -5,6 +5,7 @@ dht_replica_sources = files(
   'follower/backup_reader.cc',
   'follower/follower_role.cc',
   'follower/stream_receiver.cc',
+  'erase_history.cc',
   'feed_table.cc',
   'journal.cc',
   'ledger_format.cc',

@@ -7,6 +7,7 @@
 // Thread rule: guarded by the replica's lock.
 #pragma once
 
+#include <atomic>
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
@@ -66,6 +67,8 @@ struct ReplicaOptions {
   CollectionBudget* collection_budget = nullptr;
   RequestMemory* patched_memory = nullptr;          ///< see kMostPatchedBytesInFlight; null means that no patch is sent
   TransactionMemory* transaction_memory = nullptr;  ///< null means no limit
+  EraseBudget* erase_budget = nullptr;
+  const std::atomic<bool>* shares_keys = nullptr;  ///< true from kSharedKeysProtocol on; null means true
 
   /// Call this for each value that a client reads or writes.
   void note_value(std::string_view key, std::string_view value) const {
@@ -109,6 +112,10 @@ struct PartitionCopy {
   /// date, this is its former position. Nullopt for an incomplete new copy.
   std::optional<ReplicaPosition> usable_at() const noexcept {
     return is_complete ? std::optional(history.position()) : patched_from;
+  }
+  /// True if a change of the key is recorded for each member of a transaction, with its events.
+  bool is_watched(std::string_view key) const noexcept {
+    return journal.has_feeds() && (options.shares_keys == nullptr || *options.shares_keys) && journal.covers(key);
   }
   std::vector<wire::LastMergedBatch> last_merged_batches() const;
   void note_merge(const wire::LastMergedBatch& mark);
@@ -158,7 +165,7 @@ struct PartitionCopy {
   CollectionCache collections{options.collection_budget};  ///< valid only in the term in which it was filled
   Seq committed = 0;  ///< of the present term, because an accepted loss can bring an older history
   GivenGrants read_grants;
-  EraseHistory erases{history, stream.term};
+  EraseHistory erases{history, stream.term, options.erase_budget};
   ScanCursor next_to_evict = 0;
   /// A primary notes the key of each change that it numbers, whatever its cause, in `ReplicaActions::written_keys`. A
   /// joining node must copy these keys again.

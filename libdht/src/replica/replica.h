@@ -59,7 +59,7 @@ class Replica final : public CopyOwner {
       stored.entries -= std::min(stored.entries, primary_->ledger().stored_entries());
     return stored;
   }
-  const base::AbsenceMarks& absence_marks() const noexcept { return copy_.erases; }
+  EraseHistory& erases() noexcept { return copy_.erases; }
   std::uint64_t expiring_entries() const { return copy_.storage.expiring_entries(); }
   /// See `StorageCalls::fill_index`.
   bool fill_index(std::size_t max_bytes) { return copy_.storage.fill_index(max_bytes); }

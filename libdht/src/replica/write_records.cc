@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/hash.h"
+#include "wire/caller_records.h"
 
 namespace dht::replica {
 namespace {
@@ -83,7 +84,21 @@ std::uint64_t read_records(const std::vector<char>& bytes, auto visit) {
   return count;
 }
 
+std::uint64_t id_of_record(std::string_view record) noexcept { return wire::FixedReader(record).get<std::uint64_t>(); }
+
 }  // namespace
+
+std::string list_records(std::string_view own, std::string_view callers) {
+  return wire::encode_fixed([&](auto& out) {
+    out.put(std::uint64_t{0});
+    if (!own.empty()) out.put_bytes(own);
+    wire::for_each_caller_record(callers, [&out](const wire::CallerRecord& record) {
+      out.put(static_cast<std::uint32_t>(sizeof record.attempt.id + record.result.size()));
+      out.put(record.attempt.id);
+      out.put_raw(record.result);
+    });
+  });
+}
 
 /// Blocks are numbered from the oldest one at the time when the index was built.
 struct WriteRecords::Index {
@@ -96,10 +111,68 @@ WriteRecords::WriteRecords(RecordBudget* budget) : budget_(budget) { note_loss()
 
 WriteRecords::~WriteRecords() {
   drop_index();
+  drop_large_until(Instant{Duration::max()});
   if (held_bytes_ != 0) budget_->used_bytes -= held_bytes_;
 }
 
 void WriteRecords::append(std::string_view record) {
+  const auto append_one = [this](std::string_view one) {
+    if (one.size() <= sizeof(std::uint64_t) + kLargestSmallResult) return append_small(one);
+    append_small(one.substr(0, sizeof(std::uint64_t)));
+    keep_large(one);
+  };
+  wire::FixedReader list(record);
+  if (list.get<std::uint64_t>() != 0) return append_one(record);
+  for (std::string_view one = list.get_bytes(); !one.empty(); one = list.get_bytes())
+    append_one(one);
+}
+
+/// The large results of all copies take half of the budget at most. As with blocks, the fuller that half is, the sooner
+/// the copies that take such results drop them.
+void WriteRecords::keep_large(std::string_view record) {
+  if (budget_ == nullptr) return;
+  const std::uint64_t share = budget_->limit_bytes / kBudgetShares;
+  const std::uint64_t limit = budget_->limit_bytes / 2;
+  if (record.size() - sizeof(std::uint64_t) > share / 2) return;
+  const Instant now = budget_->clock.now();
+  const double free_part = 1 - static_cast<double>(budget_->large_bytes) / static_cast<double>(limit);
+  drop_large_until(now - std::chrono::duration_cast<Duration>(kRecordRetention * free_part));
+  const auto fits = [&] {
+    return large_bytes_ + record.size() <= share && budget_->large_bytes + record.size() <= limit &&
+           budget_->used_bytes + record.size() <= budget_->limit_bytes;
+  };
+  while (!large_.empty() && !fits())
+    drop_large();
+  if (!fits()) return;
+  large_.push_back({std::string(record), now});
+  large_bytes_ += record.size();
+  budget_->large_bytes += record.size();
+  budget_->used_bytes += record.size();
+}
+
+void WriteRecords::drop_large_until(Instant time) {
+  while (!large_.empty() && std::max(large_.front().at, renewed_at_) <= time)
+    drop_large();
+}
+
+void WriteRecords::drop_large() {
+  const std::size_t bytes = large_.front().record.size();
+  large_.pop_front();
+  large_bytes_ -= bytes;
+  budget_->large_bytes -= bytes;
+  budget_->used_bytes -= bytes;
+}
+
+/// Returns the result, or an empty text.
+std::string_view WriteRecords::find_large(std::uint64_t id) const {
+  for (std::size_t i = large_.size(); i-- > 0;) {
+    const std::string_view record = large_[i].record;
+    if (id_of_record(record) == id) return record.substr(sizeof id);
+  }
+  return {};
+}
+
+inline void WriteRecords::append_small(std::string_view record) {
   const std::size_t bytes = sizeof(std::uint32_t) + record.size();
   if (room_.left() < bytes && !open_block(bytes)) return note_loss();
   room_.put_bytes(record);
@@ -154,6 +227,7 @@ void WriteRecords::note_loss() {
 void WriteRecords::clear() {
   note_loss();
   close_block(complete_since_);
+  drop_large_until(Instant{Duration::max()});
   while (!blocks_.empty())
     drop_block();
 }
@@ -167,18 +241,23 @@ void WriteRecords::renew() {
 }
 
 void WriteRecords::sweep() {
-  if (blocks_.empty()) return;
+  if (blocks_.empty() && large_.empty()) return;
   drop_index();
   const Instant now = budget_->clock.now();
   close_block(now);
   drop_blocks_until(now - kRecordRetention);
+  drop_large_until(now - kRecordRetention);
 }
 
 std::string WriteRecords::snapshot() const {
   constexpr std::size_t kMostBytes = std::size_t{64} * 1024;
+  constexpr std::size_t kMostLargeBytes = 4 * kMostBytes;
   std::size_t first = blocks_.size();
   for (std::size_t bytes = 0; first > 0 && bytes < kMostBytes;)
     bytes += blocks_[--first].bytes.size();
+  std::size_t first_large = large_.size();
+  for (std::size_t bytes = 0; first_large > 0 && bytes < kMostLargeBytes;)
+    bytes += large_[--first_large].record.size();
   const Instant since = first == 0 ? complete_since_ : std::max(complete_since_, blocks_[first - 1].closed_at);
   const Duration complete_for = budget_ == nullptr ? Duration{0} : budget_->clock.now() - since;
   return wire::encode_fixed([&](auto& out) {
@@ -188,6 +267,8 @@ std::string WriteRecords::snapshot() const {
       for (std::string_view record = block.get_bytes(); !record.empty(); record = block.get_bytes())
         out.put_bytes(record);
     }
+    for (std::size_t i = first_large; i < large_.size(); ++i)
+      out.put_bytes(large_[i].record);
   });
 }
 
@@ -224,8 +305,10 @@ std::optional<request::Outcome> WriteRecords::search(const Block& block, std::ui
   using State = request::Outcome::State;
   std::optional<request::Outcome> found;
   budget_->searched_records += read_records(block.bytes, [&](std::uint64_t other, std::string_view result) {
-    if (other == id) found = {.state = result.empty() ? State::unknown : State::applied, .result = std::string(result)};
-    return other == id;
+    if (other != id) return false;
+    if (result.empty()) result = find_large(id);
+    found = {.state = result.empty() ? State::unknown : State::applied, .result = std::string(result)};
+    return true;
   });
   return found;
 }

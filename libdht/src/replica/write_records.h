@@ -3,6 +3,7 @@
 //
 // Records are appended to blocks, and the clock is read once for each block. Only a question about a write in doubt
 // searches them. The first question builds an index, because a failover brings one question for each write in flight.
+// A block has only the id of a large result, so that such results push out no other record.
 //
 // Thread rule: guarded by the replica's lock. The budget may be used from any thread.
 #pragma once
@@ -25,7 +26,9 @@
 
 namespace dht::replica {
 
-inline constexpr std::size_t kLargestRecordedResult = 2048;
+/// A larger result is kept only while the budget has room for it.
+inline constexpr std::size_t kLargestSmallResult = 2048;
+inline constexpr std::size_t kLargestRecordedResult = std::size_t{2} << 20U;
 inline constexpr Duration kRecordRetention = std::chrono::seconds(30);
 
 /// What the copies on one node share.
@@ -35,9 +38,10 @@ struct RecordBudget {
   const std::uint32_t partitions;
   std::atomic<std::uint64_t>& searched_records;  ///< see NodeMetrics
   std::atomic<std::uint64_t> used_bytes = 0;
+  std::atomic<std::uint64_t> large_bytes = 0;  ///< a part of `used_bytes`
 };
 
-/// Writes the record of a write of this kind of request: the id, and the result unless it is large.
+/// Writes the record of a write of this kind of request: the id, and the result unless it is too large.
 template <typename Kind>
 void put_record(auto& out, std::uint64_t id, const typename Kind::Result& result) {
   wire::EncodedSize counter;
@@ -45,6 +49,10 @@ void put_record(auto& out, std::uint64_t id, const typename Kind::Result& result
   out.put(id);
   if (counter.size() <= kLargestRecordedResult) Kind::put_result(out, result);
 }
+
+/// Returns the records of one change as a list: the id zero, and then each record with its length. `own` may be empty.
+/// `callers` is a list of wire::CallerRecord. It needs kSharedKeysProtocol.
+std::string list_records(std::string_view own, std::string_view callers);
 
 class WriteRecords {
  public:
@@ -82,9 +90,18 @@ class WriteRecords {
     std::vector<char> bytes{};  ///< records with their lengths, and then zeros
     Instant closed_at{};        ///< no record is newer; not set while the block takes records
   };
+  struct LargeResult {
+    std::string record{};
+    Instant at{};
+  };
   struct Index;
 
   void append(std::string_view record);
+  void append_small(std::string_view record);
+  void keep_large(std::string_view record);
+  void drop_large_until(Instant time);
+  void drop_large();
+  std::string_view find_large(std::uint64_t id) const;
   bool open_block(std::size_t least_bytes);
   void close_block(Instant now);
   void drop_blocks_until(Instant time);
@@ -100,6 +117,8 @@ class WriteRecords {
   RecordBudget* const budget_;
   base::RingQueue<Block> blocks_;
   std::unique_ptr<Index> index_;  ///< counts for the budget, but not for `held_bytes_`
+  base::RingQueue<LargeResult> large_;
+  std::uint64_t large_bytes_ = 0;
   bool has_open_block_ = false;
   std::uint64_t held_bytes_ = 0;
   Instant complete_since_{};

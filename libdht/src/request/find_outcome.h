@@ -68,9 +68,11 @@ struct FindOutcome {
 
 namespace dht::detail {
 
-/// A node, as it relays the question of a dht::Client. May be called from any thread.
+/// A node, as it relays the question of a dht::Client, or asks for its server. May be called from any thread.
 class OutcomeFinder {
  public:
+  /// An attempt for a wire::CallerRecord in the partition of `key`. It is empty if nobody could tell its outcome.
+  virtual wire::WriteAttempt new_attempt(std::string_view key) = 0;
   virtual OperationId find_outcome(const request::FindOutcome& question, std::chrono::milliseconds deadline,
                                    request::Handler<request::FindOutcome> handler) = 0;
 

@@ -8,21 +8,75 @@
 #include "base/integer_text.h"
 #include "model/transaction_run.h"
 #include "request/kind.h"
+#include "wire/caller_records.h"
 
 namespace dht::request {
 
-/// A step has no field for its flags on the wire. Only an `add` needs its amount, so the others carry them there.
+/// Protocol 6 has no field for the kBaseStepFlags. Only an `add` needs its amount, so the other steps carry them there.
 constexpr std::int64_t amount_on_wire(const TransactionStep& step) noexcept {
-  return step.flags == 0 || step.action == TransactionStep::Action::add ? step.amount : INT64_MIN + step.flags;
+  const int flags = step.flags & base::kBaseStepFlags;
+  return flags == 0 || step.action == TransactionStep::Action::add ? step.amount : INT64_MIN + flags;
 }
 /// The step must have its action.
 constexpr void take_amount(TransactionStep& step, std::int64_t on_wire) noexcept {
-  const bool is_flags = on_wire > INT64_MIN && on_wire <= INT64_MIN + base::kAllStepFlags;
+  const bool is_flags = on_wire > INT64_MIN && on_wire <= INT64_MIN + base::kBaseStepFlags;
   if (is_flags && step.action != TransactionStep::Action::add) {
-    step.flags = static_cast<std::uint8_t>(on_wire - INT64_MIN);
+    step.flags |= static_cast<std::uint8_t>(on_wire - INT64_MIN);
   } else {
     step.amount = on_wire;
   }
+}
+
+/// The bits in the third byte of a step, beside the kSharedKeysFlags. The last two announce a field at the step's end.
+enum StepBit : std::uint8_t { kSkipsBit = 1, kHasMemberBit = 2, kHasEventsBit = 4 };
+
+void put_step(auto& out, const TransactionStep& step) {
+  out.put(step.action);
+  out.put(step.condition.kind);
+  out.put(static_cast<std::uint8_t>((step.skips ? kSkipsBit : 0) | (step.member != 0 ? kHasMemberBit : 0) |
+                                    (step.events.empty() ? 0 : kHasEventsBit) | (step.flags & base::kSharedKeysFlags)));
+  out.put(step.only_if);
+  out.put(step.returns);
+  out.put(step.condition.version);
+  out.put(amount_on_wire(step));
+  wire::put_ttl(out, step.ttl);
+  out.put_bytes(step.key);
+  out.put_bytes(step.value);
+  out.put_bytes(step.condition.value);
+  if (step.member != 0) out.put(step.member);
+  if (!step.events.empty()) out.put_bytes(step.events);
+}
+
+inline void read_step(FixedReader& in, TransactionStep& step) {
+  step.action = in.get_enum(TransactionStep::Action::edit);
+  step.condition.kind = in.get_enum(Precondition::Kind::value);
+  const auto bits = in.get<std::uint8_t>();
+  step.skips = (bits & kSkipsBit) != 0;
+  step.flags = bits & base::kSharedKeysFlags;
+  step.only_if = in.get_enum(TransactionStep::OnlyIf::earlier);
+  step.returns = in.get_enum(TransactionStep::Returns::string_before);
+  step.condition.version = in.get<std::uint64_t>();
+  take_amount(step, in.get<std::int64_t>());
+  step.ttl = wire::get_ttl(in);
+  step.key = wire::get_key(in);
+  step.value = in.get_bytes();
+  step.condition.value = in.get_bytes();
+  if ((bits & kHasMemberBit) != 0) step.member = in.get<std::uint16_t>();
+  if ((bits & kHasEventsBit) != 0) step.events = in.get_bytes();
+}
+
+void put_extras(auto& out, const detail::TransactionExtras& extras) {
+  out.put(extras.claim);
+  out.put(static_cast<std::uint8_t>(extras.ends_claim));
+  out.put(static_cast<std::uint8_t>(extras.fails_if_locked));
+  out.put_bytes(extras.records);
+}
+
+inline detail::TransactionExtras read_extras(FixedReader& in) {
+  const detail::TransactionExtras extras{in.get<std::uint64_t>(), in.get<std::uint8_t>() != 0,
+                                         in.get<std::uint8_t>() != 0, in.get_bytes()};
+  if (!wire::for_each_caller_record(extras.records, [](const wire::CallerRecord&) {})) in.fail();
+  return extras;
 }
 
 struct Transact {
@@ -39,6 +93,7 @@ struct Transact {
   wire::WriteAttempt attempt{};
   /// It may be routed again after it has begun, so it must keep its steps. This is not sent to another node.
   bool is_cross_partition = false;
+  detail::TransactionExtras extras{};  ///< a server ignores those of a Client
 
   std::span<const TransactionStep> steps() const noexcept { return owned.empty() ? borrowed : owned; }
   Facts facts() const {
@@ -50,42 +105,32 @@ struct Transact {
     for (TransactionStep& step : owned) {
       for (std::string_view* view : {&step.key, &step.value, &step.condition.value})
         visit(*view);
+      if (!step.events.empty()) visit(step.events);
     }
+    if (!extras.records.empty()) visit(extras.records);
   }
 
+  /// Extras come first, after a number of steps that is zero.
   void put(auto& out) const {
-    out.put(static_cast<std::uint32_t>(steps().size()));
-    for (const TransactionStep& step : steps()) {
-      out.put(step.action);
-      out.put(step.condition.kind);
-      out.put(static_cast<std::uint8_t>(step.skips));
-      out.put(step.only_if);
-      out.put(step.returns);
-      out.put(step.condition.version);
-      out.put(amount_on_wire(step));
-      wire::put_ttl(out, step.ttl);
-      out.put_bytes(step.key);
-      out.put_bytes(step.value);
-      out.put_bytes(step.condition.value);
+    if (extras) {
+      out.put(std::uint32_t{0});
+      put_extras(out, extras);
     }
+    out.put(static_cast<std::uint32_t>(steps().size()));
+    for (const TransactionStep& step : steps())
+      put_step(out, step);
   }
   static Transact read(FixedReader& in) {
-    const std::size_t count = wire::get_count(in, kLeastStepBytes);
-    Transact request{.owned = std::vector<TransactionStep>(count <= kMaxTotalTransactionSteps ? count : 0)};
-    if (request.owned.empty()) in.fail();
-    for (TransactionStep& step : request.owned) {
-      step.action = in.get_enum(TransactionStep::Action::edit);
-      step.condition.kind = in.get_enum(Precondition::Kind::value);
-      step.skips = in.get<std::uint8_t>() != 0;
-      step.only_if = in.get_enum(TransactionStep::OnlyIf::earlier);
-      step.returns = in.get_enum(TransactionStep::Returns::string_before);
-      step.condition.version = in.get<std::uint64_t>();
-      take_amount(step, in.get<std::int64_t>());
-      step.ttl = wire::get_ttl(in);
-      step.key = wire::get_key(in);
-      step.value = in.get_bytes();
-      step.condition.value = in.get_bytes();
+    Transact request;
+    std::size_t count = wire::get_count(in, kLeastStepBytes);
+    if (count == 0) {
+      request.extras = read_extras(in);
+      count = wire::get_count(in, kLeastStepBytes);
     }
+    request.owned.resize(count <= kMaxTotalTransactionSteps ? count : 0);
+    if (request.owned.empty()) in.fail();
+    for (TransactionStep& step : request.owned)
+      read_step(in, step);
     return request;
   }
   static void put_result(auto& out, const Result& all) {
@@ -132,11 +177,9 @@ struct Transact {
     return std::max(all.touched_bytes, base::value_bytes_in(all));
   }
 
-  auto run(auto& primary, Duration wait, TransactionHandler& handler) {
-    return primary.transact(steps(), attempt, wait, handler);
-  }
+  auto run(auto& primary, Duration wait, TransactionHandler& handler) { return primary.transact(*this, wait, handler); }
   bool run_at_backup(const auto& backup, Result& all) const {
-    return !is_cross_partition && base::only_reads(steps()) && backup.run(steps(), all);
+    return !is_cross_partition && extras.claim == 0 && base::only_reads(steps()) && backup.run(steps(), all);
   }
   OperationId start(Table& table, std::chrono::milliseconds deadline, TransactionHandler handler) const {
     return table.transact(steps(), {deadline, attempt}, std::move(handler));

@@ -11,9 +11,11 @@ namespace {
 
 std::size_t encoded_size(std::span<const StorageChange> changes) noexcept {
   std::size_t bytes = sizeof(std::uint32_t);
-  for (const StorageChange& change : changes)
+  for (const StorageChange& change : changes) {
     bytes += kLeastChangeBytes + (change.expires_at_ms != 0 ? sizeof(std::uint64_t) : 0) + change.key.size() +
              change.value.size();
+    if (!change.events.empty()) bytes += sizeof(std::uint32_t) + change.events.size();
+  }
   return bytes;
 }
 

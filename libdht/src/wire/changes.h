@@ -138,21 +138,27 @@ inline constexpr std::size_t kLeastChangeBytes = 25;
 
 /// The first byte of a change is its kind. With this bit, the time at which the entry ends follows after `copy_of`.
 inline constexpr std::uint8_t kExpiresBit = 2;
+/// With this bit, the change's events follow after its value. It needs kSharedKeysProtocol.
+inline constexpr std::uint8_t kEventsBit = 4;
 
 template <typename Out>
 void put(Out& out, const StorageChange& change) {
   const bool expires = change.expires_at_ms != 0;
-  out.put(static_cast<std::uint8_t>(static_cast<std::uint8_t>(change.kind) | (expires ? kExpiresBit : 0)));
+  const bool has_events = !change.events.empty();
+  out.put(static_cast<std::uint8_t>(static_cast<std::uint8_t>(change.kind) | (expires ? kExpiresBit : 0) |
+                                    (has_events ? kEventsBit : 0)));
   out.put(change.version);
   out.put(change.copy_of.value);
   if (expires) out.put(change.expires_at_ms);
   out.put_bytes(change.key);
   out.put_bytes(change.value);
+  if (has_events) out.put_bytes(change.events);
 }
 /// Reads one change. The result is a view of the bytes of `in`.
 inline StorageChange get_change(FixedReader& in) noexcept {
   StorageChange change;
-  const auto first = in.get<std::uint8_t>();
+  const auto bits = in.get<std::uint8_t>();
+  const auto first = static_cast<std::uint8_t>(bits & ~kEventsBit);
   const bool expires = first == kExpiresBit;  // only a put has this bit
   if (!expires && first > static_cast<std::uint8_t>(StorageChange::Kind::erase)) in.fail();
   change.kind = expires ? StorageChange::Kind::put : static_cast<StorageChange::Kind>(first);
@@ -161,6 +167,7 @@ inline StorageChange get_change(FixedReader& in) noexcept {
   if (expires) change.expires_at_ms = in.get<std::uint64_t>();
   change.key = in.get_bytes();
   change.value = in.get_bytes();
+  if (bits != first) change.events = in.get_bytes();
   return change;
 }
 /// Reads the number of changes that follow. If too few bytes are left for so many changes, returns zero, and the reader

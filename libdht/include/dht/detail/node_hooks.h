@@ -3,6 +3,8 @@
 // Thread rule: as for the node.
 #pragma once
 
+#include <cstdint>
+
 #include <dht/changes.h>
 #include <dht/node.h>
 
@@ -14,6 +16,7 @@ class OutcomeFinder;
 struct NodeHooks {
   static Inspection& inspection(Node& node) noexcept;
   static OutcomeFinder& outcome_finder(Node& node) noexcept;
+  static std::uint64_t cluster_time_ms(Node& node);
   /// Finds the stamps at which all partitions stood at one instant, for a consistent export: the table then had exactly
   /// the changes up to these stamps (`WatchEvent::position`). The operations of all members wait meanwhile, for 100 ms
   /// at most. After a failure over slow links, the next call may take up to 1 s. Errors: not_applied (try again after a

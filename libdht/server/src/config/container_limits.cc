@@ -149,6 +149,7 @@ MemoryNeed memory_need(const dht::ServerOptions& options) {
                             {"requests behind a hanging disk", is_durable ? requests : 0},
                             {"results of recent writes",
                              base::write_record_budget(dht::kDefaultWriteRecordBytes, options.max_memory_bytes)},
+                            {"recently erased keys", base::erase_history_budget(options.max_memory_bytes)},
                             {"decoded collections", base::collection_cache_budget(options.max_memory_bytes)},
                             {"watch history", watches.journal_bytes + watches.buffer_bytes},
                             {"watched prefixes", watches.feed_bytes},

@@ -27,6 +27,11 @@ constexpr std::uint64_t write_record_budget(std::uint64_t wanted_bytes, std::uin
   return max_memory_bytes == 0 ? wanted_bytes : std::min(wanted_bytes, max_memory_bytes / 50);
 }
 
+/// The keys that were erased lately, for WATCH of an absent key.
+constexpr std::uint64_t erase_history_budget(std::uint64_t max_memory_bytes) noexcept {
+  return write_record_budget(std::uint64_t{16} << 20U, max_memory_bytes) / 4;
+}
+
 /// The decoded hashes, sets and sorted sets that clients read repeatedly.
 constexpr std::uint64_t collection_cache_budget(std::uint64_t max_memory_bytes) noexcept {
   return write_record_budget(std::uint64_t{16} << 20U, max_memory_bytes);

@@ -73,7 +73,8 @@ class ClusterSession final : public std::enable_shared_from_this<ClusterSession>
         table_({parts.self, parts.scheduler, parts.storage, parts.drops, parts.partitioner, parts.membership,
                 parts.watch_budgets, parts.max_value_bytes, parts.index_prefixes, parts.memory.index_bytes(),
                 parts.metrics.searched_write_records, parts.large_values, parts.max_record_bytes,
-                base::collection_cache_budget(parts.memory.max_bytes()), &transaction_memory_},
+                base::collection_cache_budget(parts.memory.max_bytes()), &transaction_memory_,
+                base::erase_history_budget(parts.memory.max_bytes())},
                std::move(map), *this) {}
   ~ClusterSession() { table_.close_replicas(); }
   ClusterSession(const ClusterSession&) = delete;

@@ -37,7 +37,8 @@ class HeldTransaction final : public Operation {
 class GroupOperation final : public RequestOperation<request::Transact> {
  public:
   GroupOperation(std::shared_ptr<TransactionGroup> group, TransactionHandler on_result)
-      : RequestOperation({group->steps()}, std::move(on_result)), group_(std::move(group)) {
+      : RequestOperation({.borrowed = group->steps(), .extras = group->extras()}, std::move(on_result)),
+        group_(std::move(group)) {
     deadline = group_->deadline();
   }
 
@@ -53,8 +54,9 @@ class GroupOperation final : public RequestOperation<request::Transact> {
 
 /// The member of a transaction that this thread's client sends at `now`.
 GroupMember make_member(OperationId id, std::shared_ptr<ClusterSession> session, std::span<const TransactionStep> steps,
-                        Instant now, std::chrono::milliseconds deadline) {
-  GroupMember member{id, std::move(session), OwnedSteps(steps), now + std::min(deadline, kLongestTime)};
+                        Instant now, const TransactionOptions& options) {
+  GroupMember member{id, std::move(session), OwnedSteps(steps), now + std::min(options.deadline, kLongestTime)};
+  member.fails_if_locked = options.extras.fails_if_locked;
   base::Flow* const flow = base::Flow::current();
   if (flow == nullptr) return member;
   member.flow = flow->shared_from_this();
@@ -73,7 +75,7 @@ struct HotKeys::Flight : std::enable_shared_from_this<Flight> {
 };
 
 OperationId HotKeys::submit(const std::shared_ptr<ClusterSession>& session, std::span<const TransactionStep> steps,
-                            std::chrono::milliseconds deadline, TransactionHandler handler) {
+                            const TransactionOptions& options, TransactionHandler handler) {
   const FlightPtr flight = make_flight(steps);
   FlightPtr conflict;
   {
@@ -82,15 +84,16 @@ OperationId HotKeys::submit(const std::shared_ptr<ClusterSession>& session, std:
     if (!conflict) mark_keys(*flight);
   }
   if (conflict)
-    return hold(*conflict, make_member(parts_.operations.next_id(), session, steps, flight->began, deadline),
+    return hold(*conflict, make_member(parts_.operations.next_id(), session, steps, flight->began, options),
                 std::move(handler));
   TransactionHandler then = [this, flight, inner = std::move(handler)](std::error_code error,
                                                                        TransactionResult result) mutable {
     send_next_group(free_keys(*flight));
     inner(error, std::move(result));
   };
-  return session->requests().submit(request::Transact{.borrowed = steps, .is_cross_partition = true}, deadline, then,
-                                    {});
+  return session->requests().submit(
+      request::Transact{.borrowed = steps, .is_cross_partition = true, .extras = options.extras}, options.deadline,
+      then, {});
 }
 
 OperationId HotKeys::hold(Flight& conflict, GroupMember member, TransactionHandler handler) {
@@ -178,7 +181,7 @@ void HotKeys::send_next_group(std::vector<GroupMember> waiting) {
   const base::HandlerScope scope;
   const Instant now = parts_.strand.now();
   const Duration lease = waiting.front().session->table().lease();
-  const auto group = std::make_shared<TransactionGroup>();
+  const auto group = std::make_shared<TransactionGroup>(waiting.front().session->table().shares_keys());
   std::vector<GroupMember> others;
   for (GroupMember& member : waiting) {
     if (now > member.deadline || member.is_abandoned(now, lease)) {
@@ -194,7 +197,7 @@ void HotKeys::send_next_group(std::vector<GroupMember> waiting) {
   if (group->members().empty()) return;
 
   const FlightPtr flight = make_flight(group->steps());
-  {
+  if (!group->members().front().awaits_lock) {
     const base::Lock lock(mutex_);
     mark_keys(*flight);
     for (GroupMember& member : others)
@@ -214,7 +217,12 @@ void HotKeys::on_result(Flight& flight, TransactionGroup& group, std::error_code
   const std::span<GroupMember> members = group.members();
   std::vector<GroupMember> next;
   for (std::size_t i = 0; i < members.size(); ++i) {
-    if (outcomes[i].goes_again && set_state(members[i], Operation::State::parked)) next.push_back(members[i]);
+    if (!outcomes[i].goes_again || !set_state(members[i], Operation::State::parked)) continue;
+    if (members[i].awaits_lock) {
+      send_next_group({members[i]});
+    } else {
+      next.push_back(members[i]);
+    }
   }
   std::ranges::move(free_keys(flight), std::back_inserter(next));
   send_next_group(std::move(next));

@@ -2,8 +2,7 @@
 // holds its key for two replicated writes, so a hot key would otherwise take few transactions a second.
 //
 // A transaction over several partitions is held back while one of its keys is in a *flight*, which is another such
-// transaction from this node. When the flight ends, the waiting ones go as a TransactionGroup, in their order. The home
-// cannot form the groups, because a change has only one write record.
+// transaction from this node. When the flight ends, the waiting ones go as a TransactionGroup, in their order.
 //
 // Thread rule: may be called from any thread, with no lock held.
 #pragma once
@@ -37,9 +36,9 @@ class HotKeys {
 
   explicit HotKeys(const Parts& parts) : parts_(parts) {}
 
-  /// As `Table::transact`, for steps that write and have no attempt.
+  /// As `Table::transact`, for steps that write, and have no attempt, no claim and no records.
   OperationId submit(const std::shared_ptr<ClusterSession>& session, std::span<const TransactionStep> steps,
-                     std::chrono::milliseconds deadline, TransactionHandler handler);
+                     const TransactionOptions& options, TransactionHandler handler);
   /// Sends the transactions that wait for a slow flight, which they may then wound. Called regularly.
   void run(Instant now);
 

@@ -25,11 +25,12 @@ std::vector<TransactionStep> with_absence_marks(std::span<const TransactionStep>
 
 class SnapshotRead final : public std::enable_shared_from_this<SnapshotRead> {
  public:
-  SnapshotRead(SnapshotParts parts, std::span<const TransactionStep> steps, std::chrono::milliseconds time,
+  SnapshotRead(SnapshotParts parts, std::span<const TransactionStep> steps, const TransactionOptions& options,
                TransactionHandler handler)
       : parts_(std::move(parts)),
         steps_(steps),
-        deadline_(table_.now() + std::min(time, kLongestTime)),
+        extras_{options.extras.claim, options.extras.ends_claim, options.extras.fails_if_locked},
+        deadline_(table_.now() + std::min(options.deadline, kLongestTime)),
         handler_(std::move(handler)) {}
 
   OperationId start() {
@@ -52,7 +53,9 @@ class SnapshotRead final : public std::enable_shared_from_this<SnapshotRead> {
       (self.get()->*kOnAnswer)(part, error, std::move(result));
     };
     if (is_over_) return;
-    parts_.session->requests().submit(request::Transact{.borrowed = steps}, time, handler, {});
+    request::Transact request{.borrowed = steps, .extras = extras_};
+    if (kOnAnswer == &SnapshotRead::on_validated) request.extras = {.fails_if_locked = extras_.fails_if_locked};
+    parts_.session->requests().submit(std::move(request), time, handler, {});
   }
 
   void read() {
@@ -104,8 +107,8 @@ class SnapshotRead final : public std::enable_shared_from_this<SnapshotRead> {
     }
   }
 
-  void on_validated(const base::TransactionPart& /*part*/, std::error_code error, TransactionResult /*versions*/) {
-    if (error && error != Errc::precondition_failed) return end(error, {});
+  void on_validated(const base::TransactionPart& part, std::error_code error, TransactionResult versions) {
+    if (error && error != Errc::precondition_failed) return end(error, part.failure(versions));
     if (error) has_conflict_ = true;
     if (--unanswered_ > 0) return;
     if (!has_conflict_) return succeed();
@@ -131,8 +134,9 @@ class SnapshotRead final : public std::enable_shared_from_this<SnapshotRead> {
   void read_with_intents() {
     TransactionHandler handler = std::bind_front(&SnapshotRead::end, shared_from_this());
     if (is_over_) return;
-    parts_.session->requests().submit(request::Transact{.borrowed = steps_.get(), .is_cross_partition = true},
-                                      time_left(), handler, {});
+    parts_.session->requests().submit(
+        request::Transact{.borrowed = steps_.get(), .is_cross_partition = true, .extras = extras_}, time_left(),
+        handler, {});
   }
 
   void end(std::error_code error, TransactionResult result) {
@@ -154,6 +158,7 @@ class SnapshotRead final : public std::enable_shared_from_this<SnapshotRead> {
   const base::TransactionParts split_{with_absence_marks(steps_.get()),
                                       [this](std::string_view key) { return table_.partition_of(key); }};
   const OperationId id_ = parts_.operations.next_id();
+  const detail::TransactionExtras extras_;  ///< a read has no records
   const Instant deadline_;
   TransactionHandler handler_;
   std::atomic<bool> is_over_ = false;
@@ -167,8 +172,8 @@ class SnapshotRead final : public std::enable_shared_from_this<SnapshotRead> {
 }  // namespace
 
 OperationId read_snapshot(SnapshotParts parts, std::span<const TransactionStep> steps,
-                          std::chrono::milliseconds deadline, TransactionHandler handler) {
-  return std::make_shared<SnapshotRead>(std::move(parts), steps, deadline, std::move(handler))->start();
+                          const TransactionOptions& options, TransactionHandler handler) {
+  return std::make_shared<SnapshotRead>(std::move(parts), steps, options, std::move(handler))->start();
 }
 
 }  // namespace dht::node

@@ -23,6 +23,6 @@ struct SnapshotParts {
 };
 
 OperationId read_snapshot(SnapshotParts parts, std::span<const TransactionStep> steps,
-                          std::chrono::milliseconds deadline, TransactionHandler handler);
+                          const TransactionOptions& options, TransactionHandler handler);
 
 }  // namespace dht::node

@@ -12,8 +12,8 @@ namespace {
 
 using Company = GroupMember::Company;
 
-/// The usual results of so many steps fit into a write record. A larger group could lose its outcome in a failover.
-constexpr std::size_t kMostRecordedSteps = replica::kLargestRecordedResult / 32;
+/// The usual results of so many steps are small, so that a primary keeps them for a failover, however busy it is.
+constexpr std::size_t kMostStepsWithSmallResult = replica::kLargestSmallResult / 32;
 /// With less time, a transaction may well end with its commit in flight, and so with an unknown outcome.
 constexpr Duration kLeastTimeForCommit = std::chrono::milliseconds(500);
 
@@ -29,8 +29,8 @@ bool TransactionGroup::admits(const GroupMember& member, Instant now) const {
   if (shortest < std::min(longest / 2, kLeastTimeForCommit)) return false;
 
   const std::span<const TransactionStep> more = member.steps.get();
-  const bool has_no_record_anyway = std::min(more.size(), members_.front().steps.get().size()) > kMostRecordedSteps;
-  if (steps_.size() + more.size() > (has_no_record_anyway ? kMaxTransactionSteps : kMostRecordedSteps)) return false;
+  const bool is_large_anyway = std::min(more.size(), members_.front().steps.get().size()) > kMostStepsWithSmallResult;
+  if (steps_.size() + more.size() > (is_large_anyway ? kMaxTransactionSteps : kMostStepsWithSmallResult)) return false;
 
   // Such a condition would nearly always fail, and with it the group.
   const auto is_outdated = [this](const TransactionStep& step) {
@@ -42,8 +42,10 @@ bool TransactionGroup::admits(const GroupMember& member, Instant now) const {
 }
 
 void TransactionGroup::add(GroupMember member) {
+  // A member may itself have the steps of several callers.
+  const int first_number = steps_.empty() || !shares_keys_ ? 0 : steps_.back().member + 1;
   for (const TransactionStep& step : member.steps.get()) {
-    steps_.push_back(step);
+    steps_.emplace_back(step).member = static_cast<std::uint16_t>(first_number + step.member);
     if (step.may_write()) written_.insert(step.key);
   }
   bytes_ += member.bytes;
@@ -89,6 +91,13 @@ MemberOutcome TransactionGroup::outcome_of_failure(GroupMember& member, std::siz
   }
   const std::size_t end = first_step + member.steps.get().size();
   const bool may_be_cause = !result.failed_step || (*result.failed_step >= first_step && *result.failed_step < end);
+  if (may_be_cause && error == base::kKeyIsLocked) {
+    if (member.fails_if_locked && result.failed_step)
+      return {.error = error, .result = {.failed_step = *result.failed_step - first_step}};
+    member.company = Company::none;
+    member.awaits_lock = true;
+    return {.goes_again = true};
+  }
   // A step of a later member may have failed only because of the earlier ones, which have not taken effect.
   if (may_be_cause && result.failed_step && first_step == 0)
     return {.error = error, .result = {.failed_step = result.failed_step}};

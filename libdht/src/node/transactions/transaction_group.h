@@ -42,6 +42,8 @@ struct GroupMember {
   std::shared_ptr<base::Flow> flow{};
   std::shared_ptr<std::atomic<bool>> is_cancelled = std::make_shared<std::atomic<bool>>(false);
   Company company = Company::any;
+  bool fails_if_locked = false;  ///< see TransactionExtras
+  bool awaits_lock = false;      ///< one of its keys is locked for long, so no other transaction may wait for it
 };
 
 struct MemberOutcome {
@@ -52,12 +54,18 @@ struct MemberOutcome {
 
 class TransactionGroup {
  public:
+  /// `shares_keys`: the cluster has kSharedKeysProtocol.
+  explicit TransactionGroup(bool shares_keys = true) noexcept : shares_keys_(shares_keys) {}
+
   bool admits(const GroupMember& member, Instant now) const;
   void add(GroupMember member);
 
   /// The views are those of the members.
   std::span<const TransactionStep> steps() const noexcept { return steps_; }
   std::span<GroupMember> members() noexcept { return members_; }
+  detail::TransactionExtras extras() const noexcept {
+    return {.fails_if_locked = members_.size() > 1 ? shares_keys_ : members_.front().fails_if_locked};
+  }
   /// The earliest one.
   Instant deadline() const noexcept { return first_deadline_; }
 
@@ -69,6 +77,7 @@ class TransactionGroup {
   MemberOutcome outcome_of_failure(GroupMember& member, std::size_t first_step, std::error_code error,
                                    const TransactionResult& result, Instant now) const;
 
+  bool shares_keys_;
   std::vector<GroupMember> members_;
   std::vector<TransactionStep> steps_;
   std::unordered_set<std::string_view> written_;

@@ -165,14 +165,15 @@ void PageReader::add(PartitionId partition, const wire::JournalRecord& record, s
     WatchEvent& event = page_.events.emplace_back(WatchEvent{.kind = WatchEvent::Kind::erase,
                                                              .key = std::string(change.key),
                                                              .cause = record.mark.cause,
-                                                             .position = {partition, record.mark.stamp}});
+                                                             .position = {partition, record.mark.stamp},
+                                                             .events = std::string(change.events)});
     if (change.kind == StorageChange::Kind::put) {
       event.kind = WatchEvent::Kind::put;
       event.entry = {.value = with_values_ ? Value(change.value) : Value(),
                      .version = change.version,
                      .ttl = base::ttl_at(now_ms, change.expires_at_ms)};
     }
-    bytes_ += sizeof event + event.key.size() + event.entry.value.size();
+    bytes_ += sizeof event + event.key.size() + event.entry.value.size() + event.events.size();
   }
 }
 

@@ -65,6 +65,15 @@ Intent* Intents::blocker_of_listing(Function<bool(std::string_view)> is_listed, 
   return nullptr;
 }
 
+std::optional<std::size_t> Intents::stuck_step(std::span<const TransactionStep> steps, bool is_prepare) const noexcept {
+  if (std::ranges::none_of(all_, &Intent::is_stuck)) return std::nullopt;
+  for (std::size_t i = 0; i < steps.size(); ++i) {
+    const Intent* const intent = blocker_of(steps[i].key, is_prepare || steps[i].may_write());
+    if (intent != nullptr && intent->is_stuck) return i;
+  }
+  return std::nullopt;
+}
+
 std::optional<Version> Intents::lowest_version() const {
   std::optional<Version> lowest;
   for (const std::unique_ptr<Intent>& intent : all_) {

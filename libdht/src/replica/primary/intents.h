@@ -40,6 +40,7 @@ struct Intent {
   std::optional<Instant> pushed_at{};     ///< by `take_due_push`
   std::optional<Instant> blocks_since{};  ///< when the first request had to wait
   bool is_wounded = false;
+  bool is_stuck = false;                    ///< it has blocked requests for longer than a failover of its home takes
   TransactionMemory::Reservation memory{};  ///< empty if it is inherited, because no limit may refuse it then
 };
 
@@ -62,6 +63,9 @@ class Intents {
   /// A transaction that was acknowledged before a listing arrived may not be applied yet. Later intents do not count,
   /// because they could block the listing for ever.
   Intent* blocker_of_listing(Function<bool(std::string_view)> is_listed, Instant arrived) const;
+
+  /// The first step that must wait for a stuck intent. A prepare waits for the locks of readers, too.
+  std::optional<std::size_t> stuck_step(std::span<const TransactionStep> steps, bool is_prepare) const noexcept;
 
   /// True if a vote depends on the key, so that its entry must neither expire nor be evicted.
   bool is_promised(std::string_view key) const noexcept {

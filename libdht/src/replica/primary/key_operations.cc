@@ -7,6 +7,7 @@
 
 #include "base/assert.h"
 #include "base/borrowed_steps.h"
+#include "model/key_events.h"
 #include "model/patch.h"
 #include "request/write.h"
 
@@ -197,7 +198,10 @@ std::optional<WriteOutcome> KeyOperations::apply_write(WriteJob& job, const Stor
   sequencer_.set_time(job.time.cluster);
   // An erase takes a version, too: a later put must be newer than the erase.
   job.version = copy_.clock.next(job.time.wall_ms);
-  const StorageChange change = job.change();
+  StorageChange change = job.change();
+  // A change without events is a `set` or a `del`.
+  if (change.expires_at_ms != 0 && job.ttl.kind() == Ttl::Kind::after && copy_.is_watched(job.key()))
+    change.events = base::event_list<base::KeyEvent::set, base::KeyEvent::expire>();
   sequencer_.note_written(job.key(), job.existed ? read.entry->version : 0, effects);
   const WriteOutcome outcome{{}, {change.version, job.existed}};
   std::array<char, 32> record_bytes;

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <chrono>
 #include <string>
+#include <unordered_set>
 #include <utility>
 
 #include "base/assert.h"
@@ -269,11 +270,11 @@ void Ledger::end_intent(FinishJob job, ReplicaActions& effects) {
 }
 
 void Ledger::note_written(const StoredIntent& intent, ReplicaActions& effects) const {
-  auto change = intent.changes.begin();
+  std::unordered_set<std::string_view> changed;
+  for (const StorageChange& change : intent.changes)
+    changed.insert(change.key);
   for (const StoredIntent::Lock& lock : intent.locks) {
-    if (change == intent.changes.end() || change->key != lock.key) continue;
-    sequencer_.note_written(lock.key, lock.version_before, effects);
-    ++change;
+    if (changed.contains(lock.key)) sequencer_.note_written(lock.key, lock.version_before, effects);
   }
 }
 

@@ -35,7 +35,7 @@ void PrimaryRole::activate(ReplicaActions& effects) {
   copy_.journal.begin_term(record.floor);
   sequencer_.begin_term();
   copy_.collections.clear();
-  copy_.erases.begin_at(copy_.history.seq());
+  if (!copy_.is_complete) copy_.erases.begin_at(copy_.history.seq());
   copy_.is_complete = true;
   copy_.patched_from.reset();
   copy_.clock.raise_floor(record.floor);

@@ -11,16 +11,18 @@
 #include "replica/primary/waiting_reads.h"
 #include "request/transact.h"
 #include "request/write.h"
+#include "wire/caller_records.h"
 
 namespace dht::replica {
 
 std::optional<TransactionOutcome> Transactions::transact(std::span<const TransactionStep> steps,
                                                          const OperationTime& time, TransactionHandler& handler,
                                                          ReplicaActions& effects, Shortage shortage,
-                                                         wire::WriteAttempt attempt) {
+                                                         wire::WriteAttempt attempt, std::string_view caller_records) {
   DHT_ASSERT(sequencer_.status().is_serving());
   TransactionJob job(steps, time, shortage);
   job.attempt = attempt;
+  if (!caller_records.empty()) job.caller_records = caller_records;
   return start(job, handler, effects);
 }
 
@@ -47,6 +49,7 @@ std::optional<TransactionOutcome> Transactions::commit(Commit commit, const Oper
   effects.unblocks |= ledger_.claims().erase(commit.decision.stored.id);
   TransactionJob job(commit.part.steps, time, shortage);
   job.attempt = attempt;
+  job.caller_records = std::exchange(commit.caller_records, {});
   job.commit = std::make_unique<Commit>(std::move(commit));
   return start(job, handler, effects);
 }
@@ -188,6 +191,7 @@ std::optional<TransactionOutcome> Transactions::run_steps(TransactionJob& job, T
 inline Transactions::Refusal Transactions::begin_run(const TransactionJob& job) {
   if (!sequencer_.may_answer()) return Errc::not_applied;
   if (const auto refusal = sequencer_.refusal_of(job.attempt)) return *refusal;
+  if (!job.caller_records.empty() && refuses_callers(job)) return base::kRecordIsRefused;
   if (job.commit && !ledger_.decisions().is_open(job.commit->decision.stored.id)) return AbortCause::try_again;
   expiry_.note_lease(job.time.cluster);
   if (job.run.read_bytes() >= base::LargeValues::kLeastBytes) {
@@ -198,12 +202,23 @@ inline Transactions::Refusal Transactions::begin_run(const TransactionJob& job) 
   return std::nullopt;
 }
 
+bool Transactions::refuses_callers(const TransactionJob& job) const {
+  bool refuses = false;
+  wire::for_each_caller_record(job.caller_records, [&](const wire::CallerRecord& record) {
+    if (sequencer_.refusal_of(record.attempt)) refuses = true;
+  });
+  return refuses;
+}
+
 /// Runs the steps on the entries that were read. Nothing is stored yet.
 inline void Transactions::compute(TransactionJob& job, Computed& computed) {
   if (job.shortage.exists) computed.check.emplace(job.shortage, job.run);
   if (job.run.read_bytes() + job.base_bytes >= base::kLeastPatchedBytes) {
     computed.bases = take_bases(job);
     computed.loan = copy_.collections.note_read(job.run);
+  }
+  for (std::size_t i = 0; copy_.journal.has_feeds() && i < job.run.keys().size(); ++i) {
+    if (copy_.is_watched(job.run.keys()[i].key)) job.run.watch(i);
   }
   computed.outcome.error = job.run.run(
       upper_bound_ms(job.time.cluster), copy_.options.max_value_bytes,
@@ -214,6 +229,8 @@ inline void Transactions::compute(TransactionJob& job, Computed& computed) {
     copy_.collections.take_back(std::exchange(computed.loan, nullptr), job.run);
   computed.outcome.result = std::move(job.run.result());
   if (!computed.outcome.error) computed.changes = job.run.changes();
+  // A patch needs the stored entry as its base.
+  if (job.run.changes_a_key_twice()) computed.bases.clear();
 }
 
 inline void Transactions::count_bytes(const TransactionJob& job, Computed& computed, ReplicaActions& effects) const {
@@ -263,7 +280,10 @@ inline std::optional<TransactionOutcome> Transactions::store_and_answer(Transact
     job.is_write ? put_record<request::Write>(out, job.attempt.id, as_write_result(outcome.result))
                  : put_record<request::Transact>(out, job.attempt.id, outcome.result);
   });
-  const auto written = store(job, computed.changes, computed.bases, record.bytes(), effects);
+  const auto written =
+      job.caller_records.empty()
+          ? store(job, computed.changes, computed.bases, record.bytes(), effects)
+          : store(job, computed.changes, computed.bases, list_records(record.bytes(), job.caller_records), effects);
   if (written && written->error) {
     const bool is_intent_too_large = job.prepares && written->error == Errc::too_large;
     return TransactionOutcome{.error = is_intent_too_large ? Errc::too_large : Errc::not_applied};

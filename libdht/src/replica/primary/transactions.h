@@ -15,6 +15,7 @@
 #include <memory>
 #include <optional>
 #include <span>
+#include <string>
 #include <string_view>
 #include <vector>
 
@@ -35,9 +36,10 @@ inline WriteResult as_write_result(const TransactionResult& result) noexcept {
 /// What the home adds to its own steps when all participants have voted.
 struct Commit {
   Decision decision{};
-  base::TransactionPart part{};   ///< the home's; its places must be valid until the answer
-  TransactionResult whole{};      ///< has the results of the participants
-  std::size_t counted_bytes = 0;  ///< the sum of `base::counted_bytes` over the participants
+  base::TransactionPart part{};       ///< the home's; its places must be valid until the answer
+  TransactionResult whole{};          ///< has the results of the participants
+  std::size_t counted_bytes = 0;      ///< the sum of `base::counted_bytes` over the participants
+  std::string_view caller_records{};  ///< see `TransactionExtras::records`; valid during the call
 };
 
 struct TransactionJob {
@@ -52,7 +54,8 @@ struct TransactionJob {
   OperationTime time;
   Shortage shortage;
   wire::WriteAttempt attempt{};
-  bool is_write = false;  ///< the sender of the attempt expects a WriteResult
+  std::string caller_records{};  ///< see `TransactionExtras::records`
+  bool is_write = false;         ///< the sender of the attempt expects a WriteResult
   std::optional<wire::TransactionId> prepares{};
   std::unique_ptr<Commit> commit{};
   std::size_t next = 0;        ///< index of the key whose entry is read next
@@ -80,7 +83,8 @@ class Transactions {
   /// partition.
   std::optional<TransactionOutcome> transact(std::span<const TransactionStep> steps, const OperationTime& time,
                                              TransactionHandler& handler, ReplicaActions& effects,
-                                             Shortage shortage = {}, wire::WriteAttempt attempt = {});
+                                             Shortage shortage = {}, wire::WriteAttempt attempt = {},
+                                             std::string_view caller_records = {});
   /// Like `transact`, but locks the keys, and stores the changes in an intent. No intent may block it.
   std::optional<TransactionOutcome> prepare(const request::Prepare& request, const OperationTime& time,
                                             TransactionHandler& handler, ReplicaActions& effects, Shortage shortage);
@@ -108,6 +112,7 @@ class Transactions {
                                               ReplicaActions& effects);
   std::expected<TransactionMemory::Reservation, Errc> reserve(const TransactionJob& job, std::size_t bytes) const;
   Refusal begin_run(const TransactionJob& job);
+  bool refuses_callers(const TransactionJob& job) const;
   void compute(TransactionJob& job, Computed& computed);
   void count_bytes(const TransactionJob& job, Computed& computed, ReplicaActions& effects) const;
   Refusal check_limits(TransactionJob& job, Computed& computed) const;

@@ -71,9 +71,11 @@ class Cluster::Member final : public Table {
   OperationId do_transact(std::span<const TransactionStep> steps, const TransactionOptions& options,
                           TransactionHandler handler) override {
     if (is_running() && !process_->is_paused()) return process_->node().transact(steps, options, std::move(handler));
-    call([owned = OwnedSteps(steps), options, handler = std::move(handler)](Node* node) mutable {
+    call([owned = OwnedSteps(steps), kept = options, records = std::string(options.extras.records),
+          handler = std::move(handler)](Node* node) mutable {
       if (node == nullptr) return handler(Errc::stopped, {});
-      node->transact(owned.get(), options, std::move(handler));
+      kept.extras.records = records;
+      node->transact(owned.get(), kept, std::move(handler));
     });
     return 0;
   }

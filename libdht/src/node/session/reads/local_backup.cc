@@ -23,7 +23,7 @@ bool LocalBackup::run(std::span<const TransactionStep> steps, TransactionResult&
     now_ms = std::max(now_ms, read.now_ms);
     run.set_entry(i, std::move(read.entry));
   }
-  if (run.run(now_ms, kMaxValueBytes, nullptr, &slot.replica->absence_marks())) return false;
+  if (run.run(now_ms, kMaxValueBytes, nullptr, &slot.replica->erases())) return false;
   result = std::move(run.result());
   result.touched_bytes = run.read_bytes();
   return true;

@@ -129,6 +129,14 @@ std::optional<Forwarder::Destination> Forwarder::destination_of(NodeId primary, 
   });
 }
 
+wire::WriteAttempt Forwarder::new_attempt(PartitionId partition) const {
+  return table_.read_map([&](const ClusterMap& map) -> wire::WriteAttempt {
+    const PartitionRecord& holders = map.partitions[partition];
+    if (!has_terms_ || holders.backups.empty() || map.least_protocol < kSharedKeysProtocol) return {};
+    return {.id = first_attempt_id_ + parts_.operations.next_id(), .term = holders.primary_term};
+  });
+}
+
 void Forwarder::send(const Destination& way, OperationId id) {
   std::error_code error;
   parts_.operations.visit(id, [&](Operation& operation) { error = send_under_lock(way, operation); });

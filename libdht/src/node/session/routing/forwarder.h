@@ -81,6 +81,8 @@ class Forwarder {
 
   /// Returns nullopt if the map does not list `primary`, or a send to it has failed since `forget_failed_sends`.
   std::optional<Destination> destination_of(NodeId primary, PartitionId partition, Instant now) const;
+  /// See `detail::OutcomeFinder::new_attempt`.
+  wire::WriteAttempt new_attempt(PartitionId partition) const;
   void send(const Destination& way, OperationId id);
   /// Returns false if the node's table of operations is closed; the caller then keeps the operation.
   bool add_and_send(const Destination& way, OperationPtr& operation);

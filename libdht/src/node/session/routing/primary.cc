@@ -80,24 +80,27 @@ std::optional<replica::TransactionOutcome> Primary::run_steps(std::span<const Tr
   return measure_growth(shortage.exists ? 0 : added_bytes, [&] { return run(table_.operation_time(now_), shortage); });
 }
 
-std::optional<replica::TransactionOutcome> Primary::transact(std::span<const TransactionStep> steps,
-                                                             const wire::WriteAttempt& attempt, Duration wait,
+std::optional<replica::TransactionOutcome> Primary::transact(const request::Transact& request, Duration wait,
                                                              TransactionHandler& handler) {
-  if (!table_.share_partition(steps)) return coordinate(steps, attempt, wait, handler);
+  const std::span<const TransactionStep> steps = request.steps();
+  if (request.extras.fails_if_locked) {
+    if (auto failure = failure_if_locked(steps)) return failure;
+  }
+  if (!table_.share_partition(steps)) return coordinate(request, wait, handler);
   return run_steps(steps, handler, [&](const replica::OperationTime& time, replica::Shortage shortage) {
-    return role_.transactions().transact(steps, time, handler, effects_, shortage, attempt);
+    return role_.transactions().transact(steps, time, handler, effects_, shortage, request.attempt,
+                                         request.extras.records);
   });
 }
 
-std::optional<replica::TransactionOutcome> Primary::coordinate(std::span<const TransactionStep> steps,
-                                                               const wire::WriteAttempt& attempt, Duration wait,
+std::optional<replica::TransactionOutcome> Primary::coordinate(const request::Transact& request, Duration wait,
                                                                TransactionHandler& handler) {
-  if (!reserve_for_wait(base::memory_of_steps(steps), handler))
+  if (!reserve_for_wait(base::memory_of_steps(request.steps()) + request.extras.records.size(), handler))
     return replica::TransactionOutcome{.error = Errc::overloaded};
   const Instant deadline = now_ + before_refusal(wait + kWaitMargin);
-  auto begin = [&host = parts_.transactions, steps = OwnedSteps(steps), attempt, deadline,
+  auto begin = [&host = parts_.transactions, transaction = OwnedTransaction(request), deadline,
                 handler = std::move(handler)](std::error_code) mutable {
-    host.coordinate(std::move(steps), attempt, deadline, std::move(handler));
+    host.coordinate(std::move(transaction), deadline, std::move(handler));
   };
   effects_.done.push_back({std::move(begin), {}});
   return std::nullopt;
@@ -113,12 +116,16 @@ std::optional<replica::TransactionOutcome> Primary::prepare(const request::Prepa
                                                             TransactionHandler& handler) {
   if (request.transaction.home >= table_.size() || !table_.share_partition(request.steps()))
     return replica::TransactionOutcome{.error = Errc::invalid_argument};
+  if (request.extras.fails_if_locked) {
+    if (auto failure = failure_if_locked(request.steps(), true)) return failure;
+  }
   return run_steps(request.steps(), handler, [&](const replica::OperationTime& time, replica::Shortage shortage) {
     return role_.transactions().prepare(request, time, handler, effects_, shortage);
   });
 }
 
 void Primary::commit(replica::Commit commit, const wire::WriteAttempt& attempt, TransactionHandler handler) {
+  if (auto failure = failure_if_locked(commit.part.steps)) return effects_.answer(handler, std::move(failure));
   const auto run = [&](const replica::OperationTime& time, replica::Shortage shortage) {
     return role_.transactions().commit(std::move(commit), time, handler, effects_, shortage, attempt);
   };

@@ -58,8 +58,10 @@ class Primary {
     const bool may_be_blocked = std::is_base_of_v<request::Transact, Kind> || has_locks();
     return may_be_blocked && is_blocked(request, arrived);
   }
-  /// The same for the commit of the home's own `steps`.
+  /// The same for the commit of the home's own `steps`, which fails if a key is locked for long.
   bool must_wait(const wire::TransactionRef& transaction, std::span<const TransactionStep> steps);
+  /// Call this when the transaction with these extras has its keys, or no longer needs them.
+  void end_hold(const detail::TransactionExtras& extras);
   /// Counts a request that is parked for the first time, because of `must_wait`.
   void count_wait() noexcept { ++parts_.metrics.transactions.waits; }
   /// Returns false if the home cannot take a further transaction now.
@@ -70,8 +72,7 @@ class Primary {
                                           GetHandler& handler);
   std::optional<replica::WriteOutcome> write(const WriteRequest& request, const WriteOptions& options,
                                              WriteHandler& handler);
-  std::optional<replica::TransactionOutcome> transact(std::span<const TransactionStep> steps,
-                                                      const wire::WriteAttempt& attempt, Duration wait,
+  std::optional<replica::TransactionOutcome> transact(const request::Transact& request, Duration wait,
                                                       TransactionHandler& handler);
   std::optional<replica::TransactionOutcome> prepare(const request::Prepare& request, TransactionHandler& handler);
 
@@ -111,13 +112,18 @@ class Primary {
   bool is_blocked(const request::Merge& request, Instant arrived);
   static bool is_blocked(const auto& /*other*/, Instant /*arrived*/) noexcept { return false; }
   bool waits_for_keys(std::span<const TransactionStep> steps, Instant arrived);
+  bool waits_as_holder(const request::Transact& request);
+  /// The failure of steps of which one must wait for a stuck intent.
+  std::optional<replica::TransactionOutcome> failure_if_locked(std::span<const TransactionStep> steps,
+                                                               bool is_prepare = false);
   bool waits_for_prefix(std::string_view prefix, Instant arrived);
   /// Returns false if `intent` is null. Otherwise calls `Intent::block`, and sends its push.
   bool meets(replica::Intent* intent, const wire::TransactionRef* waiter = nullptr);
-  void claim(const wire::TransactionRef& transaction, std::span<const TransactionStep> steps);
+  /// `blocker` may be null.
+  void claim(const wire::TransactionRef& transaction, std::span<const TransactionStep> steps,
+             const replica::Intent* blocker);
 
-  std::optional<replica::TransactionOutcome> coordinate(std::span<const TransactionStep> steps,
-                                                        const wire::WriteAttempt& attempt, Duration wait,
+  std::optional<replica::TransactionOutcome> coordinate(const request::Transact& request, Duration wait,
                                                         TransactionHandler& handler);
   /// Calls `run(time, shortage)`, within the limits of memory.
   template <typename Run>

@@ -65,6 +65,7 @@ void PartitionTable::set_map(ClusterMapPtr map) {
 
 void PartitionTable::note_map(const ClusterMap& map) noexcept {
   max_partition_steps_ = base::max_partition_steps(map);
+  shares_keys_ = map.least_protocol >= kSharedKeysProtocol;
   has_down_members_ =
       std::ranges::any_of(map.nodes, [](const NodeRecord& node) { return node.state == NodeState::down; });
 }
@@ -174,6 +175,8 @@ std::unique_ptr<Replica> PartitionTable::make_replica(PartitionId partition,
   options.journal_budget = &journal_budget_;
   options.record_budget = &record_budget_;
   options.collection_budget = &collection_budget_;
+  options.erase_budget = &erase_budget_;
+  options.shares_keys = &shares_keys_;
   options.patched_memory = &patched_memory_;
   options.transaction_memory = parts_.transaction_memory;
   options.indexes = indexes_.prefixes.empty() ? nullptr : &indexes_;
@@ -189,9 +192,10 @@ std::unique_ptr<Replica> PartitionTable::make_replica(PartitionId partition,
 }
 
 void PartitionTable::sweep_caches() {
-  if (record_budget_.used_bytes == 0 && collection_budget_.used_bytes == 0) return;
-  for_each_slot([](PartitionId, PartitionSlot& slot) {
+  if (record_budget_.used_bytes == 0 && collection_budget_.used_bytes == 0 && !erase_budget_.is_tight()) return;
+  for_each_slot([sweeps_erases = erase_budget_.is_tight()](PartitionId, PartitionSlot& slot) {
     if (!slot.replica) return;
+    if (sweeps_erases) slot.replica->erases().sweep();
     slot.replica->records().sweep();
     slot.replica->collections().sweep();
   });

@@ -114,6 +114,7 @@ class PartitionTable final : public replica::ReplicaRunner {
     std::uint64_t max_record_bytes = 0;
     std::uint64_t max_collection_bytes = 0;
     replica::TransactionMemory* transaction_memory = nullptr;
+    std::uint64_t max_erase_bytes = 0;
   };
   using PrimaryStep = Function<void(PrimaryRole&, ReplicaActions&)>;
 
@@ -164,6 +165,8 @@ class PartitionTable final : public replica::ReplicaRunner {
     return has_down_members_.load(std::memory_order_relaxed) && has_down_primary(steps);
   }
   std::size_t max_partition_steps() const noexcept { return max_partition_steps_.load(std::memory_order_relaxed); }
+  /// True from kSharedKeysProtocol on.
+  bool shares_keys() const noexcept { return shares_keys_.load(std::memory_order_relaxed); }
 
   /// Calls `visit(slot)` under the slot's lock, and returns its result.
   template <typename Visit>
@@ -246,7 +249,7 @@ class PartitionTable final : public replica::ReplicaRunner {
   const replica::IndexContext& indexes() const noexcept { return indexes_; }
   replica::ScanMeter& scan_meter() noexcept { return scan_meter_; }
   const replica::JournalBudget& journal_budget() const noexcept { return journal_budget_; }
-  /// See `WriteRecords::sweep` and `CollectionCache::sweep`.
+  /// See `sweep` of WriteRecords, CollectionCache and EraseHistory.
   void sweep_caches();
 
   /// See Table::expect.
@@ -309,6 +312,7 @@ class PartitionTable final : public replica::ReplicaRunner {
                                          .feed_share_bytes = parts_.watch_budgets.feed_bytes / size_};
   replica::RecordBudget record_budget_{parts_.scheduler, parts_.max_record_bytes, size_, parts_.searched_records};
   replica::CollectionBudget collection_budget_{parts_.max_collection_bytes};
+  replica::EraseBudget erase_budget_{parts_.scheduler, parts_.max_erase_bytes};
   RequestMemory patched_memory_{replica::kMostPatchedBytesInFlight};
   replica::IndexContext indexes_{parts_.index_prefixes, parts_.index_bytes};
   replica::ScanMeter scan_meter_;
@@ -319,6 +323,7 @@ class PartitionTable final : public replica::ReplicaRunner {
   std::atomic<bool> is_held_ = false;
   std::atomic<unsigned> drains_ = 0;
   std::atomic<std::size_t> max_partition_steps_ = kMaxTransactionSteps;
+  std::atomic<bool> shares_keys_ = false;
   std::atomic<bool> has_down_members_ = false;
   std::atomic<bool> is_detached_ = false;
   std::atomic<bool> is_retired_ = false;

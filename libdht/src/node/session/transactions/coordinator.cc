@@ -18,25 +18,27 @@ using replica::AbortCause;
 
 /// What the attempts of one transaction share.
 struct CoordinatedTransaction {
-  CoordinatedTransaction(const Coordinators::Parts& of_session, OwnedSteps all)
-      : session(of_session), steps(std::move(all)) {}
+  CoordinatedTransaction(const Coordinators::Parts& of_session, OwnedTransaction all)
+      : session(of_session), request(std::move(all)) {}
 
   const base::TransactionPart& home() const noexcept { return parts.get().front(); }
   std::span<const base::TransactionPart> participants() const noexcept { return parts.get().subspan(1); }
   /// The sender repeats a read after Errc::not_applied, and expects no other doubt.
   void answer(std::error_code error, TransactionResult result = {}) {
+    // It then waits at its home, before it locks any key.
+    if (error == base::kKeyIsLocked && !request.extras.fails_if_locked) error = AbortCause::route_again;
     if (error == AbortCause::route_again) error = wire::kWrongTerm;  // the sender routes such a write again
     const bool is_in_doubt = error == wire::kWrongTerm || error == Errc::outcome_unknown;
-    if (is_in_doubt && base::only_reads(steps.get())) error = Errc::not_applied;
+    if (is_in_doubt && base::only_reads(request.steps.get())) error = Errc::not_applied;
     std::exchange(handler, nullptr)(error, std::move(result));
   }
 
   const Coordinators::Parts& session;
   const std::shared_ptr<void> owner = session.resolver.keep_alive();
   PartitionTable& table = session.primaries.table;
-  const OwnedSteps steps;
-  const base::TransactionParts parts{steps.get(), [this](std::string_view key) { return table.partition_of(key); }};
-  wire::WriteAttempt write{};
+  const OwnedTransaction request;
+  const base::TransactionParts parts{request.steps.get(),
+                                     [this](std::string_view key) { return table.partition_of(key); }};
   Instant deadline{};
   std::uint64_t priority = 0;
   TransactionHandler handler{};
@@ -45,14 +47,18 @@ struct CoordinatedTransaction {
 /// One attempt, with an id of its own. Its operations keep it alive.
 class TransactionAttempt final : public std::enable_shared_from_this<TransactionAttempt> {
  public:
-  TransactionAttempt(std::shared_ptr<CoordinatedTransaction> transaction, std::uint32_t earlier_attempts)
-      : transaction_(std::move(transaction)), earlier_attempts_(earlier_attempts) {}
+  /// `awaited` is null, or a part with a key that is locked for long. It then prepares alone, and the others follow its
+  /// vote, so that their keys stay free meanwhile.
+  TransactionAttempt(std::shared_ptr<CoordinatedTransaction> transaction, std::uint32_t earlier_attempts,
+                     const base::TransactionPart* awaited = nullptr)
+      : transaction_(std::move(transaction)), earlier_attempts_(earlier_attempts), awaited_(awaited) {}
 
   void begin();
 
  private:
   class CommitOperation;
 
+  void prepare_others();
   void prepare(const base::TransactionPart& part);
   void on_vote(const base::TransactionPart& part, std::error_code error, TransactionResult vote);
   void commit();
@@ -68,6 +74,7 @@ class TransactionAttempt final : public std::enable_shared_from_this<Transaction
 
   const std::shared_ptr<CoordinatedTransaction> transaction_;
   const std::uint32_t earlier_attempts_;
+  const base::TransactionPart* const awaited_;
   const Coordinators::Parts& session_ = transaction_->session;
   const wire::TransactionRef ref_{session_.primaries.scheduler.random(), transaction_->home().partition,
                                   transaction_->priority};
@@ -77,7 +84,8 @@ class TransactionAttempt final : public std::enable_shared_from_this<Transaction
   std::size_t missing_votes_ DHT_GUARDED_BY(mutex_) = transaction_->participants().size();
   std::vector<PartitionId> prepared_ DHT_GUARDED_BY(mutex_);  ///< these may have an intent
   CollectedResult result_ DHT_GUARDED_BY(mutex_){transaction_->parts.step_count()};
-  std::size_t counted_bytes_ DHT_GUARDED_BY(mutex_) = 0;  ///< of the votes so far
+  std::size_t counted_bytes_ DHT_GUARDED_BY(mutex_) = 0;                  ///< of the votes so far
+  const base::TransactionPart* locked_ DHT_GUARDED_BY(mutex_) = nullptr;  ///< the next attempt awaits this part
   bool is_aborted_ DHT_GUARDED_BY(mutex_) = false;
   bool retries_ DHT_GUARDED_BY(mutex_) = false;  ///< after the last vote, so that prepares do not pile up
 };
@@ -124,8 +132,14 @@ void TransactionAttempt::begin() {
   };
   with_primary(session_.primaries, ref_.home, open, [](PartitionSlot&) {});
   if (!is_open) return transaction_->answer(AbortCause::route_again);
-  for (const base::TransactionPart& part : transaction_->participants())
-    prepare(part);
+  if (awaited_ != nullptr) return prepare(*awaited_);
+  prepare_others();
+}
+
+void TransactionAttempt::prepare_others() {
+  for (const base::TransactionPart& part : transaction_->participants()) {
+    if (&part != awaited_) prepare(part);
+  }
 }
 
 void TransactionAttempt::prepare(const base::TransactionPart& part) {
@@ -138,8 +152,10 @@ void TransactionAttempt::prepare(const base::TransactionPart& part) {
     is_needless = is_aborted_;
   }
   if (is_needless) return on_answer(Errc::not_applied, {});
-  session_.router.begin(make_operation(request::Prepare{{part.steps}, ref_}, on_answer, session_.operations.next_id(),
-                                       transaction_->deadline));
+  request::Prepare request{{.borrowed = part.steps, .extras = transaction_->request.extras}, ref_};
+  request.extras.fails_if_locked = &part != awaited_ && transaction_->table.shares_keys();
+  session_.router.begin(
+      make_operation(std::move(request), on_answer, session_.operations.next_id(), transaction_->deadline));
 }
 
 void TransactionAttempt::on_vote(const base::TransactionPart& part, std::error_code error, TransactionResult vote) {
@@ -152,6 +168,10 @@ void TransactionAttempt::on_vote(const base::TransactionPart& part, std::error_c
   {
     const base::Lock lock(mutex_);
     is_late = is_aborted_;
+    if (error == base::kKeyIsLocked && !transaction_->request.extras.fails_if_locked) {
+      locked_ = &part;
+      error = AbortCause::try_again;
+    }
     if (!is_late && may_have_intent) prepared_.push_back(part.partition);
     if (!error) counted_bytes_ += base::counted_bytes(part.steps, vote);
     if (!error && counted_bytes_ > base::kMaxTotalTouchedBytes) error = Errc::too_large;
@@ -159,6 +179,7 @@ void TransactionAttempt::on_vote(const base::TransactionPart& part, std::error_c
   }
   if (is_late && may_have_intent) session_.resolver.release(part.partition, ref_.id);
   if (!is_late && error) abort(error, std::move(failure));
+  if (&part == awaited_) prepare_others();
 
   bool commits = false;
   bool retries = false;
@@ -185,7 +206,8 @@ replica::StoredDecision TransactionAttempt::decision() const {
 
 void TransactionAttempt::run_commit(Primary& home) {
   replica::Commit commit{.decision = {decision(), 0, session_.resolver.end_of_round(home.now())},
-                         .part = transaction_->home()};
+                         .part = transaction_->home(),
+                         .caller_records = transaction_->request.caller_records};
   {
     const base::Lock lock(mutex_);
     commit.whole = std::move(result_.get());
@@ -194,7 +216,8 @@ void TransactionAttempt::run_commit(Primary& home) {
   auto on_answer = [self = shared_from_this()](std::error_code error, TransactionResult result) {
     self->on_commit(error, std::move(result));
   };
-  home.commit(std::move(commit), transaction_->write, std::move(on_answer));
+  home.end_hold(transaction_->request.extras);
+  home.commit(std::move(commit), transaction_->request.attempt, std::move(on_answer));
 }
 
 void TransactionAttempt::on_commit(std::error_code error, TransactionResult result) {
@@ -242,18 +265,22 @@ void TransactionAttempt::end_commit_operation() { session_.operations.take(commi
 
 void TransactionAttempt::retry() {
   if (transaction_->table.now() >= transaction_->deadline) return transaction_->answer(Errc::not_applied);
-  std::make_shared<TransactionAttempt>(transaction_, earlier_attempts_ + 1)->begin();
+  const base::TransactionPart* locked = nullptr;
+  {
+    const base::Lock lock(mutex_);
+    locked = locked_;
+  }
+  std::make_shared<TransactionAttempt>(transaction_, earlier_attempts_ + 1, locked)->begin();
 }
 
 }  // namespace
 
-void Coordinators::coordinate(OwnedSteps steps, const wire::WriteAttempt& attempt, Instant deadline,
-                              TransactionHandler handler) {
-  auto transaction = std::make_shared<CoordinatedTransaction>(parts_, std::move(steps));
+void Coordinators::coordinate(OwnedTransaction request, Instant deadline, TransactionHandler handler) {
+  auto transaction = std::make_shared<CoordinatedTransaction>(parts_, std::move(request));
   if (!transaction->parts.are_within_limits(kMaxPartitionSteps)) return handler(Errc::too_large, {});
-  transaction->write = attempt;
   transaction->deadline = deadline;
-  transaction->priority = next_priority();
+  const std::uint64_t claim = transaction->request.extras.claim;
+  transaction->priority = claim != 0 ? claim : next_priority();
   transaction->handler = std::move(handler);
   std::make_shared<TransactionAttempt>(std::move(transaction), 0)->begin();
 }

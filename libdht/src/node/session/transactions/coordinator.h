@@ -25,8 +25,7 @@ class Coordinators final : public TransactionHost {
 
   explicit Coordinators(const Parts& parts) noexcept : parts_(parts) {}
 
-  void coordinate(OwnedSteps steps, const wire::WriteAttempt& attempt, Instant deadline,
-                  TransactionHandler handler) override;
+  void coordinate(OwnedTransaction request, Instant deadline, TransactionHandler handler) override;
   void push(PartitionId participant, PartitionId home, const request::Push& request) override {
     parts_.resolver.push(participant, home, request);
   }

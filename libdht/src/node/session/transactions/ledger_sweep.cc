@@ -1,11 +1,18 @@
 #include "node/session/transactions/ledger_sweep.h"
 
+#include <algorithm>
 #include <chrono>
 #include <utility>
 
 #include "base/handler_scope.h"
 
 namespace dht::node {
+namespace {
+
+/// A failover of the home takes up to two leases. With a short lease, a request has time for several failovers.
+Duration stuck_after(Duration lease) noexcept { return std::max<Duration>(2 * lease, std::chrono::seconds(2)); }
+
+}  // namespace
 
 void LedgerSweep::resume_deferred(Instant now) {
   constexpr Duration kInterval = std::chrono::seconds(1);
@@ -48,6 +55,10 @@ bool LedgerSweep::visit(PartitionSlot& slot, Instant now, Due& due, ReplicaActio
   for (const std::unique_ptr<replica::Intent>& intent : ledger.intents().all()) {
     if (const std::optional<request::Push> push = intent->take_due_push(now, table_.patience()))
       due.pushes.push_back({intent->transaction.home, *push});
+    if (!intent->is_stuck && intent->blocks_since && now - *intent->blocks_since >= stuck_after(table_.lease())) {
+      intent->is_stuck = true;
+      effects.unblocks = true;  // the parked requests that serve several callers fail now
+    }
     note_oldest(slot.replica->partition(), *intent, now);
   }
   for (replica::Decision& decision : ledger.decisions().decided()) {

@@ -1,0 +1,91 @@
+// KeyEvent: what a step has done to a key, in the terms of Redis' keyspace notifications. A list of them is a string
+// with one byte for each. The numbers travel between nodes, and intents store them, so add new ones only at the end.
+//
+// Thread rule: pure functions.
+#pragma once
+
+#include <array>
+#include <cstddef>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include <dht/transaction.h>
+
+namespace dht::base {
+
+enum class KeyEvent : char {
+  set,
+  del,
+  expire,
+  persist,
+  incrby,
+  incrbyfloat,
+  append,
+  setrange,
+  setbit,
+  rename_from,
+  rename_to,
+  copy_to,
+  hset,
+  hdel,
+  hincrby,
+  hincrbyfloat,
+  sadd,
+  srem,
+  spop,
+  sinterstore,
+  sunionstore,
+  sdiffstore,
+  zadd,
+  zincr,
+  zrem,
+  zremrangebyscore,
+  zremrangebyrank,
+  zpopmin,
+  zpopmax,
+};
+
+/// In the order of KeyEvent.
+inline constexpr auto kKeyEventNames = std::to_array<std::string_view>({"set",
+                                                                        "del",
+                                                                        "expire",
+                                                                        "persist",
+                                                                        "incrby",
+                                                                        "incrbyfloat",
+                                                                        "append",
+                                                                        "setrange",
+                                                                        "setbit",
+                                                                        "rename_from",
+                                                                        "rename_to",
+                                                                        "copy_to",
+                                                                        "hset",
+                                                                        "hdel",
+                                                                        "hincrby",
+                                                                        "hincrbyfloat",
+                                                                        "sadd",
+                                                                        "srem",
+                                                                        "spop",
+                                                                        "sinterstore",
+                                                                        "sunionstore",
+                                                                        "sdiffstore",
+                                                                        "zadd",
+                                                                        "zincr",
+                                                                        "zrem",
+                                                                        "zremrangebyscore",
+                                                                        "zremrangebyrank",
+                                                                        "zpopmin",
+                                                                        "zpopmax"});
+static_assert(kKeyEventNames.size() == static_cast<std::size_t>(KeyEvent::zpopmax) + 1);
+
+/// The list of these events.
+template <KeyEvent... kEvents>
+std::string_view event_list() noexcept {
+  static constexpr std::array kList{std::to_underlying(kEvents)...};
+  return {kList.data(), kList.size()};
+}
+
+/// Appends at least one event for a step that has changed its key. The key `existed` before, and `exists` now.
+void append_events(const TransactionStep& step, bool existed, bool exists, std::string& events);
+
+}  // namespace dht::base
