@@ -8,6 +8,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <cstdint>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -15,6 +16,10 @@
 #include <vector>
 
 #include <dht/node.h>
+
+namespace dht::detail {
+class OutcomeFinder;
+}  // namespace dht::detail
 
 namespace dhtd {
 
@@ -52,6 +57,9 @@ class ClusterAdmin {
   virtual std::vector<std::string> peers() const = 0;
   /// Not in dht::Node: the lease of the cluster. Every request makes this call.
   virtual std::chrono::milliseconds lease() const noexcept { return {}; }
+  // See dht::detail::NodeHooks.
+  virtual std::uint64_t cluster_time_ms() const { return 0; }
+  virtual dht::detail::OutcomeFinder* outcome_finder() const { return nullptr; }
 
   /// How long a request may wait: `usual`, or longer if a failover, which takes up to two leases, needs that.
   std::chrono::milliseconds deadline(std::chrono::milliseconds usual = dht::ReadOptions().deadline) const noexcept {

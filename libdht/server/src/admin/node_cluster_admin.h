@@ -5,6 +5,7 @@
 
 #include <atomic>
 #include <chrono>
+#include <cstdint>
 #include <functional>
 #include <memory>
 #include <optional>
@@ -61,6 +62,12 @@ class NodeClusterAdmin final : public ClusterAdmin {
   std::chrono::milliseconds lease() const noexcept override {
     return lease_ != nullptr && !is_detached_ ? lease_->load(std::memory_order_relaxed)
                                               : std::chrono::milliseconds(map()->settings.lease_ms);
+  }
+  std::uint64_t cluster_time_ms() const override {
+    return is_detached_ ? 0 : dht::detail::NodeHooks::cluster_time_ms(node_);
+  }
+  dht::detail::OutcomeFinder* outcome_finder() const override {
+    return is_detached_ ? nullptr : &dht::detail::NodeHooks::outcome_finder(node_);
   }
   /// Saves a look at the map for each request. `lease` must outlive this object.
   void read_lease_from(const std::atomic<std::chrono::milliseconds>& lease) noexcept { lease_ = &lease; }

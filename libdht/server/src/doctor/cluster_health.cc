@@ -85,6 +85,8 @@ bool add_risks(const dht::NodeStatus& status, const Findings& warnings, Health& 
   const bool is_severe = !health.risks.empty();
   add_if(warned("forked_member") > 0, "a member has another history");
   add_if(warned("slow_disk") > 0, "a disk is slow");
+  add_if(warned(kRefusedScripts) > 0, "clients send scripts that are refused");
+  add_if(warned(kRefusedCommands) > 0, "clients send commands that are refused");
   add_if(health.faults.empty() && warned(kCertificateExpiring) > 0, "a certificate expires soon");
   return is_severe;
 }
@@ -136,7 +138,7 @@ Health assess_health(const dht::NodeStatus& status, const dht::ClusterStatistics
                                          "still work, and a restart may fail. Correct the file that the log names.",
                                          list_names(observed.with_refused_file))});
   }
-  const Findings warnings = all_warnings(status, observed.certificates);
+  const Findings warnings = all_warnings(status, observed.certificates, observed.refused_calls);
   const bool has_severe_risk = add_risks(status, warnings, health);
   if (dht::base::reports_certain_loss(loss_notice(status, observed))) health.risks.emplace_back("entries were lost");
   health.level = health.faults.empty() && health.risks.empty() && warnings.empty() ? "good" : "warning";

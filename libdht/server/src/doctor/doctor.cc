@@ -53,7 +53,10 @@ void Doctor::take_message(const Message& message, dht::Function<void(std::string
   const dht::NodeId sender = message.facts.id;
   const dht::ClusterMapPtr map = parts_.admin.map();
   if (sender == parts_.admin.id() || map->find(sender) == nullptr) return;
-  notices_.insert_or_assign(sender, Notice{message.facts, parts_.scheduler.now() + kNoticeLifetime});
+  note_intents(message.facts);
+  Notice notice{message.facts, parts_.scheduler.now() + kNoticeLifetime};
+  notice.facts.old_intents = {};
+  notices_.insert_or_assign(sender, std::move(notice));
   if (message.facts.has_new_certificate) probes_.probe_soon(sender);
   const dht::base::Lock lock(mutex_);
   if (observations_.possible_loss.empty()) observations_.possible_loss = reported_loss(*map, message.facts);
@@ -67,6 +70,7 @@ void Doctor::tick(const dht::NodeStatus& status, MemberFacts facts) {
     return now >= entry.second.valid_until || map->find(entry.first) == nullptr;
   });
   facts.id = status.id;
+  note_intents(facts);
   facts.refusals = probes_.refusals();
   facts.possible_loss = status.possible_loss;
   std::vector<Member> members{{status.name, facts}};
@@ -81,6 +85,7 @@ void Doctor::tick(const dht::NodeStatus& status, MemberFacts facts) {
   announce(facts, check_certificates({members.front()}, wall_time));
 
   Observations seen{check_certificates(members, wall_time), std::move(possible_loss)};
+  seen.refused_calls = check_refused_calls(members);
   for (const Member& member : members) {
     if (member.facts.has_refused_file) seen.with_refused_file.push_back(member.name);
   }
@@ -113,6 +118,13 @@ void Doctor::note_members(const dht::ClusterMap& map) {
   down_ = std::move(down);
 }
 
+void Doctor::note_intents(const MemberFacts& facts) const {
+  if (parts_.intents == nullptr) return;
+  const dht::Instant now = parts_.scheduler.now();
+  parts_.intents->erase_expired(now);
+  parts_.intents->set(facts.id, facts.old_intents, now + kIntentLifetime);
+}
+
 /// A change, such as a renewal, is announced at once.
 void Doctor::announce(const MemberFacts& own, const Findings& warnings) {
   std::string messages = own.possible_loss;
@@ -120,14 +132,18 @@ void Doctor::announce(const MemberFacts& own, const Findings& warnings) {
   for (const Finding& warning : warnings)
     messages += warning.message;
   const bool has_changed = std::exchange(announced_, messages) != messages || own.has_new_certificate;
-  if (!has_changed && messages.empty()) return;
+  const bool have_calls_changed = std::exchange(announced_calls_, own.refused_calls) != own.refused_calls;
+  const bool has_intents = !own.old_intents.empty();
+  const bool had_intents = std::exchange(has_announced_intents_, has_intents);
+  const bool is_urgent = has_changed || have_calls_changed || has_intents || had_intents;
+  if (!is_urgent && messages.empty() && own.refused_calls == RefusedCalls()) return;
   const dht::Instant now = parts_.scheduler.now();
   if (has_changed || now >= next_log_) {
     next_log_ = now + kLogInterval;
     for (const Finding& warning : warnings)
       parts_.log(warning.kind != kCertificateExpiring ? dht::LogLevel::error : dht::LogLevel::warning, warning.message);
   }
-  const bool is_news = has_changed || (!own.possible_loss.empty() && now < has_new_members_until_);
+  const bool is_news = is_urgent || (!own.possible_loss.empty() && now < has_new_members_until_);
   if (parts_.admin.has_cluster() && (is_news || now >= next_notice_)) {
     next_notice_ = now + kNoticeInterval;
     parts_.members.ask(parts_.admin.map(), encode_message({Message::Kind::notice, own}), std::nullopt,

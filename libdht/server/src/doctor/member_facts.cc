@@ -31,8 +31,16 @@ enum : std::uint8_t {
   has_new_certificate,
   tls_records,
   other_cluster,
+  refused_scripts,
+  refused_command,
+  refused_other_commands,
+  old_intent,
 };
 }  // namespace facts_tag
+
+namespace intent_tag {
+enum : std::uint8_t { transaction = 1, partition, home, age_ms, key_count, key };
+}  // namespace intent_tag
 
 constexpr std::pair<std::uint8_t, bool MemberFacts::*> kFactFlags[] = {
     {facts_tag::skips_syncs, &MemberFacts::skips_syncs},
@@ -61,6 +69,52 @@ void read_pair(dht::wire::TaggedReader& in, char separator, std::map<std::string
   pairs.emplace(in.bytes().substr(0, sign), in.bytes().substr(sign + 1));
 }
 
+void put_refused_calls(dht::wire::TaggedWriter& out, const RefusedCalls& calls) {
+  if (calls.has_scripts) out.put_bool(facts_tag::refused_scripts, true);
+  for (const std::string& name : calls.commands)
+    out.put_bytes(facts_tag::refused_command, name);
+  if (calls.has_other_commands) out.put_bool(facts_tag::refused_other_commands, true);
+}
+
+/// The names go into messages unescaped, so only short and plain ones are kept.
+void add_refused_command(std::string_view name, RefusedCalls& calls) {
+  constexpr std::size_t kLongestName = 24;
+  const bool is_plain = std::ranges::all_of(name, [](char c) { return (c >= 'a' && c <= 'z') || c == '_'; });
+  if (is_plain && !name.empty() && name.size() <= kLongestName && calls.commands.size() < RefusedCalls::kMostNames) {
+    calls.commands.emplace(name);
+  } else {
+    calls.has_other_commands = true;
+  }
+}
+
+void put_intent(dht::wire::TaggedWriter& out, const dht::base::OldIntent& intent) {
+  dht::wire::TaggedWriter fields;
+  fields.put_u64(intent_tag::transaction, intent.transaction);
+  fields.put_u64(intent_tag::partition, intent.partition);
+  fields.put_u64(intent_tag::home, intent.home);
+  fields.put_u64(intent_tag::age_ms, intent.age_ms);
+  fields.put_u64(intent_tag::key_count, intent.key_count);
+  for (const dht::base::KeyFingerprint key : intent.keys)
+    fields.put_u64(intent_tag::key, key);
+  out.put_message(facts_tag::old_intent, fields);
+}
+
+void read_intent(dht::wire::TaggedReader& in, std::vector<dht::base::OldIntent>& intents) {
+  if (intents.size() == dht::base::kMostOldIntents) return;
+  dht::base::OldIntent& intent = intents.emplace_back();
+  dht::wire::TaggedReader fields = in.message();
+  while (fields.next()) {
+    if (fields.tag() == intent_tag::transaction) intent.transaction = fields.u64();
+    if (fields.tag() == intent_tag::partition) intent.partition = fields.u32();
+    if (fields.tag() == intent_tag::home) intent.home = fields.u32();
+    if (fields.tag() == intent_tag::age_ms) intent.age_ms = fields.u64();
+    if (fields.tag() == intent_tag::key_count) intent.key_count = fields.u32();
+    if (fields.tag() == intent_tag::key && intent.keys.size() < dht::base::kMostOldIntentKeys)
+      intent.keys.push_back(fields.u64());
+  }
+  if (!fields.ok()) in.fail();
+}
+
 }  // namespace
 
 bool is_doctor_message(std::string_view bytes) noexcept { return bytes.starts_with(char{facts_tag::kind}); }
@@ -85,6 +139,9 @@ std::string encode_message(const Message& message) {
   out.put_bytes(facts_tag::possible_loss, facts.possible_loss);
   out.put_bytes(facts_tag::tls_records, message.tls_records);
   out.put_bytes(facts_tag::other_cluster, facts.other_cluster);
+  put_refused_calls(out, facts.refused_calls);
+  for (const dht::base::OldIntent& intent : facts.old_intents)
+    put_intent(out, intent);
   return std::move(out).take();
 }
 
@@ -107,6 +164,10 @@ std::optional<Message> decode_message(std::string_view bytes) {
     if (in.tag() == facts_tag::possible_loss) facts.possible_loss = in.string();
     if (in.tag() == facts_tag::tls_records) message.tls_records = in.string();
     if (in.tag() == facts_tag::other_cluster) facts.other_cluster = in.string();
+    if (in.tag() == facts_tag::refused_scripts) facts.refused_calls.has_scripts = in.boolean();
+    if (in.tag() == facts_tag::refused_command) add_refused_command(in.bytes(), facts.refused_calls);
+    if (in.tag() == facts_tag::refused_other_commands) facts.refused_calls.has_other_commands = in.boolean();
+    if (in.tag() == facts_tag::old_intent) read_intent(in, facts.old_intents);
     for (const auto& [tag, flag] : kFactFlags) {
       if (in.tag() == tag) facts.*flag = in.boolean();
     }

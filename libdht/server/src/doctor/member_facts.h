@@ -10,8 +10,12 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include <dht/types.h>
+
+#include "admin/refused_calls.h"
+#include "model/old_intent.h"
 
 namespace dhtd::doctor {
 
@@ -41,12 +45,14 @@ struct MemberFacts {
   std::map<std::string, std::string> refusals{};  ///< by name of a member: why this one refuses its certificate
   std::string possible_loss{};
   bool has_new_certificate = false;  ///< or new authorities
+  RefusedCalls refused_calls{};
+  std::vector<dht::base::OldIntent> old_intents{};  ///< only in a notice
 
   bool operator==(const MemberFacts&) const = default;
 };
 
 struct Message {
-  /// A `notice` has only the sender's id, its expiries and the last three facts.
+  /// A `notice` has only the sender's id, its expiries, `has_refused_file`, and the facts from `refusals` on.
   enum class Kind : std::uint8_t { question, answer, notice, handshake };
 
   Kind kind = Kind::question;

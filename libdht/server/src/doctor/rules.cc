@@ -211,7 +211,7 @@ Report examine(const dht::NodeStatus& status, const std::vector<dht::base::Membe
         "\"{}\" is not ready, so it cannot judge the cluster's copies, room and clocks. 'dht status' tells why.",
         status.name));
   }
-  report.findings = all_warnings(status, check_certificates(members, now));
+  report.findings = all_warnings(status, check_certificates(members, now), check_refused_calls(members));
   if (status.map && !status.search) {
     check_faults(status, report.findings);
     check_copies(*status.map, report.findings);

@@ -71,6 +71,13 @@ std::optional<Finding> check_refusals(const std::vector<Member>& members) {
                      "and --tls-authority."};
 }
 
+/// Such as `"lpush" and "xadd", and others that the log names`.
+std::string list_refused_commands(const RefusedCalls& calls) {
+  if (calls.commands.empty()) return "the log names them";
+  const std::string names = list_names({calls.commands.begin(), calls.commands.end()});
+  return calls.has_other_commands ? names + ", and others that the log names" : names;
+}
+
 }  // namespace
 
 std::string list_names(const std::vector<std::string>& names) {
@@ -107,7 +114,39 @@ Findings check_certificates(const std::vector<Member>& members, std::chrono::sys
   return findings;
 }
 
-Findings all_warnings(const dht::NodeStatus& status, const Findings& certificates) {
+Findings check_refused_calls(const std::vector<Member>& members) {
+  std::vector<std::string> with_scripts;
+  std::vector<std::string> with_commands;
+  RefusedCalls all;
+  for (const auto& [name, facts] : members) {
+    const RefusedCalls& calls = facts.refused_calls;
+    if (calls.has_scripts) with_scripts.push_back(name);
+    if (!calls.commands.empty() || calls.has_other_commands) with_commands.push_back(name);
+    all.commands.insert(calls.commands.begin(), calls.commands.end());
+    all.has_other_commands |= calls.has_other_commands;
+  }
+  std::ranges::sort(with_scripts);
+  std::ranges::sort(with_commands);
+  Findings findings;
+  if (!with_scripts.empty()) {
+    findings.push_back({kRefusedScripts, with_scripts,
+                        fmt::format("Scripts of Redis clients were refused on {} within the last {} minutes, because "
+                                    "Lua is off. Some libraries hide this error, or take it for a held lock. Start all "
+                                    "nodes with --lua; see scripts.md.",
+                                    list_names(with_scripts), RefusedCalls::kPeriod.count())});
+  }
+  if (!with_commands.empty()) {
+    findings.push_back(
+        {kRefusedCommands, with_commands,
+         fmt::format("Redis commands that dhtd lacks were refused on {} within the last {} minutes: {}. Some libraries "
+                     "hide this error. Turn off the feature that sends these commands, or point it at a Redis. "
+                     "redis.md lists the commands of dhtd.",
+                     list_names(with_commands), RefusedCalls::kPeriod.count(), list_refused_commands(all))});
+  }
+  return findings;
+}
+
+Findings all_warnings(const dht::NodeStatus& status, const Findings& certificates, const Findings& refused_calls) {
   const auto expiring = std::ranges::find(certificates, kCertificateExpiring, &Finding::kind);
   Findings warnings(certificates.begin(), expiring);
   for (const dht::Warning& warning : status.warnings) {
@@ -118,13 +157,14 @@ Findings all_warnings(const dht::NodeStatus& status, const Findings& certificate
   }
   if (auto tolerance = fault_tolerance(status); tolerance && tolerance->is_exhausted)
     warnings.push_back({kNoFaultTolerance, {}, std::move(tolerance->message)});
+  warnings.append_range(refused_calls);
   warnings.insert(warnings.end(), expiring, certificates.end());
   return warnings;
 }
 
 std::vector<std::string_view> warning_kinds() {
   std::vector<std::string_view> kinds{kCertificateExpired, kCertificateExpiring, kCertificateRefused,
-                                      kNoFaultTolerance};
+                                      kNoFaultTolerance, kRefusedScripts, kRefusedCommands};
   for (int number = 0; number <= static_cast<int>(dht::Warning::kLastKind); ++number)
     kinds.push_back(to_string(static_cast<dht::Warning::Kind>(number)));
   return kinds;

@@ -20,6 +20,8 @@ inline constexpr std::string_view kCertificateExpired = "certificate_expired";
 inline constexpr std::string_view kCertificateExpiring = "certificate_expiring";
 inline constexpr std::string_view kCertificateRefused = "certificate_refused";
 inline constexpr std::string_view kNoFaultTolerance = "no_fault_tolerance";
+inline constexpr std::string_view kRefusedScripts = "refused_scripts";
+inline constexpr std::string_view kRefusedCommands = "refused_commands";
 inline constexpr std::chrono::days kExpiryWarningTime{14};
 
 struct Finding {
@@ -41,6 +43,7 @@ struct Observations {
   std::vector<std::string> with_refused_file{};
   /// True if this node has left its cluster and refuses clients. Its status then describes a cluster of one.
   bool has_left = false;
+  Findings refused_calls{};
 };
 
 struct Member {
@@ -54,8 +57,11 @@ std::string list_names(const std::vector<std::string>& names);
 /// The findings of kCertificateExpiring come last.
 Findings check_certificates(const std::vector<Member>& members, std::chrono::sys_seconds now);
 
-/// Merges the node's warnings with the result of `check_certificates`, the most important first.
-Findings all_warnings(const dht::NodeStatus& status, const Findings& certificates);
+/// At most one finding of kRefusedScripts, and one of kRefusedCommands.
+Findings check_refused_calls(const std::vector<Member>& members);
+
+/// Merges the node's warnings with the results of the two checks, the most important first.
+Findings all_warnings(const dht::NodeStatus& status, const Findings& certificates, const Findings& refused_calls);
 std::vector<std::string_view> warning_kinds();
 
 }  // namespace dhtd::doctor

@@ -302,10 +302,15 @@ void Service::open_reports() {
       .members = inspection().queries,
       .scheduler = *report_scheduler_,
       .own_facts =
-          [this] { return own_facts(options_, credentials_, member_file_.get(), *storage_, admin_->status()); },
+          [this] {
+            doctor::MemberFacts facts = own_facts(options_, credentials_, member_file_.get(), *storage_, admin_->status());
+            facts.refused_calls = redis_->unsupported.collect_recent(steady_now());
+            return facts;
+          },
       .wall_clock = [] { return std::chrono::floor<std::chrono::seconds>(std::chrono::system_clock::now()); },
       .log = log_,
-      .tls = {credentials_.peer_security().tls, options_.join, options_.expect}});
+      .tls = {credentials_.peer_security().tls, options_.join, options_.expect},
+      .intents = &admin_->intents()});
   inspection().queries.set_answerer(std::bind_front(&Service::answer_member, this));
 }
 
@@ -328,6 +333,7 @@ std::string Service::metrics_page() const {
   const std::size_t collection_bytes = inspection().large_values.largest_collection_bytes();
   dht::NodeStatus status = current_status(*admin_, state_);
   if (defers_routes_) status.ready = false;
+  const doctor::Observations observed = doctor_->observations();
   return metrics::metrics_page({.version = DHTD_VERSION,
                                 .status = status,
                                 .node = node_->metrics(),
@@ -349,7 +355,8 @@ std::string Service::metrics_page() const {
                                 .open_descriptors = metrics::count_open_descriptors(),
                                 .started = started_,
                                 .collection_fill_ratio = collection_fill_.ratio(collection_bytes),
-                                .certificate_warnings = doctor_->observations().certificates,
+                                .certificate_warnings = observed.certificates,
+.refused_call_warnings = observed.refused_calls,
                                 .has_left = node_->has_left()});
 }
 
@@ -418,7 +425,9 @@ std::optional<dht::Status> Service::run() {
     credentials_.poll();
     doctor_->tick(admin_->status(), {.expiries = own_expiries(credentials_),
                                      .has_refused_file = credentials_.has_refused_file(),
-                                     .has_new_certificate = credentials_.take_certificate_change()});
+                                     .has_new_certificate = credentials_.take_certificate_change(),
+.refused_calls = redis_->unsupported.collect_recent(steady_now()),
+.old_intents = inspection().old_intents()});
   });
   repeat(kLargeValuesPeriod, [this] { inspection().large_values.begin_period(); });
   repeat(kCollectionFillInterval,

@@ -43,6 +43,7 @@ struct MetricsSources {
   std::chrono::system_clock::time_point started;
   double collection_fill_ratio = 0;
   doctor::Findings certificate_warnings{};
+  doctor::Findings refused_call_warnings{};
   bool has_left = false;
 };
 

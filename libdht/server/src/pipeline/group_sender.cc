@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "model/internal_errors.h"
+
 namespace dhtd::pipeline {
 namespace {
 
@@ -27,7 +29,7 @@ GroupSender::GroupSender(dht::Table& table, const ClusterAdmin& admin, GroupPoli
           std::ranges::any_of(members_, [this](const Member& one) { return one.keys != members_.front().keys; })) {}
 
 GroupSender::Run GroupSender::next_run() const {
-  const std::size_t most = next_ < singly_until_ ? 1 : members_.size() - next_;
+  const std::size_t most = next_ < singly_until_ ? 1 : std::min(members_.size(), locked_) - next_;
   if (!has_several_slots_) return {.count = most};
   const dht::ClusterMapPtr map = admin_.map();
   Run run{.count = 1, .is_served = has_serving_primary(members_[next_].keys, admin_, *map)};
@@ -38,6 +40,11 @@ GroupSender::Run GroupSender::next_run() const {
 
 void GroupSender::send_next() {
   while (next_ < members_.size()) {
+    if (next_ == locked_) {
+      locked_ = SIZE_MAX;
+      answer_next(1, dht::Errc::not_applied, {});
+      continue;
+    }
     const Run run = next_run();
     const bool fails_at_once = !run.is_served && (has_timed_out_ || policy_.has_timed_out(*admin_.map()));
     if (!fails_at_once) return send(run);
@@ -52,17 +59,21 @@ void GroupSender::send(Run run) {
   for (std::size_t member = next_; member < next_ + run.count; ++member) {
     const std::chrono::milliseconds age = age_of(member);
     for (const dht::TransactionStep& step : unsent.subspan(steps.size(), members_[member].steps))
-      steps.push_back(aged(step, age));
+      steps.emplace_back(aged(step, age)).member = static_cast<std::uint16_t>(member - next_);
   }
+  const dht::TransactionOptions options{.deadline = deadline_, .extras = {.fails_if_locked = run.count > 1}};
   table_.transact(
-      steps, {deadline_}, [self = shared_from_this(), run](std::error_code error, dht::TransactionResult result) {
-        self->post(
-            [self, run, error, results = std::move(result.steps)]() mutable { self->take(run, error, results); });
+      steps, options, [self = shared_from_this(), run](std::error_code error, dht::TransactionResult result) {
+        self->post([self, run, error, result = std::move(result)]() mutable { self->take(run, error, result); });
       });
 }
 
-void GroupSender::take(Run run, std::error_code error, std::span<dht::StepResult> results) {
+void GroupSender::take(Run run, std::error_code error, dht::TransactionResult& result) {
   const std::size_t count = run.count;
+  if (error == dht::base::kKeyIsLocked) {
+    locked_ = member_of(result.failed_step.value_or(0));
+    return send_next();
+  }
   // These errors come at the deadline, and each request would wait for them again.
   const bool has_waited = error == dht::Errc::outcome_unknown || error == dht::Errc::not_applied;
   if (has_waited) has_timed_out_ = true;
@@ -80,8 +91,15 @@ void GroupSender::take(Run run, std::error_code error, std::span<dht::StepResult
     };
     if (explain(error, steps_.get()[next_step_].key, go_on)) return;
   }
-  answer_next(count, error, results);
+  answer_next(count, error, result.steps);
   send_next();
+}
+
+std::size_t GroupSender::member_of(std::size_t sent_step) const noexcept {
+  std::size_t member = next_;
+  for (; sent_step >= members_[member].steps && member + 1 < members_.size(); ++member)
+    sent_step -= members_[member].steps;
+  return member;
 }
 
 void GroupSender::answer_next(std::size_t count, std::error_code error, std::span<dht::StepResult> results) {

@@ -6,7 +6,8 @@
 //
 // Requests for partitions that the map shows as unserved go in transactions of their own, so that the others do not
 // fail with them. Only the first such transaction waits until its deadline. After that, the connection's later groups
-// do not wait either, until the map changes.
+// do not wait either, until the map changes. A request for a key that is locked for long fails at once, for the same
+// reason.
 //
 // A failed request does not stop the later ones. They may belong to other users of a shared connection, and the node
 // cannot know which of them were sent before the client saw the error.
@@ -16,6 +17,7 @@
 
 #include <chrono>
 #include <cstddef>
+#include <cstdint>
 #include <memory>
 #include <span>
 #include <string_view>
@@ -34,8 +36,9 @@ namespace dhtd::pipeline {
 /// The most bytes of keys and values in a group. For more, a round trip counts little beside the time of copying.
 inline constexpr std::size_t kMostGroupBytes = std::size_t{256} * 1024;
 
-/// A group takes no further request when the estimate of its result has this size. Above 2 KiB the primary does not
-/// record a result (replica/write_records.h), so a failover would leave the outcome of the whole group unknown.
+/// A group takes no further request when the estimate of its result has this size. A busy primary soon forgets a
+/// result above 2 KiB (replica/write_records.h), and a failover would then leave the outcome of the whole group
+/// unknown.
 inline constexpr std::size_t kFullResultBytes = 1920;
 
 /// Estimates the size of a step's encoded result. A returned value counts as a short number.
@@ -86,7 +89,8 @@ class GroupSender : public std::enable_shared_from_this<GroupSender> {
   Run next_run() const;
   void send_next();
   void send(Run run);
-  void take(Run run, std::error_code error, std::span<dht::StepResult> results);
+  void take(Run run, std::error_code error, dht::TransactionResult& result);
+  std::size_t member_of(std::size_t sent_step) const noexcept;
   void answer_next(std::size_t count, std::error_code error, std::span<dht::StepResult> results);
 
   dht::Table& table_;
@@ -98,7 +102,8 @@ class GroupSender : public std::enable_shared_from_this<GroupSender> {
   const bool has_several_slots_;
   std::size_t next_ = 0;  ///< index of the first member without an answer
   std::size_t next_step_ = 0;
-  std::size_t singly_until_ = 0;  ///< the members before this index go singly
+  std::size_t singly_until_ = 0;   ///< the members before this index go singly
+  std::size_t locked_ = SIZE_MAX;  ///< index of a later member whose key is locked for long
   bool has_timed_out_ = false;
 };
 

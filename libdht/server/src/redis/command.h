@@ -73,8 +73,9 @@ struct Command {
   bool (*run)(const CommandCall&, Replier&) = nullptr;
   SlotUse (*slots)(const CommandCall&) = nullptr;  ///< only if the slots do not follow from `keys`
   bool is_never_queued = false;                    ///< true if the command runs at once between MULTI and EXEC, too
-  bool is_for_subscribers = false;               ///< true if a connection with subscriptions may send it in RESP2, too
-  bool lists_slot_owners = false;                ///< true if the reply tells which node has which slots: see Redirector
+  bool is_for_subscribers = false;  ///< true if a connection with subscriptions may send it in RESP2, too
+  bool lists_slot_owners = false;   ///< true if the reply tells which node has which slots: see Redirector
+  bool has_effect = false;          ///< true if `answer` changes the connection or the server, so EXEC runs it last
   access::Role least_role = access::Role::read;  ///< see `role`
 
   /// The role that a client needs for this command.

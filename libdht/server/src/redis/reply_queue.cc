@@ -1,8 +1,10 @@
 #include "redis/reply_queue.h"
 
 #include <algorithm>
+#include <optional>
 
 #include "base/assert.h"
+#include "redis/lock_replies.h"
 #include "redis/protocol/error_texts.h"
 
 namespace dhtd::redis {
@@ -22,6 +24,14 @@ metrics::RequestResult result_of(std::string_view reply, bool is_read) noexcept 
 void move_to_end(std::string& text, std::string&& more) {
   if (text.empty() && more.size() > text.capacity()) return text.swap(more);
   text.append(more);
+}
+
+/// `text` has an error reply from the offset `begin` on.
+[[gnu::cold]] void refine_error(std::string& text, std::size_t begin, SlotUse slots, const ClusterAdmin& admin) {
+  const std::optional<std::uint32_t> slot = slots.only_slot();
+  if (!slot) return;
+  const std::string exact = refine_error_reply(std::string_view(text).substr(begin), *slot, admin);
+  if (!exact.empty()) text.replace(begin, std::string::npos, exact);
 }
 
 }  // namespace
@@ -92,8 +102,12 @@ void ReplyQueue::note_complete(CommandNumber number, std::string& text, std::siz
   if (reply.is_refusable && !memory_.try_add(text.size() - begin)) {
     text.replace(begin, std::string::npos, error_reply(error_text(dht::Errc::overloaded))).shrink_to_fit();
   }
-  const std::string_view bytes(text.data() + begin, text.size() - begin);
-  if (bytes.starts_with('-')) unsupported_.note_error(bytes, host_.client());
+  std::string_view bytes(text.data() + begin, text.size() - begin);
+  if (bytes.starts_with('-')) {
+    if (!reply.has_parts) refine_error(text, begin, reply.slots, admin_);
+    bytes = std::string_view(text).substr(begin);
+    unsupported_.note_error(bytes, host_.client());
+  }
   meter_.end(reply.ticket, result_of(bytes, reply.is_refusable));
   if (reply.key) {
     meter_.time_last(host_.client(), reply.rest,

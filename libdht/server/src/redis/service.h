@@ -97,6 +97,7 @@ struct RedisService : RedisParts {
   std::atomic<std::uint64_t> connections = 0;
   std::atomic<std::uint64_t> random_keys = 0;
   std::atomic<std::uint64_t> scripts_begun = 0;
+  std::atomic<std::uint64_t> claims_begun = 0;
 
   SentinelPort* sentinel_port = nullptr;  ///< null without --sentinel-port; set before clients are served
 };

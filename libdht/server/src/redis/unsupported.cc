@@ -80,6 +80,14 @@ bool looks_like_name(std::string_view word) noexcept {
          });
 }
 
+/// Libraries and monitoring tools try these commands regularly, and work without them. The same holds for subcommands,
+/// such as those of CLIENT and CONFIG.
+bool is_probe(const std::string& name) {
+  constexpr std::string_view kProbes =
+      " acl cluster commandlog debug ft._list function latency memory module readonly role sentinel ";
+  return name.contains('|') || kProbes.contains(' ' + name + ' ');
+}
+
 /// Empty if the command is in no family.
 std::string_view missing_feature_of(std::string_view command) {
   const std::string name = to_lower(excerpt_of(command));
@@ -126,6 +134,13 @@ void UnsupportedLog::note_command(std::string_view name) {
   if (lower == "client|maint_notifications") return;
   ++commands_;
   const std::string advice = advice_without(name);
+  if (!is_probe(lower)) {
+    if (advice.empty()) {
+      recent_.note_other_command();
+    } else {
+      recent_.note_command(lower);
+    }
+  }
   log_once(advice.empty() ? logged_others_ : logged_commands_,
            looks_like_name(lower) ? "the unknown command '" + lower + "'" : "an unreadable command",
            advice.empty() ? "redis.md lists the commands of dhtd." : advice);
@@ -133,6 +148,7 @@ void UnsupportedLog::note_command(std::string_view name) {
 
 void UnsupportedLog::note_script(std::string_view sha1) {
   ++scripts_;
+  recent_.note_script();
   log_once(logged_scripts_, "the unknown script " + std::string(sha1),
            "Lua is off. Start all nodes with --lua; see scripts.md.");
 }

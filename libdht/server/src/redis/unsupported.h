@@ -14,6 +14,8 @@
 
 #include <dht/log.h>
 
+#include "redis/recent_refusals.h"
+
 namespace dhtd::activity {
 class Client;
 }
@@ -48,6 +50,8 @@ class UnsupportedLog {
   void note_split_write();
   std::uint64_t commands() const noexcept { return commands_; }
   std::uint64_t scripts() const noexcept { return scripts_; }
+  /// The refusals of which the status warns. Call it regularly.
+  RefusedCalls collect_recent(dht::Instant now) { return recent_.collect(now); }
 
  private:
   void log_once(std::set<std::string>& logged, const std::string& subject, std::string_view advice);
@@ -55,6 +59,7 @@ class UnsupportedLog {
   const dht::LogSink log_;
   std::atomic<std::uint64_t> commands_ = 0;
   std::atomic<std::uint64_t> scripts_ = 0;
+  RecentRefusals recent_;
 
   std::mutex mutex_;  ///< guards the members below
   std::set<std::string> logged_commands_;

@@ -220,7 +220,12 @@ std::string why_not_applied(const ClusterAdmin& admin, KeyGroup group) {
         map->copies.minimum, map->copies.is_automatic ? "automatic" : "--min-copies", holder.name,
         no_room.empty() ? "" : " " + no_room);
   }
-  if (holder.state != dht::NodeState::down) return kNoPrimary;
+  if (holder.state != dht::NodeState::down) {
+    const std::optional<dht::base::OldIntent> intent = admin.intents().of_slot(slot_of_group(group), *map);
+    if (!intent) return kNoPrimary;
+    return "The request was not carried out and may be sent again: a key of its hash slot is locked. " +
+           describe_intent(*intent, *map);
+  }
   if (const std::string fork = why_forked(*admin.recent_status(), holder.id); !fork.empty())
     return "The request was not carried out: no running member has a copy of this key. " + fork;
   if (std::string message = why_holder_is_excluded(*admin.recent_status(), partition); !message.empty()) return message;

@@ -149,12 +149,20 @@ void slowlog_reset(const CommandCall& call, ReplyWriter& out) {
 
 constexpr Command kActivityCommands[] = {
     {.name = "client|info", .arity = 2, .answer = client_info},
-    {.name = "client|kill", .arity = -3, .answer = client_kill, .least_role = access::Role::operate},
+    {.name = "client|kill",
+     .arity = -3,
+     .answer = client_kill,
+     .has_effect = true,
+     .least_role = access::Role::operate},
     {.name = "client|list", .arity = -2, .answer = client_list, .least_role = access::Role::operate},
     {.name = "slowlog", .arity = -2},
     {.name = "slowlog|get", .arity = -2, .answer = slowlog_get, .least_role = access::Role::observe},
     {.name = "slowlog|len", .arity = 2, .answer = slowlog_len, .least_role = access::Role::observe},
-    {.name = "slowlog|reset", .arity = 2, .answer = slowlog_reset, .least_role = access::Role::operate},
+    {.name = "slowlog|reset",
+     .arity = 2,
+     .answer = slowlog_reset,
+     .has_effect = true,
+     .least_role = access::Role::operate},
 };
 
 }  // namespace

@@ -44,7 +44,7 @@ Translation getbit(const KeyCall& call) {
 Translation setbit(const KeyCall& call) {
   const std::int64_t bit = to_bit_offset(call[2]);
   if (call[3] != "0" && call[3] != "1") throw CommandError("ERR bit is not an integer or out of range");
-  if (byte_of(bit) >= call.service.limits.max_value_bytes) throw CommandError(kStringTooLong);
+  if (byte_of(bit) >= call.service.limits.max_value_bytes) throw RefusedEntry(kStringTooLong);
   return edit_value(call.key(), dht::base::kSetBit, call.arguments.subspan(2), reply_string_edit);
 }
 

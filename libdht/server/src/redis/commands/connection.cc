@@ -142,14 +142,14 @@ void client_setinfo(const CommandCall& call, ReplyWriter& out) {
 }
 
 constexpr Command kConnectionCommands[] = {
-    {.name = "auth", .arity = -2, .answer = auth, .least_role = access::Role::nobody},
+    {.name = "auth", .arity = -2, .answer = auth, .has_effect = true, .least_role = access::Role::nobody},
     {.name = "client", .arity = -2},
     {.name = "client|getname", .arity = 2, .answer = client_getname},
     {.name = "client|id", .arity = 2, .answer = client_id},
-    {.name = "client|setinfo", .arity = 4, .answer = client_setinfo},
-    {.name = "client|setname", .arity = 3, .answer = client_setname},
+    {.name = "client|setinfo", .arity = 4, .answer = client_setinfo, .has_effect = true},
+    {.name = "client|setname", .arity = 3, .answer = client_setname, .has_effect = true},
     {.name = "echo", .arity = 2, .answer = echo},
-    {.name = "hello", .arity = -1, .answer = hello, .least_role = access::Role::nobody},
+    {.name = "hello", .arity = -1, .answer = hello, .has_effect = true, .least_role = access::Role::nobody},
     {.name = "ping", .arity = -1, .answer = ping, .is_for_subscribers = true},
     {.name = "quit",
      .arity = -1,

@@ -6,11 +6,15 @@
 #include <string>
 #include <utility>
 
+#include "model/key_events.h"
 #include "model/transaction_run.h"
 #include "redis/command_table.h"
 
 namespace dhtd::redis {
 namespace {
+
+using dht::base::event_list;
+using dht::base::KeyEvent;
 
 constexpr const char* kNoSuchKey = "ERR no such key";
 
@@ -28,12 +32,16 @@ Translation put_copy(std::string_view key, const dht::StepResult& source, const 
   translation.steps.front().ttl =
       source.ttl ? dht::Ttl(std::clamp(*source.ttl, std::chrono::milliseconds(1), dht::Ttl::kLongest)) : dht::Ttl();
   translation.steps.front().flags = dht::base::kExpiryOfNextKey;
+  translation.steps.front().events = event_list<KeyEvent::copy_to>();
   translation.steps.push_back(on_source);
   return translation;
 }
 
 Translation move_entry(std::string_view from, std::string_view to, const dht::StepResult& source, ReplyFunction reply) {
-  return put_copy(to, source, borrowed::erase(from), std::move(reply));
+  Translation translation = put_copy(to, source, borrowed::erase(from), std::move(reply));
+  translation.steps.front().events = event_list<KeyEvent::rename_to>();
+  translation.steps.back().events = event_list<KeyEvent::rename_from>();
+  return translation;
 }
 
 Translation rename_key(const KeyCall& call) {

@@ -4,6 +4,7 @@
 #include <string>
 
 #include "base/float_text.h"
+#include "model/key_events.h"
 #include "redis/command_table.h"
 
 namespace dhtd::redis {
@@ -29,7 +30,10 @@ Translation incrbyfloat(const KeyCall& call) {
             sum += to_float(amount);
             if (!std::isfinite(sum)) throw CommandError("ERR increment would produce NaN or Infinity");
             const std::string text = dht::base::float_text(sum);
-            return replace_value(key, text, [text](ReplyWriter& out, StepResults) { out.bulk(text); });
+            Translation translation =
+                replace_value(key, text, [text](ReplyWriter& out, StepResults) { out.bulk(text); });
+            translation.steps.front().events = dht::base::event_list<dht::base::KeyEvent::incrbyfloat>();
+            return translation;
           }};
 }
 

@@ -100,7 +100,8 @@ std::optional<ScriptRequest> lua_request(const CommandCall& call) {
   if (is_read_only && script->shebang_bytes != 0 && !script->is_read_only)
     throw CommandError("ERR Can not execute a script with write flag using *_ro command.");
   const Arguments keys = key_arguments(call.command, call.arguments);
-  if (keys.size() > dht::kMaxTransactionSteps) throw RefusedScript(limit_text("a script uses at most 1024 keys"));
+  if (const std::string limit = exceeded_key_limit(keys.size(), call.service); !limit.empty())
+    throw RefusedScript(limit_text(limit));
   for (const std::string_view key : keys) {
     if (!key.empty()) check_key(call.service.limits, call.database, key);
   }
@@ -212,6 +213,7 @@ constexpr Command kScriptCommands[] = {
      .answer = script_flush,
      .run = flush_in_cluster,
      .slots = slots_of_cache_command,
+     .has_effect = true,
      .least_role = access::Role::write},
     {.name = "script|kill", .arity = 2, .answer = script_kill, .least_role = access::Role::write},
     {.name = "script|load",

@@ -7,6 +7,7 @@
 
 #include "base/name_index.h"
 #include "model/edit.h"
+#include "model/key_events.h"
 #include "redis/command_table.h"
 #include "redis/commands/support/collections.h"
 #include "redis/protocol/error_texts.h"
@@ -154,6 +155,13 @@ Translation list_combined(const KeyCall& call) {
   });
 }
 
+std::string_view events_of_store(SetOperation operation) noexcept {
+  using dht::base::event_list;
+  using enum dht::base::KeyEvent;
+  if (operation == SetOperation::intersection) return event_list<sinterstore>();
+  return operation == SetOperation::union_of_all ? event_list<sunionstore>() : event_list<sdiffstore>();
+}
+
 template <SetOperation kOperation>
 Translation store_combined(const KeyCall& call) {
   return {.steps = read_each(call.arguments.subspan(2)),
@@ -161,9 +169,10 @@ Translation store_combined(const KeyCall& call) {
             const Names names = combine(kOperation, reads);
             std::optional<std::string> set = set_of(names);
             if (!set) return Translation{{borrowed::erase(key)}, integer_reply(0).reply};
-            if (set->size() > limit) throw CommandError(kCollectionTooLarge);
+            if (set->size() > limit) throw RefusedEntry(kCollectionTooLarge);
             Translation translation = replace_value(key, *std::move(set), integer_reply(std::ssize(names)).reply);
             translation.steps.front().ttl = {};
+            translation.steps.front().events = events_of_store(kOperation);
             return translation;
           }};
 }
@@ -193,7 +202,7 @@ Translation move_member(Arguments words, StepResults reads, std::size_t max_valu
   if (words[0] == words[1]) return integer_reply(1);
   const std::string addition = dht::base::encode_edit(EditKind::add_members, words.last(1));
   const auto target = reads[1].existed ? std::optional(value_of(reads[1])) : std::nullopt;
-  if (dht::base::apply_edit(addition, target, max_value_bytes).error) throw CommandError(kCollectionTooLarge);
+  if (dht::base::apply_edit(addition, target, max_value_bytes).error) throw RefusedEntry(kCollectionTooLarge);
   Translation translation{.reply = integer_reply(1).reply,
                           .value = std::make_unique<const std::string>(
                               addition + dht::base::encode_edit(EditKind::erase_members, words.last(1)))};

@@ -144,7 +144,7 @@ Translation msetnx(const KeyCall& call) {
 // Writing parts of values.
 
 Translation edit_string(const KeyCall& call, dht::Edit::Kind kind) {
-  if (call.arguments.back().size() > call.service.limits.max_value_bytes) throw CommandError(kStringTooLong);
+  if (call.arguments.back().size() > call.service.limits.max_value_bytes) throw RefusedEntry(kStringTooLong);
   return edit_value(call.key(), kind, call.arguments.subspan(2), reply_string_edit);
 }
 

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/glob_pattern.h"
+#include "model/key_events.h"
 
 namespace dhtd::redis {
 namespace {
@@ -17,12 +18,12 @@ constexpr std::string_view kSetEvent = "set";
 constexpr std::string_view kDelEvent = "del";
 constexpr std::string_view kExpiredEvent = "expired";
 constexpr std::string_view kEvictedEvent = "evicted";
-constexpr std::array kEventNames{kSetEvent, kDelEvent, kExpiredEvent, kEvictedEvent};
 
 std::string channel_name(std::string_view stem, unsigned database, std::string_view subject) {
   return std::string(stem).append(std::to_string(database)).append("__:").append(subject);
 }
 
+/// For a change that lists no events.
 std::string_view event_name_of(const dht::WatchEvent& change) noexcept {
   if (change.kind == dht::WatchEvent::Kind::put) return kSetEvent;
   if (change.cause == dht::ChangeCause::expiry) return kExpiredEvent;
@@ -56,7 +57,8 @@ std::optional<std::string> key_prefix_in(unsigned database, const ChannelSet& ch
   const auto is_wanted = [&](std::string_view event) {
     return channels.contains(channel_name(kKeyeventStem, database, event));
   };
-  if (std::ranges::any_of(kEventNames, is_wanted)) return std::string(allowed);
+  if (is_wanted(kExpiredEvent) || is_wanted(kEvictedEvent) || std::ranges::any_of(dht::base::kKeyEventNames, is_wanted))
+    return std::string(allowed);
   const std::optional<std::string> rest = channels.prefix_after(channel_name(kKeyspaceStem, database, allowed));
   if (!rest) return std::nullopt;
   return std::string(allowed).append(*rest);
@@ -90,10 +92,18 @@ std::vector<KeyRange> key_ranges_of(const dht::pubsub::Topic& topic, std::string
   return ranges;
 }
 
-std::array<dht::pubsub::Message, 2> notifications_of(access::Database database, const dht::WatchEvent& change) {
-  const std::string_view event = event_name_of(change);
-  return {{{.channel = channel_name(kKeyspaceStem, database.number(), change.key), .payload = std::string(event)},
-           {.channel = channel_name(kKeyeventStem, database.number(), event), .payload = change.key}}};
+void for_each_notification(access::Database database, const dht::WatchEvent& change,
+                           dht::Function<void(dht::pubsub::Message)> visit) {
+  const auto notify = [&](std::string_view event) {
+    visit({.channel = channel_name(kKeyspaceStem, database.number(), change.key), .payload = std::string(event)});
+    visit({.channel = channel_name(kKeyeventStem, database.number(), event), .payload = change.key});
+  };
+  if (change.events.empty()) notify(event_name_of(change));
+  for (const char event : change.events) {
+    const auto number = static_cast<unsigned char>(event);
+    // A later release may know more events.
+    notify(number < dht::base::kKeyEventNames.size() ? dht::base::kKeyEventNames[number] : event_name_of(change));
+  }
 }
 
 }  // namespace dhtd::redis

@@ -3,13 +3,13 @@
 // Thread rule: plain values and pure functions.
 #pragma once
 
-#include <array>
 #include <compare>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include <dht/changes.h>
+#include <dht/function.h>
 
 #include "access/database.h"
 #include "pubsub/message.h"
@@ -33,8 +33,9 @@ bool is_only_for_notifications(const dht::pubsub::Topic& topic) noexcept;
 /// overlap. A pattern must be valid for a GlobPattern.
 std::vector<KeyRange> key_ranges_of(const dht::pubsub::Topic& topic, std::string_view allowed_prefix);
 
-/// The messages on the key's channel and on the event's channel, in the order of Redis. `change` is a put or an erase,
-/// and its key lacks the prefix of the database.
-std::array<dht::pubsub::Message, 2> notifications_of(access::Database database, const dht::WatchEvent& change);
+/// For each event of the change, the messages on the key's channel and on the event's channel, in the order of Redis.
+/// `change` is a put or an erase, and its key lacks the prefix of the database.
+void for_each_notification(access::Database database, const dht::WatchEvent& change,
+                           dht::Function<void(dht::pubsub::Message)> visit);
 
 }  // namespace dhtd::redis

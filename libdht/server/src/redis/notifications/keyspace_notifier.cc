@@ -67,8 +67,8 @@ void KeyspaceNotifier::require_ordinary_topic(const dht::pubsub::Topic& topic) {
   host_.log_refusal("a subscription to keyspace notifications that dhtd does not send; see pubsub.md");
   throw CommandError(fmt::format(
       "ERR nothing was subscribed, because dhtd sends no notification to '{}'. It has the channels __keyspace@N__:KEY "
-      "and __keyevent@N__:EVENT, for the databases 0 to 15 and the events set, del, expired and evicted. Every write "
-      "is a set, also to a hash or a TTL. Wildcards need PSUBSCRIBE.",
+      "and __keyevent@N__:EVENT, for the databases 0 to 15 and the events of its commands, which pubsub.md lists. "
+      "Wildcards need PSUBSCRIBE.",
       excerpt_of(topic.name)));
 }
 

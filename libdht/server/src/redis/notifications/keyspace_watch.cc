@@ -56,10 +56,10 @@ void KeyspaceWatch::notify(dht::WatchEvent change, dht::pubsub::Effects& effects
     if (range_ != KeyRange{} || !database.has_prefix()) return;
     change.key.erase(0, database.prefix_bytes());
   }
-  for (dht::pubsub::Message& message : notifications_of(database, change)) {
+  for_each_notification(database, change, [&](dht::pubsub::Message message) {
     message.is_authorized = true;
     topics_.deliver(std::make_shared<const dht::pubsub::Message>(std::move(message)), effects);
-  }
+  });
 }
 
 }  // namespace dhtd::redis

@@ -61,8 +61,9 @@ std::string error_text(std::error_code error, const ClusterAdmin& admin) {
     return "TRYAGAIN the command was not carried out: this node has left its cluster. Connect to a member.";
   const bool is_refusal = error == Errc::not_applied || (error == Errc::no_cluster && admin.has_cluster());
   const std::string cause = is_refusal ? refusal_cause(admin) : std::string();
-  if (cause.empty()) return error_text(error);
-  return "TRYAGAIN the command was not carried out: this node is not ready. " + cause;
+  if (!cause.empty()) return "TRYAGAIN the command was not carried out: this node is not ready. " + cause;
+  const std::string hint = error == Errc::not_applied ? hint_at_intents(admin.intents(), *admin.map()) : "";
+  return hint.empty() ? error_text(error) : std::string(kNoPrimaryInTime) + hint;
 }
 
 std::string error_text_after_changes(std::error_code error) {

@@ -16,6 +16,7 @@ namespace dhtd::redis {
 
 std::string error_text(std::error_code error);
 /// Like `error_text`, for an error of the table. If this node is not ready and knows the cause, the text names it.
+/// While keys are locked, the text for not_applied hints at them; see also lock_replies.h.
 std::string error_text(std::error_code error, const ClusterAdmin& admin);
 /// Like `error_text`, for a command that may have changed some hash slots before the error.
 std::string error_text_after_changes(std::error_code error);
@@ -35,6 +36,9 @@ inline constexpr std::string_view kDatabaseAdvice =
 std::string cross_slot_text(const ClusterAdmin& admin);
 /// The error of a script whose keys are in several hash slots.
 std::string cross_slot_script_text(dht::RedisDatabase database);
+/// The text for not_applied begins with this, unless this node knows the cause.
+inline constexpr std::string_view kNoPrimaryInTime =
+    "TRYAGAIN the command was not carried out: no primary took it in time.";
 inline constexpr std::string_view kLateScript =
     "TRYAGAIN the script was not run to its end, and nothing was changed: slow scripts or a failover have used up "
     "its time.";

@@ -13,6 +13,7 @@
 #include <dht/cluster_map.h>
 #include <dht/function.h>
 #include <dht/partitioner.h>
+#include <dht/table.h>
 
 namespace dhtd::redis {
 
@@ -24,10 +25,14 @@ inline std::optional<dht::NodeId> primary_of_slot(const dht::ClusterMap& map, st
 
 class ForeignCall {
  public:
-  ForeignCall(dht::ClusterId cluster, std::uint32_t slot, dht::Function<void(std::string)> reply) noexcept
-      : cluster_(cluster), slot_(slot), reply_(std::move(reply)) {}
+  ForeignCall(dht::ClusterId cluster, std::uint32_t slot, dht::detail::WriteAttempt attempt,
+              dht::Function<void(std::string)> reply) noexcept
+      : cluster_(cluster), slot_(slot), attempt_(attempt), reply_(std::move(reply)) {}
 
   dht::ClusterId cluster() const noexcept { return cluster_; }
+  /// If it is set, the script may have an effect only with a record under this attempt in the partition of its first
+  /// key. A sender without an answer looks there, and runs the script itself if the record is absent.
+  const dht::detail::WriteAttempt& attempt() const noexcept { return attempt_; }
   /// Only the primary may run it. Otherwise a node that was paused could do so long after the client has given up.
   bool is_for(dht::NodeId self, const dht::ClusterMap& map) const noexcept {
     return state_ != State::answered && map.cluster == cluster_ && primary_of_slot(map, slot_) == self;
@@ -51,6 +56,7 @@ class ForeignCall {
 
   const dht::ClusterId cluster_;
   const std::uint32_t slot_;
+  const dht::detail::WriteAttempt attempt_;
   dht::Function<void(std::string)> reply_;
   std::atomic<State> state_ = State::open;
 };

@@ -28,6 +28,8 @@ enum : std::uint8_t {
   token_name,
   may_span_slots,
   yields_renewal,
+  attempt_id,
+  attempt_term,
 };
 }  // namespace question_tag
 
@@ -79,7 +81,7 @@ void restore_rerun(ScriptOutcome& outcome) {
 bool is_script_question(std::string_view bytes) noexcept { return bytes.starts_with(char{question_tag::kind}); }
 
 std::string encode_run_question(const ScriptRequest& request, dht::ClusterId cluster,
-                                std::chrono::milliseconds time_left) {
+                                std::chrono::milliseconds time_left, const dht::detail::WriteAttempt& attempt) {
   dht::wire::TaggedWriter out = begin_question(ScriptQuestion::Kind::run, request.script.get());
   out.put_id(question_tag::cluster, cluster);
   out.put_u64(question_tag::time_left_ms, static_cast<std::uint64_t>(time_left.count()));
@@ -96,6 +98,10 @@ std::string encode_run_question(const ScriptRequest& request, dht::ClusterId clu
   if (!request.token_name.empty()) out.put_bytes(question_tag::token_name, request.token_name);
   if (request.may_span_slots) out.put_bool(question_tag::may_span_slots, true);
   if (request.yields_renewal) out.put_bool(question_tag::yields_renewal, true);
+  if (attempt) {
+    out.put_u64(question_tag::attempt_id, attempt.id);
+    out.put_u64(question_tag::attempt_term, attempt.term);
+  }
   return std::move(out).take();
 }
 
@@ -129,6 +135,8 @@ std::optional<ScriptQuestion> decode_script_question(std::string_view bytes) {
     if (tag == question_tag::token_name) request.token_name = in.bytes();
     if (tag == question_tag::may_span_slots) request.may_span_slots = in.boolean();
     if (tag == question_tag::yields_renewal) request.yields_renewal = in.boolean();
+    if (tag == question_tag::attempt_id) question.attempt.id = in.u64();
+    if (tag == question_tag::attempt_term) question.attempt.term = in.u64();
   }
   if (!in.ok() || request.key_count > words.size() || database >= access::Database::kCount) return std::nullopt;
   request.words = OwnedArguments(words);

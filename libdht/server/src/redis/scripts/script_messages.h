@@ -26,14 +26,15 @@ struct ScriptQuestion {
   // Only for `run`.
   dht::ClusterId cluster{};
   std::chrono::milliseconds time_left{};
-  ScriptRequest request{};  ///< without its script
+  dht::detail::WriteAttempt attempt{};  ///< see `ForeignCall::attempt`
+  ScriptRequest request{};              ///< without its script
 };
 
 /// False for the questions of operators.
 bool is_script_question(std::string_view bytes) noexcept;
 
 std::string encode_run_question(const ScriptRequest& request, dht::ClusterId cluster,
-                                std::chrono::milliseconds time_left);
+                                std::chrono::milliseconds time_left, const dht::detail::WriteAttempt& attempt = {});
 std::string encode_load_question(const Script& script);
 std::string encode_flush_question();
 /// The result refers to `bytes`.

@@ -2,7 +2,8 @@
 // round, which is one OptimisticTransaction. So they never conflict with each other, and a hot key costs one write to
 // the backups for many scripts. A round counts for the token of its first script.
 //
-// A round fails if one of its keys is unavailable. So the scripts that also use other slots have a second queue.
+// A round fails if one of its keys is unavailable. So the scripts that also use other slots have a second queue. A
+// key that is locked for long fails only the scripts that use it.
 //
 // A round has a base::Flow of its own, because a connection's flow belongs to its worker's thread. A script that has
 // lost a conflict goes to the end of its queue, so that the waiting scripts do not build on its writes.
@@ -54,6 +55,9 @@ class ScriptQueues {
   /// A database, a slot and whether the jobs use other slots, too; or a single job without keys.
   using QueueId = std::uint64_t;
 
+  static constexpr QueueId kSpansSlots = QueueId{1} << 49U;
+
+  static bool spans_slots(QueueId id) noexcept { return (id & kSpansSlots) != 0; }
   /// `run` must have a slot.
   QueueId queue_of(const ScriptRun& run) const;
   void begin_round(QueueId id, const ScriptRun& first);

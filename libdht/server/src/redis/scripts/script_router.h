@@ -1,5 +1,6 @@
 // ScriptRouter: runs each script on the node of its first key's primary. Scripts that read and write from afar would
-// lose every race for a hot key. If that node cannot take a script, it runs here, which is as correct.
+// lose every race for a hot key. If that node cannot take a script, it runs here, which is as correct. If its answer is
+// lost, the write records of the key's partition tell whether it has run.
 //
 // A script stays on its client's node while the primary has no --lua, and while too many bytes of scripts are in flight
 // to other nodes. The token's prefix and name travel with a script. The name only chooses the share of the script
@@ -18,6 +19,10 @@
 
 #include "base/member_answer.h"
 #include "redis/scripts/script_queues.h"
+
+namespace dht::request {
+struct Outcome;
+}  // namespace dht::request
 
 namespace dhtd::redis {
 
@@ -42,7 +47,14 @@ class ScriptRouter {
   void stop() noexcept { is_stopped_ = true; }
 
  private:
+  /// A job that was sent to another member.
+  struct Sent;
+
   void route(ScriptJobPtr job);
+  void take_answer(Sent sent, std::error_code error, std::string_view answer);
+  void find_outcome(Sent sent);
+  void take_outcome(Sent sent, const dht::request::Outcome& found);
+  void finish(ScriptJobPtr job, ScriptOutcome outcome);
 
   RedisService& service_;
   ScriptExecutor& executor_;

@@ -13,6 +13,7 @@
 #include "redis/command_table.h"
 #include "redis/protocol/error_texts.h"
 #include "redis/scripts/receiver_counts.h"
+#include "redis/transactions/full_collection.h"
 
 namespace dhtd::redis {
 namespace {
@@ -112,7 +113,8 @@ class ScriptRun::Attempt final : public ScriptHost {
     call.size() == 2 ? out.bulk(call[1]) : out.status("PONG");
   }
 
-  void run_on_keys(const KeyCall& call, ReplyWriter& out) {
+  /// Redis would take a write that this server refuses, so the script's other writes must not happen without it.
+  void run_on_keys(const KeyCall& call, ReplyWriter& out) try {
     const Arguments keys = key_arguments(call.command, call.arguments);
     for (std::size_t i = 0; i < keys.size() && may_go_on(); i += call.command.keys.stride()) {
       if (!used.has(keys[i])) use_key(keys[i]);
@@ -120,18 +122,23 @@ class ScriptRun::Attempt final : public ScriptHost {
     if (!may_go_on()) return;
     // A script may pass one large string many times, and a translation copies its words.
     if (bytes_of(call.arguments) > dht::kMaxTransactionBytes + service_.limits.max_value_bytes)
-      throw CommandError(limit_text(kScriptBytesLimit));
+      throw RefusedEntry(limit_text(kScriptBytesLimit));
     Translation translation = checked_translation(call);
     if (translation.steps.size() > 1 && !dht::base::fits_one_partition(translation.steps, dht::kMaxPartitionSteps))
-      throw CommandError(
+      throw RefusedEntry(
           limit_text(translation.steps.size() > dht::kMaxPartitionSteps ? kStepsLimit : kScriptBytesLimit));
     std::vector<dht::StepResult> results = used.run(translation.steps);
     if (translation.decide) {
       translation = translation.decide(results);
       results = used.run(translation.steps);
     }
+    if (!results.empty() && results.front().error && results.front().error == dht::Errc::too_large)
+      throw RefusedEntry(full_value_text(translation.steps.front(), service_.full_collection_is_oom));
     translation.reply(out, results);
     if (used.is_too_large()) abort_text = aborted_text(kScriptBytesLimit);
+  } catch (const RefusedEntry& refusal) {
+    if (call.command.access != Access::writes) throw;
+    abort_text = std::string(refusal.what()) + " The script was stopped, and none of its changes was made.";
   }
 
   bool is_in_other_partition(std::string_view key) const {
@@ -153,8 +160,9 @@ class ScriptRun::Attempt final : public ScriptHost {
     if (!run_.slot_) run_.slot_ = slot;
     // Another script of the same round may have had the key read.
     if (used.add_from(entries_, key)) return;
-    if (request_.key_count + request_.found_keys.size() >= dht::kMaxTransactionSteps) {
-      abort_text = aborted_text("a script uses at most 1024 keys");
+    const std::string limit = exceeded_key_limit(request_.key_count + request_.found_keys.size() + 1, service_);
+    if (!limit.empty()) {
+      abort_text = aborted_text(limit);
     } else {
       run_.request_.found_keys.emplace_back(key);
     }
@@ -282,6 +290,12 @@ std::optional<EntryCopies> ScriptRun::attempt(Interpreter& interpreter, RedisSer
   return EntryCopies();
 }
 
+std::string exceeded_key_limit(std::size_t keys, const RedisService& service) {
+  if (keys <= dht::kMaxTransactionSteps) return {};
+  const std::size_t most = service.max_partition_steps();
+  return keys > most ? "a script uses at most " + std::to_string(most) + " keys" : "";
+}
+
 void publish_script_messages(RedisService& service, std::vector<dht::pubsub::Message> messages,
                              dht::Function<void(std::string)> handler) {
   struct Publication {
@@ -297,10 +311,7 @@ void publish_script_messages(RedisService& service, std::vector<dht::pubsub::Mes
     broker->publish(std::move(message), service.deadline(), [shared](std::error_code error, std::uint64_t) {
       if (error) shared->has_failed = true;
       if (--shared->missing > 0) return;
-      shared->handler(!shared->has_failed
-                          ? ""
-                          : error_reply("OUTCOMEUNKNOWN the script has run, so do not repeat it. But its messages may "
-                                        "have reached only some subscribers: a member did not answer in time."));
+      shared->handler(shared->has_failed ? error_reply(kMessagesInDoubt) : "");
     });
   }
 }

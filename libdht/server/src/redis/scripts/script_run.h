@@ -131,6 +131,13 @@ class ScriptRun {
   std::shared_ptr<ReceiverCounts> receivers_;  ///< null until the script needs the result of a PUBLISH
 };
 
+/// The limit that a script with so many keys exceeds, or an empty text.
+std::string exceeded_key_limit(std::size_t keys, const RedisService& service);
+
+inline constexpr std::string_view kMessagesInDoubt =
+    "OUTCOMEUNKNOWN the script has run, so do not repeat it. But its messages may have reached only some subscribers: "
+    "a member did not answer in time.";
+
 /// `handler` gets an empty text, or the error reply that must replace the script's own. `messages` must not be empty.
 void publish_script_messages(RedisService& service, std::vector<dht::pubsub::Message> messages,
                              dht::Function<void(std::string)> handler);

@@ -11,19 +11,24 @@
 #include "model/transaction_run.h"
 #include "redis/protocol/arguments.h"
 #include "redis/protocol/error_texts.h"
+#include "redis/transactions/claim.h"
 #include "redis/transactions/entry_copies.h"
+#include "redis/transactions/full_collection.h"
 
 namespace dhtd::redis {
 namespace {
 
-/// Runs a command on the copies. Returns the translation that replaces the command's own, if there is one.
-std::optional<Translation> try_command(Translation& translation, std::span<const Step> steps, EntryCopies& copies) try {
+/// Runs a command on the copies. Returns the translation that replaces the command's own, if there is one. Passes a
+/// RefusedEntry on if `refuses_as_whole` is set.
+std::optional<Translation> try_command(Translation& translation, std::span<const Step> steps, EntryCopies& copies,
+                                       bool refuses_as_whole) try {
   const std::vector<dht::StepResult> results = copies.run(steps);
   if (!translation.decide) return std::nullopt;
   Translation decided = translation.decide(results);
   copies.run(decided.steps);
   return decided;
 } catch (const CommandError& error) {
+  if (refuses_as_whole && dynamic_cast<const RefusedEntry*>(&error) != nullptr) throw;
   // A command with further steps keeps its translation. The primary then finds the same error.
   if (steps.size() != translation.steps.size()) return std::nullopt;
   return fixed_reply(error_reply(error.what()));
@@ -92,9 +97,17 @@ bool CommandTransaction::fits_partitions(dht::Function<dht::PartitionId(std::str
 std::vector<Step> CommandTransaction::watch_checks() const {
   std::vector<Step> checks;
   checks.reserve(size());
-  for (const auto& [key, version] : watched_)
+  for (const auto& [key, version] : watched_) {
     checks.push_back({.key = key, .condition = dht::base::has_version(version)});
+    if (dht::base::is_absence_mark(version)) checks.back().flags = dht::base::kMarksAbsence;
+  }
   return checks;
+}
+
+void CommandTransaction::add_step(const Step& step) {
+  steps_.push_back(step);
+  if (refuses_as_whole_ && step.action == Step::Action::edit && step.may_write())
+    steps_.back().flags |= dht::base::kFailsIfFull;
 }
 
 CommandTransaction::Progress CommandTransaction::begin(dht::Instant deadline) {
@@ -102,7 +115,7 @@ CommandTransaction::Progress CommandTransaction::begin(dht::Instant deadline) {
   if (must_read_) return begin_attempt();
   steps_ = watch_checks();
   for (const auto& [command, index] : added_)
-    steps_.push_back(command->translation.steps[index]);
+    add_step(command->translation.steps[index]);
   return Progress::send;
 }
 
@@ -126,6 +139,7 @@ CommandTransaction::Progress CommandTransaction::begin_attempt() {
       std::make_unique<Computation>(Computation{OptimisticTransaction(service_.limits.max_value_bytes, limits_)});
   OptimisticTransaction& attempt = computation_->attempt;
   if (!attempt.join(work_, service_.now())) return fail(error() ? error() : dht::Errc::not_applied);
+  attempt.claim(claim_priority(work_, service_));
   for (const CommandStep& added : added_) {
     const TranslatedCommand& command = *added.command;
     const Step* const step = added.get();
@@ -141,13 +155,19 @@ std::span<const Step> CommandTransaction::steps() const noexcept {
   return computation_ ? computation_->attempt.steps() : steps_;
 }
 
-std::chrono::milliseconds CommandTransaction::timeout() const {
-  return computation_ ? computation_->attempt.timeout(service_.now()) : service_.deadline();
+dht::TransactionOptions CommandTransaction::options() const {
+  return computation_ ? computation_->attempt.options(service_.now()) : dht::TransactionOptions{service_.deadline()};
+}
+
+Claim CommandTransaction::take_open_claim() noexcept {
+  return std::move(computation_ ? computation_->attempt.open_claim() : open_claim_);
 }
 
 CommandTransaction::Progress CommandTransaction::take(std::error_code error, dht::TransactionResult result) {
   const bool has_changed = error == dht::Errc::precondition_failed;
   if (has_changed && result.failed_step.value_or(0) < watched_.size()) return Progress::watched_key_changed;
+  if (error == dht::base::kValueIsFull && result.failed_step)
+    return stop(error_reply(full_value_text(steps()[*result.failed_step], service_.full_collection_is_oom)));
   const bool has_addition_failed = error == dht::Errc::not_an_integer || error == dht::Errc::out_of_range;
   if (has_addition_failed && note_failed_addition(result)) return begin_attempt();
   if (computation_) {
@@ -181,10 +201,14 @@ CommandTransaction::Progress CommandTransaction::decide_next() {
   std::vector<Step> own_steps;
   for (; computation.next < added_.size() && added_[computation.next].command == &command; ++computation.next)
     own_steps.push_back(command.translation.steps[added_[computation.next].index]);
-  decide(command, own_steps);
+  try {
+    decide(command, own_steps);
+  } catch (const RefusedEntry& refusal) {
+    return stop(error_reply(refusal.what()));
+  }
   for (std::size_t i = 0; i < (command.decided ? command.decided->steps : own_steps).size(); ++i) {
     computation.chosen.push_back({&command, command.decided ? i : added_[first + i].index});
-    steps_.push_back(command.effective().steps[computation.chosen.back().index]);
+    add_step(command.effective().steps[computation.chosen.back().index]);
   }
   if (command.decided && command.decided->value) computation.computed.add(command.decided->value->size());
   return Progress::deciding;
@@ -203,17 +227,13 @@ void CommandTransaction::decide(TranslatedCommand& command, std::span<const Step
   }
   const bool detaches_expiry = command.translation.copies_expiry;
   const auto expiry = detaches_expiry ? copies.absolute_expiry(steps.front().key) : std::nullopt;
-  std::optional<Translation> decided = try_command(command.translation, on_copies, copies);
+  std::optional<Translation> decided = try_command(command.translation, on_copies, copies, refuses_as_whole_);
   if (detaches_expiry && decided && !decided->steps.empty()) detach_expiry(decided->steps.front(), expiry, copies);
   // A command with steps in other slots is never decided, and other threads may be reading it.
   if (decided || command.decided) command.decided = std::move(decided);
 }
 
 ScriptRun& CommandTransaction::present_script() const { return *added_[computation_->next].command->script; }
-
-std::string CommandTransaction::stop_reply() const {
-  return work_.state == ClientWork::State::failed ? error_reply(kLateScript) : present_script().outcome().reply;
-}
 
 CommandTransaction::Progress CommandTransaction::run_scripts(Interpreter& interpreter) {
   const auto is_slow = [this] { return present_script().pace() == ScriptPace::slow; };
@@ -230,7 +250,7 @@ CommandTransaction::Progress CommandTransaction::run_script(Interpreter& interpr
   auto& [attempt, chosen, script_writes, script_steps, written_unread, computed, next] = *computation_;
   TranslatedCommand& command = *added_[next].command;
   dht::Instant now = service_.now();
-  if (!work_.has_time(now)) return error() ? Progress::failed : Progress::script_stopped;
+  if (!work_.has_time(now)) return error() ? Progress::failed : stop(error_reply(kLateScript));
   const auto used = command.script->attempt(interpreter, service_, attempt.entries(), work_.deadline, now);
   if (!used) {
     // The earlier commands must run on the copy of a key that the script has found. Otherwise only it runs again.
@@ -242,7 +262,7 @@ CommandTransaction::Progress CommandTransaction::run_script(Interpreter& interpr
   }
   // The script may have been stopped only because its entries do not belong together.
   if (command.script->outcome().was_stopped && !attempt.is_snapshot() && now < work_.deadline) return begin_attempt();
-  if (command.script->outcome().was_stopped) return Progress::script_stopped;
+  if (command.script->outcome().was_stopped) return stop(std::move(command.script->outcome().reply));
   std::string& reply = command.script->outcome().reply;
   returned_bytes_ += reply.size();
   computed.add(reply.size());
@@ -278,6 +298,7 @@ CommandTransaction::Progress CommandTransaction::finish(dht::TransactionResult& 
     command->results[index] = std::move(step);
     command->effective().value.reset();  // a job may compute a large value in each of many slots
   }
+  if (computation_) open_claim_ = take_open_claim();
   computation_.reset();
   return Progress::done;
 }
@@ -285,6 +306,11 @@ CommandTransaction::Progress CommandTransaction::finish(dht::TransactionResult& 
 CommandTransaction::Progress CommandTransaction::fail(std::error_code error) noexcept {
   work_.fail(error);
   return Progress::failed;
+}
+
+CommandTransaction::Progress CommandTransaction::stop(std::string reply) noexcept {
+  stop_reply_ = std::move(reply);
+  return Progress::stopped;
 }
 
 }  // namespace dhtd::redis

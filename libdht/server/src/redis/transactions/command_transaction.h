@@ -41,11 +41,13 @@ struct TranslatedCommand {
 
 class CommandTransaction {
  public:
-  enum class Progress { send, deciding, needs_interpreter, done, watched_key_changed, script_stopped, failed };
+  enum class Progress { send, deciding, needs_interpreter, done, watched_key_changed, stopped, failed };
 
   /// `watched` and the added commands must outlive this object, and must not move.
   CommandTransaction(const WatchedVersions& watched, RedisService& service) noexcept;
   ~CommandTransaction();
+  /// For the only transaction of a job: a write that Redis would take, but this server does not, fails all commands.
+  void refuse_as_whole() noexcept { refuses_as_whole_ = true; }
   /// Adds step number `step` of the command's translation. Add the commands in their order. A script without KEYS
   /// counts as step 0.
   void add(TranslatedCommand& command, std::size_t step);
@@ -60,7 +62,7 @@ class CommandTransaction {
   Progress begin(dht::Instant deadline);
   // Call these after `send`.
   std::span<const Step> steps() const noexcept;
-  std::chrono::milliseconds timeout() const;
+  dht::TransactionOptions options() const;
   /// After `done` the commands have their results.
   Progress take(std::error_code error, dht::TransactionResult result);
   /// Call this after `deciding`. It runs one command on the copies of the entries.
@@ -71,8 +73,11 @@ class CommandTransaction {
   Progress run_scripts(Interpreter& interpreter);
   /// The outcome after `failed`.
   std::error_code error() const noexcept { return work_.error; }
-  /// The reply after `script_stopped`. Nothing was written, because the other commands may rely on the script.
-  std::string stop_reply() const;
+  /// The reply after `stopped`: a script was stopped, or a write was refused. Nothing was written, because the other
+  /// commands may rely on it.
+  const std::string& stop_reply() const noexcept { return stop_reply_; }
+  /// Call this at the end, and release the claim.
+  Claim take_open_claim() noexcept;
   /// The size of its results, and of the replies of its scripts.
   std::size_t returned_bytes() const noexcept { return returned_bytes_; }
   /// True after `done` if one of the steps was not a read. A skipped step counts, too.
@@ -92,6 +97,7 @@ class CommandTransaction {
   struct Computation;
 
   std::vector<Step> watch_checks() const;
+  void add_step(const Step& step);
   bool needs_copy(const TranslatedCommand& command, const Step& step) const noexcept;
   bool note_failed_addition(const dht::TransactionResult& result);
   Progress begin_attempt();
@@ -101,12 +107,16 @@ class CommandTransaction {
   void choose_script_writes();
   Progress finish(dht::TransactionResult& result, std::span<const CommandStep> sent);
   Progress fail(std::error_code error) noexcept;
+  Progress stop(std::string reply) noexcept;
 
   const WatchedVersions& watched_;
   RedisService& service_;
   const TransactionLimits limits_{.are_total = true};
   std::vector<CommandStep> added_;
   ClientWork work_;
+  bool refuses_as_whole_ = false;
+  std::string stop_reply_;
+  Claim open_claim_;  ///< of a Computation that has ended
   bool must_read_ = false;
   std::string failed_counter_;  ///< the key of the first addition that has failed
   bool reads_all_counters_ = false;

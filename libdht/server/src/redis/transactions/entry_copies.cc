@@ -39,6 +39,15 @@ Step EntryCopies::Copy::storing_step(std::string_view key) const {
   return has_new_value ? borrowed::put(key, entry->encoded().value.view(), {}, ttl) : borrowed::expire(key, ttl);
 }
 
+void EntryCopies::Copy::append_steps(std::string_view key, std::vector<Step>& steps) const {
+  std::string_view unsent = events;
+  if (is_changed && !entry && first_version == 0) {
+    steps.emplace_back(borrowed::put(key, "")).events = unsent.substr(0, unsent.size() - 1);
+    unsent.remove_prefix(unsent.size() - 1);
+  }
+  steps.emplace_back(storing_step(key)).events = unsent;
+}
+
 EntryCopies::Copy& EntryCopies::copy_of(std::string_view key) {
   const auto found = copies_.lower_bound(key);
   return found != copies_.end() && found->first == key ? found->second
@@ -92,6 +101,9 @@ std::vector<dht::StepResult> EntryCopies::run(std::span<const Step> steps) {
     if (const auto& entry = (i == 0 ? first : copy_of(transaction.keys()[i].key)).entry)
       transaction.set_entry(i, entry->encoded());
   }
+  std::vector<std::string> events(steps.size() > 1 ? transaction.keys().size() : 0);
+  for (std::size_t i = 0; i < transaction.keys().size(); ++i)
+    transaction.keys()[i].events = events.empty() ? &first.events : &events[i];
   // No command looks at versions, so any version will do.
   std::error_code error = transaction.run(dht::base::kCopyTimeMs, max_value_bytes_, [] { return dht::Version{1}; });
   if (error == dht::Errc::not_an_integer) {
@@ -105,6 +117,7 @@ std::vector<dht::StepResult> EntryCopies::run(std::span<const Step> steps) {
     Copy& copy = steps.size() == 1 ? first : copy_of(state.key);
     set_entry(state.key, copy, is_in_place && state.entry ? std::move(target) : Entry::share(std::move(state.entry)));
     has_changes_ = copy.is_changed = true;
+    if (!events.empty()) copy.events += *state.events;
     copy.has_new_value |= steps.size() > 1 || steps.front().action != Step::Action::expire;
     copy.has_new_ttl |= state.has_new_ttl;
     if (state.has_new_ttl || !copy.entry) copy.absolute_expiry.reset();
@@ -119,6 +132,10 @@ std::size_t EntryCopies::merge(const EntryCopies& later) {
     if (is_new) bytes_ += its.counted_bytes;
     if (!its.is_changed) continue;
     changed_bytes += its.counted_bytes + (its.entry ? its.entry->index.overhead_bytes() : 0);
+    if (!is_new) {
+      at->second.is_merged = at->second.is_changed;
+      at->second.events += its.events;
+    }
     set_entry(key, at->second, its.entry);
     has_changes_ = at->second.is_changed = true;
     at->second.has_new_value |= its.has_new_value;
@@ -156,7 +173,7 @@ bool EntryCopies::is_too_large() const noexcept {
 std::vector<Step> EntryCopies::changing_steps() const {
   std::vector<Step> steps;
   for (const auto& [key, copy] : copies_) {
-    if (copy.is_changed) steps.push_back(copy.storing_step(key));
+    if (copy.is_changed) copy.append_steps(key, steps);
   }
   return steps;
 }
@@ -164,8 +181,12 @@ std::vector<Step> EntryCopies::changing_steps() const {
 std::vector<Step> EntryCopies::guarded_steps() const {
   std::vector<Step> steps;
   steps.reserve(copies_.size());
-  for (const auto& [key, copy] : copies_)
-    steps.emplace_back(copy.storing_step(key)).condition = dht::base::has_version(copy.first_version);
+  for (const auto& [key, copy] : copies_) {
+    const std::size_t first = steps.size();
+    copy.append_steps(key, steps);
+    steps[first].condition = dht::base::has_version(copy.first_version);
+    if (copy.is_merged) steps[first].flags = dht::base::kIsMerged;
+  }
   return steps;
 }
 

@@ -53,9 +53,11 @@ class EntryCopies {
   bool only_replaces_expiries() const noexcept;
   /// True if one transaction cannot store the entries.
   bool is_too_large() const noexcept;
-  /// One step for each changed entry. The steps refer to the entries, until the next `run` on one of them.
+  /// One step for each changed entry, with its events. A key that has come and gone gets a put and an erase, so that a
+  /// WATCH notices it. The steps refer to the entries, until the next `run` on one of them.
   std::vector<Step> changing_steps() const;
-  /// Also has a step for each entry that was only read. All steps require the version that was read.
+  /// Also has a step for each entry that was only read. The first step of each key requires the version that was read.
+  /// A step with the changes of several merged objects has dht::base::kIsMerged.
   std::vector<Step> guarded_steps() const;
   /// Frees the values, and appends a step for each added key that only requires the version that was read.
   void reduce_to_guards(std::vector<Step>& steps);
@@ -71,12 +73,15 @@ class EntryCopies {
     std::uint64_t first_expiry_ms = 0;
     std::optional<std::chrono::milliseconds> absolute_expiry{};
     std::size_t counted_bytes = 0;
+    std::string events{};  ///< see model/key_events.h
     bool is_added = false;
+    bool is_merged = false;  ///< several objects have changed it
     bool is_changed = false;
     bool has_new_value = false;
     bool has_new_ttl = false;
 
     Step storing_step(std::string_view key) const;
+    void append_steps(std::string_view key, std::vector<Step>& steps) const;
   };
 
   Copy& copy_of(std::string_view key);

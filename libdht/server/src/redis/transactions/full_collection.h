@@ -11,6 +11,8 @@
 namespace dhtd::redis {
 
 std::string full_collection_text(bool is_oom);
+/// The error of an edit whose value would be above the limit.
+std::string full_value_text(const Step& edit, bool is_oom);
 /// Makes the translation answer with OOM where it would answer kCollectionTooLarge.
 void report_full_collection_as_oom(Translation& translation);
 

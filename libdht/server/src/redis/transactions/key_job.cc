@@ -10,6 +10,7 @@
 #include "admin/key_locator.h"
 #include "redis/protocol/error_texts.h"
 #include "redis/scripts/script_router.h"
+#include "redis/transactions/claim.h"
 
 namespace dhtd::redis {
 namespace {
@@ -24,6 +25,11 @@ constexpr std::size_t kResultWindowBytes = 1024 * 1024;
 
 /// Replies are built at once up to this size. Larger ones are measured first, which costs a second pass.
 constexpr std::size_t kUnmeasuredReplyBytes = 1024 * 1024;
+
+/// Null would tell a client that the key has changed, and some then drop their work.
+constexpr std::string_view kWatchInDoubt =
+    "TRYAGAIN nothing was changed: the primary no longer knows whether a watched key has stayed absent. Begin again "
+    "with WATCH.";
 
 /// Ends early at a transaction with too many steps, because a command may have a million keys.
 std::deque<CommandTransaction> group_by_slot(KeyJob& job, const JobContext& context) {
@@ -69,6 +75,7 @@ bool fits_one_transaction(const CommandTransaction& transaction, const JobContex
 std::string_view group_steps(KeyJob& job, const JobContext& context, std::deque<CommandTransaction>& transactions) {
   if (choose_execution(job.work, context.service) == Execution::one_transaction) {
     CommandTransaction& whole = transactions.emplace_back(job.watched, context.service);
+    whole.refuse_as_whole();
     add_all_steps(job, whole);
     const bool fits = fits_one_transaction(whole, context);
     if (!fits || whole.size() == 0) transactions.clear();
@@ -144,7 +151,7 @@ class KeyJobRun : public std::enable_shared_from_this<KeyJobRun> {
           self->go_on(transaction, transaction.take(error, std::move(result)));
         });
     context_.table.transact(
-        transaction.steps(), {transaction.timeout()},
+        transaction.steps(), transaction.options(),
         [this, take_later = std::move(take_later)](std::error_code error, dht::TransactionResult result) mutable {
           arrived_bytes_ += dht::base::value_bytes_in(result);
           take_later(error, std::move(result));
@@ -179,7 +186,7 @@ class KeyJobRun : public std::enable_shared_from_this<KeyJobRun> {
       case Progress::watched_key_changed:
         result_.has_watched_key_changed = true;
         break;
-      case Progress::script_stopped:
+      case Progress::stopped:
         fail(dht::Errc::not_applied, {}, transaction.stop_reply());
         break;
       case Progress::failed:
@@ -192,6 +199,7 @@ class KeyJobRun : public std::enable_shared_from_this<KeyJobRun> {
         }
         break;
     }
+    release(transaction.take_open_claim(), context_.table, context_.database, context_.service);
     steps_under_way_ -= transaction.size();
     begin_transactions();
     if (steps_under_way_ == 0) finish();
@@ -284,6 +292,7 @@ std::string_view KeyJob::exceeded_limit(const JobContext& context) {
 std::string JobResult::to_reply(const ClusterAdmin& admin) && {
   if (!error) return std::move(replies);
   if (has_written && is_only_reply_dropped) return error_reply(dropped_reply_text(error));
+  if (error == dht::base::kAbsenceUnknown) return error_reply(kWatchInDoubt);
   if (!stop_reply.empty())
     return has_written ? error_reply(stop_text_after_changes(stop_reply)) : std::move(stop_reply);
   if (!limit.empty()) return error_reply(limit_text(limit, has_written));

@@ -48,7 +48,7 @@ struct KeyJob {
 struct JobResult {
   std::error_code error{};
   std::string_view limit{};  ///< if the error is too_large: the limit that was hit, where it is known
-  std::string stop_reply{};  ///< if the error is that the server has stopped a script: the reply of this script
+  std::string stop_reply{};  ///< if the server has stopped a script or refused a write: its reply
   bool has_written = false;  ///< true if a transaction with a writing step has succeeded, even if another one failed
   bool is_only_reply_dropped = false;  ///< true if all commands were applied, and the error is about their replies
   bool has_watched_key_changed = false;

@@ -20,10 +20,12 @@ void OptimisticTransaction::need(std::string_view key) {
   if (entries_.has(key)) return;
   entries_.add(key, {});
   steps_.push_back(borrowed::read(key));
+  if (claim_.priority != 0) claim_.keys.emplace_back(key);
 }
 
 std::size_t OptimisticTransaction::add_result(ClientWork& work, EntryCopies&& used) {
-  if (!used.has_changes() && !used.has_key_that([this](auto key) { return entries_.is_changed(key); })) {
+  if (is_snapshot() && !used.has_changes() &&
+      !used.has_key_that([this](auto key) { return entries_.is_changed(key); })) {
     work.state = ClientWork::State::done;  // it has taken effect at the time of the read
     return 0;
   }
@@ -38,7 +40,20 @@ OptimisticTransaction::Next OptimisticTransaction::commit() {
   entries_ = waiting_.size() == 1 ? std::move(waiting_.front().used) : EntryCopies();
   for (std::size_t i = 0; waiting_.size() > 1 && i < waiting_.size(); ++i)
     entries_.merge(waiting_[i].used);
+  if (has_watched_key_ && waiting_.size() > 1) return commit_by_member();
   steps_ = entries_.guarded_steps();
+  return steps_.empty() ? end({}) : Next::send;
+}
+
+OptimisticTransaction::Next OptimisticTransaction::commit_by_member() {
+  has_watched_key_ = true;
+  steps_.clear();
+  entries_.reduce_to_guards(steps_);
+  for (std::uint16_t member = 0; const Part& part : waiting_) {
+    for (const Step& step : part.used.changing_steps())
+      steps_.emplace_back(step).member = member;
+    ++member;
+  }
   return steps_.empty() ? end({}) : Next::send;
 }
 
@@ -67,6 +82,8 @@ OptimisticTransaction::Next OptimisticTransaction::take(std::error_code error, d
     const bool may_spare_others = waiting_.size() > 1 && result.failed_step;
     return may_spare_others ? commit_without(steps_.at(*result.failed_step).key, now) : end_in_conflict(now);
   }
+  if (error == dht::base::kKeyIsWatched && !has_watched_key_) return commit_by_member();
+  if (!error && commits_ > 0) std::erase_if(claim_.keys, [this](const std::string& key) { return entries_.has(key); });
   if (error || commits_ > 0) return end(error);
   for (std::size_t i = 0; i < result.steps.size(); ++i) {
     dht::StepResult& read = result.steps[i];
@@ -92,7 +109,7 @@ OptimisticTransaction::Next OptimisticTransaction::commit_without(std::string_vi
       results_.push_back(std::move(part));
       continue;
     }
-    part.work->error = dht::Errc::conflict;
+    part.work->note_conflict();
     part.work->runs_last = part.writes && part.used.has(changed_key);
     for (const Step& step : part.used.changing_steps())
       stale.insert(step.key);
@@ -114,9 +131,16 @@ OptimisticTransaction::Next OptimisticTransaction::end(std::error_code error) {
   if (waiting_.empty()) return Next::end;
   const bool may_be_fault_of_one = waiting_.size() > 1 && (error == Errc::too_large || error == Errc::out_of_memory ||
                                                            error == Errc::different_slots);
+  const bool is_fault_of_other = error == dht::base::kKeyIsLocked || error == dht::base::kRecordIsRefused;
   const dht::Instant timed_out_at = first_deadline();
   for (const Part& part : std::exchange(waiting_, {})) {
     ClientWork& one = *part.work;
+    if (one.state != ClientWork::State::open) continue;
+    if (is_fault_of_other) {
+      one.error = Errc::not_applied;
+      continue;
+    }
+    if (error == Errc::conflict) one.note_conflict();
     const bool has_only_read = error == Errc::outcome_unknown && !part.writes;
     const bool has_more_time = error == Errc::not_applied && one.deadline > timed_out_at;
     const bool was_short_read = error == Errc::not_applied && commits_ == 0 && timed_out_at < began_ + kLeastTime;

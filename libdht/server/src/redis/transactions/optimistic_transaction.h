@@ -4,7 +4,7 @@
 //
 // Several clients may share the read and the commit. A conflict repeats only the work that has used the changed key,
 // or a write of such work, up to kMostCommits. No write is repeated after an unknown outcome. All attempts of one work
-// share its deadline. Work that has only read committed entries needs no commit.
+// share its deadline. Work that has only read a snapshot of committed entries needs no commit.
 //
 // Thread rule: use an object from one thread at a time.
 #pragma once
@@ -12,6 +12,7 @@
 #include <chrono>
 #include <cstdint>
 #include <span>
+#include <string>
 #include <string_view>
 #include <system_error>
 #include <vector>
@@ -37,19 +38,31 @@ struct ClientWork {
     state = State::failed;
     error = cause;
   }
+  void note_conflict() noexcept {
+    error = dht::Errc::conflict;
+    ++conflicts;
+  }
 
   dht::Instant deadline{};
   State state = State::open;
   std::error_code error{};
   std::size_t largest_group = SIZE_MAX;  ///< the most clients that its next attempt should have
   bool runs_last = false;                ///< it may lose again, so others should not build on its writes
+  unsigned conflicts = 0;
+  std::uint64_t priority = 0;  ///< see `claim_priority`
+};
+
+/// See claim.h.
+struct Claim {
+  std::uint64_t priority = 0;
+  std::vector<std::string> keys{};
 };
 
 /// The limits of a round of scripts, or the total ones of a transaction.
 struct TransactionLimits {
   bool are_total = false;
 
-  std::size_t steps() const noexcept { return are_total ? dht::kMaxTotalTransactionSteps : dht::kMaxTransactionSteps; }
+  std::size_t steps() const noexcept { return are_total ? dht::kMaxTotalTransactionSteps : dht::kMaxPartitionSteps; }
   std::size_t bytes() const noexcept { return are_total ? dht::kMaxTotalTransactionBytes : dht::kMaxTransactionBytes; }
   bool allow(const dht::base::TransactionSize& size) const noexcept {
     return !size.is_too_large() || size.bytes() <= bytes();
@@ -68,6 +81,12 @@ class OptimisticTransaction {
 
   /// Returns false if it is too late. Otherwise the work must live until `commit`, and then while it is open.
   bool join(ClientWork& work, dht::Instant now);
+  /// Call this before the first read. The oldest priority counts, and zero is none.
+  void claim(std::uint64_t priority) noexcept {
+    if (priority != 0 && (claim_.priority == 0 || priority < claim_.priority)) claim_.priority = priority;
+  }
+  /// Has the keys that were claimed, and that no commit has released.
+  Claim& open_claim() noexcept { return claim_; }
   /// Adds a key to the next read, unless it is known. The key must stay valid until `take`.
   void need(std::string_view key);
   /// Adds the key's `EntryCopies::absolute_expiry` to the read that has its entry.
@@ -80,17 +99,30 @@ class OptimisticTransaction {
   bool is_snapshot() const noexcept { return reads_ <= 1; }
 
   EntryCopies& entries() noexcept { return entries_; }
-  /// Takes the entries of a snapshot as `work` has left them. Returns the bytes that it changes for the others.
+  /// Takes the entries as `work` has left them. Returns the bytes that it changes for the others.
   std::size_t add_result(ClientWork& work, EntryCopies&& used);
-  /// Stores the results, with one step for each key.
+  bool has_results() const noexcept { return !results_.empty(); }
+  /// Stores the results, with one step for each key. If a key is watched, each client has its own steps.
   Next commit();
+  /// Calls `visit` with each work that the present commit writes for.
+  void for_each_writer(auto visit) const {
+    for (const Part& part : waiting_) {
+      if (part.writes) visit(*part.work);
+    }
+  }
+  /// Makes the partition of `key` decide the present commit. The key must stay valid until `take`.
+  void make_home(std::string_view key) { steps_.insert(steps_.begin(), read_without_value(key)); }
   /// For a single client that has computed steps. `checks` are the first steps that are sent, `writes` the last.
   Next commit(std::vector<Step> checks, std::span<const Step> writes);
 
   std::span<const Step> steps() const noexcept { return steps_; }
   /// A commit that is given up has an unknown outcome, so it gets at least kLeastTime, even after the deadline.
   std::chrono::milliseconds timeout(dht::Instant now) const noexcept;
-  /// Moves the values out of the result of a read.
+  dht::TransactionOptions options(dht::Instant now) const noexcept {
+    return {.deadline = timeout(now), .extras = {.claim = claim_.priority, .ends_claim = commits_ > 0}};
+  }
+  /// Moves the values out of the result of a read. After dht::base::kKeyIsLocked and kRecordIsRefused all open work
+  /// stays open, so fail the work that has caused the error before this call.
   Next take(std::error_code error, dht::TransactionResult& result, dht::Instant now);
 
  private:
@@ -101,6 +133,7 @@ class OptimisticTransaction {
   };
 
   dht::Instant first_deadline() const noexcept;
+  Next commit_by_member();
   Next commit_without(std::string_view changed_key, dht::Instant now);
   Next end_in_conflict(dht::Instant now);
   Next end(std::error_code error);
@@ -111,6 +144,8 @@ class OptimisticTransaction {
   std::vector<Part> waiting_;  ///< for the answer to `steps_`
   std::vector<Part> results_;  ///< for the next commit
   dht::base::TransactionSize read_size_;
+  Claim claim_;
+  bool has_watched_key_ = false;
   unsigned reads_ = 0;
   unsigned commits_ = 0;
   dht::Instant began_{};

@@ -296,7 +296,8 @@ void ClusterHandler::where(const http::Request& request, Responder responder) {
   if (reader.failure()) return responder.fail(*reader.failure());
   const dht::NodeStatus status = admin_.status();
   if (!status.map) return send_failure(responder, describe_table_error(dht::Errc::no_cluster, admin_));
-  const KeyLocator locator(admin_, request.database.value_or(access::Database()));
+  const access::Database database = request.database.value_or(access::Database());
+  const KeyLocator locator(admin_, database);
   const dht::PartitionId partition = partition_of(locator.group_of(key), admin_, *status.map);
   if (partition >= status.map->partitions.size()) {
     return responder.fail(
@@ -304,7 +305,10 @@ void ClusterHandler::where(const http::Request& request, Responder responder) {
          "The partitioner gives this key a partition that does not exist. Partitioner::partition_of must return "
          "less than the number of partitions."});
   }
-  responder.send({200, ContentType::json, 0, {}, partition_to_json(status, partition)});
+  // A lock shows that the key is in use, which an access token may learn only of its own keys.
+  std::optional<dht::base::OldIntent> intent;
+  if (request.account->may_use(key)) intent = admin_.intents().of_key(database.prefix().append(key), *status.map);
+  responder.send({200, ContentType::json, 0, {}, partition_to_json(status, partition, intent)});
 }
 
 doctor::Observations ClusterHandler::observations() const {

@@ -7,6 +7,8 @@
 
 #include <dht/export_format.h>
 
+#include "admin/known_intents.h"
+
 namespace dhtd {
 namespace {
 
@@ -45,11 +47,25 @@ void append_partition(std::string& out, const dht::NodeStatus& status, dht::Part
   out.append(is_below_minimum(status, partition) ? R"(],"below_minimum":true})" : "]}");
 }
 
+std::string intent_field(const dht::base::OldIntent& intent, const dht::ClusterMap& map) {
+  std::string json = fmt::format(R"(,"intent":{{"transaction":"{:016x}","count":{},"duration_ms":{},"home":{},)",
+                                 intent.transaction, intent.key_count, intent.age_ms, intent.home);
+  if (const dht::NodeRecord* const primary = primary_of(intent.home, map)) {
+    dht::append_text_field(json, "home_primary", primary->name);
+    json.push_back(',');
+  }
+  dht::append_text_field(json, "message", describe_intent(intent, map));
+  json.push_back('}');
+  return json;
+}
+
 }  // namespace
 
-std::string partition_to_json(const dht::NodeStatus& status, dht::PartitionId partition) {
+std::string partition_to_json(const dht::NodeStatus& status, dht::PartitionId partition,
+                              const std::optional<dht::base::OldIntent>& intent) {
   std::string json;
   append_partition(json, status, partition);
+  if (intent) json.insert(json.size() - 1, intent_field(*intent, *status.map));
   json.insert(1, fmt::format(R"("cluster":"{}",)", to_string(status.map->cluster)));
   json.push_back('\n');
   return json;

@@ -3,15 +3,20 @@
 // Thread rule: pure functions.
 #pragma once
 
+#include <optional>
 #include <string>
 
 #include <dht/node.h>
+
+#include "model/old_intent.h"
 
 namespace dhtd {
 
 // `status` must have a map.
 
-std::string partition_to_json(const dht::NodeStatus& status, dht::PartitionId partition);
+/// `intent` has locked the key in question.
+std::string partition_to_json(const dht::NodeStatus& status, dht::PartitionId partition,
+                              const std::optional<dht::base::OldIntent>& intent);
 std::string partitions_to_json(const dht::NodeStatus& status);
 
 }  // namespace dhtd

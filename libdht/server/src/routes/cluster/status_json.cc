@@ -77,7 +77,7 @@ Json intent_to_json(const dht::Warning& warning, const dht::ClusterMap& map) {
 
 Json warnings_to_json(const dht::NodeStatus& status, const doctor::Observations& observed) {
   Json list = Json::array();
-  for (const doctor::Finding& warning : doctor::all_warnings(status, observed.certificates)) {
+  for (const doctor::Finding& warning : doctor::all_warnings(status, observed.certificates, observed.refused_calls)) {
     Json& entry = list.emplace_back(Json{{"kind", warning.kind}});
     if (!warning.members.empty()) entry["node"] = warning.members.front();
     const dht::Warning figures =

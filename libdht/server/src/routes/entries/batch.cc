@@ -81,7 +81,7 @@ http::HttpFailure atomic_batch_too_large() {
           "MiB, and has at most 8192 lines (1024 before protocol version 7). Send it without 'atomic', or in parts."};
 }
 
-/// The group of the first key whose partition is not served, or else of the first key.
+/// The group of the first key whose partition is not served, or else of the first locked key, or else of the first key.
 KeyGroup group_to_blame(const ClusterAdmin& admin, access::Database database, std::span<const BatchLine> lines) {
   const KeyLocator locator(admin, database);
   const dht::ClusterMapPtr map = admin.map();
@@ -89,7 +89,12 @@ KeyGroup group_to_blame(const ClusterAdmin& admin, access::Database database, st
     return !has_serving_primary(locator.group_of(line.key), admin, *map);
   };
   const auto unserved = std::ranges::find_if(lines, is_unserved);
-  return locator.group_of(unserved != lines.end() ? unserved->key : lines.front().key);
+  if (unserved != lines.end()) return locator.group_of(unserved->key);
+  const auto is_locked = [&](const BatchLine& line) {
+    return admin.intents().of_key(database.prefix().append(line.key), *map).has_value();
+  };
+  const auto locked = admin.intents().empty() ? lines.end() : std::ranges::find_if(lines, is_locked);
+  return locator.group_of(locked != lines.end() ? locked->key : lines.front().key);
 }
 
 /// True if the body is compressed or UTF-16. Its first bytes count, too, because curl sets no Content-Encoding.

@@ -123,29 +123,29 @@ void serve_elements(std::string_view key, const ClusterAdmin& admin, std::size_t
   if (const auto& failure = reader.failure()) return responder.fail(*failure);
   dht::Table& table = request.account->table();
   const dht::Edit edit = edit_for(wanted, request);
+  const KeyGroup keys = KeyLocator(admin, request.database.value_or(access::Database())).group_of(key);
   if (is_read) {
     // The table would refuse to search for a longer name.
     const bool searches = wanted.name && wanted.name->size() <= max_value_bytes;
     const dht::TransactionStep read = searches ? dht::borrowed::edit(key, edit) : dht::borrowed::read(key);
     table.transact(
         {&read, 1}, {admin.deadline()},
-        [&admin, wanted = std::move(wanted), conditions = std::move(conditions), responder = std::move(responder)](
+        [&admin, keys, wanted = std::move(wanted), conditions = std::move(conditions), responder = std::move(responder)](
             std::error_code error, const dht::TransactionResult& result) mutable {
           if (!error && !result.steps.front().existed) return responder.fail(no_such_key());
           if (!error) error = send_elements(wanted, conditions, result.steps.front(), responder);
-          if (error) send_failure(responder, describe_table_error(error, admin));
+          if (error) send_failure(responder, describe_table_error(error, admin, keys));
         });
     return;
   }
   dht::TransactionStep step = dht::borrowed::edit(key, edit, wanted.ttl);
   step.condition = conditions.as_precondition().value_or(dht::Precondition());
-  auto answer = [&admin, method = request.method, is_sum = wanted.add.has_value()](
+  auto answer = [&admin, keys, method = request.method, is_sum = wanted.add.has_value()](
                     http::Responder& late, std::error_code error, const dht::StepResult& edited) {
-    if (error) return send_failure(late, describe_table_error(error, admin));
+    if (error) return send_failure(late, describe_table_error(error, admin, keys));
     send_edited(edited, method, is_sum, late);
   };
   if (!request.write_queue->try_begin()) {
-    const KeyGroup keys = KeyLocator(admin, request.database.value_or(access::Database())).group_of(key);
     return request.write_queue->add({table, admin, keys, dht::OwnedSteps({&step, 1}), std::move(responder), answer});
   }
   table.transact(
