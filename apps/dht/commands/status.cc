@@ -260,6 +260,8 @@ void run_where(const Invocation& call) {
                          partition.value("below_minimum", false) ? ", below the minimum" : ""));
   print_line(fmt::format("The cluster keeps {}.\n", status.describe_copies()));
   print_table("<<<<<", rows);
+  if (partition.contains("intent"))
+    print_paragraph("The key is locked. " + partition.at("intent").value("message", ""));
 }
 
 void run_stop_next(const Invocation& call) {

@@ -17,6 +17,8 @@
 
 #include <dht/node.h>
 
+#include "admin/known_intents.h"
+
 namespace dht::detail {
 class OutcomeFinder;
 }  // namespace dht::detail
@@ -73,8 +75,13 @@ class ClusterAdmin {
     custom_partitioner_ = is_custom(partitioner) ? partitioner : nullptr;
   }
 
+  /// The old intents of all members.
+  const KnownIntents& intents() const noexcept { return intents_; }
+  KnownIntents& intents() noexcept { return intents_; }
+
  private:
   const dht::Partitioner* custom_partitioner_ = nullptr;
+  KnownIntents intents_;
 };
 
 }  // namespace dhtd

@@ -41,7 +41,9 @@ class KeyLocator {
   dht::RedisDatabase database_;
 };
 
-inline std::uint32_t slot_of_group(KeyGroup group) noexcept { return static_cast<std::uint32_t>(group) % dht::kHashSlots; }
+inline std::uint32_t slot_of_group(KeyGroup group) noexcept {
+  return static_cast<std::uint32_t>(group) % dht::kHashSlots;
+}
 
 /// The result is out of range if a custom partitioner is faulty, or if `map` is of another cluster than `group`.
 inline dht::PartitionId partition_of(KeyGroup group, const ClusterAdmin& admin, const dht::ClusterMap& map) noexcept {

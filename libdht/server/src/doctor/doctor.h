@@ -54,7 +54,8 @@ class Doctor {
   void answer(const std::string& question, dht::Function<void(std::string)> reply);
 
   /// Renews the observations. Logs the warnings of this node, and tells the other members.
-  /// `facts` has what this node knows of its credentials, refused calls and intents; the doctor adds the rest of a notice.
+  /// `facts` has what this node knows of its credentials, refused calls and intents; the doctor adds the rest of a
+  /// notice.
   void tick(const dht::NodeStatus& status, MemberFacts facts);
   /// As of the last tick.
   Observations observations() const;
@@ -77,8 +78,8 @@ class Doctor {
   std::string announced_;                  ///< the messages of this node's warnings
   RefusedCalls announced_calls_;
   bool has_announced_intents_ = false;
-  std::vector<dht::NodeId> members_;       ///< the active ones at the last tick
-  std::vector<dht::NodeId> down_;          ///< at the last tick
+  std::vector<dht::NodeId> members_;  ///< the active ones at the last tick
+  std::vector<dht::NodeId> down_;     ///< at the last tick
   dht::Instant has_new_members_until_{};
   dht::Instant no_removal_until_{};
   dht::Instant next_notice_{};

@@ -164,7 +164,7 @@ Findings all_warnings(const dht::NodeStatus& status, const Findings& certificate
 
 std::vector<std::string_view> warning_kinds() {
   std::vector<std::string_view> kinds{kCertificateExpired, kCertificateExpiring, kCertificateRefused,
-                                      kNoFaultTolerance, kRefusedScripts, kRefusedCommands};
+                                      kNoFaultTolerance,   kRefusedScripts,      kRefusedCommands};
   for (int number = 0; number <= static_cast<int>(dht::Warning::kLastKind); ++number)
     kinds.push_back(to_string(static_cast<dht::Warning::Kind>(number)));
   return kinds;

@@ -303,7 +303,8 @@ void Service::open_reports() {
       .scheduler = *report_scheduler_,
       .own_facts =
           [this] {
-            doctor::MemberFacts facts = own_facts(options_, credentials_, member_file_.get(), *storage_, admin_->status());
+            doctor::MemberFacts facts =
+                own_facts(options_, credentials_, member_file_.get(), *storage_, admin_->status());
             facts.refused_calls = redis_->unsupported.collect_recent(steady_now());
             return facts;
           },
@@ -356,7 +357,7 @@ std::string Service::metrics_page() const {
                                 .started = started_,
                                 .collection_fill_ratio = collection_fill_.ratio(collection_bytes),
                                 .certificate_warnings = observed.certificates,
-.refused_call_warnings = observed.refused_calls,
+                                .refused_call_warnings = observed.refused_calls,
                                 .has_left = node_->has_left()});
 }
 
@@ -426,8 +427,8 @@ std::optional<dht::Status> Service::run() {
     doctor_->tick(admin_->status(), {.expiries = own_expiries(credentials_),
                                      .has_refused_file = credentials_.has_refused_file(),
                                      .has_new_certificate = credentials_.take_certificate_change(),
-.refused_calls = redis_->unsupported.collect_recent(steady_now()),
-.old_intents = inspection().old_intents()});
+                                     .refused_calls = redis_->unsupported.collect_recent(steady_now()),
+                                     .old_intents = inspection().old_intents()});
   });
   repeat(kLargeValuesPeriod, [this] { inspection().large_values.begin_period(); });
   repeat(kCollectionFillInterval,

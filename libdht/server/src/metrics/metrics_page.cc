@@ -119,7 +119,8 @@ void write_warnings(PageWriter& page, const MetricsSources& sources) {
   const dht::NodeStatus& status = sources.status;
   page.gauge("dhtd_warnings",
              "Warnings about redundancy, room, clocks, certificates, intents and refusals, in the whole cluster.");
-  const doctor::Findings warnings = doctor::all_warnings(status, sources.certificate_warnings, sources.refused_call_warnings);
+  const doctor::Findings warnings =
+      doctor::all_warnings(status, sources.certificate_warnings, sources.refused_call_warnings);
   for (const std::string_view kind : doctor::warning_kinds())
     page.value(std::ranges::count(warnings, kind, &doctor::Finding::kind), label("kind", kind));
   const dht::Warning* waiting = find_warning(status, Kind::no_room_for_copies);

@@ -23,8 +23,9 @@ http::HttpFailure describe_table_error(std::error_code error, const ClusterAdmin
   if (error == dht::Errc::not_applied) {
     if (std::string message = why_refused(admin); !message.empty()) return {503, "not_applied", std::move(message)};
     if (std::string message = why_copy_fails(admin); !message.empty()) return {503, "not_applied", std::move(message)};
-    return {503, "not_applied", "The request was not carried out and may be sent again: no primary took it in time." +
-hint_at_intents(admin.intents(), *admin.map())};
+    return {503, "not_applied",
+            "The request was not carried out and may be sent again: no primary took it in time." +
+                hint_at_intents(admin.intents(), *admin.map())};
   }
   if (error == dht::Errc::no_cluster) return {503, "no_cluster", describe_no_cluster(admin)};
   if (error == dht::Errc::overloaded) {

@@ -72,8 +72,8 @@ std::string error_text_after_changes(std::error_code error) {
 }
 
 std::string stop_text_after_changes(std::string_view stop_reply) {
-  return fmt::format("{}the part of the EXEC that has a stopped script was not applied. The error of that part: {}",
-                     kDoneInPart, stop_reply.substr(1, stop_reply.find('\r') - 1));
+  return fmt::format("{}one part of the EXEC was not applied. The error of that part: {}", kDoneInPart,
+                     stop_reply.substr(1, stop_reply.find('\r') - 1));
 }
 
 std::string message_error_text(std::error_code error) {

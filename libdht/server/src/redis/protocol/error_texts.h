@@ -20,7 +20,7 @@ std::string error_text(std::error_code error);
 std::string error_text(std::error_code error, const ClusterAdmin& admin);
 /// Like `error_text`, for a command that may have changed some hash slots before the error.
 std::string error_text_after_changes(std::error_code error);
-/// The error of an EXEC of which one part has written, and another has a stopped script with this error reply.
+/// The error of an EXEC of which one part has written, and another has failed with this error reply.
 std::string stop_text_after_changes(std::string_view stop_reply);
 /// Like `error_text`, for pub/sub.
 std::string message_error_text(std::error_code error);

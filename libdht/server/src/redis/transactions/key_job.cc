@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "admin/key_locator.h"
+#include "redis/lock_replies.h"
 #include "redis/protocol/error_texts.h"
 #include "redis/scripts/script_router.h"
 #include "redis/transactions/claim.h"
@@ -191,7 +192,7 @@ class KeyJobRun : public std::enable_shared_from_this<KeyJobRun> {
         break;
       case Progress::failed:
         if (transaction.error() != dht::Errc::too_large || !is_one_transaction()) {
-          fail(transaction.error());
+          fail(transaction.error(), {}, lock_reply(transaction.error(), job_, context_));
         } else if (transaction.has_only_read()) {
           return choose_again();
         } else {

@@ -130,8 +130,8 @@ void serve_elements(std::string_view key, const ClusterAdmin& admin, std::size_t
     const dht::TransactionStep read = searches ? dht::borrowed::edit(key, edit) : dht::borrowed::read(key);
     table.transact(
         {&read, 1}, {admin.deadline()},
-        [&admin, keys, wanted = std::move(wanted), conditions = std::move(conditions), responder = std::move(responder)](
-            std::error_code error, const dht::TransactionResult& result) mutable {
+        [&admin, keys, wanted = std::move(wanted), conditions = std::move(conditions),
+         responder = std::move(responder)](std::error_code error, const dht::TransactionResult& result) mutable {
           if (!error && !result.steps.front().existed) return responder.fail(no_such_key());
           if (!error) error = send_elements(wanted, conditions, result.steps.front(), responder);
           if (error) send_failure(responder, describe_table_error(error, admin, keys));
