@@ -3,11 +3,12 @@
     python3 tests/sim/model/transactions.py [--more N] [--trace] [NAME...]
 
 A name is a scenario, or a rule to leave out. `--more` raises the bounds: it adds the large scenarios, and gives
-`Commit` N more faults, and `Reads` and `Rounds` N more changes. The exit code is 0 if every scenario holds, and if
-leaving out a rule has the expected result.
+`Commit` and `Holds` N more faults, and `Reads` and `Rounds` N more changes. The exit code is 0 if every scenario holds,
+and if leaving out a rule has the expected result.
 
 - `Commit`: transactions are strictly serializable through failovers and lost leases, and no intent or decision stays.
 - `Wounds`: transactions end without timeouts, so there is no deadlock and no livelock.
+- `Holds`: no wait needs an expiry, younger jobs cannot starve a script, and a lost hold does no harm.
 - `Reads`: a read of one key is linearizable, also at a backup, and a validation sees any change of the key.
 - `Rounds`: such reads and validations of several keys give a snapshot.
 - `Export`: the rounds of an export give no half of a transaction.
@@ -606,6 +607,434 @@ def fair_cycle(graph: Graph, loops: Graph, first: Any) -> str:
     return ""
 
 
+# The holds of scripts
+
+PARTITION_OF = {"a": 0, "b": 0, "c": 1, "d": 1, "e": 2}
+
+
+def parts_of(keys: str) -> dict[int, str]:
+    """The keys by their partition. The first partition is the home."""
+    partitions = dict.fromkeys(PARTITION_OF[key] for key in keys)
+    return {p: "".join(key for key in keys if PARTITION_OF[key] == p) for p in partitions}
+
+
+class Job(NamedTuple):
+    """A script reads all its `keys` first, in the batches `reads`. Any other job is a plain write or a transaction.
+
+    A round of scripts `unclaims` its keys after a failed commit. A `MULTI` keeps its holds for the next attempt.
+    """
+
+    keys: str
+    writes: str
+    reads: tuple[str, ...] = ()
+    unclaims: bool = False
+
+
+class HoldsScenario(NamedTuple):
+    """The oldest job comes first. The jobs after `hero` repeat until it has ended, and the others run once."""
+
+    jobs: tuple[Job, ...]
+    hero: int = 0
+    faults: int = 0
+
+
+class Request(NamedTuple):
+    """The kind is "read", "check", "validation", "write", "prepare", "commit" or "unclaim".
+
+    A check is the first round of a commit that only reads. A write is a commit within one partition. An unclaim reads
+    one key, only to end the hold. Nobody awaits a late request.
+    """
+
+    t: int
+    p: int
+    kind: str
+    keys: str
+    has_claim: bool
+    ends_claim: bool
+    is_late: bool = False
+
+    def __str__(self) -> str:
+        return f"the {'late ' if self.is_late else ''}{self.kind} of T{self.t} at P{self.p}"
+
+
+class Intent(NamedTuple):
+    """The `finish` is "apply" or "release" once it is in flight."""
+
+    t: int
+    p: int
+    keys: str
+    finish: str = ""
+
+
+class Run(NamedTuple):
+    """The phase is the kind of the requests in flight, or "idle", "wounded" or "failed".
+
+    `batch` counts the finished reads. `fresh` has the keys whose stored version is still the one that was read.
+    """
+
+    phase: str = "idle"
+    batch: int = 0
+    fresh: frozenset[str] = NOTHING
+
+
+class Contest(NamedTuple):
+    """`holds` has pairs of a script and a key. The hero may have `conflicts_left` more conflicts."""
+
+    runs: tuple[Run, ...]
+    faults_left: int
+    conflicts_left: int
+    requests: frozenset[Request] = NOTHING
+    parked: tuple[Request, ...] = ()
+    intents: frozenset[Intent] = NOTHING
+    holds: frozenset[tuple[int, str]] = NOTHING
+    fault: str = ""
+
+    def with_run(self, t: int, **fields: Any) -> Contest:
+        return self._replace(runs=replaced(self.runs, t, self.runs[t]._replace(**fields)))
+
+    def with_end(self, t: int) -> Contest:
+        return self._replace(runs=replaced(self.runs, t, Run()))
+
+    def with_stored(self, keys: set[str]) -> Contest:
+        return self._replace(runs=tuple(run._replace(fresh=run.fresh - keys) for run in self.runs))
+
+    def with_finish(self, t: int, finish: str) -> Contest:
+        intents = (each._replace(finish=finish) if each.t == t and not each.finish else each for each in self.intents)
+        return self._replace(intents=frozenset(intents))
+
+    def without_hold(self, t: int, p: int) -> Contest:
+        return self._replace(holds=frozenset(each for each in self.holds if (each[0], PARTITION_OF[each[1]]) != (t, p)))
+
+    def without_parked(self, request: Request) -> Contest:
+        return self._replace(parked=tuple(each for each in self.parked if each != request))
+
+
+class Holds(Model):
+    """A script begins with its third attempt, because the first two claim nothing and are ordinary transactions.
+
+    Time passes only in faults: a hold expires, a plain write stops yielding, or a partition fails over. Each fault and
+    each older job may cost the hero one conflict for each batch that it reads. Answers arrive at once, and a parked
+    request is its own claim. Stuck intents are left out, and so is the snapshot that takes intents: a snapshot reads
+    again after each conflict.
+    """
+
+    # Progress must not depend on these steps.
+    OPTIONAL = ("begins", "expires", "stops yielding", "fails over")
+
+    def start(self) -> Contest:
+        jobs, hero, faults = self.scenario
+        s = Contest((Run(),) * len(jobs), faults + self.more, conflicts_left=hero * self.conflicts_per_cause())
+        for t in range(hero + 1):
+            s = self.continued(s, t)
+        return s
+
+    def conflicts_per_cause(self) -> int:
+        return len(self.scenario.jobs[self.scenario.hero].reads)
+
+    # The clients and coordinators
+
+    def sent(self, s: Contest, t: int, kind: str, parts: dict[int, str]) -> Contest:
+        job = self.scenario.jobs[t]
+        has_claim = bool(job.reads)
+        ends_claim = has_claim and s.runs[t].batch == len(job.reads)
+        if kind == "check" and len(parts) > 1 and self.has("last_round_ends_hold"):
+            ends_claim = False
+        if kind == "validation":
+            has_claim = self.has("last_round_ends_hold" if ends_claim else "validation_has_claim")
+        requests = {Request(t, p, kind, keys, has_claim, has_claim and ends_claim) for p, keys in parts.items()}
+        return s.with_run(t, phase=kind)._replace(requests=s.requests | requests)
+
+    def unclaimed(self, s: Contest, t: int, is_late: bool) -> Contest:
+        parts = parts_of(self.scenario.jobs[t].keys)
+        requests = {Request(t, p, "unclaim", keys[0], True, True, is_late) for p, keys in parts.items()}
+        return s.with_run(t, phase="unclaim")._replace(requests=s.requests | requests)
+
+    def current_parts(self, s: Contest, t: int) -> dict[int, str]:
+        job = self.scenario.jobs[t]
+        return parts_of((*job.reads, job.keys)[s.runs[t].batch])
+
+    def continued(self, s: Contest, t: int) -> Contest:
+        """Sends the next read of a job, or begins its commit."""
+        job = self.scenario.jobs[t]
+        parts = self.current_parts(s, t)
+        if s.runs[t].batch < len(job.reads):
+            return self.sent(s, t, "read", parts)
+        if not job.writes and len(job.reads) == 1:
+            s = self.unclaimed(s, t, is_late=True) if self.has("snapshot_unclaims") else s
+            return s.with_end(t)
+        if not job.writes:
+            return self.sent(s, t, "check", parts)
+        if len(parts) == 1:
+            return self.sent(s, t, "write", parts)
+        return self.sent(s, t, "prepare", dict(list(parts.items())[1:]))
+
+    def after_conflict(self, s: Contest, t: int) -> Contest:
+        """A snapshot repeats its own read. After a failed commit, the script begins again."""
+        if t == self.scenario.hero:
+            if not s.conflicts_left:
+                return s._replace(fault=f"T{t} has more conflicts than faults and older jobs explain")
+            s = s._replace(conflicts_left=s.conflicts_left - 1)
+        job = self.scenario.jobs[t]
+        if s.runs[t].batch < len(job.reads):
+            return self.continued(s, t)
+        s = s.with_run(t, batch=0, fresh=NOTHING)
+        if job.unclaims:
+            return self.advanced(self.unclaimed(s, t, is_late=not self.has("retry_awaits_unclaim")), t)
+        return self.continued(s, t)
+
+    def advanced(self, s: Contest, t: int) -> Contest:
+        """Takes the next step of a job if it has all its answers."""
+        run = s.runs[t]
+        if run.phase == "idle" or any(each.t == t and not each.is_late for each in (*s.requests, *s.parked)):
+            return s
+        parts = self.current_parts(s, t)
+        if run.phase == "failed":
+            return self.after_conflict(s, t)
+        if run.phase in ("wounded", "unclaim"):
+            return self.continued(s, t)
+        if run.phase == "prepare":
+            return self.sent(s, t, "commit", dict(list(parts.items())[:1]))
+        if run.phase in ("read", "check") and len(parts) > 1:
+            return self.sent(s, t, "validation", parts)
+        if run.batch < len(self.scenario.jobs[t].reads):
+            return self.continued(s.with_run(t, batch=run.batch + 1), t)
+        return s.with_end(t)
+
+    def failed(self, s: Contest, request: Request) -> Contest:
+        def late(each: Request) -> Request:
+            return each._replace(is_late=True) if each.t == request.t else each
+
+        s = s.with_finish(request.t, "release").with_run(request.t, phase="failed")
+        if request.kind == "validation" or self.has("failure_awaits_answers"):
+            return s
+        return s._replace(requests=frozenset(map(late, s.requests)), parked=tuple(map(late, s.parked)))
+
+    def wounded(self, s: Contest, t: int) -> Contest:
+        def remains(each: Request) -> bool:
+            return each.t != t or each.kind != "commit"
+
+        s = s._replace(requests=frozenset(filter(remains, s.requests)), parked=tuple(filter(remains, s.parked)))
+        return self.advanced(s.with_finish(t, "release").with_run(t, phase="wounded"), t)
+
+    # The primaries
+
+    def written(self, request: Request | Intent) -> set[str]:
+        if isinstance(request, Request) and request.kind not in ("write", "prepare", "commit"):
+            return set()
+        return set(request.keys) & set(self.scenario.jobs[request.t].writes)
+
+    def priority(self, request: Request | Intent) -> int:
+        """The lower one is older. A plain validation is as young as its arrival."""
+        jobs = self.scenario.jobs
+        is_plain_validation = isinstance(request, Request) and request.kind == "validation" and not request.has_claim
+        is_renewed = jobs[request.t].reads and not self.has("commit_keeps_priority") and self.written(request)
+        return request.t + len(jobs) if is_plain_validation or is_renewed else request.t
+
+    def blocker(self, s: Contest, request: Request) -> Intent | None:
+        """A request meets only the first intent that blocks it."""
+        for key in request.keys:
+            for intent in s.intents:
+                if key not in intent.keys:
+                    continue
+                if request.kind == "prepare" or key in self.written(request) or key in self.written(intent):
+                    return intent
+        return None
+
+    def is_plain(self, request: Request) -> bool:
+        return not request.has_claim and request.kind not in ("prepare", "commit")
+
+    def claims_while_parked(self, request: Request) -> bool:
+        if self.is_plain(request):
+            return len(request.keys) > 1 and self.has("waiter_claims")
+        return request.kind in ("prepare", "commit")
+
+    def wounds(self, request: Request, intent: Intent) -> bool:
+        if intent.finish or self.priority(request) >= self.priority(intent):
+            return False
+        if self.is_plain(request):
+            return len(request.keys) > 1 and self.has("waiter_wounds")
+        return request.kind in ("prepare", "commit") or self.has("holder_wounds")
+
+    def yields_to_hold(self, s: Contest, request: Request) -> bool:
+        if request.kind == "prepare":
+            keys = set(request.keys) if self.has("prepare_yields_to_hold") else set()
+        elif request.kind == "commit":
+            keys = self.written(request) if self.has("commit_yields_to_hold") else set()
+        elif self.is_plain(request):
+            keys = self.written(request) if self.has("write_yields_to_hold") else set()
+        elif request.ends_claim:
+            keys = self.written(request) if self.has("holder_write_yields") else set()
+        else:
+            keys = set(request.keys) if self.has("holder_read_yields") else set()
+        holders = {t for t, key in s.holds if key in keys}
+        if request.t in holders and request.kind == "prepare" and not self.has("own_hold_is_younger"):
+            return True
+        if holders - {request.t} and not self.has("only_older_hold_counts"):
+            return True
+        return any(t < self.priority(request) for t in holders)
+
+    def yields_to_claim(self, s: Contest, request: Request) -> bool:
+        if request.kind != "prepare":
+            return False
+        older = (each for each in s.parked if self.priority(each) < self.priority(request))
+        return any(self.claims_while_parked(each) and set(each.keys) & set(request.keys) for each in older)
+
+    def must_wait(self, s: Contest, request: Request) -> bool:
+        return bool(self.blocker(s, request)) or self.yields_to_hold(s, request) or self.yields_to_claim(s, request)
+
+    def with_hold(self, s: Contest, request: Request) -> Contest:
+        is_further = any(t == request.t and PARTITION_OF[key] == request.p for t, key in s.holds)
+        if not self.has("read_holds") or (is_further and not self.has("further_keys_are_held")):
+            return s
+        return s._replace(holds=s.holds | {(request.t, key) for key in request.keys})
+
+    def while_waiting(self, s: Contest, request: Request) -> Contest:
+        if not request.has_claim:
+            return s
+        if not request.ends_claim:
+            return self.with_hold(s, request) if self.has("waiting_read_holds") else s
+        if request.kind in ("check", "validation", "unclaim"):
+            return s.without_hold(request.t, request.p)
+        if not self.has("waiting_write_holds" if request.kind == "write" else "waiting_part_keeps_hold"):
+            return s.without_hold(request.t, request.p)
+        return self.with_hold(s, request) if request.kind == "write" else s
+
+    def committed(self, s: Contest, request: Request) -> Contest:
+        """A write takes effect with its commit, and so before its apply changes the version."""
+        job = self.scenario.jobs[request.t]
+        unapplied = {key for intent in s.intents if intent.finish == "apply" for key in self.written(intent)}
+        if job.reads and not set(job.keys) <= s.runs[request.t].fresh - unapplied:
+            return s._replace(fault=f"T{request.t} has read an old value")
+        return s.with_stored(self.written(request)).with_finish(request.t, "apply")
+
+    def executed(self, s: Contest, request: Request) -> Contest:
+        t, kind = request.t, request.kind
+        run = s.runs[t]
+        if request.has_claim and not request.ends_claim:
+            s = self.with_hold(s, request)
+        elif request.ends_claim and self.has(f"{kind if kind in ('prepare', 'commit') else 'write'}_ends_hold"):
+            s = s.without_hold(t, request.p)
+        is_awaited = run.phase == kind and not request.is_late
+        if kind == "unclaim":
+            return s
+        if kind == "read":
+            return s.with_run(t, fresh=run.fresh | set(request.keys))
+        has_guards = self.scenario.jobs[t].reads and (kind == "validation" or self.has("versions_decide"))
+        if has_guards and not request.is_late and not set(request.keys) <= run.fresh:
+            return self.failed(s, request) if is_awaited else s
+        if kind == "prepare":
+            return s._replace(intents=s.intents | {Intent(t, request.p, request.keys, "" if is_awaited else "release")})
+        return self.committed(s, request) if kind in ("write", "commit") else s
+
+    def answered(self, s: Contest, request: Request) -> Contest:
+        return self.advanced(self.executed(s.without_parked(request), request), request.t)
+
+    def resumed(self, s: Contest) -> Contest:
+        """Runs the parked requests again, in their order, until all must wait."""
+        holds = s.holds
+        for request in s.parked:
+            if not self.must_wait(s, request):
+                return self.resumed(self.answered(s, request))
+            s = self.while_waiting(s, request)
+        if holds - s.holds:
+            return self.resumed(s)
+        return s._replace(parked=tuple(sorted(s.parked, key=lambda request: request.p)))
+
+    def failed_over(self, s: Contest, p: int) -> Contest:
+        """The intents stay. The parked requests are sent again, and so are the open transactions of this home."""
+        lost = tuple(request for request in s.parked if request.p == p)
+        s = s._replace(requests=s.requests.union(lost), parked=tuple(each for each in s.parked if each.p != p))
+        for t, job in enumerate(self.scenario.jobs):
+            s = s.without_hold(t, p)
+            if PARTITION_OF[job.keys[0]] == p and s.runs[t].phase in ("prepare", "commit"):
+                s = self.wounded(s, t)
+        return s
+
+    def fault_steps(self, s: Contest) -> Steps:
+        s = s._replace(faults_left=s.faults_left - 1, conflicts_left=s.conflicts_left + self.conflicts_per_cause())
+        for t, p in sorted({(t, PARTITION_OF[key]) for t, key in s.holds}):
+            yield f"the hold of T{t} at P{p} expires", s.without_hold(t, p)
+        for request in s.parked:
+            if self.is_plain(request) and not self.blocker(s, request):
+                yield f"{request} stops yielding", self.answered(s, request)
+        for p in sorted({PARTITION_OF[key] for _, key in s.holds}):
+            yield f"P{p} fails over", self.failed_over(s, p)
+
+    def events(self, s: Contest) -> Steps:
+        hero = self.scenario.hero
+        for t in range(hero + 1, len(s.runs)):
+            # A repeated job has the same priority here, so it must not meet its own late unclaims.
+            has_requests = any(each.t == t for each in (*s.requests, *s.parked))
+            if s.runs[t].phase == "idle" and s.runs[hero].phase != "idle" and not has_requests:
+                yield f"T{t} begins", self.continued(s, t)
+        for request in sorted(s.requests):
+            parked = s.parked if request in s.parked else (*s.parked, request)
+            yield f"{request} arrives", s._replace(requests=s.requests - {request}, parked=parked)
+        for intent in sorted(s.intents):
+            if intent.finish:
+                stored = s.with_stored(self.written(intent)) if intent.finish == "apply" else s
+                name = f"the {intent.finish} of T{intent.t} at P{intent.p} arrives"
+                yield name, stored._replace(intents=s.intents - {intent})
+        for request in s.parked:
+            blocker = self.blocker(s, request)
+            if blocker and self.wounds(request, blocker):
+                yield f"{request} wounds T{blocker.t}", self.wounded(s, blocker.t)
+        if s.faults_left:
+            yield from self.fault_steps(s)
+
+    def steps(self, s: Contest) -> Steps:
+        for name, following in self.events(s):
+            yield name, self.resumed(following)
+
+    def fault(self, s: Contest) -> str:
+        if s.fault or s.requests or any(intent.finish for intent in s.intents):
+            return s.fault
+        if any(not name.endswith(self.OPTIONAL) for name, _ in self.events(s._replace(faults_left=0))):
+            return ""
+        if s.parked:
+            return "only an expiry ends the wait of " + " and ".join(map(str, s.parked))
+        return "a hold outlasts its script" if s.holds else ""
+
+    def lack_of_progress(self, graph: Graph) -> tuple[Any, str] | None:
+        """A run can stay in a component for ever unless a step is always possible there, and always leads out."""
+        for component in components(graph):
+            inner = {name for s in component for name, following in graph[s] if following in component}
+            if not inner:
+                continue
+            always = set.intersection(*({name for name, _ in graph[s]} for s in component))
+            if all(name.endswith(self.OPTIONAL) for name in always - inner):
+                first = next(s for s in graph if s in component)
+                return first, f"T{self.scenario.hero} starves while other steps repeat"
+        return None
+
+
+def components(graph: Graph) -> Iterator[set]:
+    """The strongly connected components, by Kosaraju's algorithm. The first state must reach all others."""
+    first = next(iter(graph))
+    unassigned = {first}
+    path = [(first, iter(graph[first]))]
+    finished = []
+    while path:
+        following = next((state for _, state in path[-1][1] if state not in unassigned), None)
+        if following is None:
+            finished.append(path.pop()[0])
+        else:
+            unassigned.add(following)
+            path.append((following, iter(graph[following])))
+    reverse = predecessors(graph)
+    for root in reversed(finished):
+        component = set()
+        stack = [root]
+        while stack:
+            state = stack.pop()
+            if state in unassigned:
+                unassigned.remove(state)
+                component.add(state)
+                stack.extend(earlier for _, earlier in reverse[state])
+        if component:
+            yield component
+
+
 # Reads and validations of one key
 
 
@@ -866,6 +1295,12 @@ class Export(Model):
 
 TRANSFER = Transaction(0, (1,), (0, 1))
 READS_AT_1 = Transaction(0, (1,), (0,))
+WRITES_A = Job("a", "a")
+WRITES_AB = Job("ab", "ab")
+WRITES_C = Job("c", "c")
+SCRIPT_AB = Job("ab", "ab", ("ab",))
+SCRIPT_AC = Job("ac", "ac", ("ac",))
+ROUND_AC = SCRIPT_AC._replace(unclaims=True)
 SCENARIOS = {
     "three_partitions": (Commit, CommitScenario((Transaction(0, (1, 2), (0, 1, 2)),), 2, loses_leases=True)),
     "returning_home": (Commit, CommitScenario((TRANSFER,), 4, loses_leases=True)),
@@ -882,6 +1317,22 @@ SCENARIOS = {
     "two_keys": (Wounds, (Plan(0, ("a", "bc", "")), Plan(0, ("d", "b", "")), Plan(2, ("", "c", "e")))),
     "queue": (Wounds, (Plan(2, ("a", "b", "e")), Plan(0, ("a", "c", "")), Plan(2, ("", "bc", "d")))),
     "hot_key": (Wounds, (Plan(0, ("a", "b", "")), Plan(0, ("c", "b", "")), Plan(2, ("", "b", "d")))),
+    "script_and_writes": (Holds, HoldsScenario((SCRIPT_AC, WRITES_A, Job("cd", "cd")), faults=1)),
+    "script_and_transaction": (Holds, HoldsScenario((SCRIPT_AC, Job("ac", "ac")), faults=1)),
+    "script_between": (Holds, HoldsScenario((Job("ca", "ca"), SCRIPT_AC, Job("ac", "ac")), hero=1)),
+    "script_and_homes": (Holds, HoldsScenario((SCRIPT_AB, Job("ad", "ad"), Job("ca", "ca"), Job("eb", "eb")))),
+    "opposite_scripts": (Holds, HoldsScenario((Job("ac", "ac", ("a", "c")), Job("ca", "ca", ("c", "a"))), faults=1)),
+    "three_scripts": (Holds, HoldsScenario((SCRIPT_AC, Job("ca", "c", ("ca",)), Job("a", "a", ("a",))))),
+    "further_key": (Holds, HoldsScenario((Job("ab", "a", ("a", "b")), Job("b", "b", ("b",)), WRITES_A), faults=1)),
+    "script_and_reader": (Holds, HoldsScenario((SCRIPT_AB, Job("ca", "c"), Job("b", "b")))),
+    "part_and_reader": (Holds, HoldsScenario((Job("cab", "cab", ("cab",)), Job("da", "d"), Job("b", "b")))),
+    "reading_script": (Holds, HoldsScenario((Job("ac", "", ("a", "c")), WRITES_A, WRITES_C), faults=1)),
+    "snapshot_script": (Holds, HoldsScenario((Job("ac", "", ("ac",)), Job("ca", "ca"), WRITES_A), faults=1)),
+    "unclaiming_script": (Holds, HoldsScenario((ROUND_AC, Job("ca", "ca"), WRITES_A), faults=1)),
+    "wide_script": (Holds, HoldsScenario((Job("eac", "eac", ("eac",)), WRITES_A, WRITES_C), faults=1)),
+    "waiter": (Holds, HoldsScenario((WRITES_AB, Job("ebc", "ebc"), Job("ca", "ca")))),
+    "waiter_and_stream": (Holds, HoldsScenario((WRITES_AB, Job("ca", "ca"), Job("db", "db")))),
+    "waiter_and_script": (Holds, HoldsScenario((WRITES_AB, SCRIPT_AC, Job("cb", "cb"), WRITES_AB), hero=1)),
     "marks": (Reads, ReadsScenario(4, has_intent=False)),
     "intents": (Reads, ReadsScenario(4, has_intent=True)),
     "snapshot": (Rounds, 3),
@@ -934,6 +1385,32 @@ RULES = {
     "late_vote_is_released": Rule("crossed_prepares", "a late vote of an aborted attempt is released"),
     "prepare_yields_to_older": Rule("two_keys", "a prepare waits behind an older parked request for one of its keys"),
     "prepare_passes_younger": Rule("queue", "a prepare does not wait behind a younger parked request"),
+    "versions_decide": Rule("script_and_writes", "the commit of a holder checks the versions that it has read"),
+    "read_holds": Rule("script_and_writes", "a read with a claim holds its keys"),
+    "waiting_read_holds": Rule("script_and_homes", "a read holds its keys already while it waits"),
+    "further_keys_are_held": Rule("further_key", "a later read adds its keys to the hold"),
+    "write_yields_to_hold": Rule("script_and_writes", "a plain write waits for an older hold"),
+    "prepare_yields_to_hold": Rule("script_and_transaction", "a prepare waits for an older hold"),
+    "commit_yields_to_hold": Rule("script_and_homes", "a commit waits for an older hold on a key that it writes"),
+    "holder_write_yields": Rule("further_key", "the write of a holder waits for an older hold"),
+    # This only spares the younger script an attempt, because its commit waits for the older hold anyway.
+    "holder_read_yields": Rule("further_key", "the read of a holder waits for an older hold", is_needed=False),
+    "only_older_hold_counts": Rule("opposite_scripts", "no request waits for a younger hold"),
+    "own_hold_is_younger": Rule("script_and_writes", "a prepare does not wait for the hold of its own script"),
+    "holder_wounds": Rule("script_and_transaction", "a parked request of a holder wounds a younger transaction"),
+    "validation_has_claim": Rule("script_and_transaction", "the validation of a holder's snapshot has its claim"),
+    "commit_keeps_priority": Rule("opposite_scripts", "a script commits with the priority of its claim"),
+    "write_ends_hold": Rule("further_key", "a commit within one partition ends the hold"),
+    "prepare_ends_hold": Rule("script_and_writes", "a prepare ends the hold at its participant"),
+    "commit_ends_hold": Rule("script_and_writes", "a commit ends the hold at the home"),
+    "last_round_ends_hold": Rule("reading_script", "a commit that only reads ends its holds with its validation"),
+    "waiting_write_holds": Rule("script_and_reader", "a parked commit within one partition keeps the hold"),
+    "waiting_part_keeps_hold": Rule("part_and_reader", "a parked prepare or commit keeps the hold"),
+    "failure_awaits_answers": Rule("wide_script", "a holder learns of a failed guard when all parts have answered"),
+    "snapshot_unclaims": Rule("snapshot_script", "a script that needs no commit ends its holds"),
+    "retry_awaits_unclaim": Rule("unclaiming_script", "a script reads again only when its unclaims are answered"),
+    "waiter_claims": Rule("waiter_and_stream", "a parked write of several keys claims them"),
+    "waiter_wounds": Rule("waiter", "a parked write of several keys wounds a younger transaction"),
     "backup_forwards": Rule("intents", "a backup forwards reads while its log shows an intent"),
     "no_grant_with_intent": Rule("intents", "the primary grants only if no intent exists"),
     "grant_waits_for_erase": Rule("intents", "the primary grants only if the last intent's erase is committed"),
