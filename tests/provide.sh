@@ -86,6 +86,16 @@ provide_redis_clients() {
     install_npm_packages tests/redis/clients build/redis
 }
 
+# For tests/redis/compare_with_valkey.py. Debian 12 has no Valkey.
+provide_valkey() {
+  [ ! -x "$root/build/valkey/bin/valkey-server" ] || return 0
+  command -v micromamba >/dev/null || return 0  # the test then looks in the PATH
+  echo "Installing with micromamba into $root/build/valkey: valkey-server"
+  rm -rf "$root/build/valkey"
+  micromamba create --quiet --yes --prefix "$root/build/valkey" --override-channels --channel conda-forge \
+    valkey-server=9.1 </dev/null
+}
+
 # For tests/redis/traefik_routes.py. Debian 12 has no Traefik.
 provide_traefik() {
   [ ! -x "$root/build/traefik/bin/traefik" ] || return 0
@@ -137,6 +147,7 @@ for step in "$@"; do
     manual) require_node ;;
     newest) provide_newest_packages ;;
     package) require_cmake && provide_newest_libraries ;;
+    redis) provide_valkey ;;
     redis_long) provide_redis_clients && provide_traefik ;;
     subproject) require_cmake ;;
     ui | ui_long) install_npm_packages tests/ui build/ui ;;

@@ -2,49 +2,57 @@
 
     compare_notifications.py DHTD
 
-It uses only commands whose events have the same names in both. tests/unit/redis has the differences on purpose.
+It tries each kind of subscription. compare_with_valkey.py has random commands, and tests/unit/redis has the
+differences on purpose.
 """
 import itertools
 import sys
 
+from command_table import parse_case
 from harness import require
 from harness.nodes import Servers
-from harness.resp import Connection, error_code, parse
+from harness.resp import Connection, parse
 
-# Each subscription gets the `del` of the key k in database 0, which ends a run. All keys share a slot, so that their
-# events have an order.
+# Each subscription gets the `del` of the key k in database 0, which ends a run. All keys share a slot, and no command
+# changes two keys, so that all events have an order.
 SUBSCRIPTIONS = (
     [("SUBSCRIBE", "__keyspace@0__:{t}k")],
     [("SUBSCRIBE", "__keyevent@0__:set", "__keyevent@0__:del", "__keyevent@0__:expired")],
+    [("SUBSCRIBE", "__keyevent@0__:hset", "__keyevent@0__:expire", "__keyevent@0__:copy_to", "__keyevent@0__:del")],
     [("PSUBSCRIBE", "__keyspace@0__:{t}[jk]*")],
     [("PSUBSCRIBE", "__keyspace*:{t}k")],
     [("PSUBSCRIBE", "__keyevent@*__:del")],
     [("PSUBSCRIBE", "__key*__:*"), ("SUBSCRIBE", "__keyevent@0__:set")],
 )
-CHANGES = (
-    ("SET", "{t}j", 1), ("SET", "{t}j", 2), ("SETNX", "{t}j", 3), ("GETSET", "{t}j", 4), ("GETDEL", "{t}j"),
-    ("DEL", "{t}absent"), ("MSET", "{t}other", 1), ("UNLINK", "{t}other"), ("SET", b"{t}k\r\n\0", ""),
-    ("DEL", b"{t}k\r\n\0"), ("SELECT", 3), ("SET", "{t}k", 1), ("DEL", "{t}k"), ("SELECT", 0),
-    ("SET", "{t}j", 1), ("EXPIRE", "{t}j", -1), ("SET", "{t}j", 1, "PX", 1),
-)
+CHANGES = parse_case("changes", r"""
+    SET {t}j 1; SET {t}j 2; SETNX {t}j 3; GETSET {t}j 4; GETDEL {t}j; DEL {t}absent; MSET {t}other 1; UNLINK {t}other;
+    SET {t}k\r\n\x00 ""; DEL {t}k\r\n\x00; SELECT 3; SET {t}k 1; DEL {t}k; SELECT 0;
+    INCR {t}j; DECRBY {t}j 2; INCRBYFLOAT {t}j 0.5; APPEND {t}j 0; SETRANGE {t}j 0 1; SETBIT {t}j 99 1;
+    EXPIRE {t}j 5000; PERSIST {t}j; PERSIST {t}j; GETEX {t}j EX 5000; GETEX {t}j PERSIST; SETEX {t}j 5000 1;
+    COPY {t}j {t}copy; EXPIRE {t}j -1;
+    HSET {t}j a 1; HINCRBY {t}j a 1; HINCRBYFLOAT {t}j a 0.5; HDEL {t}j b; HDEL {t}j a;
+    SADD {t}j 1 2 3; SADD {t}j 1; SREM {t}j 1; SINTERSTORE {t}s {t}j; SUNIONSTORE {t}s {t}j; SDIFFSTORE {t}s {t}j;
+    SDIFFSTORE {t}s {t}j {t}j; SPOP {t}j; SPOP {t}j 5;
+    ZADD {t}j 1 a 2 b 3 c 4 d 5 e; ZINCRBY {t}j 1 e; ZREM {t}j a; ZREMRANGEBYSCORE {t}j 2 2; ZREMRANGEBYRANK {t}j 0 0;
+    ZPOPMIN {t}j; ZPOPMAX {t}j;
+    MULTI; SET {t}j 1; INCR {t}j; DEL {t}j; EXEC; SET {t}j 1 PX 1""").steps
 LAST_CHANGES = (("SET", "{t}k", 1), ("DEL", "{t}k"))
 LAST_MESSAGES = ([b"__keyspace@0__:{t}k", b"del"], [b"__keyevent@0__:del", b"{t}k"])
 
 
 def make_changes(servers, writer):
-    for command in CHANGES:
-        require(not error_code(writer.call(*command)), f"{command} has failed")
+    for step in CHANGES:
+        require(not writer.error_of(*step.words), f"{step.text} has failed")
     servers.wait_for("the entry has expired", lambda: writer.call("EXISTS", "{t}j") == 0, pause=0.005)
     for command in LAST_CHANGES:
         writer.call(*command)
 
 
 def read_run(subscriber):
-    """Redis announces a new TTL with `expire`, which dhtd does not have."""
     replies = [subscriber.read_raw()]
     while parse(replies[-1])[-2:] not in LAST_MESSAGES:
         replies.append(subscriber.read_raw())
-    return [reply for reply in replies if not any(word.endswith(b"expire") for word in parse(reply)[-2:])]
+    return replies
 
 
 def received(servers, ports, protocol, subscription):

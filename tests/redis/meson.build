@@ -2,6 +2,7 @@
 redis_test = {'env': harness_env, 'workdir': meson.project_source_root(), 'suite': 'redis', 'timeout': 300}
 test('redis_answers', system_python, args: ['-B', files('compare_answers.py'), dhtd_exe, '--cases=10'], kwargs: redis_test)
 test('redis_notifications', system_python, args: ['-B', files('compare_notifications.py'), dhtd_exe], kwargs: redis_test)
+test('redis_valkey', system_python, args: ['-B', files('compare_with_valkey.py'), dhtd_exe], kwargs: redis_test)
 test('redis_cut_connection', system_python, args: ['-B', files('cut_connection.py'), dhtd_exe], kwargs: redis_test)
 test('redis_large_transactions', system_python, args: ['-B', files('large_transactions.py'), dhtd_exe],
      kwargs: redis_test)

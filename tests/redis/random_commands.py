@@ -1,12 +1,12 @@
-"""Random commands over few keys, alone and inside MULTI, in the notation of commands.txt."""
+"""Random commands over few keys, in the notation of commands.txt."""
 import random
 import re
 
 from command_table import parse_case, script_case
 
-_KEYS = ["{a}1", "{a}2", "b", "c"]
+KEYS = ["{a}1", "{a}2", "b", "c"]
 _WORDS = {
-    "key": _KEYS,
+    "key": KEYS,
     "value": ["0", "1", "7", "-3", "42", "1.5", "007", "text", '""', r"\x00\r\n", "9223372036854775806"],
     "amount": ["0", "1", "-1", "5", "-20", "9223372036854775807", "x"],
     "fraction": ["0.5", "-0.25", "2", "1e2"],
@@ -19,26 +19,38 @@ _WORDS = {
     "get": ["", "GET"],
     "only": ["", "NX", "XX", "GT", "LT", "XX LT"],
 }
-_COMMANDS = """GET key; GET key; SET key value; SET key value exists get; SET key value get EX seconds exists;
+_FOR_ANY_TYPE = """DEL key; DEL key key; UNLINK key; EXISTS key key key; TOUCH key key; TYPE key;
+    EXPIRE key seconds only; PEXPIRE key millis only; EXPIRE key -1 only; PERSIST key; TTL key ~near; PTTL key ~near;
+    RENAME key key; RENAMENX key key; COPY key key; COPY key key REPLACE; ECHO value""".split(";")
+_FOR_ONE_TYPE = [commands.split(";") for commands in (
+    """GET key; GET key; SET key value; SET key value exists get; SET key value get EX seconds exists;
     SET key value exists KEEPTTL get; SET key value PX millis; SETNX key value; SETEX key seconds value;
     PSETEX key millis value; GETSET key value; GETDEL key; GETEX key; GETEX key EX seconds; GETEX key PERSIST;
-    MGET key key key; MSET key value key value; MSETNX key value key value; DEL key; DEL key key; UNLINK key;
-    EXISTS key key key; TOUCH key key; TYPE key; STRLEN key; INCR key; DECR key; INCRBY key amount; DECRBY key amount;
-    INCRBYFLOAT key fraction; APPEND key value; GETRANGE key index index; SETRANGE key index value;
-    EXPIRE key seconds only; PEXPIRE key millis only; EXPIRE key -1 only; PERSIST key; TTL key ~near; PTTL key ~near;
-    RENAME key key; RENAMENX key key; COPY key key; COPY key key REPLACE; GETBIT key index;
-    SETBIT key index bit; BITCOUNT key index index; BITPOS key bit index; ECHO value;
-    HSET key field value; HSET key field value field value; HSETNX key field value; HDEL key field field;
-    HGET key field; HGETALL key; HINCRBY key field amount; HINCRBYFLOAT key field fraction; SADD key index index;
-    SREM key index; SMEMBERS key; SMOVE key key index; SDIFFSTORE key key key;
-    SINTER key key; ZADD key how fraction field; ZADD key fraction field fraction index;
-    ZINCRBY key fraction field; ZREM key field index; ZRANGE key index index WITHSCORES; ZPOPMAX key bit;
-    ZREMRANGEBYSCORE key bound bound; ZREMRANGEBYRANK key index index; ZREVRANGEBYSCORE key bound bound""".split(";")
+    MGET key key key; MSET key value key value; MSETNX key value key value; STRLEN key; INCR key; DECR key;
+    INCRBY key amount; DECRBY key amount; INCRBYFLOAT key fraction; APPEND key value; GETRANGE key index index;
+    SETRANGE key index value; GETBIT key index; SETBIT key index bit; BITCOUNT key index index; BITPOS key bit index""",
+    """HSET key field value; HSET key field value field value; HMSET key field value; HSETNX key field value;
+    HDEL key field field; HGET key field; HGETALL key; HINCRBY key field amount; HINCRBYFLOAT key field fraction""",
+    """SADD key index; SADD key index index; SADD key index index index; SREM key index; SREM key index index index;
+    SPOP key 0; SMEMBERS key; SMOVE key key index; SDIFFSTORE key key key; SINTERSTORE key key key;
+    SUNIONSTORE key key key; SINTER key key""",
+    """ZADD key how fraction field; ZADD key how fraction field; ZADD key fraction field fraction index;
+    ZINCRBY key fraction field; ZINCRBY key 0 field; ZREM key field index; ZRANGE key index index WITHSCORES;
+    ZPOPMAX key bit; ZPOPMIN key; ZREMRANGEBYSCORE key bound bound; ZREMRANGEBYRANK key index index;
+    ZREVRANGEBYSCORE key bound bound""")]
+# Each leaves an absent key absent.
+_VISITS = ["SET {0} 1; DEL {0}", "INCR {0}; GETDEL {0}", "SADD {0} 1; SREM {0} 1", "HSET {0} f 1; HDEL {0} f",
+           "ZADD {0} 1 f; ZPOPMIN {0}", "SET {0} 1; EXPIRE {0} -1", "SET {0} 1; RENAME {0} {1}"]
 
 
 def random_cases(seed, count):
-    chance = random.Random(seed)
-    return [parse_case(f"seed {seed}, case {number}", "; ".join(_commands(chance))) for number in range(count)]
+    """Commands on one connection, alone and inside MULTI."""
+    return _cases(seed, count, _Generator.alone)
+
+
+def random_shared_cases(seed, count):
+    """Two connections use the same keys, with MULTI, WATCH and scripts. Each case begins without entries."""
+    return _cases(seed, count, _Generator.shared)
 
 
 def random_pattern_cases(seed, count):
@@ -62,26 +74,104 @@ def random_pattern_cases(seed, count):
     return [script_case(f"seed {seed}, patterns {number}", script()) for number in range(count)]
 
 
-def _commands(chance):
-    # No ttl occurs twice: GT and LT would then depend on the milliseconds between two commands.
-    ttls = chance.sample(range(1000, 100_000, 1000), 90)
+def _cases(seed, count, steps_of):
+    chance = random.Random(seed)
+    return [parse_case(f"seed {seed}, case {number}", "; ".join(steps_of(_Generator(chance))))
+            for number in range(count)]
 
-    def fill(match):
+
+def _on_second(steps):
+    return [f"2: {step}" for step in steps]
+
+
+def _marker_of(commands):
+    return " ~near" if any("~near" in command for command in commands) else ""
+
+
+class _Generator:
+    """Makes the steps of one case."""
+
+    def __init__(self, chance):
+        self._chance = chance
+        # No ttl occurs twice: GT and LT would then depend on the milliseconds between two commands.
+        self._ttls = chance.sample(range(1000, 500_000, 1000), 499)
+        # Most cases keep to one type, or most of their commands would get WRONGTYPE.
+        types = chance.sample(_FOR_ONE_TYPE, chance.choice([1, 1, 1, 2, 4]))
+        self._typed_commands = [command for commands in types for command in commands]
+
+    def alone(self):
+        yield f"SELECT {self._chance.choice([0, 0, 7])}"
+        yield "DEL " + " ".join(KEYS)
+        for _ in range(15):
+            yield from [self._command()] if self._chance.random() < 0.8 else self._multi(self._commands())
+        yield from self._last_reads()
+
+    def shared(self):
+        select = f"SELECT {self._chance.choice([0, 0, 7])}"
+        yield from [select, *_on_second([select])]
+        for _ in range(12):
+            yield from self._watched() if self._chance.random() < 0.4 else self._on_either(self._block())
+        yield from self._last_reads()
+
+    def _last_reads(self):
+        return ["MGET " + " ".join(KEYS), *(f"TTL {key} ~near" for key in KEYS)]
+
+    def _fill(self, match):
         if match[0] in _WORDS:
-            return chance.choice(_WORDS[match[0]])
-        return str(ttls.pop() * {"seconds": 1, "millis": 1000}[match[0]])
+            return self._chance.choice(_WORDS[match[0]])
+        return str(self._ttls.pop() * {"seconds": 1, "millis": 1000}[match[0]])
 
-    def command():
-        return re.sub(r"(?<= )[a-z]+", fill, chance.choice(_COMMANDS))
+    def _command(self):
+        templates = _FOR_ANY_TYPE if self._chance.random() < 0.3 else self._typed_commands
+        return re.sub(r"(?<= )[a-z]+", self._fill, self._chance.choice(templates)).strip()
 
-    yield f"SELECT {chance.choice([0, 0, 7])}"
-    yield "DEL " + " ".join(_KEYS)
-    for _ in range(15):
-        if chance.random() < 0.8:
-            yield command()
+    def _commands(self, most=6):
+        return [self._command() for _ in range(self._chance.randint(1, most))]
+
+    def _multi(self, queued):
+        return ["MULTI", *queued, "EXEC" + _marker_of(queued) if self._chance.random() < 0.9 else "DISCARD"]
+
+    def _script(self, commands):
+        """Returns the replies of the commands, or ends with an error after them. It may not declare its keys."""
+        keys = self._chance.sample(KEYS, self._chance.choice([0, 1, len(KEYS)]))
+        arguments, calls = [], []
+        for command in commands:
+            first = len(arguments) + 1
+            arguments += command.removesuffix("~near").split()
+            calls.append(f"redis.pcall(unpack(ARGV, {first}, {len(arguments)}))")
+        result = "replies" if self._chance.random() < 0.9 else "redis.error_reply('ERR on purpose')"
+        text = f'"local replies = {{{", ".join(calls)}}} return {result}"'
+        return " ".join(["EVAL", text, str(len(keys)), *keys, *arguments]) + _marker_of(commands)
+
+    def _queued(self):
+        """Commands, of which one may be a script."""
+        queued = self._commands(4)
+        if self._chance.random() < 0.3:
+            queued.insert(self._chance.randint(0, len(queued)), self._script(self._commands(3)))
+        return queued
+
+    def _block(self):
+        return self._chance.choice([lambda: [self._command()], lambda: self._commands(3),
+                                    lambda: self._multi(self._queued()), lambda: [self._script(self._commands(4))]])()
+
+    def _visit(self, key):
+        """The key comes and goes within one pipeline, MULTI or script."""
+        commands = self._chance.choice(_VISITS).format(key, self._chance.choice(KEYS)).split("; ")
+        return self._chance.choice([commands, self._multi(commands), [self._script(commands)]])
+
+    def _on_either(self, steps):
+        return _on_second(steps) if self._chance.random() < 0.5 else steps
+
+    def _watched(self):
+        """A transaction after WATCH. Other steps come before its MULTI, or from the second connection after it."""
+        keys = self._chance.sample(KEYS, self._chance.randint(1, 3))
+        if self._chance.random() < 0.3:
+            yield f"DEL {keys[0]}"
+            between = self._visit(self._chance.choice([keys[0], *KEYS]))
         else:
-            queued = [command() for _ in range(chance.randint(1, 6))]
-            execute = "EXEC ~near" if any("~near" in text for text in queued) else "EXEC"
-            yield from ["MULTI", *queued, execute if chance.random() < 0.9 else "DISCARD"]
-    yield "MGET " + " ".join(_KEYS)
-    yield from (f"TTL {key} ~near" for key in _KEYS)
+            between = self._block()
+        yield "WATCH " + " ".join(keys)
+        *queued, end = self._multi(self._queued())
+        yield from self._chance.choice([[*between, *queued], [*_on_second(between), *queued],
+                                        [*queued, *_on_second(between)]])
+        yield end

@@ -60,7 +60,7 @@ EACH_CHANGE = (
     Step("lint", "clang-format on all files; clang-tidy, shellcheck, ruff, eslint and mypy on new ones"),
     Step("manual", "the quickstart, the commands of the README and the tutorial, and the API reference"),
     Step("deploy", "the short form: the production guide, the metrics and alerts, and requests through proxies"),
-    Step("redis", "the short form: answers compared with redis-server"),
+    Step("redis", "the short form: answers and events compared with redis-server and Valkey"),
     Step("security", "the short form: credentials and attacks, on real nodes"),
     Step("ui", "the short form: keys and tokens on the page at /ui/, in Chromium"),
     Step("upgrade", "the short form: clusters of the last release, upgraded node by node, and the protocol's gate"),
