@@ -114,6 +114,21 @@ groups:
         annotations:
           summary: "A transaction blocks keys of {{ $labels.job }}. 'dht status' names the member that it waits for."
 
+      # Each of these two warnings lasts until 15 minutes after the last refusal.
+      - alert: DhtdScriptsRefused
+        expr: max by (job) (dhtd_warnings{kind="refused_scripts"}) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Clients of {{ $labels.job }} send scripts that are refused. Start all nodes with --lua."
+
+      - alert: DhtdCommandsRefused
+        expr: max by (job) (dhtd_warnings{kind="refused_commands"}) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Clients of {{ $labels.job }} send commands that dhtd lacks. See 'dht status' and redis.md."
+
       - alert: DhtdRequestsSlow
         expr: histogram_quantile(0.99, rate(dhtd_request_duration_seconds_bucket[5m])) > 0.25
         for: 10m

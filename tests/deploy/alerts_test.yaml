@@ -302,6 +302,20 @@ tests:
         exp_samples:
           - {labels: '{alertname="DhtdKeysBlocked", job="blocked"}', value: 1}
 
+  - name: DhtdScriptsRefused and DhtdCommandsRefused
+    interval: 1m
+    input_series:
+      - {series: 'dhtd_warnings{job="locks", kind="refused_scripts"}', values: 1+0x5}
+      - {series: 'dhtd_warnings{job="queue", kind="refused_commands"}', values: 1+0x5}
+      - {series: 'dhtd_warnings{job="cured", kind="refused_scripts"}', values: 1 1 1 0 0 0}
+      - {series: 'dhtd_unknown_commands_total{job="probes"}', values: 0+100x5}
+    promql_expr_test:
+      - expr: group by (alertname, job) (ALERTS{alertstate="firing"})
+        eval_time: 5m
+        exp_samples:
+          - {labels: '{alertname="DhtdScriptsRefused", job="locks"}', value: 1}
+          - {labels: '{alertname="DhtdCommandsRefused", job="queue"}', value: 1}
+
   - name: DhtdMemberForked
     interval: 1m
     input_series:
