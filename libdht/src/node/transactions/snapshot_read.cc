@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <atomic>
+#include <optional>
 #include <utility>
 #include <vector>
 
@@ -41,6 +42,7 @@ class SnapshotRead final : public std::enable_shared_from_this<SnapshotRead> {
   }
 
  private:
+  using Failure = std::pair<std::error_code, TransactionResult>;
   using OnAnswer = void (SnapshotRead::*)(const base::TransactionPart&, std::error_code, TransactionResult);
 
   std::chrono::milliseconds time_left() const {
@@ -54,7 +56,8 @@ class SnapshotRead final : public std::enable_shared_from_this<SnapshotRead> {
     };
     if (is_over_) return;
     request::Transact request{.borrowed = steps, .extras = extras_};
-    if (kOnAnswer == &SnapshotRead::on_validated) request.extras = {.fails_if_locked = extras_.fails_if_locked};
+    // A claim must last until the validation.
+    if (kOnAnswer == &SnapshotRead::on_read) request.extras.ends_claim = false;
     parts_.session->requests().submit(std::move(request), time, handler, {});
   }
 
@@ -72,10 +75,28 @@ class SnapshotRead final : public std::enable_shared_from_this<SnapshotRead> {
   /// A step fails by the entry of its own key, so one partition decides a failure.
   void on_read(const base::TransactionPart& part, std::error_code error, TransactionResult result) {
     if (!error && result.steps.size() != part.steps.size()) error = Errc::not_applied;
-    if (error) return end(error, part.failure(result));
-    error = keep(part, std::move(result));
-    if (error) return end(error, {});
-    if (--unanswered_ == 0) validate();
+    const TransactionResult failure = error ? part.failure(result) : TransactionResult();
+    if (!error) error = keep(part, std::move(result));
+    if (error) fail(error, failure);
+    if (--unanswered_ > 0) return;
+    if (!end_if_failed()) validate();
+  }
+
+  /// A holder's failure waits for the other answers, because a late request could disturb its next claim.
+  void fail(std::error_code error, const TransactionResult& failure) {
+    if (extras_.claim == 0) return end(error, failure);
+    const base::Lock lock(mutex_);
+    if (!failure_) failure_ = {error, failure};
+  }
+
+  bool end_if_failed() {
+    std::optional<Failure> failure;
+    {
+      const base::Lock lock(mutex_);
+      failure = failure_;
+    }
+    if (failure) end(failure->first, failure->second);
+    return failure.has_value();
   }
 
   std::error_code keep(const base::TransactionPart& part, TransactionResult result) {
@@ -108,9 +129,9 @@ class SnapshotRead final : public std::enable_shared_from_this<SnapshotRead> {
   }
 
   void on_validated(const base::TransactionPart& part, std::error_code error, TransactionResult versions) {
-    if (error && error != Errc::precondition_failed) return end(error, part.failure(versions));
+    if (error && error != Errc::precondition_failed) fail(error, part.failure(versions));
     if (error) has_conflict_ = true;
-    if (--unanswered_ > 0) return;
+    if (--unanswered_ > 0 || is_over_ || end_if_failed()) return;
     if (!has_conflict_) return succeed();
     ++parts_.metrics.transactions.snapshot_conflicts;
     ++conflicts_;
@@ -167,6 +188,7 @@ class SnapshotRead final : public std::enable_shared_from_this<SnapshotRead> {
   int conflicts_ = 0;
   base::Mutex mutex_;
   CollectedResult result_ DHT_GUARDED_BY(mutex_);
+  std::optional<Failure> failure_ DHT_GUARDED_BY(mutex_);
 };
 
 }  // namespace

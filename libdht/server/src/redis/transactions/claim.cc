@@ -26,15 +26,21 @@ std::uint64_t claim_priority(ClientWork& work, RedisService& service) {
   return work.priority;
 }
 
-void release(const Claim& claim, dht::Table& table, access::Database database, const RedisService& service) {
+void release(const Claim& claim, dht::Table& table, access::Database database, const RedisService& service,
+             std::span<const std::string_view> kept) {
   if (claim.keys.empty()) return;
   const KeyLocator locator(service.admin, database);
   const dht::ClusterMapPtr map = service.admin.map();
   const dht::TransactionOptions options{.deadline = OptimisticTransaction::kLeastTime,
                                         .extras = {.claim = claim.priority, .ends_claim = true}};
-  std::set<dht::PartitionId> released;
+  const auto partition_of_key = [&](std::string_view key) {
+    return partition_of(locator.group_of(key), service.admin, *map);
+  };
+  std::set<dht::PartitionId> done;
+  for (const std::string_view key : kept)
+    done.insert(partition_of_key(key));
   for (const std::string& key : claim.keys) {
-    if (!released.insert(partition_of(locator.group_of(key), service.admin, *map)).second) continue;
+    if (!done.insert(partition_of_key(key)).second) continue;
     const Step read = read_without_value(key);
     table.transact({&read, 1}, options, [](std::error_code, const dht::TransactionResult&) {});
   }

@@ -88,10 +88,10 @@ bool Primary::waits_as_holder(const request::Transact& request) {
   replica::Intent* const intent = ledger().intents().blocker_of(steps);
   const bool waits =
       meets(intent, &holder) || ledger().claims().has_older_hold(extras.claim, steps, !extras.ends_claim);
-  const bool needs_keys = !extras.ends_claim || (waits && !base::only_reads(steps));
-  if (!needs_keys) {
+  const bool needs_keys = !extras.ends_claim || !base::only_reads(steps);
+  if (extras.ends_claim && !waits) {
     end_hold(extras);
-  } else if (intent == nullptr || !intent->is_stuck) {
+  } else if (needs_keys && (intent == nullptr || !intent->is_stuck)) {
     ledger().claims().hold(extras.claim, steps, now_ + table_.patience());
     effects_.has_ledger_work = true;
   }

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <memory>
+#include <optional>
 #include <utility>
 #include <vector>
 
@@ -57,6 +58,7 @@ class TransactionAttempt final : public std::enable_shared_from_this<Transaction
 
  private:
   class CommitOperation;
+  using Failure = std::pair<std::error_code, TransactionResult>;
 
   void prepare_others();
   void prepare(const base::TransactionPart& part);
@@ -88,6 +90,8 @@ class TransactionAttempt final : public std::enable_shared_from_this<Transaction
   const base::TransactionPart* locked_ DHT_GUARDED_BY(mutex_) = nullptr;  ///< the next attempt awaits this part
   bool is_aborted_ DHT_GUARDED_BY(mutex_) = false;
   bool retries_ DHT_GUARDED_BY(mutex_) = false;  ///< after the last vote, so that prepares do not pile up
+  /// A holder learns of it after the last vote, because a late prepare would end its next hold.
+  std::optional<Failure> failure_ DHT_GUARDED_BY(mutex_);
 };
 
 /// Lets the commit wait at the home like any other write. It is never sent, and never runs twice. The replica answers
@@ -183,14 +187,17 @@ void TransactionAttempt::on_vote(const base::TransactionPart& part, std::error_c
 
   bool commits = false;
   bool retries = false;
+  std::optional<Failure> late_failure;
   {
     const base::Lock lock(mutex_);
     if (--missing_votes_ > 0) return;
     commits = !is_aborted_;
     retries = retries_;
+    late_failure = std::move(failure_);
   }
   if (commits) commit();
   if (retries) retry();
+  if (late_failure) transaction_->answer(late_failure->first, std::move(late_failure->second));
 }
 
 void TransactionAttempt::commit() { session_.router.begin(std::make_unique<CommitOperation>(shared_from_this())); }
@@ -236,6 +243,7 @@ void TransactionAttempt::abort(std::error_code error, TransactionResult failure)
   const bool is_wounded = error == AbortCause::try_again;
   std::vector<PartitionId> prepared;
   bool has_all_votes = false;
+  bool answers_later = false;
   {
     const base::Lock lock(mutex_);
     if (std::exchange(is_aborted_, true)) return;
@@ -243,11 +251,14 @@ void TransactionAttempt::abort(std::error_code error, TransactionResult failure)
     result_ = {};
     has_all_votes = missing_votes_ == 0;
     retries_ = is_wounded && !has_all_votes;
+    answers_later = error == Errc::precondition_failed && !has_all_votes && transaction_->request.extras.claim != 0;
+    if (answers_later) failure_ = {error, failure};
   }
   end_commit_operation();
   close();
   for (const PartitionId participant : prepared)
     session_.resolver.release(participant, ref_.id);
+  if (answers_later) return;
   if (!is_wounded) return transaction_->answer(error, std::move(failure));
   if (has_all_votes) retry();
 }
