@@ -11,6 +11,7 @@
 #include <doctest/doctest.h>
 
 #include "model/reserved_keys.h"
+#include "node/member_queries.h"
 #include "support/cluster_checks.h"
 #include "support/durable_cluster.h"
 
@@ -40,6 +41,10 @@ std::optional<dht::Warning> intent_warning(Cluster& cluster, std::size_t node) {
   return found != warnings.end() ? std::optional(*found) : std::nullopt;
 }
 
+std::vector<dht::base::OldIntent> old_intents(Cluster& cluster, std::size_t node) {
+  return dht::detail::NodeHooks::inspection(cluster.node(node)).old_intents();
+}
+
 TEST_CASE("every member names an old intent and its home, until the home returns") {
   constexpr std::size_t kParticipant = 1;
   constexpr std::size_t kHome = 2;
@@ -54,6 +59,7 @@ TEST_CASE("every member names an old intent and its home, until the home returns
   cluster.node(0).transact(steps, {}, [](std::error_code, const dht::TransactionResult&) {});
   REQUIRE(cluster.run_until([&] { return stores_intent(cluster, kParticipant); }, 1s));
   cluster.crash(kHome);
+  CHECK(old_intents(cluster, kParticipant).empty());
 
   cluster.run_for(lease);
   CHECK_FALSE(intent_warning(cluster, kParticipant));
@@ -68,9 +74,15 @@ TEST_CASE("every member names an old intent and its home, until the home returns
     CHECK(map->partitions[warning.partition].primary == warning.node);
     CHECK(dht::describe(warning, *map).find("whose primary is \"node2\"") != std::string::npos);
   }
+  const std::vector<dht::base::OldIntent> intents = old_intents(cluster, kParticipant);
+  REQUIRE(intents.size() == 1);
+  CHECK(intents[0].keys == std::vector{dht::base::key_fingerprint(locked_key)});
+  CHECK(intents[0].home == intent_warning(cluster, kParticipant).value().home);
+  CHECK(map->partitions[intents[0].partition].primary == cluster.node(kParticipant).id());
 
   cluster.restart(kHome);
   cluster.run_for(10 * lease);
+  CHECK(old_intents(cluster, kParticipant).empty());
   for (std::size_t node = 0; node < cluster.size(); ++node)
     CHECK_FALSE(intent_warning(cluster, node));
 }

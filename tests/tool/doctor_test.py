@@ -4,6 +4,7 @@ import os
 import unittest
 from unittest import mock
 
+from harness.resp import Connection
 from security.support.credentials import Authority, Certificate, Secret, Tokens, replace_file, run
 from tool_case import NO, REFUSED, UNAVAILABLE, ToolTest
 
@@ -26,6 +27,22 @@ class Doctor(ToolTest):
         self.assertIn(b'err on "b"; oom on "a"', self.dht(a, "doctor", code=NO, says="found 8 risks"))
         for words in ("keeps its data only in memory", "each entry: 3, minimum 1", f"http://{a.address}/ui/"):
             self.assertIn(words, a.log())
+
+    def test_refused_scripts_and_commands_reach_the_operator(self):
+        a, b, _ = self.cluster(3)
+        with Connection(a.port) as redis:
+            for words in (("CLIENT", "NO-EVICT", "on"), ("GTE", "typo"), ("EVAL", "return 7", 0)):
+                redis.call(*words)
+            self.servers.wait_for("b warns", lambda: b.metric("dhtd_warnings", kind="refused_scripts") == 1)
+            self.assertNotIn("refused_commands", self.kinds(b))
+            self.assertIn("Healthy, but clients send scripts that are refused.", self.status_text(b))
+            redis.call("GEOADD", "private-key", 1, 2, "private-value")
+        self.servers.wait_for("b warns", lambda: b.metric("dhtd_warnings", kind="refused_commands") == 1)
+        for text in (self.status_text(b), self.dht(b, "doctor", code=NO, says="risks").decode()):
+            for words in ("--lua", '"geoadd"', "redis.md"):
+                self.assertIn(words, text)
+            self.assertNotIn("private", text)
+        self.dht(b, "status", "--wait=healthy")
 
     @unittest.skipUnless(os.environ.get("HAS_ROCKSDB"), "needs RocksDB")
     def test_a_safe_cluster_becomes_unsafe(self):

@@ -1,6 +1,8 @@
 // Unknown commands and scripts are counted, and logged once.
 #include "redis/unsupported.h"
 
+#include <chrono>
+#include <cstdint>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -41,6 +43,43 @@ TEST_CASE_FIXTURE(Noted, "invented names fill neither the log nor the memory, an
   CHECK(lines.size() == 256);
   log.note_command("XADD");
   CHECK(lines.size() == 257);
+}
+
+TEST_CASE_FIXTURE(Noted, "a refused script or command of Redis counts for one period after its last use") {
+  using std::chrono::minutes;
+  CHECK(log.collect_recent({}) == RefusedCalls());
+  log.note_script("abc");
+  log.note_command("LPUSH");
+  CHECK(log.collect_recent({}) == RefusedCalls{.has_scripts = true, .commands = {"lpush"}});
+  log.note_script("abc");
+  CHECK(log.collect_recent({minutes(14)}) == RefusedCalls{.has_scripts = true, .commands = {"lpush"}});
+  CHECK(log.collect_recent({minutes(15)}) == RefusedCalls{.has_scripts = true});
+  CHECK(log.collect_recent({minutes(29)}) == RefusedCalls());
+}
+
+TEST_CASE_FIXTURE(Noted, "probes and rare typing errors cause no warning") {
+  for (int minute = 0; minute < 100; minute += 2) {
+    for (const char* name : {"CLIENT|MAINT_NOTIFICATIONS", "CLIENT|NO-EVICT", "config|set", "LATENCY", "MODULE", "gte"})
+      log.note_command(name);
+    REQUIRE(log.collect_recent({std::chrono::minutes(minute)}) == RefusedCalls());
+  }
+}
+
+TEST_CASE_FIXTURE(Noted, "a client's own words cause a warning if they are frequent, but are never named") {
+  for (std::uint64_t i = 0; i < RecentRefusals::kLeastOthers; ++i) {
+    CHECK(log.collect_recent({}) == RefusedCalls());
+    log.note_command("password");
+  }
+  CHECK(log.collect_recent({}) == RefusedCalls{.has_other_commands = true});
+  CHECK(log.collect_recent({RefusedCalls::kPeriod}) == RefusedCalls());
+}
+
+TEST_CASE_FIXTURE(Noted, "the list of refused commands is bounded") {
+  for (const char* name : {"geoadd", "geodist", "geohash", "geopos", "pfadd", "pfcount", "pfmerge", "lcs", "dump"})
+    log.note_command(name);
+  const RefusedCalls calls = log.collect_recent({});
+  CHECK(calls.commands.size() == RefusedCalls::kMostNames);
+  CHECK(calls.has_other_commands);
 }
 
 TEST_CASE("no command of the table is described as missing") {

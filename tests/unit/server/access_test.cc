@@ -115,6 +115,13 @@ struct ServerWithTokens : ServerDouble {
   }
 };
 
+TEST_CASE_FIXTURE(ServerWithTokens, "a token learns only of the locks on its own keys") {
+  using dht::base::key_fingerprint;
+  admin.intents().set(admin.id(), {{.keys = {key_fingerprint("shop/bread"), key_fingerprint("salary")}}}, {});
+  CHECK(contains(ask("shop", "GET /dht/where?key=shop%2Fbread"), "intent"));
+  CHECK_FALSE(contains(ask("shop", "GET /dht/where?key=salary"), "intent"));
+}
+
 TEST_CASE_FIXTURE(ServerWithTokens, "no route reaches a key outside the prefix") {
   CHECK(body_of(ask("shop", "GET /kv/shop%2Fbread")) == "1");
   for (const char* line :

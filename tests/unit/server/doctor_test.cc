@@ -2,6 +2,7 @@
 #include "doctor/doctor.h"
 
 #include <random>
+#include <utility>
 
 #include <doctest/doctest.h>
 #include <fmt/format.h>
@@ -10,6 +11,7 @@
 #include <dht/testing/manual_scheduler.h>
 
 #include "access/authority_expiry.h"
+#include "doctor/cluster_health.h"
 #include "doctor/fault_tolerance.h"
 #include "support/fake_admin.h"
 
@@ -82,6 +84,14 @@ TEST_CASE("the doctor has one finding for each risk, and none for a safe cluster
   });
   check_finding("no_seeds", b, [](auto& c) { c.facts[1].lacks_seeds = true; });
   check_finding("low_memory_limit", b, [](auto& c) { c.facts[1].lacks_memory = true; });
+  check_finding("refused_scripts", "--lua", [](auto& c) { c.facts[1].refused_calls.has_scripts = true; });
+  check_finding("refused_commands", R"(on "a" and "b" within the last 15 minutes: "lpush" and "xadd". )", [](auto& c) {
+    c.facts[0].refused_calls.commands = {"xadd"};
+    c.facts[1].refused_calls.commands = {"lpush"};
+  });
+  check_finding("refused_commands", "minutes: the log names them. ", [](auto& c) {
+    c.facts[1].refused_calls.commands = {"\x1b[2J", std::string(1000, 'a')};
+  });
   check_finding("no_member_file", b, [](auto& c) { c.facts[1].lacks_member_file = true; });
   check_finding("same_name", R"("b:1" and "c:1")", [](auto& c) { c.nodes[2].name = "b"; });
   check_finding("certificate_refused", R"("b" refuses)", [](auto& c) {
@@ -140,6 +150,8 @@ TEST_CASE_FIXTURE(SafeCluster, "what the doctor could not check is not safe") {
 }
 
 TEST_CASE_FIXTURE(SafeCluster, "a changed message of a doctor is refused, or survives a round trip") {
+  facts[0].refused_calls = {.has_scripts = true, .commands = {"lpush"}, .has_other_commands = true};
+  facts[0].old_intents = {{.transaction = 1, .partition = 2, .home = 3, .age_ms = 4, .key_count = 5, .keys = {6, 7}}};
   const Message original{Message::Kind::answer, facts[0]};
   CHECK(decode_message(encode_message(original)) == original);
   std::mt19937 random(1);
@@ -194,6 +206,68 @@ TEST_CASE_FIXTURE(SafeCluster,
   CHECK(doctor.observations().certificates.at(0).members == std::vector<std::string>{"b"});
   tick_after(Doctor::kNoticeLifetime, 100);
   CHECK(doctor.observations().certificates.empty());
+}
+
+/// Gives the notices of "b" to "a".
+struct TwoDoctors : SafeCluster {
+  TwoDoctors() {
+    admin_a.node_status = status;
+    admin_b.node_status = status;
+    admin_b.node_status.name = "b";
+    admin_b.node_status.id = nodes[1].id;
+    map->partitions.edit(0).primary = nodes[1].id;
+  }
+  /// Returns the number of notices.
+  std::size_t tick_after(dht::Duration pause, const MemberFacts& facts_of_b) {
+    scheduler.run_for(pause);
+    b.tick(admin_b.node_status, facts_of_b);
+    const std::vector<std::string> notices = std::exchange(queries.sent, {});
+    for (const std::string& notice : notices)
+      a.answer(notice, [](const std::string&) {});
+    scheduler.run_for(std::chrono::milliseconds(1));
+    a.tick(status, {});
+    return notices.size();
+  }
+  Doctor::Parts parts_of(dhtd::testing::FakeAdmin& admin) {
+    return {admin, queries,         scheduler, {}, [] { return kToday; }, [](dht::LogLevel, std::string_view) {},
+            {},    &admin.intents()};
+  }
+
+  dhtd::testing::FakeAdmin admin_a;
+  dhtd::testing::FakeAdmin admin_b;
+  RecordedQueries queries;
+  dht::testing::ManualScheduler scheduler;
+  Doctor a{parts_of(admin_a)};
+  Doctor b{parts_of(admin_b)};
+};
+
+TEST_CASE_FIXTURE(TwoDoctors, "all members warn of the refused scripts of one, until they end") {
+  const MemberFacts refusing{.refused_calls = {.has_scripts = true}};
+  CHECK(tick_after({}, refusing) == 1);
+  CHECK(tick_after({}, refusing) == 0);
+  CHECK(tick_after(Doctor::kNoticeLifetime, refusing) == 1);
+  CHECK(a.observations().refused_calls.at(0).members == std::vector<std::string>{"b"});
+  CHECK(assess_health(status, {}, a.observations()).risks ==
+        std::vector<std::string>{"clients send scripts that are refused"});
+  CHECK(tick_after({}, {}) == 1);
+  CHECK(a.observations().refused_calls.empty());
+  CHECK(tick_after(Doctor::kNoticeInterval, {}) == 0);
+}
+
+TEST_CASE_FIXTURE(TwoDoctors, "all members know an old intent, until it ends or its primary is silent") {
+  const MemberFacts locking{.old_intents = {{.transaction = 5, .keys = {dht::base::key_fingerprint("k")}}}};
+  CHECK(tick_after({}, locking) == 1);
+  CHECK(admin_b.intents().of_key("k", *map));
+  CHECK(tick_after(Doctor::kIntentLifetime, locking) == 1);
+  CHECK(admin_a.intents().of_key("k", *map).value().transaction == 5);
+  CHECK(tick_after({}, {}) == 1);
+  CHECK(admin_a.intents().empty());
+  CHECK(tick_after({}, {}) == 0);
+
+  tick_after({}, locking);
+  scheduler.run_for(Doctor::kIntentLifetime);
+  a.tick(status, {});
+  CHECK(admin_a.intents().empty());
 }
 
 TEST_CASE_FIXTURE(SafeCluster, "a new member learns of a possible loss at once") {
