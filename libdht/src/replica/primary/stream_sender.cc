@@ -15,7 +15,8 @@ std::size_t weight(const wire::StreamPiece& piece) {
   // The ranges of the digests in flight are sent whole after a broken connection, so the window limits their number.
   constexpr std::size_t kPerDigest = 128;
   const std::size_t digests = piece.start == wire::PieceKind::digests ? piece.ranges.size() : 0;
-  return kPerPiece + piece.changes.encoded().size() + digests * kPerDigest;
+  const std::size_t record_bytes = piece.changes.record().value_or("").size();
+  return kPerPiece + piece.changes.encoded().size() + record_bytes + digests * kPerDigest;
 }
 
 }  // namespace

@@ -14,6 +14,16 @@
 #include "wire/caller_records.h"
 
 namespace dht::replica {
+namespace {
+
+/// At a backup of release 0.8.0, a large result would push out the records of other writes. So it gets only the id.
+std::string_view record_for_followers(std::string_view record, const ReplicaOptions& options) noexcept {
+  constexpr std::size_t kIdBytes = sizeof(std::uint64_t);
+  if (record.size() <= kIdBytes + kLargestSmallResult) return record;
+  return options.shares_keys == nullptr || *options.shares_keys ? record : record.substr(0, kIdBytes);
+}
+
+}  // namespace
 
 std::optional<TransactionOutcome> Transactions::transact(std::span<const TransactionStep> steps,
                                                          const OperationTime& time, TransactionHandler& handler,
@@ -280,10 +290,10 @@ inline std::optional<TransactionOutcome> Transactions::store_and_answer(Transact
     job.is_write ? put_record<request::Write>(out, job.attempt.id, as_write_result(outcome.result))
                  : put_record<request::Transact>(out, job.attempt.id, outcome.result);
   });
-  const auto written =
-      job.caller_records.empty()
-          ? store(job, computed.changes, computed.bases, record.bytes(), effects)
-          : store(job, computed.changes, computed.bases, list_records(record.bytes(), job.caller_records), effects);
+  const std::string_view own = record_for_followers(record.bytes(), copy_.options);
+  const auto written = job.caller_records.empty() ? store(job, computed.changes, computed.bases, own, effects)
+                                                  : store(job, computed.changes, computed.bases,
+                                                          list_records(own, job.caller_records), effects);
   if (written && written->error) {
     const bool is_intent_too_large = job.prepares && written->error == Errc::too_large;
     return TransactionOutcome{.error = is_intent_too_large ? Errc::too_large : Errc::not_applied};

@@ -40,7 +40,8 @@ OptimisticTransaction::Next OptimisticTransaction::commit() {
   entries_ = waiting_.size() == 1 ? std::move(waiting_.front().used) : EntryCopies();
   for (std::size_t i = 0; waiting_.size() > 1 && i < waiting_.size(); ++i)
     entries_.merge(waiting_[i].used);
-  if (has_watched_key_ && waiting_.size() > 1) return commit_by_member();
+  // A commit ends its hold even if it is refused for a watched key.
+  if ((has_watched_key_ || claim_.priority != 0) && waiting_.size() > 1) return commit_by_member();
   steps_ = entries_.guarded_steps();
   return steps_.empty() ? end({}) : Next::send;
 }
