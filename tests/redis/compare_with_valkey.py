@@ -33,13 +33,17 @@ class Target:
         self.name = name
         self._ports = ports[1:]
         self._subscriber = servers.enter_context(Connection(ports[0]))
+        self._is_subscribed = False
+
+    def subscribe(self):
+        self._is_subscribed = True
         require(self._subscriber.call("CONFIG", "SET", "notify-keyspace-events", "KEA") == "OK", "CONFIG SET")
         require(self._subscriber.call("PSUBSCRIBE", "__keyspace@*")[0] == b"psubscribe", "PSUBSCRIBE")
 
     def run(self, case, protocol, pipeline):
         """Returns the replies, and the events of each channel."""
         replies = list(answers_of(self._ports, [case, ENDING], protocol, pipeline))
-        return replies[:len(case.steps)], self._read_events()
+        return replies[:len(case.steps)], self._read_events() if self._is_subscribed else {}
 
     def _read_events(self):
         events = collections.defaultdict(list)
@@ -78,12 +82,12 @@ def first_difference(case, expected, actual):
 
 def compare_cases(valkey, targets, cases):
     differences = 0
-    seen = collections.Counter()
+    seen = collections.Counter({"replies": 0, "aborted transactions": 0})
     for case, (protocol, pipeline) in zip(cases, itertools.cycle(itertools.product((2, 3), (1, 200)))):
         expected = valkey.run(case, protocol, 200)
         replies, events = expected
         seen["replies"] += len(replies)
-        seen["events"] += sum(map(len, events.values()))
+        seen.update("events" for names in events.values() for _ in names)
         seen["aborted transactions"] += sum(
             step.words == [b"EXEC"] and reply in ABORTED for step, reply in zip(case.steps, replies, strict=True))
         for target in targets:
@@ -138,8 +142,14 @@ def main():
         cluster = servers.start_cluster(3, *NODE_OPTIONS)
         targets = [Target(servers, "one node", [single.port] * 3),
                    Target(servers, "cluster", [node.port for node in cluster])]
-        compare_cases(Valkey(servers, "Valkey", [valkey.port] * 3), targets,
-                      random_shared_cases(options.seed, options.cases))
+        reference = Valkey(servers, "Valkey", [valkey.port] * 3)
+        cases = random_shared_cases(options.seed, options.cases)
+        # dhtd records the changes of a key in another way while no subscriber covers it.
+        unobserved = len(cases) // 3
+        compare_cases(reference, targets, cases[:unobserved])
+        for target in (reference, *targets):
+            target.subscribe()
+        compare_cases(reference, targets, cases[unobserved:])
         compare_scores(valkey.port, single.port, random_fractions(options.seed))
 
 
