@@ -8,7 +8,7 @@
 
 namespace dht::base {
 
-/// See kMarksAbsence.
+/// See kTellsDoubt.
 inline constexpr Errc kAbsenceUnknown = Errc::message_gap;
 /// See kFailsIfFull.
 inline constexpr Errc kValueIsFull = Errc::incompatible;

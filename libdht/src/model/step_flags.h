@@ -13,8 +13,7 @@ namespace dht::base {
 inline constexpr std::uint8_t kExpiryOfNextKey = 1;
 /// For a read: the step's `value` is an encoded query (model/collection_query.h).
 inline constexpr std::uint8_t kReadHasQuery = 2;
-/// For a step that only reads: if the key is absent, `StepResult::version` is an absence mark. If its condition has a
-/// mark that the partition cannot judge, it fails with kAbsenceUnknown.
+/// For a step that only reads: if the key is absent, `StepResult::version` is an absence mark.
 inline constexpr std::uint8_t kMarksAbsence = 4;
 /// For a read: `StepResult::ttl` is the entry's expiry in cluster time, but at most Ttl::kLongest. For a put: `ttl` is
 /// such an expiry. So an expiry can move to another partition unchanged.
@@ -27,7 +26,9 @@ inline constexpr std::uint8_t kBaseStepFlags = 31;
 inline constexpr std::uint8_t kFailsIfFull = 32;
 /// The step has the changes of several callers, so it fails with kKeyIsWatched if each of them must give an event.
 inline constexpr std::uint8_t kIsMerged = 64;
-inline constexpr std::uint8_t kSharedKeysFlags = kFailsIfFull | kIsMerged;
+/// For a condition with an absence mark: if the partition cannot judge it, the step fails with kAbsenceUnknown.
+inline constexpr std::uint8_t kTellsDoubt = 128;
+inline constexpr std::uint8_t kSharedKeysFlags = kFailsIfFull | kIsMerged | kTellsDoubt;
 
 constexpr bool has_flag(const TransactionStep& step, std::uint8_t flag) noexcept { return (step.flags & flag) != 0; }
 

@@ -248,7 +248,7 @@ std::optional<Errc> TransactionRun::refusal_of_condition(const TransactionStep& 
   if (!has_mark || marks_ == nullptr || state.entry || state.is_changed) return Errc::precondition_failed;
   const AbsenceMarks::Erased erased = marks_->erased_since(condition.version, state.key);
   if (erased == AbsenceMarks::Erased::no) return std::nullopt;
-  const bool tells_doubt = erased == AbsenceMarks::Erased::perhaps && has_flag(step, kMarksAbsence);
+  const bool tells_doubt = erased == AbsenceMarks::Erased::perhaps && has_flag(step, kTellsDoubt);
   return tells_doubt ? kAbsenceUnknown : Errc::precondition_failed;
 }
 

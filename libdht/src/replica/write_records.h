@@ -3,7 +3,7 @@
 //
 // Records are appended to blocks, and the clock is read once for each block. Only a question about a write in doubt
 // searches them. The first question builds an index, because a failover brings one question for each write in flight.
-// A block has only the id of a large result, so that such results push out no other record.
+// A block has only the id of a large result, so that such results leave half of the budget to the others.
 //
 // Thread rule: guarded by the replica's lock. The budget may be used from any thread.
 #pragma once

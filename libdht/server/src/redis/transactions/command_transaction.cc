@@ -99,7 +99,7 @@ std::vector<Step> CommandTransaction::watch_checks() const {
   checks.reserve(size());
   for (const auto& [key, version] : watched_) {
     checks.push_back({.key = key, .condition = dht::base::has_version(version)});
-    if (dht::base::is_absence_mark(version)) checks.back().flags = dht::base::kMarksAbsence;
+    if (dht::base::is_absence_mark(version)) checks.back().flags = dht::base::kTellsDoubt;
   }
   return checks;
 }
