@@ -60,7 +60,8 @@ void Client::connect() {
   Server& server = fleet_.server(*place_);
   connection_ = server.accept(protocol_, [this, &server, generation = generation_](std::string_view bytes) {
     if (generation != generation_) return;
-    if (bytes.empty() && server.is_serving()) seen_.wrong("answered once", "a serving node closes a connection");
+    if (bytes.empty() && server.is_serving() && !on_message_)
+      seen_.wrong("answered once", "a serving node closes a connection");
     planned_.after(0s, [this, copy = std::string(bytes)] { copy.empty() ? on_closed() : receive(copy); });
   });
   watch_deadline();
@@ -93,6 +94,7 @@ void Client::receive(const std::string& bytes) try {
 }
 
 void Client::take(const Reply& reply) {
+  if (on_message_ && reply.front().text == "pmessage") return on_message_(reply.at(2).text, reply.at(3).text);
   if (sent_.empty()) return seen_.wrong("answered once", "no request waits for the reply " + describe(reply));
   first_since_ = timeline_.now();
   std::deque<std::string>& preamble = sent_.front().preamble;
@@ -133,13 +135,12 @@ void Client::on_closed() {
   send_waiting();
 }
 
-/// The deadlines are those of guarantees.md, on a clock that may be 5 % slow.
+/// The node's clock may be 5 % slow.
 void Client::watch_deadline() {
   planned_.after(100ms, [this] { watch_deadline(); });
   if (sent_.empty() || !fleet_.cluster().is_running(*place_)) return;
   const Request& first = sent_.front();
-  const Duration deadline =
-      std::max<Duration>(protocol_ == Protocol::http ? 5s : 4s, 2 * *fleet_.setting().node.lease + 1s);
+  const Duration deadline = fleet_.deadline(protocol_);
   Duration waited = std::min(timeline_.now() - first_since_, fleet_.time_since_pause(*place_));
   if (first.has_script) waited = std::min(waited, fleet_.server(*place_).scripts().time_since_busy()) - kScriptMargin;
   if (waited > deadline - 100ms) seen_.reach("deadline");

@@ -7,6 +7,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <utility>
 
 #include "fleet.h"
 #include "messages.h"
@@ -30,6 +31,8 @@ struct Request {
 
 class Client {
  public:
+  using MessageHandler = std::function<void(const std::string& channel, const std::string& payload)>;
+
   /// With `home` it connects only to that place.
   Client(Fleet& fleet, Observations& seen, Protocol protocol, std::uint64_t seed, std::optional<std::size_t> home);
 
@@ -37,6 +40,8 @@ class Client {
   /// Sends the next request of a held connection. Call this in `on_reply`, unless the reply is kDisconnected.
   void continue_with(Request request);
   void disconnect();
+  /// Makes this a subscriber of patterns. A serving node may close its connection.
+  void take_messages(MessageHandler handler) { on_message_ = std::move(handler); }
 
   Protocol protocol() const noexcept { return protocol_; }
   const char* token() const noexcept { return token_; }
@@ -72,6 +77,7 @@ class Client {
   Instant first_since_;  ///< since then the first of `sent_` has no request before it
   std::string output_;
   std::string input_;
+  MessageHandler on_message_;
 };
 
 }  // namespace sim::server

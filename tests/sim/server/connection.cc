@@ -64,6 +64,7 @@ void Connection::enter() {
 }
 
 void Connection::log_refusal(std::string_view reason) {
+  if (reason.starts_with("closed, because the watch for its keyspace notifications has ended")) return;
   if (input_ == Input::open) parts_.seen.wrong("lawful answers", "valid input is refused: " + std::string(reason));
 }
 

@@ -108,6 +108,10 @@ void Fleet::serve(std::size_t place) {
 
 Server& Fleet::server(std::size_t place) { return *processes_.at(place)->server; }
 
+Duration Fleet::deadline(Protocol protocol) const {
+  return std::max<Duration>(protocol == Protocol::http ? 5s : 4s, 2 * *setting_.node.lease + 1s);
+}
+
 Duration Fleet::time_since_pause(std::size_t place) {
   return world_.timeline().now() - processes_.at(place)->paused_until;
 }
@@ -200,13 +204,22 @@ bool Fleet::pause(std::size_t place) {
 }
 
 /// In memory, each partition must keep a copy, and the voters their majority.
-bool Fleet::crash(std::size_t place, Crash kind) {
+bool Fleet::crash(std::size_t place, Crash kind, std::optional<Duration> downtime) {
   if (place == leaver_) return false;
   if (!setting_.durable && (unrest() || world_.newest_map()->voters.size() < 3)) return false;
   trace_.line("fault: the {} of {} crashes", kind == Crash::machine ? "machine" : "process", world_.name(place));
   world_.crash(place, kind);
   server(place).detach();  // the node is destroyed in a later task
-  restart_later(place);
+  ++crashes_;
+  restart_later(place, downtime);
+  return true;
+}
+
+bool Fleet::crash_for(std::size_t place, Duration downtime) {
+  const Fault fault = dice_.percent(50) ? Fault::process_crash : Fault::machine_crash;
+  if (!setting_.faults.contains(fault)) return false;
+  if (!crash(place, fault == Fault::machine_crash ? Crash::machine : Crash::process, downtime)) return false;
+  ++counts_[fault];
   return true;
 }
 
@@ -260,8 +273,8 @@ void Fleet::stop(std::size_t place) {
   world_.stop(place);
 }
 
-void Fleet::restart_later(std::size_t place) {
-  planned_.after(draw_length(), [this, place] {
+void Fleet::restart_later(std::size_t place, std::optional<Duration> downtime) {
+  planned_.after(downtime ? *downtime : draw_length(), [this, place] {
     trace_.line("{} restarts", world_.name(place));
     world_.restart(place);
     serve(place);

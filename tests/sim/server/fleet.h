@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "messages.h"
 #include "observations.h"
 #include "simulation/log_watch.h"
 #include "simulation/network_faults.h"
@@ -32,6 +33,8 @@ class Fleet {
   Duration time_of_faults() const noexcept { return setting_.duration + (has_long_faults_ ? 15s : 2s); }
   /// Ends the faults of the network. The others end by themselves.
   void heal();
+  /// Crashes the node, and restarts it after `downtime`. Returns false if the run has no such fault, or cannot bear it.
+  bool crash_for(std::size_t place, Duration downtime);
   /// Why the cluster is not at rest.
   std::optional<std::string> unrest();
   /// Call this before the clients are destroyed.
@@ -42,6 +45,10 @@ class Fleet {
   bool runs_by_slot() const noexcept { return runs_by_slot_; }
   const Trace& trace() const noexcept { return trace_; }
   const dht::testing::FaultCounts& counts() const noexcept { return counts_; }
+  /// How many processes have crashed.
+  std::size_t crashes() const noexcept { return crashes_; }
+  /// The deadline of a request, as in guarantees.md.
+  Duration deadline(Protocol protocol) const;
   std::vector<std::size_t> running() const { return world_.running(); }
   /// The process must be running.
   Server& server(std::size_t place);
@@ -60,7 +67,7 @@ class Fleet {
   bool inject(dht::testing::Fault fault, std::size_t place);
   bool isolate(std::size_t place);
   bool pause(std::size_t place);
-  bool crash(std::size_t place, dht::testing::MemoryNetwork::Crash kind);
+  bool crash(std::size_t place, dht::testing::MemoryNetwork::Crash kind, std::optional<Duration> downtime = {});
   bool cut_power();
   bool join();
   bool leave(std::size_t place);
@@ -70,7 +77,7 @@ class Fleet {
   bool are_members_settled();
   void ask_to_leave(std::size_t place);
   void stop(std::size_t place);
-  void restart_later(std::size_t place);
+  void restart_later(std::size_t place, std::optional<Duration> downtime = {});
 
   const Setting setting_;
   const bool runs_by_slot_;
@@ -88,6 +95,7 @@ class Fleet {
   PlannedTasks next_fault_;
   PlannedTasks planned_;
   dht::testing::FaultCounts counts_;
+  std::size_t crashes_ = 0;
 };
 
 }  // namespace sim::server

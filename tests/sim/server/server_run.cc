@@ -2,7 +2,10 @@
 
 #include <algorithm>
 
+#include "contest.h"
+#include "script_failover.h"
 #include "server.h"
+#include "shared_keys.h"
 #include "workload.h"
 
 namespace sim::server {
@@ -13,6 +16,7 @@ constexpr Duration kPatience = 2min;
 // The variants of a run. A long read is atomic only with the newest protocol version.
 bool keeps_protocol(std::uint64_t seed) { return seed % 4 == 1; }
 bool runs_by_slot(std::uint64_t seed) { return seed % 8 == 1; }
+bool shares_keys(std::uint64_t seed) { return seed % 4 == 0; }
 Workload::Options workload_options(std::uint64_t seed) {
   return {.has_long_reads = seed % 8 == 3, .has_busy_locks = seed % 4 == 1};
 }
@@ -40,21 +44,29 @@ class ServerRun {
       : dice_(options.seed),
         setting_(draw_server_setting(dice_, options)),
         fleet_(setting_, runs_by_slot(options.seed), options, seen_, dice_.roll()),
-        workload_(fleet_, seen_, workload_options(options.seed), dice_.roll()) {}
+        workload_(fleet_, seen_, workload_options(options.seed), dice_.roll()),
+        shares_keys_(shares_keys(options.seed)),
+        shared_keys_(fleet_, seen_, dice_.roll()),
+        failover_(fleet_, seen_, dice_.roll()),
+        contest_(fleet_, seen_, dice_.roll()) {}
   ~ServerRun() { fleet_.end_all(); }
 
   Report run() {
+    if (shares_keys_) start_shared_keys();
     workload_.start();
     fleet_.inject_faults();
     fleet_.cluster().run_until([this] { return !seen_.findings.empty(); }, fleet_.time_of_faults());
     workload_.stop();
+    shared_keys_.stop();
     fleet_.heal();
     wait_for_replies();
     wait_for_rest();
+    if (shares_keys_) fail_over();
     drain();
     seen_.is_healed = true;
     for (const std::size_t place : fleet_.running())
       workload_.try_each_kind(place, [this] { wait_for_replies(); });
+    if (shares_keys_) hold_contest();
     drain();
     if (seen_.findings.empty()) workload_.check_end();
 
@@ -80,7 +92,40 @@ class ServerRun {
   }
 
   void wait_for_replies() {
-    wait("answered in time", 5ms, [this] { return workload_.is_idle() ? "" : "a request has no reply"; });
+    wait("answered in time", 5ms, [this] {
+      return workload_.is_idle() && shared_keys_.is_idle() && failover_.is_idle() ? "" : "a request has no reply";
+    });
+  }
+
+  /// A new cluster raises its protocol version when all members have reported theirs.
+  void start_shared_keys() {
+    wait("progress", 10ms, [this] {
+      const auto is_raised = [this](std::size_t place) {
+        return fleet_.cluster().node(place).map()->least_protocol >= dht::kSharedKeysProtocol;
+      };
+      return std::ranges::all_of(fleet_.running(), is_raised) ? "" : "the protocol version is not raised";
+    });
+    shared_keys_.start();
+  }
+
+  /// The races go on beside this single crash, which ends only the subscriptions and watches of one node.
+  void fail_over() {
+    if (!seen_.findings.empty()) return;
+    shared_keys_.start();
+    failover_.start();
+    wait("answered in time", 5ms, [this] { return failover_.is_idle() ? "" : "a script has no reply"; });
+    shared_keys_.stop();
+    wait_for_replies();
+    wait_for_rest();
+    if (seen_.findings.empty()) failover_.check_counters();
+    wait_for_replies();
+    wait("own notifications", 100ms, [this] { return shared_keys_.notifications().missing(); });
+    if (seen_.findings.empty()) shared_keys_.notifications().check_end();
+  }
+
+  void hold_contest() {
+    if (seen_.findings.empty()) contest_.start();
+    wait("no starvation", 5ms, [this] { return contest_.is_over() ? "" : "the contest does not end"; });
   }
 
   /// A connection to a crashed machine would break only at its next request, whose outcome would be unknown.
@@ -95,7 +140,11 @@ class ServerRun {
   }
 
   void drain() {
-    if (seen_.findings.empty()) workload_.disconnect();
+    if (!seen_.findings.empty()) return;
+    workload_.disconnect();
+    shared_keys_.disconnect();
+    failover_.disconnect();
+    contest_.disconnect();
     wait("nothing in flight", 100ms, [this] {
       for (const std::size_t place : fleet_.running()) {
         const std::string remains = fleet_.server(place).remains();
@@ -110,6 +159,10 @@ class ServerRun {
   const Fleet::Setting setting_;
   Fleet fleet_;
   Workload workload_;
+  const bool shares_keys_;
+  SharedKeys shared_keys_;
+  ScriptFailover failover_;
+  Contest contest_;
 };
 
 }  // namespace

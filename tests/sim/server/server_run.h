@@ -15,6 +15,14 @@
 //   one thread          only its own thread wakes a session
 //   nothing in flight   a server without clients holds no request, operation, script or request memory
 //   progress            after the faults the cluster comes to rest, and each kind of request succeeds on each member
+//
+// In every fourth run, further clients share keys:
+//
+//   own notifications     each acknowledged change gives its keyspace notifications, and a refused one gives none
+//   exact WATCH           EXEC fails after any change of a watched key, and answers null only after a change
+//   serializable scripts  a script that computes a key sees the entries of one moment, even if it only reads or fails
+//   true replies          a script gets its reply although its primary crashes, if the failover ends in time
+//   no starvation         in a healed cluster, each client of a shared key gets its turn
 #pragma once
 
 #include "../outcome.h"

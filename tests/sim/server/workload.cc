@@ -5,6 +5,8 @@
 
 #include <dht/partitioner.h>
 
+#include "forms.h"
+
 namespace sim::server {
 
 struct Workload::Kind {
@@ -30,17 +32,6 @@ std::string add_line(const Addition& addition) {
 }
 
 Request request_of(std::string bytes) { return {.name = "", .bytes = std::move(bytes)}; }
-
-Request transaction_of(const std::vector<Words>& commands) {
-  Request request = request_of(redis_command({"MULTI"}));
-  request.preamble = {"OK"};
-  for (const Words& command : commands) {
-    request.bytes += redis_command(command);
-    request.preamble.emplace_back("QUEUED");
-  }
-  request.bytes += redis_command({"EXEC"});
-  return request;
-}
 
 bool is_own_error(const Item& item) { return item.is_error && item.text.find("half-way") != std::string::npos; }
 
