@@ -170,6 +170,38 @@ TEST_CASE("a primary that was paused does not run a script whose client has give
   CHECK(lab.ask(1, {"ZSCORE", lab.key, "hits"}) == "$1\r\n2\r\n");
 }
 
+TEST_CASE("a locked key fails neither other clients' scripts nor the other commands of its pipeline") {
+  LuaCluster lab(1, [](const dht::testing::NewProcess& process) {
+    process.options.replicas = 1;
+    return nullptr;
+  });
+  std::string home = "home";
+  while (redis::primary_of_slot(*lab.cluster.node(0).map(), dht::hash_slot(home)) != lab.cluster.node(2).id())
+    home += 'x';
+  const std::string tag = '{' + lab.key + '}';
+  LuaNode& node = lab.nodes[1];
+  node.clients.emplace_back(node.service).send(resp_command({"MSET", home, "1", lab.key, "1"}));
+  lab.cluster.run_for(2500us);  // the prepare is on its way
+  lab.cluster.pause(2);
+  REQUIRE(lab.cluster.run_until([&] { return lab.cluster.node(0).status().oldest_intent.has_value(); }, 5s));
+  REQUIRE(lab.ask(1, {"GET", lab.key}).starts_with("-TRYAGAIN"));
+
+  std::string commands = resp_command({"INCR", tag + "a"}) + resp_command({"INCR", tag + "b"});
+  commands += resp_command({"INCR", lab.key});
+  node.clients.emplace_back(node.service).send(commands);
+  for (const std::string& key : {tag + "c", lab.key, tag + "d", tag + "e"})
+    node.clients.emplace_back(node.service).send(resp_command({"EVAL", kCount, "1", key}));
+  std::vector<std::string> replies(node.clients.size());
+  for (int step = 0; step < 200; ++step) {
+    lab.cluster.run_for(50ms);
+    for (std::size_t i = 2; i < replies.size(); ++i)
+      replies[i] += node.clients[i].receive();
+  }
+  CHECK(replies[2].starts_with(":1\r\n:1\r\n-TRYAGAIN"));
+  CHECK(replies[4].starts_with("-TRYAGAIN"));
+  CHECK(replies[3] + replies[5] + replies[6] == repeated(":1\r\n", 3));
+}
+
 TEST_CASE("a node that hands its slots over gives back the scripts that wait, and does not run them later") {
   LuaCluster lab;
   REQUIRE(lab.ask(1, {"EVAL", kCount, "1", lab.key}) == ":1\r\n");

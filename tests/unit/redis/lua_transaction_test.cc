@@ -107,6 +107,16 @@ TEST_CASE_FIXTURE(Counted, "a key that a script finds inside MULTI repeats only 
   CHECK(table.steps == 401 + 401 + 400);
 }
 
+TEST_CASE_FIXTURE(Counted, "a round reads the key that its scripts compute once, and repeats only the first script") {
+  wire.ask("SET {t}name {t}n");
+  table.timeouts.clear();
+  for (int i = 0; i < 50; ++i)
+    send(resp_command({"EVAL", "return redis.call('incr', redis.call('get', KEYS[1]))", "1", "{t}name"}));
+  CHECK(finish(clients.back()) == ":50\r\n");
+  CHECK(runs() == 51);
+  CHECK(table.timeouts.size() == 3);  // two reads and the commit
+}
+
 TEST_CASE_FIXTURE(Counted, "entries of different moments give neither a reply nor a stop") {
   service.exec_needs_one_slot = true;  // so a key of another slot stops the script
   for (const std::string if_torn : {"return 0", "redis.call('get', 'other slot')"}) {

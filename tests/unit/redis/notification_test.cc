@@ -47,7 +47,7 @@ TEST_CASE("a pattern watches only the keys that it can match") {
   // The star may match "0__:other".
   CHECK(ranges_of_pattern("__keyspace@*__:traefik*") == Ranges{{0, ""}});
   CHECK(ranges_of_pattern("__key*__:*") == Ranges{{0, ""}});
-  for (const char* pattern : {"*", "__*", "*:expired", "__keyboard*", "__keyevent@*__:hset", "__keyspace@16__:*"})
+  for (const char* pattern : {"*", "__*", "*:expired", "__keyboard*", "__keyevent@*__:keymiss", "__keyspace@16__:*"})
     CHECK_MESSAGE(ranges_of_pattern(pattern).empty(), std::string(pattern));
 }
 
@@ -70,23 +70,27 @@ TEST_CASE_FIXTURE(Notified, "present entries give no notification, and a change 
   CHECK(wire.receive() == ">" + message("__keyspace@0__:k", "set").substr(1));
 }
 
-TEST_CASE_FIXTURE(Notified, "each write is a set, each removal a del, and a transaction has its last change of a key") {
+TEST_CASE_FIXTURE(Notified, "each command gives the events that it gives in Redis, also inside a transaction") {
   wire.ask("SUBSCRIBE __keyspace@0__:k");
-  const std::pair<const char*, std::string_view> steps[] = {{"HSET k f 1", "set"},
-                                                            {"EXPIRE k 100", "set"},
-                                                            {"PERSIST k", "set"},
-                                                            {"HDEL k f", "del"},
-                                                            {"DEL k", ""},
-                                                            {"MULTI\nSET k 1\nDEL k\nEXEC", ""},
-                                                            {"MULTI\nSADD k a\nDEL k\nZADD k 1 a\nEXEC", "set"},
-                                                            {"RENAME k {k}2", "del"},
-                                                            {"RENAME {k}2 k", "set"},
-                                                            {"FLUSHDB", "del"},
-                                                            {"PUBLISH __keyspace@0__:k hello", "hello"}};
-  for (const auto& [commands, event] : steps) {
+  const std::pair<const char*, std::vector<std::string_view>> steps[] = {
+      {"HSET k f 1", {"hset"}},
+      {"EXPIRE k 100", {"expire"}},
+      {"PERSIST k", {"persist"}},
+      {"HDEL k f", {"hdel", "del"}},
+      {"DEL k", {}},
+      {"MULTI\nSET k 1\nDEL k\nEXEC", {"set", "del"}},
+      {"MULTI\nSADD k a\nDEL k\nZADD k 1 a\nEXEC", {"sadd", "del", "zadd"}},
+      {"RENAME k {k}2", {"rename_from"}},
+      {"RENAME {k}2 k", {"rename_to"}},
+      {"FLUSHDB", {"del"}},
+      {"PUBLISH __keyspace@0__:k hello", {"hello"}}};
+  for (const auto& [commands, events] : steps) {
     writer.ask(commands);
+    std::string expected;
+    for (const std::string_view event : events)
+      expected += message("__keyspace@0__:k", event);
     const std::string sent = commands;
-    CHECK_MESSAGE(wire.receive() == (event.empty() ? "" : message("__keyspace@0__:k", event)), sent);
+    CHECK_MESSAGE(wire.receive() == expected, sent);
   }
 }
 
@@ -117,11 +121,11 @@ TEST_CASE_FIXTURE(Notified, "a topic stays when another one of its watch ends, a
 
 TEST_CASE_FIXTURE(Notified, "a subscription that can get nothing is refused as a whole, and earlier ones stay") {
   wire.ask("SUBSCRIBE __keyspace@0__:kept __keyboard");
-  for (const std::string name : {"__keyevent@0__:hset", "__keyspace@16__:k", "__keyspace@*__:k"}) {
+  for (const std::string name : {"__keyevent@0__:keymiss", "__keyspace@16__:k", "__keyspace@*__:k"}) {
     const std::string reply = wire.ask("SUBSCRIBE __keyspace@0__:k news " + name);
     CHECK(reply.starts_with("-ERR nothing was subscribed, because dhtd sends no notification to '" + name));
   }
-  CHECK(wire.ask("PSUBSCRIBE __keyevent*:hset").starts_with("-ERR nothing was subscribed"));
+  CHECK(wire.ask("PSUBSCRIBE __keyevent*:keymiss").starts_with("-ERR nothing was subscribed"));
   CHECK(wire.ask("PSUBSCRIBE __keyspaces:*").starts_with("*3"));  // an ordinary pattern
   std::string too_many = "SUBSCRIBE";
   for (int i = 0; i < 512; ++i)

@@ -1,5 +1,6 @@
 // Commands that need several operations of the table: while the table fails, and while other clients write.
 #include <algorithm>
+#include <memory>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -104,6 +105,24 @@ TEST_CASE_FIXTURE(ServedCluster, "a write with a key or value that only this ser
   service.exec_by_slot = true;
   ask(plain, "MULTI\nDECR a\n" + refused.front());
   CHECK(ask(plain, "EXEC").starts_with("*2\r\n:-2\r\n-ERR "));
+}
+
+TEST_CASE_FIXTURE(ServedCluster, "the commands on the connection and the server run only if their EXEC succeeds") {
+  const std::string queued = "MULTI\nCLIENT SETNAME worker\nHELLO 3\nSCRIPT FLUSH\nINCR a";
+  service.scripts.add(std::make_shared<redis::Script>("digest", "return 1", nullptr), redis::ScriptCache::Origin::load);
+  ask(plain, "WATCH a\nINCR a\n" + queued);
+  CHECK(ask(plain, "EXEC\nCLIENT GETNAME") == "*-1\r\n$-1\r\n");
+  CHECK(service.scripts.find("digest") != nullptr);
+  ask(plain, queued);
+  CHECK(ask(plain, "EXEC").ends_with("+OK\r\n:2\r\n"));
+  CHECK(ask(plain, "CLIENT GETNAME\nGET absent") == "$6\r\nworker\r\n_\r\n");
+  CHECK(service.scripts.find("digest") == nullptr);
+}
+
+TEST_CASE_FIXTURE(ServiceOver<FakeTable>, "a SELECT inside MULTI aborts the EXEC, and the database stays") {
+  wire.ask("SELECT 2\nSET a 5\nMULTI\nINCR a\nSELECT 1\nINCR a\nSELECT 2");
+  CHECK(wire.ask("EXEC").starts_with("-EXECABORT "));
+  CHECK(wire.ask("INCR a") == ":6\r\n");
 }
 
 /// Each value, and the reply to each single command of the tests, is far below the limit.

@@ -253,8 +253,8 @@ TEST_CASE_FIXTURE(Pipeline, "the result of a group is small enough for the recor
   const auto steps = static_cast<std::size_t>(1 + std::ranges::count(finish(), ' '));
   dht::wire::EncodedSize size;
   dht::request::Transact::put_result(size, {.steps = std::vector(steps, result)});
-  CHECK(size.size() <= dht::replica::kLargestRecordedResult);
-  CHECK(size.size() > dht::replica::kLargestRecordedResult / 2);
+  CHECK(size.size() <= dht::replica::kLargestSmallResult);
+  CHECK(size.size() > dht::replica::kLargestSmallResult / 2);
 }
 
 TEST_CASE_FIXTURE(ServedCluster, "a pipeline of writes in many slots takes far fewer rounds than it has commands") {
