@@ -19,6 +19,7 @@
 #include "mixed_versions.h"
 #include "trace.h"
 #include "transactions/transaction_client.h"
+#include "transactions/watched_groups.h"
 #include "wire/data.h"
 
 namespace dht::testing::simulation {
@@ -41,6 +42,7 @@ class FailoverRun {
     senders_.push_back(
         {&cluster_.add_client({.servers = to_string(cluster_.address(relay)), .use_advertised_addresses = false}),
          {"client1", kDefaultPort}});
+    if (dice_.percent(50)) groups_.emplace(cluster_, partitions_, cluster_.table(relay), dice_.roll());
     cluster_.run_for(kLease * 10);
     transactions_.emplace(cluster_, findings_,
                           SenderRules{.is_member = [](std::size_t) { return true; },
@@ -60,6 +62,7 @@ class FailoverRun {
     for (const Write& write : writes_) {
       if (findings_.empty()) judge(write, read(write.key));
     }
+    if (groups_ && findings_.empty()) groups_->judge(findings_);
     transactions_->await_end(storage_watch_);
     transactions_->judge();
     SimulationReport report = findings_.report();
@@ -76,8 +79,11 @@ class FailoverRun {
   static constexpr std::chrono::milliseconds kPatience = kLease * 20;
   static constexpr std::chrono::milliseconds kBurst{12};
 
-  /// `pair` increments a second key, too, which is usually in another partition.
-  enum class Kind : std::uint8_t { put, erase, increment, edit, large_result, pair };
+  /// With so many steps a result has more than 3 kB.
+  static constexpr std::size_t kLargeResultSteps = 200;
+
+  /// The pairs increment a second key, too, which is usually in another partition. A `large_pair` has a large vote.
+  enum class Kind : std::uint8_t { put, erase, increment, edit, large_result, pair, large_pair };
   /// The last four hit only some links.
   enum class Mishap : std::uint8_t {
     kill,
@@ -101,6 +107,7 @@ class FailoverRun {
     bool is_patient = true;
     std::optional<std::error_code> answer{};
     bool is_first = false;  ///< by its result, no other attempt was applied before
+    bool has_wrong_read = false;
     Version version = 0;
     bool is_erased_later = false;
     bool was_absent_after_takeover = false;
@@ -203,13 +210,15 @@ class FailoverRun {
     for (int i = 0; i < kWrites; ++i) {
       const std::size_t sender = dice_.below(senders_.size());
       if (sender != victim_) begin(plan_write(sender));
+      if (groups_ && sender < cluster_.size() && sender != victim_ && dice_.percent(5))
+        groups_->burst(*senders_[sender].table, kPatience);
       cluster_.run_for(time / kWrites);
     }
   }
 
   Write& plan_write(std::size_t sender) {
     Write& write = writes_.emplace_back(
-        Write{static_cast<Kind>(dice_.below(6)), fmt::format("write{}", writes_.size()), sender, dice_.percent(85)});
+        Write{static_cast<Kind>(dice_.below(7)), fmt::format("write{}", writes_.size()), sender, dice_.percent(85)});
     if (write.kind != Kind::erase) return write;
     const auto put = std::ranges::find_if(writes_, [](const Write& one) {
       return one.kind == Kind::put && one.answer == std::error_code() && !one.is_erased_later;
@@ -247,12 +256,16 @@ class FailoverRun {
     const Edit edit(Edit::Kind::put_fields, {"field", "1"});
     std::vector steps{write.kind == Kind::edit ? edit.on(write.key) : TransactionStep::add(write.key, 1)};
     const std::string second = second_key(write);
-    if (write.kind == Kind::pair) steps.push_back(TransactionStep::add(second, 1));
-    if (write.kind == Kind::large_result) steps.resize(100, TransactionStep::read(write.key));
-    return table.transact(steps, {deadline}, [on_written](std::error_code error, const TransactionResult& result) {
-      on_written(error,
-                 error ? WriteResult{} : WriteResult{result.steps.front().version, result.steps.front().existed});
-    });
+    if (write.kind >= Kind::pair) steps.push_back(TransactionStep::add(second, 1));
+    const bool is_large = write.kind == Kind::large_result || write.kind == Kind::large_pair;
+    if (is_large) steps.resize(kLargeResultSteps, TransactionStep::read(steps.back().key));
+    return table.transact(
+        steps, {deadline}, [&write, is_large, on_written](std::error_code error, const TransactionResult& result) {
+          const auto is_one = [](const StepResult& step) { return step.value == "1"; };
+          write.has_wrong_read = is_large && !error && std::ranges::count_if(result.steps, is_one) != kLargeResultSteps;
+          on_written(error,
+                     error ? WriteResult{} : WriteResult{result.steps.front().version, result.steps.front().existed});
+        });
   }
 
   void await_answers() {
@@ -289,7 +302,8 @@ class FailoverRun {
     const bool counts_twice = entry && write.kind != Kind::edit && entry->value.view() != "1";
     if (counts_twice || (!error && !write.is_first) || error == Errc::precondition_failed)
       return blame("true outcomes", "was applied twice");
-    if (write.kind == Kind::pair && !is_whole_pair(write, entry.has_value()))
+    if (write.has_wrong_read) return blame("true outcomes", "has a wrong result");
+    if (write.kind >= Kind::pair && !is_whole_pair(write, entry.has_value()))
       return blame("true outcomes", "has different effects on its two keys");
     if (write.is_erased_later) return;
     if (!error && (!is_applied(write, entry) || (entry && entry->version != write.version)))
@@ -300,8 +314,7 @@ class FailoverRun {
       blame("lawful answers", "ends with: " + error.message());
     if (write.was_absent_after_takeover && is_applied(write, entry))
       blame("no late write", "was applied after the pause");
-    if (is_single_ && error == Errc::outcome_unknown && write.is_patient && write.kind != Kind::large_result &&
-        can_ask(write))
+    if (is_single_ && error == Errc::outcome_unknown && write.is_patient && can_ask(write))
       blame("known outcomes", "has an unknown outcome");
   }
 
@@ -321,6 +334,7 @@ class FailoverRun {
   Findings findings_;
   std::uint64_t fingerprint_ = 0;
   std::optional<TransactionClient> transactions_;
+  std::optional<WatchedGroups> groups_;
 };
 
 }  // namespace

@@ -15,8 +15,7 @@ namespace {
 
 constexpr std::size_t kWatchedCounterKeys = 6;
 constexpr std::size_t kFleetingKeys = 4;
-/// Enough for a dht::Client to give up a connection that a fault has left half open.
-constexpr Duration kWatchPatience = std::chrono::seconds(60);
+constexpr unsigned kWatchedBurstPercent = 5;
 
 /// Leaves out the entries that may expire at any moment.
 template <typename Entries>
@@ -35,6 +34,7 @@ WatchClient::WatchClient(OperationRecorder& recorder, const Losses& losses, cons
     : MemberClient(recorder, losses, setting, seed),
       remote_(remote),
       is_durable_(setting.durable),
+      own_events_(recorder.world().partitions(), /*has_names=*/false, ~seed),
       steady_(std::make_shared<WatchObserver>(recorder, &remote, setting.rest * 16, dice_.roll())),
       roaming_(std::make_shared<WatchObserver>(recorder, nullptr, setting.rest * 16, dice_.roll())),
       snapshots_(std::make_shared<SnapshotObserver>(recorder.world(), dice_.roll(),
@@ -43,12 +43,14 @@ WatchClient::WatchClient(OperationRecorder& recorder, const Losses& losses, cons
     seeds_.push_back(recorder.world().cluster().address(place));
   set_rest(setting.rest / 2);
   mirror_.emplace(remote, std::string(kWatchedPrefix), MirrorOptions{.waits_for_entries = false});
+  steady_->set_listener([this](const WatchEvent& event) { own_events_.note_event(event); });
   steady_->start();
   roaming_->start();
   snapshots_->start();
 }
 
 void WatchClient::act(std::size_t place) {
+  if (dice_.percent(kWatchedBurstPercent)) return send_burst(place);
   Table& table = recorder_.world().cluster().table(place);
   const Call call = begin(place, "write of a watched key");
   const auto done = [this, call](std::error_code error, const auto& /*result*/) { end(call, error); };
@@ -72,6 +74,20 @@ void WatchClient::act(std::size_t place) {
     table.increment(key, 1, {.deadline = deadline_}, [this, call, key](std::error_code error, std::int64_t count) {
       if (end(call, error)) acknowledged_.push_back({key, count});
     });
+  }
+}
+
+void WatchClient::send_burst(std::size_t place) {
+  World& world = recorder_.world();
+  const bool is_raised = std::ranges::all_of(world.running(), [&world](std::size_t other) {
+    return !world.is_at_home(other) || world.cluster().node(other).map()->least_protocol >= kSharedKeysProtocol;
+  });
+  for (const OwnEvents::Write& write : own_events_.draw_burst(is_raised)) {
+    const Call call = begin(place, "transaction on watched keys");
+    world.cluster().table(place).transact(write.steps, {.deadline = deadline_},
+                                          [this, call, write](std::error_code error, const TransactionResult& result) {
+                                            if (end(call, error)) own_events_.note_success(write, result);
+                                          });
   }
 }
 
@@ -119,6 +135,7 @@ void WatchClient::check_at_rest(Table& table) {
   } else if (const auto who = outdated()) {
     recorder_.findings().add("equal mirrors", "at rest " + *who + " differs from the table");
   }
+  if (const auto fault = own_events_.first_fault()) suspect("own events", {}, *fault);
   // A restarted node has its entries, but not its journal.
   const bool may_reset = (is_durable_ && recorder_.world().has_ended_a_process()) || losses_.has_declared_any();
   if (!may_reset && steady_->resets() != 0)

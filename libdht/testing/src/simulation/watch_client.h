@@ -1,5 +1,5 @@
-// WatchClient writes the watched keys: counters one after the other, a pair of counters by a transaction, and entries
-// that come and go. Two watches, a mirror and consistent exports follow them.
+// WatchClient writes the watched keys: counters one after the other, a pair of counters by a transaction, entries
+// that come and go, and the bursts of OwnEvents. Two watches, a mirror and consistent exports follow them.
 //
 // Thread rule: that of the timeline.
 #pragma once
@@ -15,6 +15,7 @@
 
 #include "member_client.h"
 #include "snapshot_observer.h"
+#include "transactions/own_events.h"
 #include "watch_observer.h"
 
 namespace dht::testing::simulation {
@@ -34,6 +35,7 @@ class WatchClient final : public MemberClient {
   };
 
   void act(std::size_t place) override;
+  void send_burst(std::size_t place);
   bool has_member_at_a_seed();
   void check_snapshot(const WatchedView& snapshot);
 
@@ -41,6 +43,7 @@ class WatchClient final : public MemberClient {
   std::vector<Address> seeds_;  ///< of `remote_`
   const bool is_durable_;
   std::vector<Increment> acknowledged_;  ///< each began after the answer to the one before
+  OwnEvents own_events_;                 ///< of `steady_`
   std::shared_ptr<WatchObserver> steady_;
   std::shared_ptr<WatchObserver> roaming_;
   std::shared_ptr<SnapshotObserver> snapshots_;

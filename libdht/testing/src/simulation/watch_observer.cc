@@ -54,6 +54,7 @@ void WatchObserver::on_event(std::error_code error, WatchEvent event) {
   for (std::optional<WatchEvent> next = std::move(event); !error && next; next = watch_->try_next()) {
     check(*next);
     view_.apply(*next);
+    if (listener_) listener_(*next);
   }
   if (is_synced_ && !view_.has_whole_pair()) complain("a watch has delivered a part of a transaction");
   timer_ =
@@ -77,7 +78,7 @@ void WatchObserver::check(const WatchEvent& event) {
     return;
   }
   const bool may_go_back = may_repeat_ && repeated_.insert(event.key).second;
-  if (event.kind == erase && !is_known && !may_go_back)
+  if (event.kind == erase && !is_known && !may_go_back && !event.key.contains(kBriefKeyMark))
     complain(fmt::format("a watch has erased {}, which it did not have", event.key));
   if (event.kind == erase || !event.key.starts_with(kWatchedCounters)) return;
   const std::int64_t before = view_.count_of(event.key);

@@ -9,6 +9,7 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <utility>
 
 #include <dht/testing/manual_scheduler.h>
 #include <dht/watch.h>
@@ -25,6 +26,7 @@ class WatchObserver final : public std::enable_shared_from_this<WatchObserver> {
   WatchObserver(OperationRecorder& recorder, Table* table, Duration rest, std::uint64_t seed);
 
   void start() { read(); }
+  void set_listener(Function<void(const WatchEvent&)> listener) { listener_ = std::move(listener); }
   const WatchedView& view() const noexcept { return view_; }
   unsigned resets() const noexcept { return resets_; }
 
@@ -41,6 +43,7 @@ class WatchObserver final : public std::enable_shared_from_this<WatchObserver> {
   Dice dice_;
   ManualScheduler scheduler_;
   std::unique_ptr<Scheduler::Timer> timer_;
+  Function<void(const WatchEvent&)> listener_;  ///< gets each event; may be empty
   std::optional<Watch> watch_;
   std::size_t place_ = 0;
   std::string token_;

@@ -3,6 +3,7 @@
 // Thread rule: plain values.
 #pragma once
 
+#include <chrono>
 #include <cstdint>
 #include <map>
 #include <string>
@@ -18,6 +19,11 @@ inline constexpr std::string_view kWatchedCounters = "watched/counter";
 /// One transaction adds to both. The second key may be longer: see `KeyPartitions::key_beside`.
 inline constexpr std::string_view kWatchedLeft = "watched/counter{pair}left";
 inline constexpr std::string_view kWatchedRight = "watched/counter{pair}right";
+/// A transaction creates and erases each key that has this in its name, so a watch sees only the erase.
+inline constexpr std::string_view kBriefKeyMark = "/brief-";
+
+/// Enough for a dht::Client to give up a connection that a fault has left half open.
+inline constexpr std::chrono::seconds kWatchPatience{60};
 
 /// What a watcher knows of the entries.
 class WatchedView {

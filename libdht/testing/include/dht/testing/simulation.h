@@ -18,6 +18,7 @@
 //   exact edits          edits of hashes and sets are linearizable, and answer as a model does
 //   whole listings       an entry that nobody changes is listed exactly once, even if its partition moves
 //   gapless watches      a watch delivers each committed change once and in order, or a reset
+//   own events           each change of a transaction in a group has an event, with the value and version of its result
 //   no needless reset    no watch is reset unless a node with a disk restarts, or entries are lost
 //   equal mirrors        at rest a mirror has exactly the entries of the table
 //   consistent exports   an export has each transaction whole, and no write of a client without its earlier ones
@@ -157,7 +158,8 @@
 // seed goes on with a new cluster, in which the primary of a busy counter fails under a burst of increments.
 //
 //   true outcomes        no write is applied twice, a success has its true result, and a refused write is never applied
-//   known outcomes       after one fault, each surviving sender that waits learns the outcome, if the result is small
+//   known outcomes       after one fault, each surviving sender that waits learns the outcome, even of a large result
+//   own events           as above; half of the runs have a watch
 //   no late write        a write that is absent after a takeover stays absent when the paused primary continues
 //   cheap questions      no write in doubt makes a primary read all its records, or a client look at all its requests
 //
