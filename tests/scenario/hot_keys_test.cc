@@ -9,6 +9,7 @@
 
 #include <doctest/doctest.h>
 
+#include "model/internal_errors.h"
 #include "support/accounts.h"
 
 namespace scenario::transactions {
@@ -30,6 +31,28 @@ TEST_CASE_FIXTURE(ThreeCopies, "transactions on the same keys go in groups, and 
   CHECK(read(cluster, 1, a) == "80");
   CHECK(read(cluster, 1, b) == "120");
   CHECK(metrics(0).commits == 2);
+}
+
+TEST_CASE_FIXTURE(OneCopy, "a key that is locked for long fails only its own member of a group") {
+  begin(0, transfer(a, b));
+  REQUIRE(cluster.run_until([&] { return reserved_entries(1) > 0; }, 1s));
+  cluster.crash(0);
+  REQUIRE(run(1, {Step::read(b)}).error == Errc::not_applied);
+
+  const std::string free = key_beside(b, "free");
+  Steps doomed = transfer(c, b);
+  dht::detail::TransactionExtras extras;
+  SUBCASE("at a participant") {}
+  SUBCASE("at the home") { doomed = transfer(b, c); }
+  SUBCASE("it does not want to wait") { extras.fails_if_locked = true; }
+  begin(2, transfer(c, free));
+  const PendingAnswer locked = begin_with(2, doomed, extras);
+  const PendingAnswer innocent = begin(2, transfer(c, free));
+  cluster.run_for(100ms);
+  CHECK(innocent->has_value());
+  CHECK_FALSE(wait_for(begin(2, transfer(c, free), 100ms)).error);
+  CHECK(wait_for(locked).error == (extras ? dht::base::kKeyIsLocked : Errc::not_applied));
+  CHECK(read(cluster, 2, c) == "97");
 }
 
 TEST_CASE_FIXTURE(ThreeCopies, "a short deadline does not leave the outcome of other transactions unknown") {

@@ -114,6 +114,29 @@ TEST_CASE("the raise lifts the limit of steps at every running member") {
   CHECK(read(cluster, 0, "counter") == std::to_string(cluster.size() * steps.size()));
 }
 
+TEST_CASE("the members of a transaction get events of their own, with names, only after the raise") {
+  UpgradedCluster upgraded;
+  Cluster& cluster = upgraded.cluster;
+  std::vector steps(2, dht::TransactionStep::add("counter", 1));
+  steps[1].member = 1;
+  dht::Watch watch{cluster.table(1), {.prefix = "counter"}};
+  const auto next_put = [&watch] {
+    for (;;) {
+      if (dht::WatchEvent event = watch.next(); event.kind == dht::WatchEvent::Kind::put) return event;
+    }
+  };
+  REQUIRE((watch.next().kind == dht::WatchEvent::Kind::synced));
+  cluster.table(2).transact(steps);
+  const dht::WatchEvent merged = next_put();
+  CHECK(merged.entry.value == "2");
+  CHECK(merged.events.empty());
+  REQUIRE_FALSE(raise_protocol(cluster, 2));
+  cluster.run_for(1s);
+  cluster.table(2).transact(steps);
+  CHECK(next_put().entry.value == "3");
+  CHECK(next_put().events.size() == 1);
+}
+
 TEST_CASE("a member with keep_protocol, or one that is down, holds the version down and is named") {
   UpgradedCluster upgraded;
   Cluster& cluster = upgraded.cluster;

@@ -67,7 +67,19 @@ TEST_CASE_FIXTURE(ThreeCopies, "an absence mark holds only while its key stays a
     run(0, {Step::add(a, 1), Step::put(key, "x")});
     run(0, {Step::add(a, 1), Step::erase(key)});
   }
-  SUBCASE("its primary fails") { cluster.crash(1); }
+  SUBCASE("one transaction puts and erases it") { run(0, {Step::add(a, 1), Step::put(key, "x"), Step::erase(key)}); }
+  SUBCASE("many other keys are erased, and its primary fails") {
+    for (int i = 0; i < 200; ++i) {
+      const std::string other = key_beside(b, std::to_string(i) + "/");
+      run(1, {Step::put(other, "x"), Step::erase(other)});
+    }
+    cluster.crash(1);
+    expected = {};
+  }
+  SUBCASE("it is put and erased, and its primary fails") {
+    run(1, {Step::put(key, "x"), Step::erase(key)});
+    cluster.crash(1);
+  }
   CHECK(run(2, {Step::add(c, 1), Step::read(key, dht::base::has_version(mark))}).error == expected);
 }
 

@@ -68,10 +68,15 @@ struct Accounts {
   }
 
   PendingAnswer begin(std::size_t node, const Steps& steps, std::chrono::milliseconds deadline = 5s) {
+    return begin_with(node, steps, {}, deadline);
+  }
+  PendingAnswer begin_with(std::size_t node, const Steps& steps, const dht::detail::TransactionExtras& extras,
+                           std::chrono::milliseconds deadline = 5s) {
     auto answer = std::make_shared<std::optional<Answer>>();
-    cluster.table(node).transact(steps, {deadline}, [answer](std::error_code error, dht::TransactionResult result) {
-      *answer = Answer{error, std::move(result)};
-    });
+    cluster.table(node).transact(steps, {.deadline = deadline, .extras = extras},
+                                 [answer](std::error_code error, dht::TransactionResult result) {
+                                   *answer = Answer{error, std::move(result)};
+                                 });
     return answer;
   }
   Answer wait_for(const PendingAnswer& answer) {

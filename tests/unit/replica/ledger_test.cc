@@ -1,4 +1,5 @@
 // Intents and decisions at a primary: when it answers, and what the next term inherits.
+#include <algorithm>
 #include <chrono>
 #include <cstdint>
 #include <functional>
@@ -160,6 +161,21 @@ TEST_CASE_FIXTURE(Partition, "the next primary serves only when it has read the 
   CHECK((pushed == State::committed));
   apply(backup);
   CHECK(backup.value("key") == "new");
+}
+
+TEST_CASE_FIXTURE(Partition, "a joining node notes each key that an intent changes, in any order of the changes") {
+  primary.replica().journal().open("watched", 7, {});
+  primary.replica().note_written_keys(true);
+  std::vector steps{TransactionStep::add("watched", 1), TransactionStep::read("read"), TransactionStep::add("plain", 1),
+                    TransactionStep::add("watched", 1)};
+  steps.back().member = 1;
+  prepare(steps);
+  settle();
+  primary.noted_keys.clear();
+  apply(primary);
+  std::ranges::sort(primary.noted_keys);
+  CHECK(primary.noted_keys == std::vector<std::string>{"plain", "watched"});
+  CHECK(primary.value("watched") == "2");
 }
 
 TEST_CASE_FIXTURE(Partition, "a prepare that fails frees its keys") {

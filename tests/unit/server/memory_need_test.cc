@@ -40,23 +40,22 @@ TEST_CASE("the manual's table has every memory budget with its size") {
 
 TEST_CASE("the warning begins below the sum of the budgets, and advises a size that fits") {
   dht::ServerOptions options = completed({.threads = 4, .max_memory_bytes = 400 * kMiB, .lua = true});
-  CHECK(warning_for_memory_limit(options, {.memory_bytes = 1326 * kMiB}).empty());
-  CHECK(warning_for_memory_limit(options, {.memory_bytes = 1325 * kMiB}) ==
-        "the control group of this process has 1325 MiB of memory. The node may need 1326 MiB (entries 800, requests "
-        "in flight 40, results of recent writes 8, decoded collections 8, watch history 50, watched prefixes 100, "
-        "scripts 256, program 64), "
-        "and would then be killed. "
+  CHECK(warning_for_memory_limit(options, {.memory_bytes = 1328 * kMiB}).empty());
+  CHECK(warning_for_memory_limit(options, {.memory_bytes = 1327 * kMiB}) ==
+        "the control group of this process has 1327 MiB of memory. The node may need 1328 MiB (entries 800, requests "
+        "in flight 40, results of recent writes 8, recently erased keys 2, decoded collections 8, watch history 50, "
+        "watched prefixes 100, scripts 256, program 64), and would then be killed. "
         "Raise the limit, or set --max-memory to at most 399M");
   options.max_memory_bytes = 399 * kMiB;
-  CHECK(warning_for_memory_limit(options, {.memory_bytes = 1325 * kMiB}).empty());
+  CHECK(warning_for_memory_limit(options, {.memory_bytes = 1327 * kMiB}).empty());
   options.max_memory_bytes = std::uint64_t{1} << 63U;
-  CHECK_FALSE(warning_for_memory_limit(options, {.memory_bytes = 1325 * kMiB}).empty());
+  CHECK_FALSE(warning_for_memory_limit(options, {.memory_bytes = 1327 * kMiB}).empty());
 }
 
 TEST_CASE("larger write buffers count for the memory, and have limits") {
   const auto with = [](std::uint64_t mib) { return completed({.data_dir = "data", .write_buffer_bytes = mib * kMiB}); };
-  CHECK(warning_for_memory_limit(with(128), {.memory_bytes = 1728 * kMiB}).empty());
-  CHECK_FALSE(warning_for_memory_limit(with(128), {.memory_bytes = 1727 * kMiB}).empty());
+  CHECK(warning_for_memory_limit(with(128), {.memory_bytes = 1732 * kMiB}).empty());
+  CHECK_FALSE(warning_for_memory_limit(with(128), {.memory_bytes = 1731 * kMiB}).empty());
   CHECK_THROWS_WITH(with(31), "--write-buffer must be from 32M to 256M, not 32505856 bytes");
   CHECK_THROWS_WITH(with(257), "--write-buffer must be from 32M to 256M, not 269484032 bytes");
 }
@@ -64,12 +63,12 @@ TEST_CASE("larger write buffers count for the memory, and have limits") {
 TEST_CASE("the advised size does not depend on the size that was given") {
   for (const std::uint64_t given_mib : {0U, 400U, 4000U}) {
     CHECK(warning_for_memory_limit(completed({.max_memory_bytes = given_mib * kMiB}), {.memory_bytes = 512 * kMiB})
-              .ends_with("at most 172M"));
+              .ends_with("at most 171M"));
   }
 }
 
 TEST_CASE("the default limit is the advised size, and at least an eighth of the memory") {
-  CHECK(fitting_memory_bytes(completed({}), {.resident_bytes = 512 * kMiB}) == 172 * kMiB);
+  CHECK(fitting_memory_bytes(completed({}), {.resident_bytes = 512 * kMiB}) == 171 * kMiB);
   CHECK(fitting_memory_bytes(completed({}), {.resident_bytes = 64 * kMiB}) == 8 * kMiB);
 }
 
@@ -79,10 +78,10 @@ TEST_CASE("the stacks of threads count against ulimit, but not against a control
         .resident_bytes = resident_mib * kMiB, .mapped_bytes = mapped_mib * kMiB, .stack_bytes = 8 * kMiB};
     return fitting_memory_bytes(completed(options), limits) / kMiB;
   };
-  CHECK(fitting_mib({.threads = 32}, 512, 100'000) == 172);
-  CHECK(fitting_mib({.threads = 1}, 100'000, 512 + 76) == 172);
-  CHECK(fitting_mib({.threads = 32}, 100'000, 512 + 448) == 172);
-  CHECK(fitting_mib({.threads = 4, .lua = true}, 100'000, 1325 + 172) == 399);
+  CHECK(fitting_mib({.threads = 32}, 512, 100'000) == 171);
+  CHECK(fitting_mib({.threads = 1}, 100'000, 512 + 76) == 171);
+  CHECK(fitting_mib({.threads = 32}, 100'000, 512 + 448) == 171);
+  CHECK(fitting_mib({.threads = 4, .lua = true}, 100'000, 1327 + 172) == 399);
   CHECK(fitting_mib({.threads = 32}, 100'000, 100) == 1);
 }
 

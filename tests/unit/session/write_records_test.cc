@@ -16,6 +16,7 @@
 #include <dht/testing/manual_scheduler.h>
 
 #include "../replica/support.h"
+#include "wire/caller_records.h"
 #include "wire/stream.h"
 
 namespace dht::replica::records_test {
@@ -62,7 +63,7 @@ TEST_CASE("records: a write is found or not proved absent whatever was dropped")
     std::map<std::uint64_t, Instant> written;
     for (std::uint64_t id = 1; id <= 200; ++id) {
       written[id] = clock.now();
-      const std::string record = record_of(id, std::string(1 + random() % 60, 'r'));
+      const std::string record = record_of(id, std::string(random() % 20 == 0 ? 2100 : 1 + random() % 60, 'r'));
       records.add(random() % 100 == 0 ? wire::WriteRecord() : record);
       clock.run_for(std::chrono::milliseconds(random() % 400));
       if (random() % 50 == 0) records.sweep();
@@ -170,6 +171,51 @@ TEST_CASE("records: many questions read each record twice, and then a few blocks
   CHECK(budget.used_bytes > without_index);
   records.sweep();
   CHECK(budget.used_bytes == without_index);
+}
+
+TEST_CASE("records: large results are kept within their share, and push out no small one") {
+  dht::testing::ManualScheduler clock;
+  std::atomic<std::uint64_t> searched = 0;
+  RecordBudget budget{clock, 400'000, 1, searched};
+  const std::string large(3000, 'r');
+  WriteRecords records(&budget);
+  records.add(record_of(1));
+  for (std::uint64_t id = 2; id <= 200; ++id)
+    records.add(record_of(id, large));
+  records.add(record_of(201, std::string(60'000, 'r')));
+  CHECK(budget.large_bytes <= budget.limit_bytes / 4);
+  CHECK(records.find(1).result == "result");
+  CHECK(records.find(2).state == State::unknown);
+  CHECK((records.find(190).result == large));
+  CHECK(records.find(201).state == State::unknown);
+  {
+    WriteRecords learner(&budget);
+    learner.restore(records.snapshot());
+    CHECK((learner.find(200).result == large));
+    CHECK(learner.find(2).state == State::unknown);
+  }
+  records.sweep();
+  clock.run_for(kRecordRetention);
+  records.sweep();
+  CHECK(budget.used_bytes == 0);
+  CHECK(budget.large_bytes == 0);
+}
+
+TEST_CASE("records: a change with a list has the record of each caller, and its own") {
+  dht::testing::ManualScheduler clock;
+  std::atomic<std::uint64_t> searched = 0;
+  RecordBudget budget{clock, 1'000'000, 1, searched};
+  const std::string large(3000, 'r');
+  std::string callers;
+  wire::append(callers, {{.id = 2, .term = 1}, large});
+  wire::append(callers, {{.id = 3, .term = 1}, "third"});
+  for (const std::string& own : {record_of(1), std::string()}) {
+    WriteRecords records(&budget);
+    records.add(list_records(own, callers));
+    CHECK(records.find(1).state == (own.empty() ? State::absent : State::applied));
+    CHECK((records.find(2).result == large));
+    CHECK(records.find(3).result == "third");
+  }
 }
 
 TEST_CASE("records: an id that a sender repeats very often is found, and hides no other") {

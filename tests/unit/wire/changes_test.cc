@@ -1,7 +1,10 @@
 #include "wire/changes.h"
 
+#include <algorithm>
 #include <optional>
+#include <random>
 #include <string>
+#include <tuple>
 #include <utility>
 #include <vector>
 
@@ -28,6 +31,29 @@ TEST_CASE("changes are decoded as they were encoded") {
   CHECK(changes.front().key == "k");
   CHECK(changes == Changes(kSample));
   CHECK_FALSE(changes == Changes());
+}
+
+TEST_CASE("events travel with puts and erases, with or without an expiry") {
+  for (unsigned seed = 0; seed < 100; ++seed) {
+    CAPTURE(seed);
+    std::mt19937 random(seed);
+    std::vector<StorageChange> sent;
+    for (const Change& sample : kSample) {
+      StorageChange& change = sent.emplace_back(view_of(sample));
+      change.events = std::string_view("\1\2\3").substr(0, random() % 4);
+      if (change.kind == StorageChange::Kind::put) change.expires_at_ms = random() % 2;
+    }
+    const std::string bytes(Changes(sent).encoded());
+    FixedReader in(bytes);
+    const Changes read = Changes::read(in);
+    const auto fields = [](const StorageChange& change) {
+      return std::tuple(change.kind, change.key, change.value, change.expires_at_ms, change.events);
+    };
+    REQUIRE((in.ok() && in.left() == 0));
+    REQUIRE(std::ranges::equal(std::vector(read.begin(), read.end()), sent, {}, fields, fields));
+    FixedReader truncated(std::string_view(bytes).substr(0, random() % bytes.size()));
+    REQUIRE(Changes::read(truncated).empty());
+  }
 }
 
 TEST_CASE("an empty list of changes is encoded as its number alone") {

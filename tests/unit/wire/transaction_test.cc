@@ -1,6 +1,8 @@
+#include <algorithm>
 #include <chrono>
 #include <random>
 #include <string>
+#include <tuple>
 #include <vector>
 
 #include <doctest/doctest.h>
@@ -64,6 +66,52 @@ TEST_CASE("flags travel in the amount, and the amount of an addition is never re
   CHECK(decoded.at(0).amount == 0);
   CHECK(decoded.at(1).flags == 0);
   CHECK(decoded.at(1).amount == INT64_MIN + 20);
+}
+
+TEST_CASE("members, events, flags and extras are decoded as they were encoded, and cost nothing if they are absent") {
+  const std::string plain = bytes_of(sample_steps());
+  std::string records;
+  append(records, {{.id = 1, .term = 2}, "result"});
+  for (unsigned seed = 0; seed < 200; ++seed) {
+    CAPTURE(seed);
+    std::mt19937_64 random(seed);
+    const auto sometimes = [&random] { return random() % 2 == 0 ? random() : 0; };
+    std::vector<TransactionStep> steps = sample_steps();
+    for (TransactionStep& step : steps) {
+      const unsigned base_flags = step.action == TransactionStep::Action::add ? 0 : base::kBaseStepFlags;
+      step.flags = static_cast<std::uint8_t>(sometimes() & (base_flags | base::kSharedKeysFlags));
+      step.member = static_cast<std::uint16_t>(sometimes());
+      step.events = std::string_view("\1\2\3").substr(0, sometimes() % 4);
+    }
+    const std::uint64_t claim = sometimes();
+    const detail::TransactionExtras extras{claim, claim % 2 != 0, sometimes() != 0,
+                                           sometimes() != 0 ? records : std::string_view()};
+    const std::string bytes = encode(Request<Transact>{kRequestHeader, {.borrowed = steps, .extras = extras}});
+    const auto message = decode_request<Transact>(bytes);
+    REQUIRE(message);
+    const auto fields = [](const TransactionStep& step) {
+      return std::tuple(step.flags, step.member, step.events, step.skips, step.amount);
+    };
+    REQUIRE(std::ranges::equal(message->body.owned, steps, {}, fields, fields));
+    const detail::TransactionExtras& read = message->body.extras;
+    REQUIRE((read.claim == claim && read.ends_claim == extras.ends_claim));
+    REQUIRE((read.fails_if_locked == extras.fails_if_locked && read.records == extras.records));
+    REQUIRE_FALSE(decode_request<Transact>(std::string_view(bytes).substr(0, random() % bytes.size())));
+    std::ranges::for_each(steps, base::drop_extras);
+    REQUIRE(bytes_of(steps).size() == plain.size());
+  }
+}
+
+TEST_CASE("a malformed list of caller records is refused") {
+  const std::vector<TransactionStep> steps = sample_steps();
+  std::string records;
+  SUBCASE("it has the id zero") { append(records, {{.id = 0, .term = 2}, "result"}); }
+  SUBCASE("it is truncated") {
+    append(records, {{.id = 1, .term = 2}, "result"});
+    records.pop_back();
+  }
+  const Transact request{.borrowed = steps, .extras = {.records = records}};
+  CHECK_FALSE(decode_request<Transact>(encode(Request<Transact>{kRequestHeader, request})));
 }
 
 TEST_CASE("steps without a key, with an impossible time to live, or of another length are refused") {
