@@ -32,11 +32,16 @@ std::vector<std::string_view> keys_of_job(const KeyJob& job) {
 }  // namespace
 
 std::string lock_reply(std::error_code error, const KeyJob& job, const JobContext& context) {
+  if (error != dht::Errc::not_applied || choose_execution(job.work, context.service) != Execution::one_transaction)
+    return {};
+  return lock_reply(error, keys_of_job(job), context);
+}
+
+std::string lock_reply(std::error_code error, Arguments keys, const JobContext& context) {
   const ClusterAdmin& admin = context.service.admin;
   if (error != dht::Errc::not_applied || admin.intents().empty() || !admin.is_ready()) return {};
-  if (choose_execution(job.work, context.service) != Execution::one_transaction) return {};
   const dht::ClusterMapPtr map = admin.map();
-  for (const std::string_view key : keys_of_job(job)) {
+  for (const std::string_view key : keys) {
     const auto intent = admin.intents().of_key(context.database.prefix().append(key), *map);
     if (intent) return locked_key_reply("one of its keys", *intent, *map);
   }

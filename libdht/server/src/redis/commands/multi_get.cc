@@ -8,6 +8,7 @@
 
 #include "listener/read_window.h"
 #include "redis/command_table.h"
+#include "redis/lock_replies.h"
 #include "redis/protocol/error_texts.h"
 
 namespace dhtd::redis {
@@ -129,6 +130,8 @@ bool run_mget(const CommandCall& call, Replier& replier) {
       [context = call.context(), work, keys = std::move(keys), replier = std::move(replier)](
           std::error_code error, const dht::TransactionResult& result) mutable {
         if (!error) return replier.send([&](ReplyWriter& out) { reply_values(out, result.steps); });
+        if (const std::string reply = lock_reply(error, keys.get(), context); !reply.empty())
+          return replier.send_raw(reply);
         if (error != dht::Errc::too_large) return replier.send_error(error);
         work.is_too_large = true;
         if (choose_execution(work, context.service) == Execution::refused)

@@ -3,6 +3,7 @@
 #include <memory>
 #include <utility>
 
+#include "redis/lock_replies.h"
 #include "redis/scripts/renewal.h"
 #include "redis/scripts/script_command.h"
 
@@ -53,6 +54,8 @@ void run_script_or_renewal(const JobContext& context, access::Account& account, 
   first.yields_renewal = true;
   auto take = [context, &account, request = std::move(request), began = context.service.now(),
                handler = std::move(handler)](JobResult result) mutable {
+    if (result.error && result.stop_reply.empty())
+      result.stop_reply = lock_reply(result.error, request.words.get().first(request.key_count), context);
     if (result.rerun != Rerun::as_renewal) return handler(std::move(result));
     take_over_renewal(context, account, std::move(request), began, std::move(handler));
   };
