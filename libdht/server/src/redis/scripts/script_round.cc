@@ -101,14 +101,14 @@ class ScriptQueues::Round : public std::enable_shared_from_this<Round> {
     if (!has_room && held_bytes_ > dht::kSmallRequestBytes) error = dht::Errc::overloaded;
     if (error && is_paused_) {
       is_full_ = true;  // the first read of a later round has these keys, too
-    } else if (take(error, result, began_) == Next::end) {
+    } else if (take_answer(error, result, began_) == Next::end) {
       return go_on(Next::end, service_.now(), true);
     }
     if (is_other_side_ready_.exchange(true)) compute_later();
   }
 
   /// Fails only the scripts that have caused the error.
-  Next take(std::error_code error, dht::TransactionResult& result, dht::Instant now) {
+  Next take_answer(std::error_code error, dht::TransactionResult& result, dht::Instant now) {
     if (error && (error == dht::base::kKeyIsLocked || error == dht::base::kRecordIsRefused)) {
       for (const ScriptJobPtr& job : jobs_) {
         const bool is_cause = error == dht::base::kKeyIsLocked ? uses_failed_key(*job, result) : needs_record(*job);
@@ -217,7 +217,7 @@ class ScriptQueues::Round : public std::enable_shared_from_this<Round> {
     const dht::Instant now = service_.now();
     using enum dht::base::DelayCause;
     is_admitted_ |= error && flow_->delays.explain(sent_at_, now, work)[queue] >= dht::base::kShortestDelay;
-    go_on(take(error, result, now), now, static_cast<bool>(error));
+    go_on(take_answer(error, result, now), now, static_cast<bool>(error));
   }
 
   void go_on(Next next, dht::Instant now, bool has_failed) {
