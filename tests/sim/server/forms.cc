@@ -53,7 +53,7 @@ void send_commands(Client& client, Form form, const std::vector<Words>& commands
   if (form == Form::script) {
     request.bytes = redis_command(eval_of(commands, keys));
   } else {
-    request = transaction_of(form == Form::multi ? commands : std::vector{eval_of(commands, keys)});
+    request = transaction_of(form == Form::multi ? commands : std::vector<Words>{eval_of(commands, keys)});
   }
   request.name = form == Form::multi ? "MULTI" : form == Form::script ? "script" : "script in MULTI";
   for (const Words& command : commands)
