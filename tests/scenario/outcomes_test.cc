@@ -150,6 +150,30 @@ TEST_CASE("a failover in the first moment of a new cluster leaves no outcome unk
   }
 }
 
+TEST_CASE("a failover just after a bootstrap of three nodes leaves no outcome unknown") {
+  for (std::size_t victim = 1; victim <= 3; ++victim) {
+    CAPTURE(victim);
+    Cluster cluster{{.nodes = 1}};  // node 0 takes no part
+    std::vector<dht::Address> seeds;
+    const dht::NodeOptions options{
+        .join = "seeds:1", .expect = 3, .partitions = 8, .discover_seeds = [&seeds](const dht::Address& name) {
+          return name.host == "seeds" ? seeds : std::vector{name};
+        }};
+    for (int i = 0; i < 3; ++i)
+      seeds.push_back(cluster.address(cluster.add_node(options)));
+    dht::Table& sender = cluster.table(victim % 3 + 1);
+    REQUIRE(cluster.run_until([&] { return cluster.node(victim % 3 + 1).has_cluster(); }));
+    for (int i = 0; i < 16; ++i)
+      sender.put(std::to_string(i), "");
+    std::vector<std::error_code> answers;
+    for (int i = 0; i < 16; ++i)
+      sender.put(std::to_string(i), "", [&](std::error_code error, dht::WriteResult) { answers.push_back(error); });
+    cluster.crash(victim, Crash::machine);
+    REQUIRE(cluster.run_until([&] { return answers.size() == 16; }));
+    CHECK(answers == std::vector<std::error_code>(16));
+  }
+}
+
 TEST_CASE_FIXTURE(ThreeCopies, "a healthy primary refuses the late write of a sender that was marked down") {
   cluster.network().slow_one_way(cluster.address(other), cluster.address(primary), 8s);
   put_through(other);

@@ -59,7 +59,7 @@ void MapFollower::begin_empty_table() {
       slot.replica = table_.make_replica(partition);
       record.primary == table_.self() ? slot.replica->serve(record, effects)
                                       : slot.replica->begin_empty_backup(record, effects);
-      if (map->nodes.size() == 1 && record.primary_term == 1) slot.replica->records().begin_history();
+      if (record.primary_term == 1) slot.replica->records().begin_history();
     });
   }
 }
