@@ -49,7 +49,9 @@ bool LedgerSweep::visit(PartitionSlot& slot, Instant now, Due& due, ReplicaActio
   if (primary == nullptr || primary->is_drained()) return false;  // its next term loads the ledger
   replica::Ledger& ledger = primary->ledger();
   if (ledger.has_failed_to_load()) primary->load_ledger(effects);
-  effects.unblocks |= ledger.claims().erase_expired(now);
+  // A write yields only for a limited time, even to a hold that is renewed and so never expires.
+  effects.unblocks |= !ledger.claims().empty();
+  ledger.claims().erase_expired(now);
   if (!table_.serves(slot, now)) return !ledger.is_empty() || !ledger.claims().empty();
 
   for (const std::unique_ptr<replica::Intent>& intent : ledger.intents().all()) {
