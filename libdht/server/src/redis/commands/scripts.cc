@@ -20,8 +20,8 @@ namespace {
 RefusedScript without_lua(RedisService& service, const std::string& sha1) {
   service.unsupported.note_script(sha1);
   return RefusedScript("ERR unknown script " + sha1 +
-                       ": Lua is off, so nothing was changed. Start all nodes of dhtd with --lua. Without it only the "
-                       "scripts of the libraries that its scripts.md lists are run.");
+                       ": Lua is off, so nothing was changed. Start all nodes of dhtd with --lua. Without Lua, "
+                       "dhtd runs only the scripts of the libraries that scripts.md lists.");
 }
 
 /// With Lua only the very text of a library counts as known, because a similar one may differ in its errors.

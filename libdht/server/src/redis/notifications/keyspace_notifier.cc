@@ -68,7 +68,7 @@ void KeyspaceNotifier::require_ordinary_topic(const dht::pubsub::Topic& topic) {
   throw CommandError(fmt::format(
       "ERR nothing was subscribed, because dhtd sends no notification to '{}'. It has the channels __keyspace@N__:KEY "
       "and __keyevent@N__:EVENT, for the databases 0 to 15 and the events of its commands, which pubsub.md lists. "
-      "Wildcards need PSUBSCRIBE.",
+      "No other event is sent, and a wildcard needs PSUBSCRIBE.",
       excerpt_of(topic.name)));
 }
 

@@ -34,6 +34,13 @@ std::optional<Translation> try_command(Translation& translation, std::span<const
   return fixed_reply(error_reply(error.what()));
 }
 
+/// Each command of the EXEC gets this reply, so it names the key.
+std::string refusal_of_all(const Step& full_edit, bool is_oom) {
+  return error_reply(full_value_text(full_edit, is_oom) +
+                     " No command of the transaction was applied, because of the key '" +
+                     std::string(excerpt_of(full_edit.key)) + "'.");
+}
+
 /// Makes a put with kExpiryOfNextKey independent of the next key, which may be in another partition. Without an
 /// absolute expiry the put keeps its TTL, which is exact if the same transaction has set it.
 void detach_expiry(Step& put, std::optional<std::chrono::milliseconds> absolute_expiry, EntryCopies& copies) {
@@ -167,7 +174,7 @@ CommandTransaction::Progress CommandTransaction::take(std::error_code error, dht
   const bool has_changed = error == dht::Errc::precondition_failed;
   if (has_changed && result.failed_step.value_or(0) < watched_.size()) return Progress::watched_key_changed;
   if (error == dht::base::kValueIsFull && result.failed_step)
-    return stop(error_reply(full_value_text(steps()[*result.failed_step], service_.full_collection_is_oom)));
+    return stop(refusal_of_all(steps()[*result.failed_step], service_.full_collection_is_oom));
   const bool has_addition_failed = error == dht::Errc::not_an_integer || error == dht::Errc::out_of_range;
   if (has_addition_failed && note_failed_addition(result)) return begin_attempt();
   if (computation_) {
