@@ -47,6 +47,7 @@ std::error_code FakeEntries::transact(std::span<const TransactionStep> steps, st
     base::TransactionRun& run = runs.emplace_back(part.steps);
     for (std::size_t i = 0; i < run.keys().size(); ++i) {
       if (const StoredEntry* stored = find(run.keys()[i].key)) run.set_entry(i, *stored);
+      if (is_watched_) run.watch(i);
     }
     if (const std::error_code error = run.run(now_ms_, max_value_bytes, [this] { return ++last_version_; })) {
       result = part.failure(run.result());
@@ -106,21 +107,21 @@ std::error_code FakeEntries::read_changes(const ChangeQuery& query, ChangePage& 
   page.is_gone =
       cursor && (cursor->lineage != lineage_ || cursor->low_water < horizon_ || cursor->low_water > last_stamp_);
   if (page.is_gone) return {};
-  const auto add = [&](const StorageChange& change, ChangeCause cause, ChangeStamp stamp) {
+  const auto add = [&](const StorageChange& change, ChangeCause cause, ChangeStamp stamp, std::string_view events = {}) {
     if (!change.key.starts_with(query.prefix)) return;
     const bool is_put = change.kind == StorageChange::Kind::put;
     WatchEvent& event =
         page.events.emplace_back(WatchEvent{.kind = is_put ? WatchEvent::Kind::put : WatchEvent::Kind::erase,
                                             .key = std::string(change.key),
                                             .cause = cause,
-                                            .position = {0, stamp}});
+                                            .position = {0, stamp}, .events = std::string(events)});
     if (is_put) event.entry = entry_at(now_ms_, entry_of(change));
     if (!query.with_values) event.entry.value = Value();
   };
   if (cursor) {
     for (auto at = std::ranges::upper_bound(journal_, cursor->low_water, {}, &Recorded::stamp); at != journal_.end();
          ++at)
-      add(wire::view_of(at->change), at->cause, at->stamp);
+      add(wire::view_of(at->change), at->cause, at->stamp, at->events);
   } else {
     for (const auto& [place, stored] : entries_)
       add(put_of(place.key, stored), ChangeCause::listing, {});
@@ -141,7 +142,7 @@ void FakeEntries::forget_changes() {
 void FakeEntries::record(const StorageChange& change, ChangeCause cause) {
   constexpr std::size_t kMostRecorded = 100'000;
   if (!is_watched_) return;
-  journal_.push_back({last_stamp_, cause, wire::owned(change)});
+  journal_.push_back({last_stamp_, cause, wire::owned(change), std::string(change.events)});
   if (journal_.size() <= kMostRecorded) return;
   horizon_ = journal_.front().stamp;
   journal_.pop_front();

@@ -72,6 +72,7 @@ class FakeEntries {
     ChangeStamp stamp{};
     ChangeCause cause{};
     wire::Change change{};
+    std::string events{};
   };
   bool is_watched_ = false;
   std::uint64_t lineage_ = 1;

@@ -159,15 +159,15 @@ TEST_CASE("each acknowledged script counts once, also beside plain commands and 
   }
 }
 
-TEST_CASE("a primary that was paused does not run a script whose client has given up") {
+TEST_CASE("a primary that was paused does not run a script that has run elsewhere meanwhile") {
   LuaCluster lab;
   for (const char* count : {":1\r\n", ":2\r\n"})
     REQUIRE(lab.ask(1, {"EVAL", kCount, "1", lab.key}) == count);
   lab.cluster.pause(0);
-  CHECK(lab.ask(1, {"EVAL", kCount, "1", lab.key}).starts_with("-OUTCOMEUNKNOWN"));
+  CHECK(lab.ask(1, {"EVAL", kCount, "1", lab.key}) == ":3\r\n");
   lab.cluster.resume(0);
   lab.cluster.run_for(10s);
-  CHECK(lab.ask(1, {"ZSCORE", lab.key, "hits"}) == "$1\r\n2\r\n");
+  CHECK(lab.ask(1, {"ZSCORE", lab.key, "hits"}) == "$1\r\n3\r\n");
 }
 
 TEST_CASE("a locked key fails neither other clients' scripts nor the other commands of its pipeline") {
@@ -180,11 +180,13 @@ TEST_CASE("a locked key fails neither other clients' scripts nor the other comma
     home += 'x';
   const std::string tag = '{' + lab.key + '}';
   LuaNode& node = lab.nodes[1];
+  REQUIRE(lab.ask(1, {"MSET", home, "0", lab.key, "0"}) == "+OK\r\n");  // opens the connections
+  lab.cluster.run_for(100ms);
   node.clients.emplace_back(node.service).send(resp_command({"MSET", home, "1", lab.key, "1"}));
   lab.cluster.run_for(2500us);  // the prepare is on its way
   lab.cluster.pause(2);
-  REQUIRE(lab.cluster.run_until([&] { return lab.cluster.node(0).status().oldest_intent.has_value(); }, 5s));
   REQUIRE(lab.ask(1, {"GET", lab.key}).starts_with("-TRYAGAIN"));
+  REQUIRE(lab.cluster.node(0).status().oldest_intent.has_value());
 
   std::string commands = resp_command({"INCR", tag + "a"}) + resp_command({"INCR", tag + "b"});
   commands += resp_command({"INCR", lab.key});
@@ -229,7 +231,7 @@ TEST_CASE("a forwarded script has its token's share at the primary, and its clie
   CHECK(lab.ask(1, {"EVAL", "return redis.call('incr', ARGV[1])", "1", lab.key, found}) == ":1\r\n");
   const access::Account& account = lab.nodes[0].service.control.account_named("write");
   CHECK(account.token().name == "write");
-  CHECK(lab.nodes[0].lua.tenants == std::vector<dht::base::Tenant>(2, &account));
+  CHECK(lab.nodes[0].lua.tenants == std::vector<dht::base::Tenant>(1, &account));
   CHECK(std::ranges::count(lab.nodes[1].service.recorder->samples().first, found, &activity::KeySample::key) == 1);
 }
 

@@ -33,6 +33,12 @@ struct CountedTable final : WithFake, dht::TableDecorator {
 
   dht::OperationId do_transact(std::span<const dht::TransactionStep> sent, const dht::TransactionOptions& options,
                                dht::TransactionHandler handler) override {
+    const bool is_release = options.extras.ends_claim && sent.size() == 1 && !sent[0].may_write() &&
+                            sent[0].condition == dht::Precondition();
+    if (is_release) {
+      ++releases;
+      return fake.transact(sent, options, std::move(handler));
+    }
     const dht::base::Flow* const flow = dht::base::Flow::current();
     tenants.push_back(flow != nullptr ? flow->tenant : nullptr);
     timeouts.push_back(options.deadline);
@@ -45,6 +51,7 @@ struct CountedTable final : WithFake, dht::TableDecorator {
   std::vector<dht::base::Tenant> tenants;
   std::vector<std::chrono::milliseconds> timeouts;
   std::size_t steps = 0;
+  std::size_t releases = 0;  ///< of claims; they count nowhere else
 };
 
 struct Counted : ServiceOver<CountedTable> {
@@ -210,6 +217,7 @@ TEST_CASE_FIXTURE(Counted,
   for (int round = 0; round < 20; ++round) {
     run_task();
     CHECK(std::exchange(table.timeouts, {}).size() <= 5);
+    CHECK(std::exchange(table.releases, 0) <= 1);
   }
   CHECK(neighbour.receive() == ":1\r\n");
   table.rival = [] {};

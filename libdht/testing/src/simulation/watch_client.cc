@@ -82,6 +82,10 @@ void WatchClient::send_burst(std::size_t place) {
   const bool is_raised = std::ranges::all_of(world.running(), [&world](std::size_t other) {
     return !world.is_at_home(other) || world.cluster().node(other).map()->least_protocol >= kSharedKeysProtocol;
   });
+  if (!is_raised) {
+    steady_->expect_merged_flags();
+    roaming_->expect_merged_flags();
+  }
   for (const OwnEvents::Write& write : own_events_.draw_burst(is_raised)) {
     const Call call = begin(place, "transaction on watched keys");
     world.cluster().table(place).transact(write.steps, {.deadline = deadline_},

@@ -78,7 +78,9 @@ void WatchObserver::check(const WatchEvent& event) {
     return;
   }
   const bool may_go_back = may_repeat_ && repeated_.insert(event.key).second;
-  if (event.kind == erase && !is_known && !may_go_back && !event.key.contains(kBriefKeyMark))
+  const bool may_come_and_go =
+      event.key.contains(kBriefKeyMark) || (has_merged_flags_ && event.key.contains(kFlagMark));
+  if (event.kind == erase && !is_known && !may_go_back && !may_come_and_go)
     complain(fmt::format("a watch has erased {}, which it did not have", event.key));
   if (event.kind == erase || !event.key.starts_with(kWatchedCounters)) return;
   const std::int64_t before = view_.count_of(event.key);

@@ -27,6 +27,9 @@ class WatchObserver final : public std::enable_shared_from_this<WatchObserver> {
 
   void start() { read(); }
   void set_listener(Function<void(const WatchEvent&)> listener) { listener_ = std::move(listener); }
+  /// Call this before a burst of OwnEvents in a cluster that is not raised. One caller's put of a flag and another
+  /// one's erase may then give only the erase.
+  void expect_merged_flags() noexcept { has_merged_flags_ = true; }
   const WatchedView& view() const noexcept { return view_; }
   unsigned resets() const noexcept { return resets_; }
 
@@ -48,6 +51,7 @@ class WatchObserver final : public std::enable_shared_from_this<WatchObserver> {
   std::size_t place_ = 0;
   std::string token_;
   WatchedView view_;
+  bool has_merged_flags_ = false;
   bool is_synced_ = false;
   bool may_repeat_ = false;         ///< the watch was resumed
   std::set<std::string> repeated_;  ///< the keys that have had a change since then

@@ -21,6 +21,8 @@ inline constexpr std::string_view kWatchedLeft = "watched/counter{pair}left";
 inline constexpr std::string_view kWatchedRight = "watched/counter{pair}right";
 /// A transaction creates and erases each key that has this in its name, so a watch sees only the erase.
 inline constexpr std::string_view kBriefKeyMark = "/brief-";
+/// Transactions of one group put and erase the keys that have this in their name.
+inline constexpr std::string_view kFlagMark = "/flag";
 
 /// Enough for a dht::Client to give up a connection that a fault has left half open.
 inline constexpr std::chrono::seconds kWatchPatience{60};

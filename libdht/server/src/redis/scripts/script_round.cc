@@ -3,7 +3,7 @@
 #include <chrono>
 #include <iterator>
 #include <string>
-#include <vector>
+#include <utility>
 
 #include "base/accounting/memory_budgets.h"
 #include "base/accounting/request_memory.h"
@@ -221,6 +221,11 @@ class ScriptQueues::Round : public std::enable_shared_from_this<Round> {
   }
 
   void go_on(Next next, dht::Instant now, bool has_failed) {
+    if (next == Next::end && !transaction_.open_claim().keys.empty()) {
+      return release(
+          std::exchange(transaction_.open_claim(), {}), table_, access::Database(database_), service_,
+          [self = shared_from_this(), has_failed] { self->go_on(Next::end, self->service_.now(), has_failed); });
+    }
     for (const ScriptJobPtr& job : jobs_) {
       if (job->state == State::open && job->error == dht::Errc::conflict && job->run.yields_at_conflict() &&
           next == Next::end) {
@@ -233,7 +238,6 @@ class ScriptQueues::Round : public std::enable_shared_from_this<Round> {
       if (client && now - began_ >= dht::base::kShortestDelay && (next == Next::end || job->state != State::open))
         client->delays.add(began_, now, flow_->delays.explain(began_, now, dht::base::DelayCause::queue));
     }
-    if (next == Next::end) release_claim();
     // Each answer from another thread would wake the event loop by itself.
     if (next == Next::end && (has_failed || jobs_.size() <= kFewJobs || queues_.loop_ == nullptr)) return end();
     if (next == Next::end) return queues_.loop_->post([self = shared_from_this()] { self->end(); });
@@ -241,19 +245,6 @@ class ScriptQueues::Round : public std::enable_shared_from_this<Round> {
     send_commit(now);  // from here on, another thread may change the round
     for (ScriptJobPtr& job : ended)
       answer(std::move(job));
-  }
-
-  /// If the script that has given its priority must run again, it keeps its keys, and leads the next round.
-  void release_claim() {
-    const Claim& claim = transaction_.open_claim();
-    if (claim.keys.empty()) return;
-    std::vector<std::string_view> kept;
-    for (const ScriptJobPtr& job : jobs_) {
-      if (job->state != State::open || job->priority != claim.priority) continue;
-      job->runs_last = false;
-      job->run.request().for_each_key([&kept](std::string_view key) { kept.push_back(key); });
-    }
-    release(claim, table_, access::Database(database_), service_, kept);
   }
 
   Jobs take_ended_jobs() {

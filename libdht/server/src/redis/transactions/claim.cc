@@ -1,8 +1,11 @@
 #include "redis/transactions/claim.h"
 
 #include <algorithm>
+#include <atomic>
 #include <chrono>
-#include <set>
+#include <map>
+#include <memory>
+#include <utility>
 
 #include "admin/key_locator.h"
 #include "wire/transaction.h"
@@ -27,22 +30,24 @@ std::uint64_t claim_priority(ClientWork& work, RedisService& service) {
 }
 
 void release(const Claim& claim, dht::Table& table, access::Database database, const RedisService& service,
-             std::span<const std::string_view> kept) {
-  if (claim.keys.empty()) return;
+             dht::Function<void()> done) {
+  struct Release {
+    dht::Function<void()> done;
+    std::atomic<std::size_t> unanswered;
+  };
+  if (claim.keys.empty()) return done ? done() : void();
   const KeyLocator locator(service.admin, database);
   const dht::ClusterMapPtr map = service.admin.map();
+  std::map<dht::PartitionId, Step> reads;
+  for (const std::string& key : claim.keys)
+    reads.try_emplace(partition_of(locator.group_of(key), service.admin, *map), read_without_value(key));
+  const auto shared = std::make_shared<Release>(std::move(done), reads.size());
   const dht::TransactionOptions options{.deadline = OptimisticTransaction::kLeastTime,
                                         .extras = {.claim = claim.priority, .ends_claim = true}};
-  const auto partition_of_key = [&](std::string_view key) {
-    return partition_of(locator.group_of(key), service.admin, *map);
-  };
-  std::set<dht::PartitionId> done;
-  for (const std::string_view key : kept)
-    done.insert(partition_of_key(key));
-  for (const std::string& key : claim.keys) {
-    if (!done.insert(partition_of_key(key)).second) continue;
-    const Step read = read_without_value(key);
-    table.transact({&read, 1}, options, [](std::error_code, const dht::TransactionResult&) {});
+  for (const auto& [partition, read] : reads) {
+    table.transact({&read, 1}, options, [shared](std::error_code, const dht::TransactionResult&) {
+      if (--shared->unanswered == 0 && shared->done) shared->done();
+    });
   }
 }
 

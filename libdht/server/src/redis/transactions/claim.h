@@ -5,9 +5,8 @@
 #pragma once
 
 #include <cstdint>
-#include <span>
-#include <string_view>
 
+#include <dht/function.h>
 #include <dht/table.h>
 
 #include "access/database.h"
@@ -18,9 +17,9 @@ namespace dhtd::redis {
 
 /// The priority under which the next attempt of the work claims its keys, or zero. It is the time when the work began.
 std::uint64_t claim_priority(ClientWork& work, RedisService& service);
-/// Ends a claim that no commit has ended. If that fails, the claim expires. It stays in the partitions of the `kept`
-/// keys, which the next attempt claims again: a late release would end that claim.
+/// Ends a claim that no commit has ended, and then calls `done`, perhaps inside the call or on another thread. Claim
+/// again only after that, because a late release would end the new claim. If the release fails, the claim expires.
 void release(const Claim& claim, dht::Table& table, access::Database database, const RedisService& service,
-             std::span<const std::string_view> kept = {});
+             dht::Function<void()> done = nullptr);
 
 }  // namespace dhtd::redis

@@ -49,10 +49,10 @@ void OwnEvents::add_steps_beside(const std::string& counter, std::vector<Transac
   const std::string value = std::to_string(++values_);
   const std::size_t drawn = dice_.below(100);
   if (drawn < 25) {
-    steps.push_back(TransactionStep::put(key("/flag"), value));
+    steps.push_back(TransactionStep::put(key(kFlagMark), value));
     steps.back().returns = TransactionStep::Returns::value_after;
   } else if (drawn < 50) {
-    steps.push_back(TransactionStep::erase(key("/flag")));
+    steps.push_back(TransactionStep::erase(key(kFlagMark)));
     steps.back().returns = TransactionStep::Returns::value_before;
   } else if (drawn < 60) {
     const std::string brief = key(std::string(kBriefKeyMark) + value);
