@@ -58,12 +58,13 @@ class ScriptQueues::Round : public std::enable_shared_from_this<Round> {
     flow_->tenant = first.tenant;
     flow_->estimate_bytes = (first.client ? first.client->estimate_bytes : first.script->estimate_bytes).load();
     for (const ScriptJobPtr& job : jobs_) {
-      if (transaction_.join(*job, began_)) transaction_.claim(claim_priority(*job, service_));
+      if (transaction_.join(*job, began_)) job->run.add_keys_to(transaction_);
     }
     for (ScriptJobPtr& job : take_ended_jobs())
       answer(std::move(job));
+    const bool is_contended = service_.contended_keys.has_key_of(transaction_.steps(), began_);
     for (const ScriptJobPtr& job : jobs_)
-      job->run.add_keys_to(transaction_);
+      transaction_.claim(claim_priority(*job, service_, is_contended && !job->run.request().is_read_only));
     if (interpreter == nullptr || transaction_.read() == Next::compute || read(began_)) compute(interpreter);
   }
 

@@ -19,8 +19,10 @@ constexpr std::uint64_t kClaimsInMillisecond = dht::wire::priority_at(1) / 2;
 
 }  // namespace
 
-std::uint64_t claim_priority(ClientWork& work, RedisService& service) {
-  if (work.priority != 0 || work.conflicts < kConflictsBeforeClaim) return work.priority;
+std::uint64_t claim_priority(ClientWork& work, RedisService& service, bool is_contended) {
+  const bool has_lost = work.conflicts >= kConflictsBeforeClaim;
+  if (has_lost) service.contended_keys.add(work.lost_key_hash, service.now());
+  if (work.priority != 0 || !(has_lost || is_contended)) return work.priority;
   const auto age = std::chrono::ceil<std::chrono::milliseconds>(service.now() + service.deadline() - work.deadline);
   const std::int64_t began_ms = static_cast<std::int64_t>(service.admin.cluster_time_ms()) - age.count();
   const std::uint64_t number = (service.admin.id().value + service.claims_begun++) % kClaimsInMillisecond;

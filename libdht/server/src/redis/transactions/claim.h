@@ -16,7 +16,8 @@
 namespace dhtd::redis {
 
 /// The priority under which the next attempt of the work claims its keys, or zero. It is the time when the work began.
-std::uint64_t claim_priority(ClientWork& work, RedisService& service);
+/// `is_contended` is true if the attempt reads one of the ContendedKeys.
+std::uint64_t claim_priority(ClientWork& work, RedisService& service, bool is_contended);
 /// Ends a claim that no commit has ended, and then calls `done`, perhaps inside the call or on another thread. Claim
 /// again only after that, because a late release would end the new claim. If the release fails, the claim expires.
 void release(const Claim& claim, dht::Table& table, access::Database database, const RedisService& service,

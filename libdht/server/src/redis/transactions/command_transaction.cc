@@ -145,8 +145,8 @@ CommandTransaction::Progress CommandTransaction::begin_attempt() {
   computation_ =
       std::make_unique<Computation>(Computation{OptimisticTransaction(service_.limits.max_value_bytes, limits_)});
   OptimisticTransaction& attempt = computation_->attempt;
-  if (!attempt.join(work_, service_.now())) return fail(error() ? error() : dht::Errc::not_applied);
-  attempt.claim(claim_priority(work_, service_));
+  const dht::Instant now = service_.now();
+  if (!attempt.join(work_, now)) return fail(error() ? error() : dht::Errc::not_applied);
   for (const CommandStep& added : added_) {
     const TranslatedCommand& command = *added.command;
     const Step* const step = added.get();
@@ -155,6 +155,7 @@ CommandTransaction::Progress CommandTransaction::begin_attempt() {
     if (command.script) command.script->add_keys_to(attempt);
     if (command.translation.copies_expiry) attempt.need_absolute_expiry(step->key);
   }
+  attempt.claim(claim_priority(work_, service_, service_.contended_keys.has_key_of(attempt.steps(), now)));
   return attempt.read() == OptimisticTransaction::Next::send ? Progress::send : Progress::deciding;
 }
 

@@ -4,6 +4,8 @@
 #include <set>
 #include <utility>
 
+#include "redis/transactions/contended_keys.h"
+
 namespace dhtd::redis {
 
 using std::chrono::milliseconds;
@@ -21,6 +23,13 @@ void OptimisticTransaction::need(std::string_view key) {
   entries_.add(key, {});
   steps_.push_back(borrowed::read(key));
   if (claim_.priority != 0) claim_.keys.emplace_back(key);
+}
+
+void OptimisticTransaction::claim(std::uint64_t priority) {
+  if (priority == 0) return;
+  for (std::size_t i = 0; claim_.priority == 0 && i < steps_.size(); ++i)
+    claim_.keys.emplace_back(steps_[i].key);
+  if (claim_.priority == 0 || priority < claim_.priority) claim_.priority = priority;
 }
 
 std::size_t OptimisticTransaction::add_result(ClientWork& work, EntryCopies&& used) {
@@ -80,6 +89,9 @@ milliseconds OptimisticTransaction::timeout(dht::Instant now) const noexcept {
 OptimisticTransaction::Next OptimisticTransaction::take(std::error_code error, dht::TransactionResult& result,
                                                         dht::Instant now) {
   if (error == dht::Errc::precondition_failed) {
+    const std::size_t lost_key_hash = ContendedKeys::hash_of(steps_.at(result.failed_step.value_or(0)).key);
+    for (const Part& part : waiting_)
+      part.work->lost_key_hash = lost_key_hash;
     const bool may_spare_others = waiting_.size() > 1 && result.failed_step;
     return may_spare_others ? commit_without(steps_.at(*result.failed_step).key, now) : end_in_conflict(now);
   }
@@ -147,6 +159,8 @@ OptimisticTransaction::Next OptimisticTransaction::end(std::error_code error) {
     const bool was_short_read = error == Errc::not_applied && commits_ == 0 && timed_out_at < began_ + kLeastTime;
     if (!was_short_read || one.error != Errc::conflict) one.error = has_only_read ? Errc::not_applied : error;
     if (may_be_fault_of_one) one.largest_group = 1;
+    // Its client must not take the size of the group for its own, if the deadline comes first.
+    if (may_be_fault_of_one && error == Errc::too_large) one.error = Errc::not_applied;
     one.runs_last = error == Errc::conflict;
     if (error == Errc::conflict || may_be_fault_of_one || has_only_read || has_more_time) continue;
     one.state = error ? ClientWork::State::failed : ClientWork::State::done;

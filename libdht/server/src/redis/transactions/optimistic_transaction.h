@@ -49,7 +49,8 @@ struct ClientWork {
   std::size_t largest_group = SIZE_MAX;  ///< the most clients that its next attempt should have
   bool runs_last = false;                ///< it may lose again, so others should not build on its writes
   unsigned conflicts = 0;
-  std::uint64_t priority = 0;  ///< see `claim_priority`
+  std::size_t lost_key_hash = 0;  ///< of the key of the last conflict; see ContendedKeys
+  std::uint64_t priority = 0;     ///< see `claim_priority`
 };
 
 /// See claim.h.
@@ -81,10 +82,8 @@ class OptimisticTransaction {
 
   /// Returns false if it is too late. Otherwise the work must live until `commit`, and then while it is open.
   bool join(ClientWork& work, dht::Instant now);
-  /// Call this before the first read. The oldest priority counts, and zero is none.
-  void claim(std::uint64_t priority) noexcept {
-    if (priority != 0 && (claim_.priority == 0 || priority < claim_.priority)) claim_.priority = priority;
-  }
+  /// Call this between the first `need` and the first read. The oldest priority counts, and zero is none.
+  void claim(std::uint64_t priority);
   /// Has the keys that were claimed, and that no commit has released.
   Claim& open_claim() noexcept { return claim_; }
   /// Adds a key to the next read, unless it is known. The key must stay valid until `take`.
