@@ -140,7 +140,7 @@ void Client::watch_deadline() {
   planned_.after(100ms, [this] { watch_deadline(); });
   if (sent_.empty() || !fleet_.cluster().is_running(*place_)) return;
   const Request& first = sent_.front();
-  const Duration deadline = fleet_.deadline(protocol_);
+  const Duration deadline = fleet_.deadline(protocol_) * first.deadlines;
   Duration waited = std::min(timeline_.now() - first_since_, fleet_.time_since_pause(*place_));
   if (first.has_script) waited = std::min(waited, fleet_.server(*place_).scripts().time_since_busy()) - kScriptMargin;
   if (waited > deadline - 100ms) seen_.reach("deadline");

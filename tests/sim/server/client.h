@@ -26,6 +26,7 @@ struct Request {
   std::deque<std::string> preamble{};  ///< the expected replies before the last one; an empty text allows any
   bool has_script = false;
   bool holds_connection = false;  ///< no other request follows before `on_reply` has returned
+  unsigned deadlines = 1;         ///< how often the manual lets it wait
   std::function<void(const Reply&)> on_reply{};
 };
 

@@ -37,6 +37,7 @@ void Notifications::subscribe(Client& client) {
   };
   client.send({.name = "PSUBSCRIBE",
                .bytes = redis_command({"PSUBSCRIBE", fmt::format("{}heard*", kKeyspaceChannel)}),
+               .deadlines = 2,
                .on_reply = on_reply});
 }
 

@@ -6,6 +6,7 @@
 
 #include "base/handler_scope.h"
 #include "model/transaction_run.h"
+#include "wire/claim_priority.h"
 
 namespace dht::node {
 namespace {
@@ -33,11 +34,25 @@ class HeldTransaction final : public Operation {
   const std::shared_ptr<std::atomic<bool>> is_cancelled_;
 };
 
+/// A group has the priority of its first member's arrival. With a new one, each group would wait behind all holders of
+/// its keys, and the members that wait for their turn would starve.
+detail::TransactionExtras extras_of(TransactionGroup& group) {
+  detail::TransactionExtras extras = group.extras();
+  const GroupMember& first = group.members().front();
+  const PartitionTable& table = first.session->table();
+  if (!table.shares_keys()) return extras;
+  const Instant now = table.now();
+  extras.claim =
+      wire::claim_priority(table.cluster_time(now).now_ms, now - first.arrived, table.self().value + first.id);
+  extras.ends_claim = true;
+  return extras;
+}
+
 /// It must not become a late write of any member. The members have counted its memory.
 class GroupOperation final : public RequestOperation<request::Transact> {
  public:
   GroupOperation(std::shared_ptr<TransactionGroup> group, TransactionHandler on_result)
-      : RequestOperation({.borrowed = group->steps(), .extras = group->extras()}, std::move(on_result)),
+      : RequestOperation({.borrowed = group->steps(), .extras = extras_of(*group)}, std::move(on_result)),
         group_(std::move(group)) {
     deadline = group_->deadline();
   }
@@ -56,6 +71,7 @@ class GroupOperation final : public RequestOperation<request::Transact> {
 GroupMember make_member(OperationId id, std::shared_ptr<ClusterSession> session, std::span<const TransactionStep> steps,
                         Instant now, const TransactionOptions& options) {
   GroupMember member{id, std::move(session), OwnedSteps(steps), now + std::min(options.deadline, kLongestTime)};
+  member.arrived = now;
   member.fails_if_locked = options.extras.fails_if_locked;
   base::Flow* const flow = base::Flow::current();
   if (flow == nullptr) return member;

@@ -41,6 +41,7 @@ struct GroupMember {
   std::size_t bytes = base::size_of_steps(steps.get()).bytes();
   std::shared_ptr<base::Flow> flow{};
   std::shared_ptr<std::atomic<bool>> is_cancelled = std::make_shared<std::atomic<bool>>(false);
+  Instant arrived{};
   Company company = Company::any;
   bool fails_if_locked = false;  ///< see TransactionExtras
   bool awaits_lock = false;      ///< one of its keys is locked for long, so no other transaction may wait for it

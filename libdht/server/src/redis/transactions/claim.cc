@@ -1,21 +1,17 @@
 #include "redis/transactions/claim.h"
 
-#include <algorithm>
 #include <atomic>
-#include <chrono>
 #include <map>
 #include <memory>
 #include <utility>
 
 #include "admin/key_locator.h"
-#include "wire/transaction.h"
+#include "wire/claim_priority.h"
 
 namespace dhtd::redis {
 namespace {
 
 constexpr unsigned kConflictsBeforeClaim = 2;
-/// A home numbers the transactions of a millisecond from zero. Claims take the upper half.
-constexpr std::uint64_t kClaimsInMillisecond = dht::wire::priority_at(1) / 2;
 
 }  // namespace
 
@@ -23,11 +19,9 @@ std::uint64_t claim_priority(ClientWork& work, RedisService& service, bool is_co
   const bool has_lost = work.conflicts >= kConflictsBeforeClaim;
   if (has_lost) service.contended_keys.add(work.lost_key_hash, service.now());
   if (work.priority != 0 || !(has_lost || is_contended)) return work.priority;
-  const auto age = std::chrono::ceil<std::chrono::milliseconds>(service.now() + service.deadline() - work.deadline);
-  const std::int64_t began_ms = static_cast<std::int64_t>(service.admin.cluster_time_ms()) - age.count();
-  const std::uint64_t number = (service.admin.id().value + service.claims_begun++) % kClaimsInMillisecond;
-  work.priority = dht::wire::priority_at(static_cast<std::uint64_t>(std::max<std::int64_t>(began_ms, 0))) +
-                  kClaimsInMillisecond + number;
+  const dht::Duration age = service.now() + service.deadline() - work.deadline;
+  const std::uint64_t number = service.admin.id().value + service.claims_begun++;
+  work.priority = dht::wire::claim_priority(service.admin.cluster_time_ms(), age, number);
   return work.priority;
 }
 
