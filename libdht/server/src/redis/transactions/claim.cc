@@ -12,14 +12,19 @@ namespace dhtd::redis {
 namespace {
 
 constexpr unsigned kConflictsBeforeClaim = 2;
+/// If fewer attempts fit into the deadline, the first conflict is enough.
+constexpr int kAttemptsInDeadline = 16;
 
 }  // namespace
 
 std::uint64_t claim_priority(ClientWork& work, RedisService& service, bool is_contended) {
-  const bool has_lost = work.conflicts >= kConflictsBeforeClaim;
-  if (has_lost) service.contended_keys.add(work.lost_key_hash, service.now());
+  if (work.conflicts == 0 && !is_contended) return work.priority;
+  const dht::Instant now = service.now();
+  const dht::Duration age = now + service.deadline() - work.deadline;
+  const bool is_slow = age > service.deadline() / kAttemptsInDeadline;
+  const bool has_lost = work.conflicts >= (is_slow ? 1 : kConflictsBeforeClaim);
+  if (has_lost) service.contended_keys.add(work.lost_key_hash, now);
   if (work.priority != 0 || !(has_lost || is_contended)) return work.priority;
-  const dht::Duration age = service.now() + service.deadline() - work.deadline;
   const std::uint64_t number = service.admin.id().value + service.claims_begun++;
   work.priority = dht::wire::claim_priority(service.admin.cluster_time_ms(), age, number);
   return work.priority;
