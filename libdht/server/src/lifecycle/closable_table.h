@@ -29,6 +29,7 @@ class ClosableTable final : public dht::TableDecorator {
                            dht::TablePageHandler handler) override;
   dht::OperationId do_read_changes(const dht::ChangeQuery& query, dht::ChangePageHandler handler) override;
   std::shared_ptr<dht::pubsub::Broker> do_broker() override;
+  dht::Scheduler* do_time_source() override { return is_closed() ? nullptr : inner().time_source(); }
   void do_expect(std::span<const std::string_view> keys) override {
     if (!is_closed()) inner().expect(keys);
   }

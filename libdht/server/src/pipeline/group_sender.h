@@ -25,6 +25,7 @@
 #include <vector>
 
 #include <dht/function.h>
+#include <dht/scheduler.h>
 #include <dht/table.h>
 
 #include "admin/cluster_admin.h"
@@ -84,6 +85,7 @@ class GroupSender : public std::enable_shared_from_this<GroupSender> {
   struct Run {
     std::size_t count = 0;
     bool is_served = true;
+    dht::Instant deadline{};  ///< set when several members are sent
   };
 
   Run next_run() const;
@@ -102,8 +104,9 @@ class GroupSender : public std::enable_shared_from_this<GroupSender> {
   const bool has_several_slots_;
   std::size_t next_ = 0;  ///< index of the first member without an answer
   std::size_t next_step_ = 0;
-  std::size_t singly_until_ = 0;   ///< the members before this index go singly
-  std::size_t locked_ = SIZE_MAX;  ///< index of a later member whose key is locked for long
+  std::size_t singly_until_ = 0;                        ///< the members before this index go singly
+  std::size_t locked_ = SIZE_MAX;                       ///< index of a later member whose key is locked for long
+  std::chrono::milliseconds time_of_next_ = deadline_;  ///< less if the next member has waited for that key
   bool has_timed_out_ = false;
 };
 

@@ -48,7 +48,6 @@ ScriptRouter::ScriptRouter(RedisService& service, ScriptExecutor& executor, dht:
       queues_(service, executor, [this](ScriptJobPtr job) { route(std::move(job)); }) {}
 
 void ScriptRouter::run(ScriptRequest&& request, ScriptHandler handler) {
-  if (is_stopped_) return handler({.error = dht::Errc::stopped});  // the table's clock may be gone
   dht::Duration time_left = service_.deadline() - request.time_used;
   if (request.client && !request.is_read_only) {
     const dht::Instant now = dht::base::now_on(service_.unchecked_table.time_source());
