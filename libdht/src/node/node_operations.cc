@@ -95,7 +95,8 @@ OperationId Node::Impl::transact(std::span<const TransactionStep> steps, const T
     // Records need their own home, and a group may wait for the claim. A transaction that must wait for a failover
     // would delay its group.
     const bool goes_alone = options.attempt || !options.extras.records.empty() || options.extras.claim != 0;
-    if (!goes_alone && !table.lacks_primary(steps)) return hot_keys_.submit(session, steps, options, std::move(handler));
+    if (!goes_alone && !table.lacks_primary(steps))
+      return hot_keys_.submit(session, steps, options, std::move(handler));
   }
   return session->requests().submit(request::Transact{steps, {}, options.attempt, is_cross_partition, options.extras},
                                     options.deadline, handler, error);

@@ -107,14 +107,16 @@ std::error_code FakeEntries::read_changes(const ChangeQuery& query, ChangePage& 
   page.is_gone =
       cursor && (cursor->lineage != lineage_ || cursor->low_water < horizon_ || cursor->low_water > last_stamp_);
   if (page.is_gone) return {};
-  const auto add = [&](const StorageChange& change, ChangeCause cause, ChangeStamp stamp, std::string_view events = {}) {
+  const auto add = [&](const StorageChange& change, ChangeCause cause, ChangeStamp stamp,
+                       std::string_view events = {}) {
     if (!change.key.starts_with(query.prefix)) return;
     const bool is_put = change.kind == StorageChange::Kind::put;
     WatchEvent& event =
         page.events.emplace_back(WatchEvent{.kind = is_put ? WatchEvent::Kind::put : WatchEvent::Kind::erase,
                                             .key = std::string(change.key),
                                             .cause = cause,
-                                            .position = {0, stamp}, .events = std::string(events)});
+                                            .position = {0, stamp},
+                                            .events = std::string(events)});
     if (is_put) event.entry = entry_at(now_ms_, entry_of(change));
     if (!query.with_values) event.entry.value = Value();
   };

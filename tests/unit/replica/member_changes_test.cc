@@ -90,8 +90,8 @@ TEST_CASE("members: watched keys get the changes that the members would make one
     // Large collections are edited through an index.
     const std::string padding(seed % 3 * 100, 'p');
     for (unsigned i = 0; i < seed % 3 * 50; ++i) {
-      singly.run(Steps{Edit(Edit::Kind::put_fields, {std::to_string(i), padding}).on("hash"),
-                       Edit::put_score(std::to_string(i) + padding, i).on("scores")});
+      REQUIRE_FALSE(singly.run(Steps{Edit(Edit::Kind::put_fields, {std::to_string(i), padding}).on("hash"),
+                                     Edit::put_score(std::to_string(i) + padding, i).on("scores")}));
     }
     singly.changes.clear();
     Store grouped = singly;
