@@ -22,7 +22,7 @@
 
 #include "base/accounting/large_values.h"
 #include "base/member_answer.h"
-#include "model/old_intent.h"
+#include "base/old_intent.h"
 
 namespace dht::node {
 

@@ -16,7 +16,7 @@
 #include <dht/scheduler.h>
 
 #include "base/mutex.h"
-#include "model/old_intent.h"
+#include "base/old_intent.h"
 
 namespace dhtd {
 

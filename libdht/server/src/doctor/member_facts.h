@@ -15,7 +15,7 @@
 #include <dht/types.h>
 
 #include "admin/refused_calls.h"
-#include "model/old_intent.h"
+#include "base/old_intent.h"
 
 namespace dhtd::doctor {
 

@@ -8,7 +8,7 @@
 
 #include <dht/node.h>
 
-#include "model/old_intent.h"
+#include "base/old_intent.h"
 
 namespace dhtd {
 

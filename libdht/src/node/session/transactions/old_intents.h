@@ -5,7 +5,7 @@
 
 #include <vector>
 
-#include "model/old_intent.h"
+#include "base/old_intent.h"
 #include "node/session/table/partition_table.h"
 
 namespace dht::node {
