@@ -68,19 +68,22 @@ void Notifications::begin_race(const std::vector<Client*>& clients) {
   const auto end_race = [this, unanswered, keys, last = clients.front()] {
     if (--*unanswered > 0) return;
     for (const std::string& key : keys)
-      send(*last, {{{"APPEND", key, "1"}, {{key, "append"}}}}, {key}, [] {});
+      send(*last, {{{"APPEND", key, "1"}, {{key, "append"}}}}, {key}, draw_form(), [] {});
   };
+  // The first script has a round of its own, so only the later ones are merged.
+  const bool has_only_scripts = dice_.percent(40);
   for (Client* const client : clients) {
     std::vector<Change> changes(1 + dice_.below(4));
     for (Change& change : changes) {
       const std::size_t first = dice_.below(2);
       change = draw_change(keys[first], keys[1 - first]);
     }
-    send(*client, changes, dice_.percent(70) ? keys : Words{keys.front()}, end_race);
+    send(*client, changes, dice_.percent(70) ? keys : Words{keys.front()},
+         has_only_scripts ? Form::script : draw_form(), end_race);
   }
 }
 
-void Notifications::send(Client& client, const std::vector<Change>& changes, const Words& keys,
+void Notifications::send(Client& client, const std::vector<Change>& changes, const Words& keys, Form form,
                          std::function<void()> then) {
   std::vector<Words> commands;
   for (const Change& change : changes) {
@@ -98,7 +101,7 @@ void Notifications::send(Client& client, const std::vector<Change>& changes, con
     }
     then();
   };
-  send_commands(client, kForms[dice_.below(kForms.size())], commands, keys, on_reply);
+  send_commands(client, form, commands, keys, on_reply);
 }
 
 void Notifications::hear(const Subscription& subscription, const std::string& name, const std::string& event) {

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "client.h"
+#include "forms.h"
 
 namespace sim::server {
 
@@ -56,7 +57,9 @@ class Notifications {
   };
 
   Change draw_change(const std::string& key, const std::string& other);
-  void send(Client& client, const std::vector<Change>& changes, const Words& keys, std::function<void()> then);
+  void send(Client& client, const std::vector<Change>& changes, const Words& keys, Form form,
+            std::function<void()> then);
+  Form draw_form() { return kForms[dice_.below(kForms.size())]; }
   void hear(const Subscription& subscription, const std::string& name, const std::string& event);
   /// Describes an event that `heard` has less often than `least`, or more often than `most`. Empty if there is none.
   static std::string lack_in(const std::string& key, const Counts& heard, const Counts& least);
