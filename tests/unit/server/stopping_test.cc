@@ -1,4 +1,5 @@
 // StopSequence, ClosableTable: how dhtd stops, and what clients are told meanwhile.
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -293,12 +294,18 @@ TEST_CASE("while serving, the table passes all calls on") {
   CHECK(table.erase("k").existed);
 }
 
-TEST_CASE("the table has the clock of the table that it wraps") {
-  dht::testing::FakeTable inner;
+TEST_CASE("the table has the time of the table that it wraps, and its clock outlives that table") {
+  std::optional<dht::testing::FakeTable> inner(std::in_place);
   SharedServiceState state{ServiceState::serving};
-  ClosableTable table(inner, state);
-  REQUIRE(inner.time_source() != nullptr);
-  CHECK(table.time_source() == inner.time_source());
+  ClosableTable table(*inner, state);
+  const dht::Scheduler* const clock = table.time_source();
+  REQUIRE(clock != nullptr);
+  const dht::Instant began = clock->now();
+  inner->advance_time(std::chrono::seconds(1));
+  CHECK(clock->now() == inner->time_source()->now());
+  state = ServiceState::left;
+  inner.reset();
+  CHECK(clock->now() == began);
 }
 
 TEST_CASE("after the leave all requests fail without a call of the table") {

@@ -5,19 +5,23 @@
 #pragma once
 
 #include <atomic>
+#include <optional>
 #include <span>
 #include <string_view>
 
 #include <dht/table_decorator.h>
 
 #include "admin/service_state.h"
+#include "lifecycle/closable_clock.h"
 
 namespace dhtd {
 
 class ClosableTable final : public dht::TableDecorator {
  public:
   /// `table` and `state` must outlive this object.
-  ClosableTable(dht::Table& table, const SharedServiceState& state) noexcept : TableDecorator(table), state_(state) {}
+  ClosableTable(dht::Table& table, const SharedServiceState& state) : TableDecorator(table), state_(state) {
+    if (dht::Scheduler* const clock = table.time_source()) clock_.emplace(*clock, state);
+  }
 
  private:
   dht::OperationId do_get(std::string_view key, const dht::ReadOptions& options, dht::GetHandler handler) override;
@@ -29,7 +33,7 @@ class ClosableTable final : public dht::TableDecorator {
                            dht::TablePageHandler handler) override;
   dht::OperationId do_read_changes(const dht::ChangeQuery& query, dht::ChangePageHandler handler) override;
   std::shared_ptr<dht::pubsub::Broker> do_broker() override;
-  dht::Scheduler* do_time_source() override { return is_closed() ? nullptr : inner().time_source(); }
+  dht::Scheduler* do_time_source() override { return clock_ ? &*clock_ : nullptr; }
   void do_expect(std::span<const std::string_view> keys) override {
     if (!is_closed()) inner().expect(keys);
   }
@@ -37,6 +41,7 @@ class ClosableTable final : public dht::TableDecorator {
   bool is_closed() const noexcept { return state_.load(std::memory_order_acquire) == ServiceState::left; }
 
   const SharedServiceState& state_;
+  std::optional<ClosableClock> clock_;
 };
 
 }  // namespace dhtd
