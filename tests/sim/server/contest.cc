@@ -45,7 +45,9 @@ void Contest::call(Runner& runner) {
 
 void Contest::take(Runner& runner, const Reply& items, std::size_t replies_before) {
   const std::size_t overtakes = replies_ - replies_before;
-  if (items.back().is_error || overtakes > kMostOvertakes) {
+  // The Admission takes a new connection for a heavy one, and paces it under write pressure. Its call must succeed.
+  const bool is_paced = runner.replies == 0 && fleet_.has_lasting_pressure();
+  if (items.back().is_error || (overtakes > kMostOvertakes && !is_paced)) {
     return seen_.stall("no starvation",
                        fmt::format("a call gets {} after {} calls of other clients", describe(items), overtakes));
   }

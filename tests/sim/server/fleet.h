@@ -47,6 +47,7 @@ class Fleet {
   const dht::testing::FaultCounts& counts() const noexcept { return counts_; }
   /// How many processes have crashed.
   std::size_t crashes() const noexcept { return crashes_; }
+  bool has_lasting_pressure() const noexcept { return has_lasting_pressure_; }
   /// The deadline of a request, as in guarantees.md.
   Duration deadline(Protocol protocol) const;
   std::vector<std::size_t> running() const { return world_.running(); }
