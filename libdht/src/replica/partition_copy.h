@@ -70,6 +70,7 @@ struct ReplicaOptions {
   EraseBudget* erase_budget = nullptr;
   const std::atomic<bool>* shares_keys = nullptr;  ///< true from kSharedKeysProtocol on; null means true
 
+  bool has_shared_keys() const noexcept { return shares_keys == nullptr || *shares_keys; }
   /// Call this for each value that a client reads or writes.
   void note_value(std::string_view key, std::string_view value) const {
     if (value.size() >= base::LargeValues::kLeastBytes && large_values != nullptr) note_large_value(key, value);
@@ -115,7 +116,7 @@ struct PartitionCopy {
   }
   /// True if a change of the key is recorded for each member of a transaction, with its events.
   bool is_watched(std::string_view key) const noexcept {
-    return journal.has_feeds() && (options.shares_keys == nullptr || *options.shares_keys) && journal.covers(key);
+    return journal.has_feeds() && options.has_shared_keys() && journal.covers(key);
   }
   std::vector<wire::LastMergedBatch> last_merged_batches() const;
   void note_merge(const wire::LastMergedBatch& mark);

@@ -13,6 +13,8 @@ namespace dht::base {
 
 /// The longest time allowed for an option or a deadline. A longer time could overflow when it is added to an Instant.
 inline constexpr std::chrono::milliseconds kLongestTime = std::chrono::hours(24 * 365);
+/// With less time, a write may well end with its commit in flight, and so with an unknown outcome.
+inline constexpr std::chrono::milliseconds kLeastTimeForCommit{500};
 
 /// A null `clock` means real time.
 inline Instant now_on(const Scheduler* clock) {

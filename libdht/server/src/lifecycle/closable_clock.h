@@ -5,7 +5,6 @@
 #pragma once
 
 #include <atomic>
-#include <chrono>
 #include <cstdint>
 #include <memory>
 #include <utility>
@@ -13,6 +12,7 @@
 #include <dht/scheduler.h>
 
 #include "admin/service_state.h"
+#include "table/time_budget.h"
 
 namespace dhtd {
 
@@ -23,7 +23,7 @@ class ClosableClock final : public dht::Scheduler {
 
   dht::Instant now() const override {
     if (state_.load(std::memory_order_acquire) != ServiceState::left) return inner_.now();
-    return is_virtual_ ? began_ : dht::Instant{std::chrono::steady_clock::now().time_since_epoch()};
+    return is_virtual_ ? began_ : dht::base::now_on(nullptr);
   }
   std::uint64_t wall_ms() const override { return inner_.wall_ms(); }
   void post(dht::Function<void()> task) override { inner_.post(std::move(task)); }

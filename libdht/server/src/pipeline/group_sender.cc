@@ -4,13 +4,9 @@
 #include <utility>
 
 #include "model/internal_errors.h"
-#include "table/time_budget.h"
 
 namespace dhtd::pipeline {
 namespace {
-
-/// With less time, a write may well end with an unknown outcome.
-constexpr std::chrono::milliseconds kLeastTimeForWrite{500};
 
 dht::TransactionStep aged(dht::TransactionStep step, std::chrono::milliseconds age) {
   if (age.count() > 0 && step.ttl.kind() == dht::Ttl::Kind::after)
@@ -66,7 +62,7 @@ void GroupSender::send(Run run) {
       steps.emplace_back(aged(step, age)).member = static_cast<std::uint16_t>(member - next_);
   }
   const std::chrono::milliseconds time = std::exchange(time_of_next_, deadline_);
-  if (run.count > 1) run.deadline = dht::base::now_on(table_.time_source()) + time;
+  if (run.count > 1) run.time.emplace(table_.time_source(), time);
   const dht::TransactionOptions options{.deadline = time, .extras = {.fails_if_locked = run.count > 1}};
   table_.transact(
       steps, options, [self = shared_from_this(), run](std::error_code error, dht::TransactionResult result) {
@@ -78,9 +74,7 @@ void GroupSender::take(Run run, std::error_code error, dht::TransactionResult& r
   const std::size_t count = run.count;
   if (error == dht::base::kKeyIsLocked) {
     locked_ = member_of(result.failed_step.value_or(0));
-    const auto time_left =
-        std::chrono::ceil<std::chrono::milliseconds>(run.deadline - dht::base::now_on(table_.time_source()));
-    if (locked_ > next_) time_of_next_ = std::max(time_left, kLeastTimeForWrite);
+    if (locked_ > next_ && run.time) time_of_next_ = std::max(run.time->left(), dht::base::kLeastTimeForCommit);
     return send_next();
   }
   // These errors come at the deadline, and each request would wait for them again.

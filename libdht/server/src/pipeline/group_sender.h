@@ -19,18 +19,19 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <span>
 #include <string_view>
 #include <system_error>
 #include <vector>
 
 #include <dht/function.h>
-#include <dht/scheduler.h>
 #include <dht/table.h>
 
 #include "admin/cluster_admin.h"
 #include "admin/key_locator.h"
 #include "pipeline/group_policy.h"
+#include "table/time_budget.h"
 
 namespace dhtd::pipeline {
 
@@ -85,7 +86,7 @@ class GroupSender : public std::enable_shared_from_this<GroupSender> {
   struct Run {
     std::size_t count = 0;
     bool is_served = true;
-    dht::Instant deadline{};  ///< set when several members are sent
+    std::optional<dht::base::TimeBudget> time{};  ///< set when several members are sent
   };
 
   Run next_run() const;

@@ -90,6 +90,7 @@ class SnapshotRead final : public std::enable_shared_from_this<SnapshotRead> {
   }
 
   bool end_if_failed() {
+    if (extras_.claim == 0) return false;
     std::optional<Failure> failure;
     {
       const base::Lock lock(mutex_);

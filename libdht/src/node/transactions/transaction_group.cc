@@ -1,11 +1,11 @@
 #include "node/transactions/transaction_group.h"
 
 #include <algorithm>
-#include <chrono>
 #include <iterator>
 #include <utility>
 
 #include "replica/write_records.h"
+#include "table/time_budget.h"
 
 namespace dht::node {
 namespace {
@@ -14,8 +14,6 @@ using Company = GroupMember::Company;
 
 /// The usual results of so many steps are small, so that a primary keeps them for a failover, however busy it is.
 constexpr std::size_t kMostStepsWithSmallResult = replica::kLargestSmallResult / 32;
-/// With less time, a transaction may well end with its commit in flight, and so with an unknown outcome.
-constexpr Duration kLeastTimeForCommit = std::chrono::milliseconds(500);
 
 }  // namespace
 
@@ -26,7 +24,7 @@ bool TransactionGroup::admits(const GroupMember& member, Instant now) const {
 
   const Duration shortest = std::min(first_deadline_, member.deadline) - now;
   const Duration longest = std::max(last_deadline_, member.deadline) - now;
-  if (shortest < std::min(longest / 2, kLeastTimeForCommit)) return false;
+  if (shortest < std::min<Duration>(longest / 2, base::kLeastTimeForCommit)) return false;
 
   const std::span<const TransactionStep> more = member.steps.get();
   const bool is_large_anyway = std::min(more.size(), members_.front().steps.get().size()) > kMostStepsWithSmallResult;
@@ -85,7 +83,7 @@ MemberOutcome TransactionGroup::outcome_of_failure(GroupMember& member, std::siz
   if (members_.size() == 1) return {.error = error, .result = {.failed_step = result.failed_step}};
   if (error == Errc::outcome_unknown || error == Errc::stopped) return {.error = error};
   if (error == Errc::not_applied) {
-    if (member.has_hung_up() || member.deadline - now < kLeastTimeForCommit) return {.error = error};
+    if (member.has_hung_up() || member.deadline - now < base::kLeastTimeForCommit) return {.error = error};
     member.company = member.company == Company::any ? Company::former_group : Company::none;
     return {.goes_again = true};
   }

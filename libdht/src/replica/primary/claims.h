@@ -61,12 +61,12 @@ class Claims {
     return has_claim_on(steps, with_reads, is_older_hold);
   }
 
-  // These return true if they have removed a claim.
+  /// Returns true if it has removed a claim.
   bool erase(wire::TransactionId id) {
     return std::erase_if(claims_, [id](const Claim& claim) { return claim.transaction.id == id; }) != 0;
   }
-  bool erase_expired(Instant now) {
-    return std::erase_if(claims_, [now](const Claim& claim) { return claim.until <= now; }) != 0;
+  void erase_expired(Instant now) {
+    std::erase_if(claims_, [now](const Claim& claim) { return claim.until <= now; });
   }
 
  private:

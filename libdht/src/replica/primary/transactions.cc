@@ -20,7 +20,7 @@ namespace {
 std::string_view record_for_followers(std::string_view record, const ReplicaOptions& options) noexcept {
   constexpr std::size_t kIdBytes = sizeof(std::uint64_t);
   if (record.size() <= kIdBytes + kLargestSmallResult) return record;
-  return options.shares_keys == nullptr || *options.shares_keys ? record : record.substr(0, kIdBytes);
+  return options.has_shared_keys() ? record : record.substr(0, kIdBytes);
 }
 
 }  // namespace

@@ -1,4 +1,4 @@
-// ContendedKeys: the keys on which the work of this node has lately lost twice. Further work on them claims its keys at
+// ContendedKeys: the keys on which the work of this node has lately lost. Further work on them claims its keys at
 // once. Otherwise each call would wait twice behind all holders, only to lose. It is a hint, and may forget a key.
 //
 // Thread rule: may be used from any thread.
