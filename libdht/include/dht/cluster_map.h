@@ -27,8 +27,8 @@ std::string_view to_string(WhenFull when_full) noexcept;
 
 /// The settings that are fixed when a cluster is founded.
 struct ClusterSettings {
-  std::uint32_t partitions = 1024;  ///< a power of two, 1..16384
-  std::uint32_t replicas = 1;       ///< the first value of `ClusterMap::replicas()`; 1..kMostReplicas
+  std::uint32_t partitions = kDefaultPartitions;  ///< a power of two, 1..16384
+  std::uint32_t replicas = 1;                     ///< the first value of `ClusterMap::replicas()`; 1..kMostReplicas
   /// How long a node may serve or lead without contact to a majority of the voters; 10..60000.
   std::uint32_t lease_ms = 1000;
   std::string partitioner{kHashSlotPartitionerName};  ///< `Partitioner::name()`

@@ -95,7 +95,7 @@ struct NodeOptions {
   /// `partitions`, `replicas`, `when_full` and `lease` are set when a cluster is founded. A joining node takes the
   /// cluster's value for an empty option. It is refused if one of its values differs from the cluster's. Of these only
   /// `replicas` can change (`Node::set_copies`); each value that the cluster has had is then accepted.
-  std::optional<std::uint32_t> partitions{};  ///< default 1024
+  std::optional<std::uint32_t> partitions{};  ///< default 128, or more for over 16 nodes in `expect` or `join`
   std::optional<std::uint32_t> replicas{};    ///< copies, the primary's included; default 3, or 2 with eviction
   /// What members do near their `max_memory_bytes`; default WhenFull::refuse. WhenFull::evict needs entries in memory:
   /// a node with durable storage cannot ask for it.

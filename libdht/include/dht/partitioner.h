@@ -13,6 +13,8 @@
 namespace dht {
 
 inline constexpr std::uint32_t kHashSlots = 16384;
+/// The default of `ClusterSettings::partitions`, and so of a static membership. Other clusters have
+/// `default_partition_count`, or the number that they were bootstrapped with; their map has it.
 inline constexpr std::uint32_t kDefaultPartitions = 1024;
 inline constexpr std::string_view kHashSlotPartitionerName = "hash-slots";
 
@@ -40,6 +42,10 @@ std::string_view hash_tag(std::string_view key) noexcept;
 
 /// True for a power of two from 1 to 16384.
 bool is_valid_partition_count(std::uint32_t partitions) noexcept;
+
+/// The partitions of a new cluster of `nodes` nodes: 8 for each node, rounded up to a power of two, and at least 128.
+/// Fewer partitions make writes of many keys cheaper, and more partitions spread the keys more evenly.
+std::uint32_t default_partition_count(std::uint64_t nodes) noexcept;
 
 /// Maps a key to the partition `hash_slot(key)` * partitions / 16384. So consecutive slots share a partition.
 class HashSlotPartitioner final : public Partitioner {

@@ -1,3 +1,4 @@
+#include <algorithm>
 #include <array>
 #include <bit>
 #include <cstddef>
@@ -72,6 +73,13 @@ std::string_view hash_tag(std::string_view key) noexcept { return has_hash_tag(k
 
 bool is_valid_partition_count(std::uint32_t partitions) noexcept {
   return std::has_single_bit(partitions) && partitions <= kHashSlots;
+}
+
+std::uint32_t default_partition_count(std::uint64_t nodes) noexcept {
+  constexpr std::uint64_t kPartitionsPerNode = 8;
+  constexpr std::uint64_t kLeastNodes = 16;
+  const std::uint64_t counted = std::clamp(nodes, kLeastNodes, kHashSlots / kPartitionsPerNode);
+  return static_cast<std::uint32_t>(std::bit_ceil(counted * kPartitionsPerNode));
 }
 
 PartitionId HashSlotPartitioner::partition_of(std::string_view key, std::uint32_t partitions) const noexcept {

@@ -42,8 +42,8 @@ bool EraseHistory::is_old(const Erase& erase, Instant now) const noexcept {
 }
 
 void EraseHistory::drop_oldest() {
-  if (!last_dropped_) last_dropped_ = std::make_unique<std::array<Seq, kBuckets>>();
-  (*last_dropped_)[recent_.front().key_hash % kBuckets] = recent_.front().seq;
+  if (!last_dropped_) last_dropped_ = std::make_unique<Seq[]>(buckets());
+  last_dropped_[recent_.front().key_hash % buckets()] = recent_.front().seq;
   recent_.pop_front();
 }
 
@@ -94,7 +94,7 @@ EraseHistory::Erased EraseHistory::erased_since(Version mark, std::string_view k
   for (std::size_t i = recent_.size(); i > 0 && recent_[i - 1].seq > *position; --i) {
     if (recent_[i - 1].key_hash == hash) return Erased::yes;
   }
-  const Seq last_unknown = std::max(known_after_, last_dropped_ ? (*last_dropped_)[hash % kBuckets] : 0);
+  const Seq last_unknown = std::max(known_after_, last_dropped_ ? last_dropped_[hash % buckets()] : 0);
   return last_unknown > *position ? Erased::perhaps : Erased::no;
 }
 

@@ -2,13 +2,12 @@
 // not put and erased between two reads.
 //
 // An absence mark is a term and a position in its history, so a mark from one copy is valid at the others, and after a
-// failover. Recent erases are known by the hashes of their keys. Older ones share 64 buckets, which can only exclude an
+// failover. Recent erases are known by the hashes of their keys. Older ones share buckets, which can only exclude an
 // erase.
 //
 // Thread rule: guarded by the replica's lock. The budget may be used from any thread.
 #pragma once
 
-#include <array>
 #include <atomic>
 #include <cstddef>
 #include <cstdint>
@@ -26,10 +25,13 @@
 
 namespace dht::replica {
 
+inline constexpr std::size_t kEraseBuckets = 64;
+
 /// What the copies on one node share.
 struct EraseBudget {
   const Scheduler& clock;
   const std::uint64_t limit_bytes;
+  const std::size_t buckets = kEraseBuckets;  ///< of each copy; more in a table with few partitions
   std::atomic<std::uint64_t> used_bytes = 0;
 
   bool is_tight() const noexcept { return used_bytes > limit_bytes / 2; }
@@ -59,14 +61,13 @@ class EraseHistory final : public base::AbsenceMarks {
   Erased erased_since(Version mark, std::string_view key) const noexcept override;
 
  private:
-  static constexpr std::size_t kBuckets = 64;
-
   struct Erase {
     std::size_t key_hash = 0;
     Seq seq = 0;
     Instant at{};
   };
 
+  std::size_t buckets() const noexcept { return budget_ != nullptr ? budget_->buckets : kEraseBuckets; }
   void note_erase(std::string_view key);
   bool may_grow(Instant now) const noexcept;
   bool is_old(const Erase& erase, Instant now) const noexcept;
@@ -81,7 +82,7 @@ class EraseHistory final : public base::AbsenceMarks {
   Seq known_after_ = 0;
   base::RingQueue<Erase> recent_;
   std::uint64_t counted_bytes_ = 0;
-  std::unique_ptr<std::array<Seq, kBuckets>> last_dropped_;  ///< null until an erase is no longer recent
+  std::unique_ptr<Seq[]> last_dropped_;  ///< by bucket; null until an erase is no longer recent
 };
 
 }  // namespace dht::replica

@@ -60,6 +60,7 @@ struct ReplicaOptions {
   std::chrono::milliseconds overdue_after = std::chrono::seconds(5);
   JournalBudget* journal_budget = nullptr;              ///< null means no limit
   std::size_t max_value_bytes = kDefaultMaxValueBytes;  ///< for the results of edits
+  std::size_t limit_factor = 1;                         ///< see `base::partition_limit_factor`
   IndexContext* indexes = nullptr;                      ///< null if no prefix is indexed
   ScanMeter* scan_meter = nullptr;
   base::LargeValues* large_values = nullptr;

@@ -63,7 +63,7 @@ void PrefixIndex::add(std::string_view key) {
   if (state_ == State::given_up || !keys_.emplace(scan_position(scan_seed_, key), key).second) return;
   bytes_ += indexed_bytes_of(key);
   context_.used_bytes += indexed_bytes_of(key);
-  if (keys_.size() <= kMostKeysOfIndex) return;
+  if (keys_.size() <= context_.max_keys) return;
   reset(State::given_up);
   context_.has_given_up = true;
 }

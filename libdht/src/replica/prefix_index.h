@@ -21,7 +21,7 @@
 
 namespace dht::replica {
 
-/// A partition with more indexed keys gives its index up.
+/// A partition with more indexed keys gives its index up. See `IndexContext::max_keys`.
 inline constexpr std::size_t kMostKeysOfIndex = 4096;
 
 /// What the indexes of a node share.
@@ -30,7 +30,8 @@ struct IndexContext {
 
   const std::vector<std::string>& prefixes;
   std::atomic<std::uint64_t>& used_bytes;
-  std::atomic<std::size_t> unfilled = 0;  ///< the indexes that wait for `PrefixIndex::fill`
+  const std::size_t max_keys = kMostKeysOfIndex;  ///< of one partition; more in a table with few partitions
+  std::atomic<std::size_t> unfilled = 0;          ///< the indexes that wait for `PrefixIndex::fill`
   std::atomic<bool> has_given_up = false;
 };
 

@@ -22,7 +22,7 @@ Entry entry_at(std::uint64_t now_ms, const StoredEntry& stored) {
 }
 
 PartitionId default_partition_of(std::string_view key) noexcept {
-  return HashSlotPartitioner().partition_of(key, kDefaultPartitions);
+  return HashSlotPartitioner().partition_of(key, default_partition_count(1));
 }
 
 }  // namespace

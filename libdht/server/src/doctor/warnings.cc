@@ -6,6 +6,8 @@
 
 #include <fmt/format.h>
 
+#include <dht/partitioner.h>
+
 #include "doctor/fault_tolerance.h"
 
 namespace dhtd::doctor {
@@ -76,6 +78,20 @@ std::string list_refused_commands(const RefusedCalls& calls) {
   if (calls.commands.empty()) return "the log names them";
   const std::string names = list_names({calls.commands.begin(), calls.commands.end()});
   return calls.has_other_commands ? names + ", and others that the log names" : names;
+}
+
+std::optional<Finding> check_partition_count(const dht::ClusterMap& map) {
+  constexpr std::size_t kLeastPartitionsPerMember = 3;
+  const std::size_t members = map.nodes.size();
+  const std::uint32_t partitions = map.settings.partitions;
+  const std::uint32_t advised = dht::default_partition_count(members);
+  if (members < 2 || partitions >= kLeastPartitionsPerMember * members || partitions >= advised) return std::nullopt;
+  return Finding{kFewPartitions,
+                 {},
+                 fmt::format("The cluster has only {} {} for {} members, so the members get uneven shares of keys and "
+                             "requests. The number cannot change. For even shares, bootstrap a new cluster with "
+                             "--partitions {} or more, and copy the entries with 'dht export' and 'dht import'.",
+                             partitions, partitions == 1 ? "partition" : "partitions", members, advised)};
 }
 
 }  // namespace
@@ -159,11 +175,12 @@ Findings all_warnings(const dht::NodeStatus& status, const Findings& certificate
     warnings.push_back({kNoFaultTolerance, {}, std::move(tolerance->message)});
   warnings.append_range(refused_calls);
   warnings.insert(warnings.end(), expiring, certificates.end());
+  if (auto few = status.map ? check_partition_count(*status.map) : std::nullopt) warnings.push_back(*std::move(few));
   return warnings;
 }
 
 std::vector<std::string_view> warning_kinds() {
-  std::vector<std::string_view> kinds{kCertificateExpired, kCertificateExpiring, kCertificateRefused,
+  std::vector<std::string_view> kinds{kCertificateExpired, kCertificateExpiring, kCertificateRefused, kFewPartitions,
                                       kNoFaultTolerance,   kRefusedScripts,      kRefusedCommands};
   for (int number = 0; number <= static_cast<int>(dht::Warning::kLastKind); ++number)
     kinds.push_back(to_string(static_cast<dht::Warning::Kind>(number)));

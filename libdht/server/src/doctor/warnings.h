@@ -19,6 +19,7 @@ namespace dhtd::doctor {
 inline constexpr std::string_view kCertificateExpired = "certificate_expired";
 inline constexpr std::string_view kCertificateExpiring = "certificate_expiring";
 inline constexpr std::string_view kCertificateRefused = "certificate_refused";
+inline constexpr std::string_view kFewPartitions = "few_partitions";
 inline constexpr std::string_view kNoFaultTolerance = "no_fault_tolerance";
 inline constexpr std::string_view kRefusedScripts = "refused_scripts";
 inline constexpr std::string_view kRefusedCommands = "refused_commands";

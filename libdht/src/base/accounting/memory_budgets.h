@@ -27,6 +27,13 @@ constexpr std::uint64_t write_record_budget(std::uint64_t wanted_bytes, std::uin
   return max_memory_bytes == 0 ? wanted_bytes : std::min(wanted_bytes, max_memory_bytes / 50);
 }
 
+/// Some limits of a partition are sized for a table of 1,024 partitions. With fewer partitions they grow by this
+/// factor, so that the table as a whole keeps its limit. The factor is bounded, because they also bound the work under
+/// a partition's lock.
+constexpr std::size_t partition_limit_factor(std::uint32_t partitions) noexcept {
+  return std::clamp<std::size_t>(1024 / partitions, 1, 8);
+}
+
 /// The keys that were erased lately, for WATCH of an absent key.
 constexpr std::uint64_t erase_history_budget(std::uint64_t max_memory_bytes) noexcept {
   return write_record_budget(std::uint64_t{16} << 20U, max_memory_bytes) / 4;

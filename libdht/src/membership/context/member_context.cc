@@ -17,7 +17,8 @@ ClusterMapPtr founded(const MemberOptions& options, bool is_durable, Scheduler& 
   const auto cluster = base::random_id<ClusterId>(scheduler);
   ClusterSettings settings;
   settings.scan_seed = scheduler.random();
-  settings.partitions = options.requested.partitions.value_or(kDefaultPartitions);
+  const std::size_t nodes = std::max<std::size_t>(options.expect, options.join.size());
+  settings.partitions = options.requested.partitions.value_or(default_partition_count(nodes));
   const std::uint32_t minimum = options.requested.min_copies.value_or(1);
   if (options.default_lease) settings.lease_ms = static_cast<std::uint32_t>(options.default_lease->count());
   settings.lease_ms = options.requested.lease_ms.value_or(settings.lease_ms);

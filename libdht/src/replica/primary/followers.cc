@@ -324,7 +324,7 @@ void Followers::send_copied(StreamSender& stream, ReplicaActions& effects) {
   send(stream,
        {.start = wire::PieceKind::copied,
         .seq = copy_.history.seq(),
-        .journal = copy_.journal.state(kCopiedJournalBytes)},
+        .journal = copy_.journal.state(kCopiedJournalBytes * copy_.options.limit_factor)},
        effects);
 }
 

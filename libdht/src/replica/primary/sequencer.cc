@@ -103,7 +103,7 @@ bool Sequencer::fence(std::uint64_t id) {
   constexpr std::size_t kMostFencedIds = 1024;
   const auto place = std::ranges::lower_bound(fenced_ids_, id);
   if (place != fenced_ids_.end() && *place == id) return true;
-  if (fenced_ids_.size() == kMostFencedIds) return false;
+  if (fenced_ids_.size() == kMostFencedIds * copy_.options.limit_factor) return false;
   fenced_ids_.insert(place, id);
   return true;
 }

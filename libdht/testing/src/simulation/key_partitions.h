@@ -26,7 +26,7 @@ class KeyPartitions {
 
   /// A hook may give a process a partitioner that ends with the process. It is used only while the result exists.
   std::shared_ptr<void> learn_from(const NewProcess& process) {
-    partitions_ = process.options.partitions.value_or(kDefaultPartitions);
+    partitions_ = process.options.partitions.value_or(default_partition_count(process.options.expect));
     std::erase_if(of_processes_, [](const auto& known) { return known.expired(); });
     auto partitioner = std::make_shared<const Partitioner*>(process.parts.partitioner);
     of_processes_.push_back(partitioner);
@@ -56,7 +56,7 @@ class KeyPartitions {
  private:
   const Partitioner* of_options_;
   std::vector<std::weak_ptr<const Partitioner*>> of_processes_;
-  std::uint32_t partitions_ = kDefaultPartitions;
+  std::uint32_t partitions_ = default_partition_count(1);
 };
 
 }  // namespace dht::testing::simulation

@@ -30,7 +30,7 @@ void IndexSweep::run() {
     log_(LogLevel::warning,
          fmt::format("a partition has more than {} keys under --index-prefix, so it has dropped its index. Listings "
                      "are correct, but read all its entries. Index only prefixes with few keys",
-                     replica::kMostKeysOfIndex));
+                     table_.indexes().max_keys));
   }
 }
 

@@ -170,6 +170,7 @@ std::unique_ptr<Replica> PartitionTable::make_replica(PartitionId partition,
   if (!storage) storage = open_storage(partition);
   replica::ReplicaOptions options;
   options.indexed_keys = std::min(kIndexedKeys / size_, kMostIndexedKeysOfPartition);
+  options.limit_factor = limit_factor_;
   options.chunk_bytes = chunk_bytes();
   options.max_value_bytes = parts_.max_value_bytes;
   options.journal_budget = &journal_budget_;

@@ -306,15 +306,16 @@ class PartitionTable final : public replica::ReplicaRunner {
   std::atomic<ClusterId> cluster_;
   const ClusterId id_;
   const PartitionId size_;
+  const std::size_t limit_factor_ = base::partition_limit_factor(size_);
   replica::JournalBudget journal_budget_{.limit_bytes = parts_.watch_budgets.journal_bytes,
                                          .share_bytes = parts_.watch_budgets.journal_bytes / 2 / size_,
                                          .feed_limit_bytes = parts_.watch_budgets.feed_bytes,
                                          .feed_share_bytes = parts_.watch_budgets.feed_bytes / size_};
   replica::RecordBudget record_budget_{parts_.scheduler, parts_.max_record_bytes, size_, parts_.searched_records};
   replica::CollectionBudget collection_budget_{parts_.max_collection_bytes};
-  replica::EraseBudget erase_budget_{parts_.scheduler, parts_.max_erase_bytes};
+  replica::EraseBudget erase_budget_{parts_.scheduler, parts_.max_erase_bytes, replica::kEraseBuckets* limit_factor_};
   RequestMemory patched_memory_{replica::kMostPatchedBytesInFlight};
-  replica::IndexContext indexes_{parts_.index_prefixes, parts_.index_bytes};
+  replica::IndexContext indexes_{parts_.index_prefixes, parts_.index_bytes, replica::kMostKeysOfIndex* limit_factor_};
   replica::ScanMeter scan_meter_;
   MemberBits member_bits_;
   const std::unique_ptr<LockedSlot[]> slots_;
