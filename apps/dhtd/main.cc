@@ -104,6 +104,7 @@ int main(int argc, char** argv) {
   raise_descriptor_limit();
   umask(umask(0) | S_IRWXO);  // for a data directory of another owner, whose mode stays
   if (parsed.options->max_memory_bytes == 0) parsed.options->max_memory_bytes = parsed.fitting_memory_bytes;
+  if (parsed.options->write_buffer_bytes == 0) parsed.options->write_buffer_bytes = parsed.fitting_write_buffer_bytes;
 #ifdef DHTD_WITH_JEMALLOC
   if (parsed.options->max_memory_bytes != 0) dhtd::return_memory_soon();
 #endif

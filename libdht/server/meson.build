@@ -294,7 +294,7 @@ server_parts += static_library('server_operations', server_operations_sources,
   override_options: rarely_run + in_units)
 server_parts += static_library('server_command_line',
   'src/config/flag_checks.cc', 'src/config/flag_table.cc', 'src/config/option_sources.cc',
-  'src/config/option_values.cc', 'src/config/parse_command_line.cc',
+  'src/config/option_values.cc', 'src/config/parse_command_line.cc', 'src/config/write_buffer.cc',
   include_directories: server_include, cpp_args: version_args, dependencies: server_includes_of,
   override_options: barely_optimized + in_units)
 server_links_dep = declare_dependency(dependencies: [cpp.find_library('dl', required: false), crypto_dep, fmt_dep, llhttp_dep, threads_dep])

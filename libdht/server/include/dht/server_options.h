@@ -144,6 +144,9 @@ struct ParsedCommandLine {
   /// The `max_memory_bytes` with which a server in memory fits into the process's limits, if it is alone there. Zero
   /// with --data-dir or --max-memory.
   std::uint64_t fitting_memory_bytes = 0;
+  /// The `write_buffer_bytes` that dhtd takes: 128 MiB if they fit into the process's memory and onto the disk, else
+  /// 32 MiB. Zero without --data-dir, or with a size in --write-buffer.
+  std::uint64_t fitting_write_buffer_bytes = 0;
 };
 
 /// Reads the flags of dhtd, then the variables DHTD_*, then the file of --config. The first source of a setting wins.

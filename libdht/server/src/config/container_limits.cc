@@ -12,6 +12,7 @@
 #include <sys/resource.h>
 #include <unistd.h>
 
+#include <dht/defaults.h>
 #include <dht/node.h>
 #include <dht/units.h>
 
@@ -70,9 +71,15 @@ void add_limits_of_group(const std::filesystem::path& group, ContainerLimits& li
   add_memory(statistic_in(group / "memory.stat", "hierarchical_memory_limit"));
 }
 
-/// The address space that the threads of a node in memory map, whether or not they use it.
+/// An upper bound. Each read thread comes with two threads for writes, and the rest covers scans and compactions.
+std::uint64_t storage_threads(const dht::ServerOptions& options) {
+  if (options.data_dir.empty()) return 0;
+  return std::uint64_t{4} * std::max({options.read_threads, dht::kDefaultReadThreads, 2 * options.threads});
+}
+
+/// The address space that the threads of a node map, whether or not they use it.
 std::uint64_t mapped_for_threads(const dht::ServerOptions& options, std::uint64_t stack_bytes) {
-  const std::uint64_t threads = std::uint64_t{options.threads} + kOtherThreads;
+  const std::uint64_t threads = std::uint64_t{options.threads} + kOtherThreads + storage_threads(options);
   const std::uint64_t script_threads = options.lua ? dht::base::quick_script_threads(options.threads) + 1 : 0;
   return threads * stack_bytes + script_threads * lua::kInterpreterStackBytes +
          (options.threads + script_threads) * kArenaBytes;
@@ -173,9 +180,13 @@ MemoryLimits read_memory_limits() {
   return limits;
 }
 
-std::uint64_t fitting_memory_bytes(const dht::ServerOptions& options, const MemoryLimits& limits) {
+std::uint64_t usable_memory_bytes(const dht::ServerOptions& options, const MemoryLimits& limits) {
   const std::uint64_t for_threads = std::min(mapped_for_threads(options, limits.stack_bytes), limits.mapped_bytes);
-  const std::uint64_t usable = std::min(limits.resident_bytes, limits.mapped_bytes - for_threads);
+  return std::min(limits.resident_bytes, limits.mapped_bytes - for_threads);
+}
+
+std::uint64_t fitting_memory_bytes(const dht::ServerOptions& options, const MemoryLimits& limits) {
+  const std::uint64_t usable = usable_memory_bytes(options, limits);
   return std::max({fitting_mib(options, usable) * kMebibyte, usable / 8, kMebibyte});
 }
 

@@ -51,6 +51,9 @@ struct MemoryLimits {
 
 MemoryLimits read_memory_limits();
 
+/// The memory that the limits leave for the budgets of `memory_need`. `options` must be `completed`.
+std::uint64_t usable_memory_bytes(const dht::ServerOptions& options, const MemoryLimits& limits);
+
 /// The `--max-memory` with which a node in memory fits into the limits, or else a small part of them. It is never zero,
 /// which would mean no limit. `options` must be `completed`.
 std::uint64_t fitting_memory_bytes(const dht::ServerOptions& options, const MemoryLimits& limits);

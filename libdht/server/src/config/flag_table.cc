@@ -157,8 +157,9 @@ void FlagTable::add_cluster() {
       "a restart; or none (default: a file in ~/.local/state/dhtd)");
   add("--partitions", options_.partitions, "N",
       "Number of partitions: a power of two up to 16384, fixed at bootstrap\n"
-      "(default: {}, or the setting of the joined cluster)",
-      dht::kDefaultPartitions)
+      "(default: that of the joined cluster, else 8 for each node of --expect or\n"
+      "--join, rounded up, and at least {})",
+      dht::default_partition_count(1))
       ->check(check_partitions);
   add("--replicas", options_.replicas, "N",
       "Copies of each entry, each on another member: 1 to 7. After the bootstrap,\n"
@@ -317,7 +318,8 @@ void FlagTable::add_storage() {
       ->check(in_range(1U, dht::kMostThreads));
   add("--write-buffer", options_.write_buffer_bytes, "BYTES",
       "With --data-dir: the size of each of three write buffers, from 32M to\n"
-      "256M. Larger ones save disk writes from some GB on (default, or 0: 32M)");
+      "256M. Larger ones save disk writes from some GB on (default, or 0: dhtd\n"
+      "takes 128M if its memory and free disk space allow that, else 32M)");
   add("--max-disk", options_.max_disk_bytes, "BYTES",
       "With --data-dir: the most that the directory may take, for a quota that\n"
       "df does not show; at least 64M (default: 0, the whole disk)");

@@ -23,6 +23,7 @@
 #include "config/option_sources.h"
 #include "config/site/command_names.h"
 #include "config/start_check.h"
+#include "config/write_buffer.h"
 #include "node/runtime/disk_member_file.h"
 
 namespace dhtd {
@@ -159,11 +160,16 @@ dht::ParsedCommandLine CommandLineParser::result_for_start(dht::ServerOptions op
     throw std::invalid_argument(fault);
   const bool needs_limit = options.data_dir.empty() && !is_given("--max-memory");
   const std::uint64_t fitting = needs_limit ? fitting_memory_bytes(completed(options), read_memory_limits()) : 0;
+  std::uint64_t write_buffer = 0;
+  if (!options.data_dir.empty() && options.write_buffer_bytes == 0)
+    write_buffer =
+        fitting_write_buffer_bytes(completed(options), read_memory_limits(), read_disk_room(options.data_dir));
   return {.options = std::move(options),
           .warnings = values_.take_warnings(),
           .log_level = flags_.log_level,
           .log_format = flags_.log_format,
-          .fitting_memory_bytes = fitting};
+          .fitting_memory_bytes = fitting,
+          .fitting_write_buffer_bytes = write_buffer};
 }
 
 dht::ParsedCommandLine CommandLineParser::result_of_error(const CLI::ParseError& error) {

@@ -9,6 +9,7 @@
 #include <dht/units.h>
 
 #include "admin/cluster_admin.h"
+#include "base/accounting/memory_budgets.h"
 #include "config/container_limits.h"
 #include "config/https_addresses.h"
 #include "config/option_checks.h"
@@ -40,7 +41,9 @@ std::string describe_storage(const dht::ServerOptions& options, const dht::Serve
   }
   std::error_code error;
   const std::string path = std::filesystem::absolute(options.data_dir, error).lexically_normal().string();
-  return fmt::format("in {}{}", error ? options.data_dir : path, options.sync_answers ? "" : ", without syncs");
+  const std::uint64_t buffer_bytes = std::max(options.write_buffer_bytes, dht::base::kUsualWriteBufferBytes);
+  return fmt::format("in {}{}, with write buffers of {} (option --write-buffer)", error ? options.data_dir : path,
+                     options.sync_answers ? "" : ", without syncs", dht::format_byte_size(buffer_bytes));
 }
 
 std::string describe_copy_counts(const dht::ServerOptions& options, const dht::Node& node) {
