@@ -6,7 +6,7 @@
 // the last ones. An error may roll that transaction back, so each error of SQLite fails the whole storage.
 //
 // Every call completes inline, so a sync holds up the node's event loop, and a node syncs each partition when it
-// starts. Choose few partitions: with the default of 1024, a start takes seconds if a sync takes milliseconds.
+// starts. Choose few partitions: with 1024, a start takes seconds if a sync takes milliseconds.
 //
 // Thread rule: that of dht/storage.h. One mutex guards the database.
 #pragma once

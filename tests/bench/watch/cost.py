@@ -18,7 +18,7 @@ from setting import Setting, Table
 
 KEYS = 500
 DEPTH = 100
-# Timers visit every partition. With the default of 1024, their instructions would drown those of the slowed writes.
+# Timers visit every partition. With 1024, their instructions would drown those of the slowed writes.
 PARTITIONS = 8
 
 

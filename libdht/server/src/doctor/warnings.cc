@@ -175,7 +175,8 @@ Findings all_warnings(const dht::NodeStatus& status, const Findings& certificate
     warnings.push_back({kNoFaultTolerance, {}, std::move(tolerance->message)});
   warnings.append_range(refused_calls);
   warnings.insert(warnings.end(), expiring, certificates.end());
-  if (auto few = status.map ? check_partition_count(*status.map) : std::nullopt) warnings.push_back(*std::move(few));
+  if (auto few = status.map && status.holds_lease ? check_partition_count(*status.map) : std::nullopt)
+    warnings.push_back(*std::move(few));
   return warnings;
 }
 
