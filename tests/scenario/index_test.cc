@@ -87,10 +87,13 @@ TEST_CASE("a wasteful listing makes a primary advise an index once, without the 
   CHECK(table.lines_with("secret") == 0);
 }
 
-TEST_CASE("an index is given up if it grows too large") {
+TEST_CASE("an index is given up if it grows too large, which takes more keys with few partitions") {
   Table table(/*is_indexed=*/true);
-  table.put_many("config/", 10'000);
-  table.requests_for("config/", 10'000);
+  table.put_many("config/a", 60'000);
+  table.cluster.run_for(2s);
+  CHECK(table.lines_with("has dropped its index") == 0);
+  table.put_many("config/b", 10'000);
+  table.requests_for("config/b", 10'000);
   CHECK(table.lines_with("has dropped its index") == 3);
 }
 

@@ -18,10 +18,11 @@ foreach storage : ['memory', 'disk']
                  storage + '_gate_' + protocol: [files('gate_test.py'), both_servers, storage, protocol]}
   endforeach
   upgrades += {storage + '_join': [files('join_test.py'), both_servers, storage],
+               storage + '_defaults': [files('defaults_test.py'), both_servers, storage],
                storage + '_unraised': [files('unraised_test.py'), both_servers, storage]}
 endforeach
 
-short_upgrades = ['disk_protocol_6', 'disk_gate_6', 'disk_unraised', 'memory_join']
+short_upgrades = ['disk_protocol_6', 'disk_gate_6', 'disk_unraised', 'disk_defaults', 'memory_join']
 foreach name, arguments : upgrades
   test('upgrade_' + name, python, args: ['-B', arguments], env: upgrade_env, depends: old_programs,
        suite: name in short_upgrades ? 'upgrade' : 'upgrade_long', timeout: 600)

@@ -7,7 +7,7 @@ from pathlib import Path
 MB = 10**6
 DEFAULT_CACHE_BYTES = 256 << 20
 DEFAULT_COPIES = 3
-DEFAULT_WRITE_BUFFER_MIB = 32
+SMALL_WRITE_BUFFER_MIB, LARGE_WRITE_BUFFER_MIB = 32, 128
 DEFAULT_RETURN_PATIENCE_SECONDS = 20
 MISSED_BYTES = 24 * MB
 
@@ -30,17 +30,17 @@ class Settings:
     has_large_values: bool
     logs: Path | None
     is_production: bool
-    write_buffer_mib: int
+    write_buffer_mib: int | None  # None: the default of dhtd
     copies: int
 
     @property
     def most_resident_bytes(self) -> int:
-        return 2 * DEFAULT_CACHE_BYTES + 3 * ((self.write_buffer_mib - DEFAULT_WRITE_BUFFER_MIB) << 20)
+        added_mib = (self.write_buffer_mib or LARGE_WRITE_BUFFER_MIB) - SMALL_WRITE_BUFFER_MIB
+        return 2 * DEFAULT_CACHE_BYTES + 3 * (added_mib << 20)
 
     @property
     def node_options(self) -> Sequence[str]:
-        is_default = self.write_buffer_mib == DEFAULT_WRITE_BUFFER_MIB  # older releases lack the option
-        buffer = () if is_default else (f"--write-buffer={self.write_buffer_mib}M",)
+        buffer = (f"--write-buffer={self.write_buffer_mib}M",) if self.write_buffer_mib else ()
         return (f"--replicas={self.copies}", *buffer, *(BRIEF_OPTIONS if self.is_brief else ()))
 
     @property
@@ -66,8 +66,8 @@ def parse_settings(description: str, steps: Sequence[str]) -> Settings:
     cluster.add_argument("--production", action="store_true", help="the cluster of make-cluster")
     cluster.add_argument("--replicas", type=int, choices=(2, 3), default=DEFAULT_COPIES,
                          help="with 2, the others replace the copies of an absent node (default: %(default)s)")
-    parser.add_argument("--write-buffer", type=int, default=DEFAULT_WRITE_BUFFER_MIB, metavar="MIB",
-                        help="of each node")
+    parser.add_argument("--write-buffer", type=int, metavar="MIB",
+                        help=f"of each node (default: that of dhtd; with --brief: {SMALL_WRITE_BUFFER_MIB})")
     parser.add_argument("--small-values", action="store_true", help="only values of 1 kB: five times the entries")
     parser.add_argument("--steps", nargs="*", choices=steps, default=steps, help="steps after the fill (default: all)")
     parser.add_argument("--pace", action="store_true", help="also compare a join without load and a join under load")
@@ -80,6 +80,7 @@ def parse_settings(description: str, steps: Sequence[str]) -> Settings:
         parser.error("--gigabytes and --millions need at least one size, and each must be at least 0.01")
     chosen = [step for step in steps if step in options.steps] + (["pace"] if options.pace else [])
     if options.brief:
+        options.write_buffer = options.write_buffer or SMALL_WRITE_BUFFER_MIB
         # --brief does not wait for the compactions after the absence, and they must not count for the join.
         chosen.sort(key=lambda step: step in ("absence", "export", "pace"))
     return Settings(options.dhtd.resolve(), options.dht, gigabytes, millions, chosen, options.brief,

@@ -297,6 +297,13 @@ TEST_CASE("only a node in memory without --max-memory gets a default limit") {
     CHECK(parse({option}).fitting_memory_bytes == 0);
 }
 
+TEST_CASE("only a node with a data directory and without --write-buffer gets a default size") {
+  CHECK(parse({"--data-dir=/d", "--max-disk=1G"}).fitting_write_buffer_bytes == 32U << 20U);
+  CHECK(parse({"--data-dir=/d", "--write-buffer=0"}).fitting_write_buffer_bytes != 0);
+  CHECK(parse({"--data-dir=/d", "--write-buffer=64M"}).fitting_write_buffer_bytes == 0);
+  CHECK(parse({}).fitting_write_buffer_bytes == 0);
+}
+
 TEST_CASE("a safety option that would have no effect is a usage error") {
   CHECK(parse({}, {{"DHTD_SYNC", "always"}}).err.starts_with("DHTD_SYNC always needs --data-dir"));
   CHECK(parse({"--sync=always", "--data-dir=/d"}).options);

@@ -3,6 +3,7 @@
 
 #include <array>
 #include <chrono>
+#include <cstddef>
 #include <cstdint>
 #include <map>
 #include <optional>
@@ -14,6 +15,8 @@
 
 #include <dht/testing/manual_scheduler.h>
 
+#include "base/accounting/memory_budgets.h"
+
 namespace dht::replica::erase_history_test {
 namespace {
 
@@ -21,7 +24,10 @@ using namespace std::chrono_literals;
 using Erased = base::AbsenceMarks::Erased;
 
 struct Copy {
-  explicit Copy(std::uint64_t budget_bytes = 1'000'000) : budget{clock, budget_bytes} { log.begin_term(term); }
+  explicit Copy(std::uint64_t budget_bytes = 1'000'000, std::size_t buckets = kEraseBuckets)
+      : budget{clock, budget_bytes, buckets} {
+    log.begin_term(term);
+  }
 
   void erase(std::string_view key) {
     erases->note(std::array{StorageChange{.kind = StorageChange::Kind::erase, .key = key}});
@@ -68,6 +74,21 @@ TEST_CASE("erases: the answer is never wrong, and exact while the budget has roo
     copy.erases.reset();
     CHECK(copy.budget.used_bytes == 0);
   }
+}
+
+TEST_CASE("erases: a table with 128 partitions has as few doubts as one with 1,024") {
+  const auto doubts_with = [](std::uint32_t partitions) {
+    Copy copy(0, kEraseBuckets * base::partition_limit_factor(partitions));
+    const Version mark = copy.erases->present_mark();
+    copy.erase_others(static_cast<int>(32'768 / partitions));
+    int doubts = 0;
+    for (int i = 0; i < 1000; ++i)
+      doubts += copy.erases->erased_since(mark, "key" + std::to_string(i)) == Erased::perhaps ? 1 : 0;
+    return doubts;
+  };
+  // Half as many erases as buckets fill at most half of the buckets.
+  CHECK(doubts_with(1024) < 500);
+  CHECK(doubts_with(128) < 500);
 }
 
 TEST_CASE("erases: the entries of transactions take no room, and cause no doubt") {
