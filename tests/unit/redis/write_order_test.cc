@@ -1,6 +1,7 @@
-// The writes of a pipeline on the plain port take effect in their order.
+// The commands of a pipeline on the plain port take effect in their order.
 #include <algorithm>
 #include <chrono>
+#include <cstdint>
 #include <memory>
 #include <random>
 #include <string>
@@ -35,6 +36,14 @@ struct Pipeline : ServiceOver<SteppedTable> {
     replies += wire.ask(lines);
     return table.in_flight();
   }
+  void set_protocol(std::uint16_t version) {
+    dht::ClusterMap map = *admin.map();
+    map.least_protocol = version;
+    admin.node_status.map = std::make_shared<const dht::ClusterMap>(std::move(map));
+  }
+  static std::size_t keys_in(std::string_view operation) {
+    return 1 + static_cast<std::size_t>(std::ranges::count(operation, ' '));
+  }
   /// The first word of each line of the replies.
   std::string reply_words() const {
     std::string words;
@@ -56,23 +65,39 @@ TEST_CASE_FIXTURE(Pipeline, "the writes behind a write in flight wait, and go as
   CHECK(reply_words() == "+OK :0 :1 +OK +OK");
 }
 
-TEST_CASE_FIXTURE(Pipeline,
-                  "reads of other slots run beside the writes, and a read of a written slot joins the group") {
-  CHECK(send("SET a 1\nGET x\nSET b 2\nGET y\nGET b\nSET c 3") == "a | x");
-  CHECK(finish() == "x | y | b b c");
-  finish({}, 2);
-  finish();
-  finish();
-  CHECK(reply_words() == "+OK $-1 +OK $-1 $1 2 +OK");
+TEST_CASE_FIXTURE(Pipeline, "every kind of read waits for an earlier write, and a write for it") {
+  for (const std::string read : {"GET x", "EXISTS x", "TTL x", "HGETALL x", "MULTI\nGET x\nEXEC"}) {
+    CAPTURE(read);
+    CHECK(send("SET a 1\n" + read) == "a");
+    CHECK(finish() == "x");
+    CHECK(send("DEL lock") == "x");
+    CHECK(finish() == "lock");
+    CHECK(finish().empty());
+  }
 }
 
-TEST_CASE_FIXTURE(Pipeline, "a write does not join a group while a read of its slot is in flight") {
-  send("SET a 1\nSET b 1\nGET x\nSET x 1");
-  CHECK(finish() == "x | b");
+TEST_CASE_FIXTURE(Pipeline, "the reads between two writes join their group, and later ones run side by side") {
+  CHECK(send("SET a 1\nGET x\nGET y\nSET b 2\nGET a\nHGET h f\nSET c 3\nGET b\nGET x\nGET y") == "a");
+  CHECK(finish() == "x | y");
   CHECK(finish({}, 1) == "x");
-  CHECK(finish() == "x");
+  CHECK(finish() == "b a h c b");
+  CHECK(finish() == "x | y");
   finish();
-  CHECK(reply_words() == "+OK +OK $-1 +OK");
+  finish();
+  CHECK(reply_words() == "+OK $-1 $-1 +OK $1 1 $-1 +OK $1 2 $-1 $-1");
+}
+
+TEST_CASE_FIXTURE(Pipeline, "many reads in a row, and reads of large values, join no group") {
+  std::string reads = repeated("GET x\n", 17);
+  SUBCASE("many") {}
+  SUBCASE("large") {
+    table.stored.put("x", std::string(500'000, 'v'));
+    send("GET x");
+    finish();
+    reads = "GET x\n";
+  }
+  send("SET a 1\nSET b 1\n" + reads + "SET c 1");
+  CHECK(finish() == "b");
 }
 
 TEST_CASE_FIXTURE(Pipeline, "a write that joins no group keeps its place") {
@@ -161,6 +186,7 @@ TEST_CASE_FIXTURE(Pipeline, "later groups do not wait for an unserved partition 
 }
 
 TEST_CASE_FIXTURE(Pipeline, "a bulk load goes in groups as large as the limits allow, and its input stays bounded") {
+  set_protocol(dht::kSharedKeysProtocol);
   std::string load;
   for (int i = 0; i < 1000; ++i)
     load += resp_command({"SET", "k" + std::to_string(i), std::string(300, 'v') + std::to_string(i)});
@@ -169,11 +195,30 @@ TEST_CASE_FIXTURE(Pipeline, "a bulk load goes in groups as large as the limits a
   std::size_t rounds = 1;
   while (!finish().empty())
     ++rounds;
-  CHECK(rounds <= 10);
+  CHECK(rounds == 3);
   CHECK(replies == repeated("+OK\r\n", 1000));
   for (int i = 0; i < 1000; ++i) {
     const auto entry = table.stored.get("k" + std::to_string(i));
     REQUIRE((entry && entry->value.view() == std::string(300, 'v') + std::to_string(i)));
+  }
+}
+
+TEST_CASE_FIXTURE(Pipeline, "a group has up to 1,024 writes, and counts as one request in flight") {
+  set_protocol(dht::kSharedKeysProtocol);
+  std::string load;
+  for (int i = 0; i < 1500; ++i)
+    load += "INCR k" + std::to_string(i) + "\n";
+  send(load);
+  CHECK(keys_in(finish()) == 1024);
+  SUBCASE("it succeeds") { CHECK(keys_in(finish()) == 475); }
+  SUBCASE("one bad command does not make all others go singly") {
+    table.stored.put("k500", "text");
+    std::size_t rounds = 1;
+    while (!finish().empty())
+      ++rounds;
+    CHECK(rounds < 70);
+    CHECK(replies.starts_with(repeated(":1\r\n", 500) + "-ERR"));
+    CHECK(replies.ends_with("\r\n" + repeated(":1\r\n", 999)));
   }
 }
 
@@ -189,6 +234,8 @@ TEST_CASE_FIXTURE(Pipeline, "no write waits for one that the node reports as ord
   table.on_write = [&flow] { flow.is_write_ordered = true; };
   CHECK(send("SET a 1\nINCR b\nSET a 2\nSET c 1\nSET d 1") == "a | b");
   CHECK(finish() == "b | a | c | d");
+  CHECK(send("GET x") == "b | a | c | d | x");
+  CHECK(finish({}, 4) == "b | a | c | d");
   table.on_write = [] {};
   CHECK(send("SET e 1\nSET f 1") == "b | a | c | d | e");
 }
@@ -238,7 +285,8 @@ TEST_CASE_FIXTURE(Pipeline, "in whatever order the table works, a pipeline's wri
   }
 }
 
-TEST_CASE_FIXTURE(Pipeline, "the result of a group is small enough for the record that survives a failover") {
+TEST_CASE_FIXTURE(Pipeline, "before protocol 7 the result of a group is small, so that it survives a failover") {
+  set_protocol(dht::kSharedKeysProtocol - 1);
   std::string command = "SET @ 1 EX 100\n";
   dht::StepResult result{.ttl = std::chrono::seconds(100)};
   SUBCASE("without values") {}
@@ -250,7 +298,7 @@ TEST_CASE_FIXTURE(Pipeline, "the result of a group is small enough for the recor
   for (int i = 0; i < 200; ++i)
     pipeline += std::string(command).replace(command.find('@'), 1, std::to_string(i));
   send(pipeline);
-  const auto steps = static_cast<std::size_t>(1 + std::ranges::count(finish(), ' '));
+  const auto steps = keys_in(finish());
   dht::wire::EncodedSize size;
   dht::request::Transact::put_result(size, {.steps = std::vector(steps, result)});
   CHECK(size.size() <= dht::replica::kLargestSmallResult);

@@ -1,4 +1,5 @@
-// The writes of an HTTP pipeline take effect in their order. A node tells when a write is already ordered.
+// The requests of an HTTP pipeline take effect in their order. A node tells when a write is already ordered.
+#include <algorithm>
 #include <future>
 #include <memory>
 #include <string>
@@ -50,18 +51,42 @@ struct HttpPipeline : ServerOver<SteppedTable> {
   std::string answers;
 };
 
-TEST_CASE_FIXTURE(HttpPipeline,
-                  "the requests that write behind a write in flight go as one group, and reads pass them") {
-  CHECK(send(put("data") + http_request("DELETE /kv/lock") + http_request("GET /kv/other") + put("first") +
-             http_request("POST /kv/n?add=5") + http_request("PUT /kv/h?field=f", "v") +
-             http_request("PATCH /kv/absent?ttl=5") + http_request("GET /kv/n")) == "data | other");
-  CHECK(finish() == "other | lock first n h absent");
-  CHECK(finish({}, 1) == "other | n");
+TEST_CASE_FIXTURE(HttpPipeline, "the requests that write behind a write in flight go as one group") {
+  CHECK(send(put("data") + http_request("DELETE /kv/lock") + put("first") + http_request("POST /kv/n?add=5") +
+             http_request("PUT /kv/h?field=f", "v") + http_request("PATCH /kv/absent?ttl=5") +
+             http_request("GET /kv/n")) == "data");
+  CHECK(finish() == "lock first n h absent");
+  CHECK(finish() == "n");
   finish();
-  finish();
-  CHECK(statuses() == "201 204 404 200 200 201 404 200");
+  CHECK(statuses() == "201 204 200 200 201 404 200");
   CHECK(answers.ends_with("\r\n\r\n5"));
   CHECK(contains(answers, "ETag: \"" + std::to_string(table.stored.get("first").value_or(dht::Entry()).version)));
+}
+
+TEST_CASE_FIXTURE(HttpPipeline, "reads wait for earlier writes of any key, and writes for earlier reads") {
+  CHECK(send(put("mine") + http_request("GET /kv/x") + http_request("GET /kv/y") + http_request("DELETE /kv/lock")) ==
+        "mine");
+  CHECK(finish() == "x | y");
+  CHECK(finish({}, 1) == "x");
+  CHECK(finish() == "lock");
+  finish();
+  CHECK(statuses() == "201 404 404 204");
+}
+
+TEST_CASE_FIXTURE(HttpPipeline, "a group has up to 1,024 requests, and counts as one in flight") {
+  dht::ClusterMap map = *admin.map();
+  map.least_protocol = dht::kSharedKeysProtocol;
+  admin.node_status.map = std::make_shared<const dht::ClusterMap>(std::move(map));
+  for (int i = 0; i < 64; ++i) {
+    send(put("first"));  // until the session knows that answers are small
+    finish();
+  }
+  std::string load;
+  for (int i = 0; i < 3000; ++i)
+    load += put("k" + std::to_string(i));
+  send(load);
+  CHECK(wire.session().in_flight() < 1024 + 128 + 32);
+  CHECK(std::ranges::count(finish(), ' ') == 1023);
 }
 
 TEST_CASE_FIXTURE(HttpPipeline, "a condition that does not hold fails only its own request of a group") {
@@ -119,7 +144,7 @@ TEST_CASE_FIXTURE(HttpPipeline, "the writes that have not begun are refused when
 
 TEST_CASE_FIXTURE(HttpPipeline, "no request waits for a write that is already ordered") {
   table.on_write = [this] { wire.flow().is_write_ordered = true; };
-  CHECK(send(put("a") + put("b") + put("c")) == "a | b | c");
+  CHECK(send(put("a") + put("b") + http_request("GET /kv/c")) == "a | b | c");
 }
 
 TEST_CASE_FIXTURE(HttpPipeline, "the only member returns to single writes as soon as they are ordered again") {

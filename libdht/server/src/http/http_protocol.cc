@@ -111,13 +111,15 @@ class HostedSession final : public listener::ProtocolSession, public ResponseSin
   }
   bool admit_client() override { return host_.admit_client(); }
   void enter() override { host_.enter(); }
+  bool defer(RequestTag tag, const Request& request) override { return session_.defer(tag, request); }
   void on_handled(RequestTag tag, const Request& request) override { session_.on_handled(tag, request); }
 
  private:
   void run_deferred() {
     if (!session_.has_deferred()) return;
     batch_.handle();  // it may be full
-    if (session_.release_deferred(sink(), batch_)) batch_.handle();
+    while (session_.release_deferred(sink(), batch_))
+      batch_.handle();
     host_.enter();
   }
 

@@ -25,6 +25,7 @@ void RequestBatch::handle() {
   for (std::size_t i = 0; i < requests_.size(); ++i) {
     ResponseSink& sink = *askers_[i].sink;  // its connection lives until the end of the step
     sink.enter();
+    if (sink.defer(askers_[i].tag, requests_[i])) continue;
     handler_.handle(requests_[i], Responder(std::move(askers_[i].sink), askers_[i].tag));
     sink.on_handled(askers_[i].tag, requests_[i]);
   }

@@ -20,7 +20,8 @@
 namespace dhtd::http {
 
 /// Takes the answers; see http_protocol.cc. Thread rule: call `upgrade`, `admit_client`, `enter`,
-/// `on_handled` and `when_unwanted` on the connection's thread. All other methods may be called from any thread.
+/// `defer`, `on_handled` and `when_unwanted` on the connection's thread. All other methods may be called from any
+/// thread.
 class ResponseSink {
  public:
   virtual ~ResponseSink() = default;
@@ -40,6 +41,8 @@ class ResponseSink {
   virtual bool admit_client() { return true; }
   /// See SessionHost::enter.
   virtual void enter() {}
+  /// Returns true if the request must wait for an earlier one. The sink has then taken it.
+  virtual bool defer(RequestTag /*tag*/, const Request& /*request*/) { return false; }
   /// Called when the handler of a request has returned.
   virtual void on_handled(RequestTag /*tag*/, const Request& /*request*/) {}
 };

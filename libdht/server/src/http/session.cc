@@ -65,9 +65,9 @@ HttpSession::HttpSession(const Limits& limits, access::Login& login, activity::C
       expected_answer_(limits.max_value_bytes) {}
 
 bool HttpSession::wants_input() const noexcept {
-  if (closing_ || upgraded_ || waits_for_answer_ || deferred_tag_) return false;
+  if (closing_ || upgraded_ || waits_for_answer_ || !deferred_.empty()) return false;
   if ((in_flight() != 0 || !output().empty()) && !memory_.is_fair(held_bytes())) return false;
-  return limits_.allow_request(in_flight(), output().size() + waiting_bytes_, expected_answer_.bytes());
+  return limits_.allow_request(in_flight(), output().size() + waiting_bytes_, expected_answer_.bytes(), grouped_);
 }
 
 std::size_t HttpSession::take(std::string_view bytes, const std::shared_ptr<ResponseSink>& sink, RequestBatch& batch) {
@@ -118,35 +118,43 @@ bool HttpSession::take_head(bool is_complete, const std::shared_ptr<ResponseSink
   admitted_bytes_ = 0;
   const RequestTag tag = give_ticket(request, kind);
   if (in_flight() == 1) conflicts_ = {};
-  const bool may_wait = conflicts_.add(kind.read_write_set);
+  open_.back().may_wait = conflicts_.add(kind.read_write_set);
   if (open_.back().is_refusable && !memory_.may_begin_read()) {
     refuse_read(tag);
-  } else if (may_wait && must_wait()) {
-    deferred_ = std::make_unique<KeptRequest>(request);
-    deferred_tag_ = tag;
   } else {
     batch.add(request, sink, tag);
   }
   return may_go_on_after(request);
 }
 
-bool HttpSession::must_wait() const noexcept {
-  const std::size_t newest = in_flight() - 1;
-  for (std::size_t earlier = 0; earlier < newest; ++earlier) {
-    if (!open_[earlier].is_done && open_[newest].read_write_set.must_follow(open_[earlier].read_write_set)) return true;
+bool HttpSession::must_wait(RequestTag tag) const noexcept {
+  const auto index = static_cast<std::size_t>(tag.number - first_unanswered_);
+  if (!open_[index].may_wait) return false;
+  const ReadWriteSet keys = open_[index].read_write_set;
+  for (std::size_t earlier = 0; earlier < index; ++earlier) {
+    if (!open_[earlier].is_done && keys.must_follow(open_[earlier].read_write_set)) return true;
   }
   return false;
 }
 
+bool HttpSession::defer_behind_others(RequestTag tag, const Request& request) {
+  if (!released_.empty() && released_.front().tag.number == tag.number) return false;
+  if (deferred_.empty() && !must_wait(tag)) return false;
+  deferred_.emplace_back(tag, request);
+  return true;
+}
+
 bool HttpSession::release_deferred(const std::shared_ptr<ResponseSink>& sink, RequestBatch& batch) {
-  if (!deferred_tag_ || must_wait()) return false;
-  batch.add(deferred_->get(), sink, *std::exchange(deferred_tag_, std::nullopt));
+  if (deferred_.empty() || must_wait(deferred_.front().tag)) return false;
+  released_.clear();
+  released_.splice(released_.end(), deferred_, deferred_.begin());
+  batch.add(released_.front().kept.get(), sink, released_.front().tag);
   return true;
 }
 
 void HttpSession::refuse_deferred(const HttpFailure& failure) {
-  if (const std::optional<RequestTag> tag = std::exchange(deferred_tag_, std::nullopt))
-    respond(*tag, {failure.status, ContentType::json, 0, kTryAgainSoon, to_json(failure)});
+  for (const DeferredRequest& request : std::exchange(deferred_, {}))
+    respond(request.tag, {failure.status, ContentType::json, 0, kTryAgainSoon, to_json(failure)});
 }
 
 /// Handles the outcomes of the parser without a complete head.
@@ -280,9 +288,15 @@ void HttpSession::watch_time(RequestTag tag, const Request& request) {
 
 /// Later requests already wait for a write without a single key.
 void HttpSession::note_if_writing(RequestTag tag) noexcept {
-  const OpenRequest& open = open_[tag.number - first_unanswered_];
-  if (open.read_write_set.writes && open.read_write_set.key_hash != 0 && !open.is_done)
-    writes_.note_unanswered(tag.number);
+  OpenRequest& open = open_[tag.number - first_unanswered_];
+  if (!open.read_write_set.writes || open.read_write_set.key_hash == 0 || open.is_done) return;
+  open.read_write_set.is_ordered = writes_.note_unanswered(tag.number);
+  open.is_grouped = writes_.joins_group();
+  if (!open.is_grouped) return;
+  constexpr std::size_t kSaved = listener::kBytesPerRequest - listener::kBytesPerGroupedRequest;
+  ++grouped_;
+  open.bytes -= kSaved;
+  open_bytes_ -= kSaved;
 }
 
 void HttpSession::close_oldest_request() {
@@ -290,6 +304,7 @@ void HttpSession::close_oldest_request() {
   if (const OpenRequest& open = open_.front(); open.path)
     meter_.time_last(client_, dht::base::DelayCause::queue, [&] { return key_at(open.path.view(), open.database); });
   open_bytes_ -= open_.front().bytes;
+  if (open_.front().is_grouped) --grouped_;
   open_.pop_front();
   ++first_unanswered_;
   waits_for_answer_ = false;

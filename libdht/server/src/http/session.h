@@ -1,8 +1,9 @@
 // HttpSession: the HTTP side of one connection, without the socket. It parses requests and adds them to a batch. The
 // handlers may answer in any order; the session sends the answers in the order of the requests.
 //
-// A request that must follow an unanswered one (read_write_set.h) is deferred until that one is answered. No input is
-// taken meanwhile. Writes to different entries keep their order in a WriteQueue.
+// A request that must follow an unanswered one (read_write_set.h) is deferred until that one is answered, and so are
+// the later requests of its batch. No input is taken meanwhile. Writes to different entries keep their order in a
+// WriteQueue.
 //
 // The answer to the oldest unanswered request is written directly into the output. Answers to later requests wait for
 // their turn. The owner sends the output to the client, many answers in one write.
@@ -21,6 +22,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <deque>
+#include <list>
 #include <memory>
 #include <optional>
 #include <string>
@@ -55,9 +57,13 @@ class HttpSession {
   /// rest again once the batch is handled and `wants_input()` is true. The caller must handle the batch before it
   /// passes other bytes to this session. `sink` must pass the answers on to this session.
   std::size_t take(std::string_view bytes, const std::shared_ptr<ResponseSink>& sink, RequestBatch& batch);
-  /// Adds the deferred request to `batch` if its turn has come. The caller must then handle the batch at once.
+  /// See ResponseSink::defer.
+  bool defer(RequestTag tag, const Request& request) {
+    return (tag.number != first_unanswered_ || !deferred_.empty()) && defer_behind_others(tag, request);
+  }
+  /// Adds the first deferred request to `batch` if its turn has come. The caller must then handle the batch at once.
   bool release_deferred(const std::shared_ptr<ResponseSink>& sink, RequestBatch& batch);
-  bool has_deferred() const noexcept { return deferred_tag_.has_value(); }
+  bool has_deferred() const noexcept { return !deferred_.empty(); }
   /// Call this when the client has closed its side. Requests under way are still answered. An incomplete request gets
   /// an error.
   void end_of_input();
@@ -101,7 +107,7 @@ class HttpSession {
   /// See Parser::release_request.
   void release_handled_request() noexcept {
     parser_.release_request();
-    if (!deferred_tag_) deferred_.reset();
+    released_.clear();
   }
   /// See ProtocolSession.
   std::size_t incomplete_bytes() const noexcept { return parser_.incomplete_bytes(); }
@@ -150,6 +156,15 @@ class HttpSession {
     activity::KeptText path{};  ///< if the request may turn out to be slow
     access::Database database{};
     ReadWriteSet read_write_set{};
+    bool may_wait = false;    ///< false if it certainly follows no earlier request
+    bool is_grouped = false;  ///< it does not count for `max_in_flight`
+  };
+
+  struct DeferredRequest {
+    DeferredRequest(RequestTag its_tag, const Request& request) : tag(its_tag), kept(request) {}
+
+    RequestTag tag;
+    KeptRequest kept;
   };
 
   /// An answer that waits until all earlier requests are answered.
@@ -164,8 +179,8 @@ class HttpSession {
   /// Takes no more requests. An incomplete request gets this error.
   void end_requests(const HttpFailure& incomplete_request_error);
   bool take_head(bool is_complete, const std::shared_ptr<ResponseSink>& sink, RequestBatch& batch);
-  /// True if the newest request must wait for an earlier one.
-  bool must_wait() const noexcept;
+  bool must_wait(RequestTag tag) const noexcept;
+  bool defer_behind_others(RequestTag tag, const Request& request);
   void refuse_deferred(const HttpFailure& failure);
   RequestTag give_ticket(const Request& request, const RequestKind& kind);
   bool accept_answer(RequestTag tag, unsigned status, std::size_t bytes);
@@ -200,11 +215,12 @@ class HttpSession {
   std::uint64_t first_unanswered_ = 0;
   dht::base::RingQueue<OpenRequest> open_;  ///< open_[i] is request number first_unanswered_ + i
   std::size_t open_bytes_ = 0;
-  ConflictFilter conflicts_;                ///< of `open_`, and perhaps of answered requests
-  std::unique_ptr<KeptRequest> deferred_;   ///< the newest request, until it is handled
-  std::optional<RequestTag> deferred_tag_;  ///< set while it waits for its turn
-  std::size_t admitted_bytes_ = 0;          ///< the memory granted to the incomplete request
-  std::deque<PendingAnswer> waiting_;       ///< waiting_[i] is for request number first_unanswered_ + i
+  std::size_t grouped_ = 0;   ///< how many of `open_`
+  ConflictFilter conflicts_;  ///< of `open_`, and perhaps of answered requests
+  std::list<DeferredRequest> deferred_;
+  std::list<DeferredRequest> released_;  ///< the request that the batch has got from `deferred_`, if any
+  std::size_t admitted_bytes_ = 0;       ///< the memory granted to the incomplete request
+  std::deque<PendingAnswer> waiting_;    ///< waiting_[i] is for request number first_unanswered_ + i
   std::size_t waiting_bytes_ = 0;
   listener::AnswerSizeEstimate expected_answer_;
 

@@ -14,6 +14,11 @@ bool is_put_or_erase(const dht::TransactionStep& step) noexcept {
   return step.action == dht::TransactionStep::Action::put || step.action == dht::TransactionStep::Action::erase;
 }
 
+std::size_t bytes_of(const WriteQueue::Write& write) noexcept {
+  const dht::TransactionStep& step = write.step.get().front();
+  return step.key.size() + step.value.size();
+}
+
 class SentWrites final : public pipeline::GroupSender {
  public:
   SentWrites(pipeline::GroupPolicy& policy, std::span<const dht::TransactionStep> steps, std::vector<Member> members,
@@ -39,7 +44,20 @@ class SentWrites final : public pipeline::GroupSender {
 
 }  // namespace
 
+void WriteQueue::add(Write write) {
+  waiting_bytes_ += bytes_of(write);
+  waiting_.push_back(std::move(write));
+}
+
+WriteQueue::Write WriteQueue::take_first() {
+  Write write = std::move(waiting_.front());
+  waiting_.pop_front();
+  waiting_bytes_ -= bytes_of(write);
+  return write;
+}
+
 void WriteQueue::refuse_waiting(std::error_code error) {
+  waiting_bytes_ = 0;
   for (Write& write : std::exchange(waiting_, {}))
     write.answer(write.responder, error, {});
 }
@@ -56,9 +74,10 @@ void WriteQueue::end_wait() {
 void WriteQueue::send_waiting() {
   if (!waiting_.empty()) {
     const Write& first = waiting_.front();
-    const pipeline::GroupMode grouping = policy_.after_wait(*first.admin.map(), first.responder.number());
+    const dht::ClusterMapPtr map = first.admin.map();
+    const pipeline::GroupMode grouping = policy_.after_wait(*map, first.responder.number());
     while (awaited_ == kNone && !waiting_.empty()) {
-      const std::size_t size = grouping == pipeline::GroupMode::none ? 1 : group_size();
+      const std::size_t size = grouping == pipeline::GroupMode::none ? 1 : group_size(*map);
       if (size == 1) {
         send_first();
       } else {
@@ -70,8 +89,7 @@ void WriteQueue::send_waiting() {
 }
 
 void WriteQueue::send_first() {
-  Write write = std::move(waiting_.front());
-  waiting_.pop_front();
+  Write write = take_first();
   awaited_ = write.responder.number();
   flow_.is_write_ordered = false;
   write.table.transact(write.step.get(), {write.admin.deadline()},
@@ -82,19 +100,18 @@ void WriteQueue::send_first() {
   if (flow_.is_write_ordered) awaited_ = kNone;
 }
 
-std::size_t WriteQueue::group_size() const noexcept {
-  std::size_t size = 0;
+std::size_t WriteQueue::group_size(const dht::ClusterMap& map) const noexcept {
+  std::size_t writes = 0;
   std::size_t bytes = 0;
-  std::size_t result_bytes = 0;
+  pipeline::GroupSize size;
   for (const Write& write : waiting_) {
-    const dht::TransactionStep& step = write.step.get().front();
-    bytes += step.key.size() + step.value.size();
-    const bool fits = bytes <= pipeline::kMostGroupBytes && result_bytes < pipeline::kFullResultBytes;
-    if (size > 0 && (!fits || &write.table != &waiting_.front().table)) break;
-    result_bytes += pipeline::estimate_result_bytes(step);
-    ++size;
+    bytes += bytes_of(write);
+    const bool fits = bytes <= pipeline::kMostGroupBytes && !size.is_full(pipeline::keeps_large_results(map));
+    if (writes > 0 && (!fits || &write.table != &waiting_.front().table)) break;
+    size.add(write.step.get().front());
+    ++writes;
   }
-  return size;
+  return writes;
 }
 
 void WriteQueue::send_group(std::size_t size) {
@@ -103,8 +120,7 @@ void WriteQueue::send_group(std::size_t size) {
   std::vector<Write> writes;
   writes.reserve(size);
   while (writes.size() < size) {
-    const Write& write = writes.emplace_back(std::move(waiting_.front()));
-    waiting_.pop_front();
+    const Write& write = writes.emplace_back(take_first());
     dht::TransactionStep& step = steps.emplace_back(write.step.get().front());
     step.skips = is_put_or_erase(step);
     members.push_back({.steps = 1, .keys = write.keys});

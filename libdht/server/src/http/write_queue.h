@@ -18,6 +18,7 @@
 #include "base/accounting/flow.h"
 #include "http/responder.h"
 #include "pipeline/group_policy.h"
+#include "pipeline/group_size.h"
 
 namespace dhtd::http {
 
@@ -42,11 +43,19 @@ class WriteQueue {
     flow_.is_write_ordered = false;
     return waiting_.empty() && awaited_ == kNone;
   }
-  void add(Write write) { waiting_.push_back(std::move(write)); }
+  void add(Write write);
+  /// True if the latest write waits behind others that will be in its group.
+  bool joins_group() const noexcept {
+    return waiting_.size() > 1 && waiting_.size() <= dht::kMaxTransactionSteps &&
+           waiting_bytes_ <= pipeline::kMostGroupBytes;
+  }
 
-  /// Call this when the handler of a write has returned without an answer.
-  void note_unanswered(std::uint64_t request) noexcept {
-    if (waiting_.empty() && !flow_.is_write_ordered) awaited_ = request;
+  /// Call this when the handler of a write has returned without an answer. Returns true if no later request need wait
+  /// for the write.
+  bool note_unanswered(std::uint64_t request) noexcept {
+    if (!waiting_.empty()) return false;
+    if (!flow_.is_write_ordered) awaited_ = request;
+    return flow_.is_write_ordered;
   }
   /// Call this for each answer.
   void note_answer(std::uint64_t request) {
@@ -58,16 +67,18 @@ class WriteQueue {
  private:
   static constexpr std::uint64_t kNone = UINT64_MAX;
 
+  Write take_first();
   void end_wait();
   void send_waiting();
   void send_first();
   /// The number of waiting writes, from the first on, that can share a transaction.
-  std::size_t group_size() const noexcept;
+  std::size_t group_size(const dht::ClusterMap& map) const noexcept;
   void send_group(std::size_t size);
 
   dht::base::Flow& flow_;
   std::uint64_t awaited_ = kNone;  ///< the request whose answer the next write waits for
   std::list<Write> waiting_;
+  std::size_t waiting_bytes_ = 0;  ///< of keys and values
   pipeline::GroupPolicy policy_;
   bool is_sending_ = false;  ///< `send_waiting` runs, or is posted
 };

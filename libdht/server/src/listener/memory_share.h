@@ -27,6 +27,8 @@ namespace dhtd::listener {
 using dht::kSmallRequestBytes;
 /// Added to the size of each unanswered request. Larger than the real overhead, to keep queues short.
 inline constexpr std::size_t kBytesPerRequest = 8 * 1024;
+/// The same for a request in a group of a pipeline, which is no operation of its own.
+inline constexpr std::size_t kBytesPerGroupedRequest = 1024;
 
 class MemoryShare {
  public:

@@ -8,6 +8,8 @@
 namespace dhtd::pipeline {
 namespace {
 
+constexpr std::size_t kSmallGroup = 32;
+
 dht::TransactionStep aged(dht::TransactionStep step, std::chrono::milliseconds age) {
   if (age.count() > 0 && step.ttl.kind() == dht::Ttl::Kind::after)
     step.ttl = std::max(step.ttl.time() - age, std::chrono::milliseconds(1));
@@ -29,7 +31,8 @@ GroupSender::GroupSender(dht::Table& table, const ClusterAdmin& admin, GroupPoli
           std::ranges::any_of(members_, [this](const Member& one) { return one.keys != members_.front().keys; })) {}
 
 GroupSender::Run GroupSender::next_run() const {
-  const std::size_t most = next_ < singly_until_ ? 1 : std::min(members_.size(), locked_) - next_;
+  const std::size_t left = std::min(members_.size(), locked_) - next_;
+  const std::size_t most = next_ < singly_until_ ? 1 : std::min(left, most_members_);
   if (!has_several_slots_) return {.count = most};
   const dht::ClusterMapPtr map = admin_.map();
   Run run{.count = 1, .is_served = has_serving_primary(members_[next_].keys, admin_, *map)};
@@ -82,7 +85,8 @@ void GroupSender::take(Run run, std::error_code error, dht::TransactionResult& r
   if (has_waited) has_timed_out_ = true;
   if (has_waited && !run.is_served) policy_.note_timeout(*admin_.map());
   if (error && !has_waited && count > 1) {
-    singly_until_ = next_ + count;
+    most_members_ = kSmallGroup;
+    if (count <= kSmallGroup) singly_until_ = next_ + count;
     return send_next();
   }
   if (error && count == 1) {

@@ -1,8 +1,9 @@
 // GroupSender: sends consecutive requests of one connection as one transaction, so that they take effect in their order
 // without a round trip for each. It answers them in this order, and goes on if the client disconnects.
 //
-// After a definite failure nothing was applied, so the requests are sent singly, and each gets its own result. An error
-// at the deadline is the result of all requests in the transaction, and nothing is repeated.
+// After a definite failure nothing was applied, so the requests go in small groups. Those of a small group that fails
+// go singly, and each gets its own result. An error at the deadline is the result of all requests in the transaction,
+// and nothing is repeated.
 //
 // Requests for partitions that the map shows as unserved go in transactions of their own, so that the others do not
 // fail with them. Only the first such transaction waits until its deadline. After that, the connection's later groups
@@ -34,21 +35,6 @@
 #include "table/time_budget.h"
 
 namespace dhtd::pipeline {
-
-/// The most bytes of keys and values in a group. For more, a round trip counts little beside the time of copying.
-inline constexpr std::size_t kMostGroupBytes = std::size_t{256} * 1024;
-
-/// A group takes no further request when the estimate of its result has this size. A busy primary soon forgets a
-/// result above 2 KiB (replica/write_records.h), and a failover would then leave the outcome of the whole group
-/// unknown.
-inline constexpr std::size_t kFullResultBytes = 1920;
-
-/// Estimates the size of a step's encoded result. A returned value counts as a short number.
-inline std::size_t estimate_result_bytes(const dht::TransactionStep& step) noexcept {
-  const bool returns_value =
-      step.returns != dht::TransactionStep::Returns::nothing || step.action == dht::TransactionStep::Action::edit;
-  return returns_value ? 32 : 17;
-}
 
 class GroupSender : public std::enable_shared_from_this<GroupSender> {
  public:
@@ -105,6 +91,7 @@ class GroupSender : public std::enable_shared_from_this<GroupSender> {
   const bool has_several_slots_;
   std::size_t next_ = 0;  ///< index of the first member without an answer
   std::size_t next_step_ = 0;
+  std::size_t most_members_ = SIZE_MAX;                 ///< of one transaction
   std::size_t singly_until_ = 0;                        ///< the members before this index go singly
   std::size_t locked_ = SIZE_MAX;                       ///< index of a later member whose key is locked for long
   std::chrono::milliseconds time_of_next_ = deadline_;  ///< less if the next member has waited for that key

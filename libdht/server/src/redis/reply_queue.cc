@@ -38,7 +38,8 @@ void move_to_end(std::string& text, std::string&& more) {
 
 bool ReplyQueue::has_room() const noexcept {
   return !is_broken_ && memory_.is_fair(held_bytes()) &&
-         limits_.allow_request(pending_weight_, output_.unsent().size() + pending_bytes_, expected_reply_.bytes());
+         limits_.allow_request(pending_weight_, output_.unsent().size() + pending_bytes_, expected_reply_.bytes(),
+                               grouped_weight_);
 }
 
 bool ReplyQueue::has_room_for_message() const noexcept {
@@ -60,8 +61,8 @@ void ReplyQueue::drop_sent(std::size_t bytes) {
   if (attached_.bytes.empty()) attached_ = {};
 }
 
-bool ReplyQueue::has_conflict(SlotUse slots) const noexcept {
-  for (std::size_t i = 0; i < pending_.size(); ++i) {
+bool ReplyQueue::has_conflict(SlotUse slots, CommandNumber end) const noexcept {
+  for (std::size_t i = 0; i < pending_.size() && oldest_ + i < end; ++i) {
     if (!pending_[i].is_complete && pending_[i].slots.conflicts_with(slots)) return true;
   }
   return false;
@@ -69,15 +70,18 @@ bool ReplyQueue::has_conflict(SlotUse slots) const noexcept {
 
 ReplyQueue::CommandNumber ReplyQueue::add(const BegunCommand& command) {
   const std::size_t weight = std::max<std::size_t>(command.keys, 1);
-  const std::size_t bytes = listener::kBytesPerRequest + command.bytes;
+  const std::size_t bytes =
+      command.bytes + (command.is_grouped ? listener::kBytesPerGroupedRequest : listener::kBytesPerRequest);
   if (!pending_.empty()) later_bytes_.push_back({});
   pending_.push_back({.slots = command.slots,
                       .is_refusable = command.only_reads,
+                      .is_grouped = command.is_grouped,
                       .weight = weight,
                       .command_bytes = bytes,
                       .ticket = meter_.begin(command.operation)});
   command_bytes_ += bytes;
   pending_weight_ += weight;
+  if (command.is_grouped) grouped_weight_ += weight;
   return oldest_ + pending_.size() - 1;
 }
 
@@ -116,6 +120,7 @@ void ReplyQueue::note_complete(CommandNumber number, std::string& text, std::siz
   if (number != oldest_) pending_bytes_ += text.size() - begin;
   while (pending_.front().is_complete) {
     pending_weight_ -= pending_.front().weight;
+    if (pending_.front().is_grouped) grouped_weight_ -= pending_.front().weight;
     pending_.pop_front();
     ++oldest_;
     if (pending_.empty()) break;

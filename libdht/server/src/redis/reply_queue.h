@@ -32,6 +32,7 @@ struct BegunCommand {
   bool only_reads = false;  ///< TRYAGAIN may replace a large reply for which there is no memory
   std::size_t keys = 0;     ///< the limits count each key as one command, because each value may be large
   std::size_t bytes = 0;
+  bool is_grouped = false;  ///< it joins the CommandBatch of an earlier command
 };
 
 class ReplyQueue {
@@ -72,8 +73,8 @@ class ReplyQueue {
   std::size_t expected_reply_bytes() const noexcept { return expected_reply_.bytes(); }
   /// True if the limits allow one more command.
   bool has_room() const noexcept;
-  /// True if a command on `slots` must wait for a command that is under way.
-  bool has_conflict(SlotUse slots) const noexcept;
+  /// True if a command on `slots` must wait for a command that is under way. Those from `end` on do not count.
+  bool has_conflict(SlotUse slots, CommandNumber end = UINT64_MAX) const noexcept;
 
   /// The number that the next command gets.
   CommandNumber next_number() const noexcept { return oldest_ + pending_.size(); }
@@ -118,6 +119,7 @@ class ReplyQueue {
     bool is_refusable = false;
     bool is_complete = false;
     bool has_parts = false;
+    bool is_grouped = false;
     dht::base::DelayCause rest{};
     access::Database database{};
     activity::KeptText key{};  ///< set if the command may turn out to be slow
@@ -147,6 +149,7 @@ class ReplyQueue {
   dht::base::RingQueue<std::string> later_bytes_;
   CommandNumber oldest_ = 0;
   std::size_t pending_weight_ = 0;
+  std::size_t grouped_weight_ = 0;  ///< a part of `pending_weight_`
   std::size_t pending_bytes_ = 0;
   std::size_t command_bytes_ = 0;
   listener::AnswerSizeEstimate expected_reply_;

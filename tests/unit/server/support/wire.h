@@ -113,6 +113,7 @@ class Wire {
     void when_unwanted(http::RequestTag tag, dht::Function<void()> action) override {
       session_->when_unwanted(tag, std::move(action));
     }
+    bool defer(http::RequestTag tag, const http::Request& request) override { return session_->defer(tag, request); }
     void on_handled(http::RequestTag tag, const http::Request& request) override { session_->on_handled(tag, request); }
 
    private:
@@ -123,10 +124,11 @@ class Wire {
   /// Runs the posted tasks, and then the deferred request if its turn has come.
   void resume() {
     sink_->run_tasks();
-    if (!session_.release_deferred(sink_, *batch_)) return;
-    batch_->handle();
-    session_.release_handled_request();
-    sink_->run_tasks();
+    while (session_.release_deferred(sink_, *batch_)) {
+      batch_->handle();
+      session_.release_handled_request();
+      sink_->run_tasks();
+    }
   }
 
   void feed() {

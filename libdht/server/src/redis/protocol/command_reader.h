@@ -41,7 +41,14 @@ class CommandReader {
 
   bool has_command() const noexcept { return next_ < commands_.size(); }
   /// Returns the oldest parsed command. The views are valid until the next call of `append` or `parse`.
-  Arguments front() const noexcept { return {words_.data() + commands_[next_].first_word, commands_[next_].words}; }
+  Arguments front() const noexcept { return (*this)[0]; }
+  /// The number of parsed commands.
+  std::size_t size() const noexcept { return commands_.size() - next_; }
+  Arguments operator[](std::size_t index) const noexcept {
+    return {words_.data() + commands_[next_ + index].first_word, commands_[next_ + index].words};
+  }
+  /// True if input follows the parsed commands.
+  bool has_unparsed_input() const noexcept { return commands_.back().input_end != input_.size(); }
   void pop() noexcept { ++next_; }
   /// True if no input follows the oldest parsed command.
   bool is_at_last_command() const noexcept { return commands_[next_].input_end == input_.size(); }

@@ -85,26 +85,31 @@ std::optional<Translation> CommandBatch::translate(const CommandCall& call, Slot
 }
 
 void CommandBatch::add(const CommandCall& call, SlotUse slots, Translation translation, Replier replier) {
+  const bool writes = call.command.access == Access::writes;
+  // The first command of a batch is often its only one.
+  if (size() == 1) keeps_large_results_ = pipeline::keeps_large_results(*call.service.admin.map());
+  reads_ += writes ? 0 : 1;
+  last_reads_ = writes ? 0 : last_reads_ + 1;
   table_ = &call.table();
   service_ = &call.service;
   bytes_ += bytes_of(call.arguments);
   steps_.append_range(translation.steps);
   for (const Step& step : translation.steps)
-    result_bytes_ += pipeline::estimate_result_bytes(step);
+    size_.add(step);
   if (translation.value) edits_.push_back(std::move(translation.value));
   const KeyLocator locator(call.service.admin, call.database);
   shapes_.push_back({.steps = translation.steps.size(), .keys = locator.group_of(translation.steps.front().key)});
   members_.push_back(
       {.slots = slots,
-       .writes = call.command.access == Access::writes,
+       .writes = writes,
        .ttl_counts_from = may_have_absolute_time(call) ? std::optional(call.service.now()) : std::nullopt,
        .reply = std::move(translation.reply),
        .replier = std::move(replier)});
 }
 
 void CommandBatch::copy_arguments() {
-  copies_ = dht::OwnedSteps(steps_);
-  std::ranges::copy(copies_->get(), steps_.begin());
+  const std::span<Step> borrowed = std::span(steps_).subspan(std::exchange(copied_steps_, steps_.size()));
+  std::ranges::copy(copies_.emplace_back(borrowed).get(), borrowed.begin());
 }
 
 void CommandBatch::send(pipeline::GroupPolicy& policy) {

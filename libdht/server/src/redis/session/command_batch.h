@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "pipeline/group_sender.h"
+#include "pipeline/group_size.h"
 #include "redis/command.h"
 
 namespace dhtd::redis {
@@ -28,7 +29,13 @@ class CommandBatch {
 
   bool empty() const noexcept { return members_.empty(); }
   std::size_t size() const noexcept { return members_.size(); }
-  bool has_full_result() const noexcept { return result_bytes_ >= pipeline::kFullResultBytes; }
+  bool is_full() const noexcept { return size_.is_full(keeps_large_results_); }
+  /// True if the values of all reads, and of one more, would be few enough bytes for a group.
+  bool has_room_for_read(std::size_t value_bytes) const noexcept {
+    return (reads_ + 1) * value_bytes <= pipeline::kMostGroupBytes;
+  }
+  /// The number of reads after the last write.
+  std::size_t last_reads() const noexcept { return last_reads_; }
   /// True if `slots` is one slot, and a command of the batch has it.
   bool has_slot(SlotUse slots) const noexcept;
   /// True if all keys are in one slot and one partition.
@@ -47,9 +54,13 @@ class CommandBatch {
   const RedisService* service_ = nullptr;
   std::vector<Step> steps_;
   std::size_t bytes_ = 0;
-  std::size_t result_bytes_ = 0;                           ///< an estimate
+  pipeline::GroupSize size_;
+  bool keeps_large_results_ = false;
+  std::size_t reads_ = 0;
+  std::size_t last_reads_ = 0;
   std::vector<std::unique_ptr<const std::string>> edits_;  ///< `steps_` refer to them
-  std::optional<dht::OwnedSteps> copies_;                  ///< the same after `copy_arguments`
+  std::vector<dht::OwnedSteps> copies_;                    ///< the same for the first `copied_steps_`
+  std::size_t copied_steps_ = 0;
   std::vector<Member> members_;
   std::vector<pipeline::GroupSender::Member> shapes_;  ///< one for each of `members_`
 };

@@ -2,9 +2,16 @@
 #include <algorithm>
 #include <optional>
 
+#include "redis/command_table.h"
 #include "redis/session/redis_session.h"
 
 namespace dhtd::redis {
+namespace {
+
+/// A read in a group locks its key, so more reads in a row cost more than the round trip that they save.
+constexpr std::size_t kMostGroupedReadsInARow = 16;
+
+}  // namespace
 
 /// The next parse invalidates the arguments of the batch. A group stays open if more input has arrived.
 void RedisSession::release_arguments() {
@@ -23,25 +30,20 @@ void RedisSession::send_batch() {
 }
 
 /// Returns false if the command must wait for an earlier one. Sets `batched` if the command joins the batch.
-bool RedisSession::take_turn(const CommandCall& call, SlotUse slots, bool writes, std::optional<Translation>& batched) {
+bool RedisSession::take_turn(const CommandCall& call, SlotUse slots, Access access,
+                             std::optional<Translation>& batched) {
   if (!command_batch_.empty()) {
-    // No command outside of the batch is in flight in a slot of the batch.
-    const bool shares_slot = command_batch_.has_slot(slots);
-    const bool is_independent =
-        !shares_slot && grouping_ != pipeline::GroupMode::none && slots.only_slot() && !replies_.has_conflict(slots);
-    if (is_independent && call.command.access == Access::reads) return true;
-    const bool is_full = grouping_ != pipeline::GroupMode::none && command_batch_.has_full_result();
-    if ((shares_slot || is_independent) && !is_full) batched = command_batch_.translate(call, slots);
+    if (may_join_batch(slots, access)) batched = command_batch_.translate(call, slots);
     if (batched) return true;
     send_batch();
   }
-  if (writes && must_follow_write(call.command)) {
-    if (!waits_for_write_) grouping_ = group_policy_.after_wait(*service_.admin.map(), replies_.next_number());
-    waits_for_write_ = true;
+  if (must_wait(call.command, access)) {
+    if (!waits_in_order_) grouping_ = group_policy_.after_wait(*service_.admin.map(), replies_.next_number());
+    waits_in_order_ = true;
     if (grouping_ != pipeline::GroupMode::none || replies_.has_conflict(slots)) uses_batches_ = true;
     return false;
   }
-  waits_for_write_ = false;
+  waits_in_order_ = false;
   if (replies_.has_conflict(slots)) {
     uses_batches_ = true;
     return false;
@@ -50,15 +52,42 @@ bool RedisSession::take_turn(const CommandCall& call, SlotUse slots, bool writes
   return true;
 }
 
-bool RedisSession::must_follow_write(const Command& command) const {
-  const auto end = command.is_lua_script(service_) ? end_of_writes_ : std::max(end_of_writes_, end_of_scripts_);
-  if (replies_.is_complete_before(end)) return false;
-  return client_.view == View::one_redis && !service_.exec_by_slot;
+bool RedisSession::may_join_batch(SlotUse slots, Access access) const {
+  if (command_batch_.is_full()) return false;
+  // No command outside of the batch is in flight in a slot of the batch.
+  if (grouping_ == pipeline::GroupMode::none) return command_batch_.has_slot(slots);
+  if (replies_.has_conflict(slots, end_of_batch_ - command_batch_.size())) return false;
+  if (access == Access::writes) return true;
+  return command_batch_.has_room_for_read(replies_.expected_reply_bytes()) &&
+         (may_write_follow() || command_batch_.has_slot(slots));
 }
 
-/// Call this after a write has begun outside of a batch, unless all commands are complete.
-void RedisSession::note_write_in_flight(const Command& command, const BegunCommand& begun, SlotUse slots) {
+/// For a read behind the batch: true if a write comes soon, or may be in the input that is not parsed yet.
+bool RedisSession::may_write_follow() const {
+  for (std::size_t next = 1; command_batch_.last_reads() + next <= kMostGroupedReadsInARow; ++next) {
+    if (next == reader_.size()) return reader_.has_unparsed_input();
+    const Command* const command = command_named(reader_[next].front());
+    if (command == nullptr || command->access != Access::reads)
+      return command != nullptr && command->access == Access::writes;
+  }
+  return false;
+}
+
+bool RedisSession::must_wait(const Command& command, Access access) const {
+  if (access == Access::none) return false;
+  ReplyQueue::CommandNumber end = end_of_writes_;
+  if (access == Access::writes) end = std::max(end, end_of_reads_);
+  if (access == Access::reads || !command.is_lua_script(service_)) end = std::max(end, end_of_scripts_);
+  return !replies_.is_complete_before(end) && client_.view == View::one_redis && !service_.exec_by_slot;
+}
+
+/// Call this after a command has begun outside of a batch, unless all commands are complete.
+void RedisSession::note_in_flight(const Command& command, const BegunCommand& begun, SlotUse slots) {
   if (replies_.is_last_complete()) return;
+  if (begun.only_reads) {
+    end_of_reads_ = replies_.next_number();
+    return;
+  }
   if (command.is_lua_script(service_)) {
     end_of_scripts_ = replies_.next_number();
     return;

@@ -131,7 +131,7 @@ bool RedisSession::wants_input() const noexcept {
   if (!reader_.has_command()) return true;
   // The writes that arrive during a wait join the next group.
   const bool fills_group =
-      waits_for_write_ && grouping_ != pipeline::GroupMode::none && reader_.waiting_bytes() < pipeline::kMostGroupBytes;
+      waits_in_order_ && grouping_ != pipeline::GroupMode::none && reader_.waiting_bytes() < pipeline::kMostGroupBytes;
   return !refusal_ && (fills_group || replies_.is_output_full()) &&
          reader_.waiting_bytes() < service_.limits.max_batch_bytes && memory_.is_fair(held_bytes());
 }
@@ -182,10 +182,15 @@ void RedisSession::run_commands() {
   }
   if (refusal_ && !is_closing_) return continue_refusing();
   std::uint64_t begun = 0;
+  std::uint64_t next_check = kCommandsBetweenClockReads;
   while (!is_closing_ && (reader_.has_command() || read_commands())) {
     waits_for_room_ = !replies_.has_room();
     if (waits_for_room_) break;
-    if (begun != 0 && begun % kCommandsBetweenClockReads == 0) has_time = begun != kCommandsInARow && host_.has_time();
+    // A batch has limits of its own, and the end of the turn would end it.
+    if (begun >= next_check && command_batch_.size() <= 1) {
+      has_time = begun < kCommandsInARow && host_.has_time();
+      next_check = begun + kCommandsBetweenClockReads;
+    }
     if (!has_time) {
       host_.resume_later();
       break;
@@ -239,7 +244,7 @@ bool RedisSession::read_commands() {
 
 /// False if nothing depends on the slots of the next command before it has begun.
 bool RedisSession::needs_slots() const noexcept {
-  return !replies_.empty() || uses_batches_ || waits_for_write_ || client_.queued || client_.view == View::cluster;
+  return !replies_.empty() || uses_batches_ || waits_in_order_ || client_.queued || client_.view == View::cluster;
 }
 
 /// For a node with a Sentinel port. Returns false if the command must wait, or if the connection ends. The client gets
@@ -287,16 +292,17 @@ bool RedisSession::begin(Arguments arguments) {
     queue(*command, arguments, slots);
     return true;
   }
-  const bool writes = client_.queued ? client_.queued->writes : command->access == Access::writes;
+  const Access access = !client_.queued ? command->access : client_.queued->writes ? Access::writes : Access::reads;
   std::optional<Translation> batched;
-  if (!defers_slot && !take_turn(call, slots, writes, batched)) return false;
+  if (!defers_slot && !take_turn(call, slots, access, batched)) return false;
   const BegunCommand begun{.operation = operation_of(command),
                            .slots = slots,
-                           .only_reads = client_.queued ? !client_.queued->writes : command->access == Access::reads,
+                           .only_reads = access == Access::reads,
                            .keys = client_.queued ? client_.queued->keys
                                    : has_one_key  ? 1
                                                   : key_arguments(*command, arguments).size(),
-                           .bytes = client_.queued ? client_.queued->bytes : memory_of_command(arguments)};
+                           .bytes = client_.queued ? client_.queued->bytes : memory_of_command(arguments),
+                           .is_grouped = !command_batch_.empty()};
   if (command->answer == nullptr) last_operation_ = begun.operation;
   std::optional<Replier> replier;
   try {
@@ -316,7 +322,7 @@ bool RedisSession::begin(Arguments arguments) {
     if (!replies_.empty()) {
       const SlotUse used = defers_slot ? slots_of(call) : slots;
       if (defers_slot) replies_.set_slots(used);
-      if (writes && !batched) note_write_in_flight(*command, begun, used);
+      if (access != Access::none && !batched) note_in_flight(*command, begun, used);
     }
     if (!replies_.empty() || observed_.is_worth_timing()) watch_time(*command, arguments);
   } catch (const CommandError& error) {

@@ -4,9 +4,10 @@
 // table may reorder operations that are under way together. Once a command has had to wait for this reason, the session
 // sends such commands in a CommandBatch, until a batch has only one command.
 //
-// On the plain port, writes also keep their order across slots. A write waits in the reader while an earlier write is
-// in flight, and later commands wait behind it. The CommandBatch then takes the writes of any slots, and reads of other
-// slots run beside it. Scripts in different slots do not wait for each other, because they cannot join a batch.
+// On the plain port, commands also keep their order across slots, unless both only read. A command waits in the reader
+// while such an earlier one is in flight, and later commands wait behind it. The CommandBatch then takes the writes of
+// any slots, and the reads between them. Scripts that may write do not wait for each other in different slots, because
+// they cannot join a batch.
 //
 // Backpressure: no command begins while too many replies wait. Many clients send a whole pipeline before they read the
 // first reply. So the session goes on reading while its output is full, up to `max_batch_bytes`. The session buffers
@@ -110,9 +111,11 @@ class RedisSession final : public listener::ProtocolSession {
   bool admit();
   std::size_t operation_of(const Command* command) const noexcept;
   bool begin(Arguments arguments);
-  bool take_turn(const CommandCall& call, SlotUse slots, bool writes, std::optional<Translation>& batched);
-  bool must_follow_write(const Command& command) const;
-  void note_write_in_flight(const Command& command, const BegunCommand& begun, SlotUse slots);
+  bool take_turn(const CommandCall& call, SlotUse slots, Access access, std::optional<Translation>& batched);
+  bool may_join_batch(SlotUse slots, Access access) const;
+  bool may_write_follow() const;
+  bool must_wait(const Command& command, Access access) const;
+  void note_in_flight(const Command& command, const BegunCommand& begun, SlotUse slots);
   bool passes_sentinel(const Command& command);
   bool needs_slots() const noexcept;
   void watch_time(const Command& command, Arguments arguments);
@@ -141,8 +144,9 @@ class RedisSession final : public listener::ProtocolSession {
   pipeline::GroupPolicy group_policy_;
   pipeline::GroupMode grouping_ =
       pipeline::GroupMode::none;  ///< whether `command_batch_` takes writes of several slots
-  // The next write waits for the commands before these numbers. A script ignores the second one.
+  // The numbers after the last commands of each kind that were in flight.
   ReplyQueue::CommandNumber end_of_writes_ = 0;
+  ReplyQueue::CommandNumber end_of_reads_ = 0;
   ReplyQueue::CommandNumber end_of_scripts_ = 0;
   ReplyQueue::CommandNumber end_of_batch_ = 0;  ///< the number after the last command in `command_batch_`
   std::uint64_t begun_commands_ = 0;
@@ -151,7 +155,7 @@ class RedisSession final : public listener::ProtocolSession {
   unsigned unauthenticated_commands_ = 0;  ///< in a row
   bool is_client_ = false;
   bool uses_batches_ = false;
-  bool waits_for_write_ = false;  ///< the first command in `reader_` waits for an earlier write
+  bool waits_in_order_ = false;   ///< the first command in `reader_` waits because of `must_wait`
   bool waits_for_room_ = false;   ///< a command waits because of the limits of ReplyQueue
   bool has_input_ended_ = false;  ///< the complete commands in `reader_` are the last ones
   bool is_dropped_ = false;       ///< the subscriber is too slow, so its output is not sent
