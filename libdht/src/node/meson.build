@@ -64,6 +64,8 @@ dht_node_sources = files(
   'session/transactions/resolver.cc',
   'session/transactions/transaction_drain.cc',
   'takeover_wait.cc',
+  'transactions/cohort.cc',
+  'transactions/group_commit.cc',
   'transactions/hot_keys.cc',
   'transactions/snapshot_read.cc',
   'transactions/transaction_group.cc',

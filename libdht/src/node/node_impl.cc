@@ -234,6 +234,7 @@ void Node::Impl::stop() {
   for (const node::OperationPtr& operation : operations_.take_all(true)) {
     operation->fail(operation->given_up(Errc::stopped));
   }
+  hot_keys_.stop();
   // Close the replicas here: this waits for running storage handlers, which may still call this node.
   for (const SessionPtr& session : {current(), joining_, former_, founding_}) {
     if (session) session->table().close_replicas();

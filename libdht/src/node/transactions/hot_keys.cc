@@ -76,9 +76,30 @@ GroupMember make_member(OperationId id, std::shared_ptr<ClusterSession> session,
   base::Flow* const flow = base::Flow::current();
   if (flow == nullptr) return member;
   member.flow = flow->shared_from_this();
+  member.tenant = flow->tenant;
   member.deadline = member.deadline - flow->stall_at(now);
   flow->note_keys(steps);
   return member;
+}
+
+/// Returns nullopt unless all members have the same cohort, and are in no group so far.
+std::optional<Cohort> common_cohort(std::span<const GroupMember> members) {
+  const auto differs = [&](const GroupMember& one) {
+    return one.cohort != members.front().cohort || one.company != GroupMember::Company::any;
+  };
+  return std::ranges::any_of(members, differs) ? std::nullopt : members.front().cohort;
+}
+
+/// A group passes the Admission if one of its members would. Its own flow keeps the estimates of the members right.
+void begin_group(TransactionGroup& group, OperationPtr operation) {
+  const std::span<const GroupMember> members = group.members();
+  RequestRouter& router = members.front().session->requests();
+  const auto of_client = std::ranges::find_if(members, [](const GroupMember& one) { return one.flow != nullptr; });
+  if (of_client == members.end()) return router.begin(std::move(operation));
+  const auto flow = std::make_shared<base::Flow>();
+  flow->tenant = of_client->tenant;
+  flow->estimate_bytes = static_cast<std::int64_t>(group.expected_bytes());
+  router.begin_admitted(std::move(operation), *flow);
 }
 
 }  // namespace
@@ -86,25 +107,33 @@ GroupMember make_member(OperationId id, std::shared_ptr<ClusterSession> session,
 struct HotKeys::Flight : std::enable_shared_from_this<Flight> {
   std::vector<std::uint64_t> key_hashes;
   Instant began{};
-  bool has_keys = false;  ///< between `mark_keys` and `free_keys`
+  bool has_keys = false;  ///< between `begin` and `free_keys`
+  std::optional<GroupCommit::Flight> in_cohort;
   std::vector<GroupMember> waiting;
 };
 
 OperationId HotKeys::submit(const std::shared_ptr<ClusterSession>& session, std::span<const TransactionStep> steps,
                             const TransactionOptions& options, TransactionHandler handler) {
   const FlightPtr flight = make_flight(steps);
+  const std::size_t bytes = expected_bytes_of(steps, base::Flow::current());
+  const std::optional<Cohort> cohort = cohort_of(steps, options.deadline, bytes, session->table());
   FlightPtr conflict;
+  bool waits = false;
   {
     const base::Lock lock(mutex_);
     conflict = find_conflict(*flight);
-    if (!conflict) mark_keys(*flight);
+    waits = conflict || (cohort && cohorts_.must_wait(*cohort));
+    if (!waits) begin(*flight, cohort, 1);
   }
-  if (conflict)
-    return hold(*conflict, make_member(parts_.operations.next_id(), session, steps, flight->began, options),
-                std::move(handler));
+  if (waits) {
+    GroupMember member = make_member(parts_.operations.next_id(), session, steps, flight->began, options);
+    member.cohort = cohort;
+    if (cohort) member.expected_bytes = bytes;
+    return hold(conflict.get(), std::move(member), std::move(handler));
+  }
   TransactionHandler then = [this, flight, inner = std::move(handler)](std::error_code error,
                                                                        TransactionResult result) mutable {
-    send_next_group(free_keys(*flight));
+    end(*flight);
     inner(error, std::move(result));
   };
   return session->requests().submit(
@@ -112,7 +141,7 @@ OperationId HotKeys::submit(const std::shared_ptr<ClusterSession>& session, std:
       then, {});
 }
 
-OperationId HotKeys::hold(Flight& conflict, GroupMember member, TransactionHandler handler) {
+OperationId HotKeys::hold(Flight* conflict, GroupMember member, TransactionHandler handler) {
   const OperationId id = member.id;
   OperationPtr held = std::make_unique<HeldTransaction>(member, std::move(handler));
   held->memory = parts_.memory.take(base::memory_of_steps(member.steps.get()));
@@ -125,8 +154,11 @@ OperationId HotKeys::hold(Flight& conflict, GroupMember member, TransactionHandl
   std::vector<GroupMember> unhindered;
   {
     const base::Lock lock(mutex_);
-    if (conflict.has_keys) {
-      hold_back(conflict, std::move(member));
+    if (conflict != nullptr && conflict->has_keys) {
+      hold_back(*conflict, std::move(member));
+    } else if (const std::optional<Cohort> cohort = member.cohort) {
+      unhindered = cohorts_.add(std::move(member), parts_.strand.now());
+      wake_at(cohorts_.due_at(*cohort));
     } else {
       unhindered.push_back(std::move(member));
     }
@@ -148,6 +180,12 @@ void HotKeys::run(Instant now) {
     send_next_group(free_keys(*flight));
 }
 
+void HotKeys::stop() {
+  GroupCommit dropped;
+  const base::Lock lock(mutex_);
+  std::swap(dropped, cohorts_);
+}
+
 HotKeys::FlightPtr HotKeys::make_flight(std::span<const TransactionStep> steps) const {
   auto flight = std::make_shared<Flight>();
   flight->began = parts_.strand.now();
@@ -164,10 +202,12 @@ HotKeys::FlightPtr HotKeys::find_conflict(const Flight& flight) const {
   return nullptr;
 }
 
-void HotKeys::mark_keys(Flight& flight) {
+void HotKeys::begin(Flight& flight, const std::optional<Cohort>& cohort, std::size_t members) {
   flight.has_keys = true;
   for (const std::uint64_t hash : flight.key_hashes)
     flights_[hash] = &flight;
+  if (!cohort) return;
+  cohorts_.begin(flight.in_cohort.emplace(*cohort, members, flight.key_hashes.size(), flight.began));
 }
 
 void HotKeys::hold_back(Flight& flight, GroupMember member) {
@@ -184,6 +224,42 @@ std::vector<GroupMember> HotKeys::free_keys(Flight& flight) {
   }
   if (!flight.waiting.empty()) awaited_.erase(std::ranges::find(awaited_, &flight, &FlightPtr::get));
   return std::exchange(flight.waiting, {});
+}
+
+void HotKeys::end(Flight& flight, std::vector<GroupMember> repeated) {
+  std::vector<GroupMember> next = std::move(repeated);
+  std::ranges::move(free_keys(flight), std::back_inserter(next));
+  std::vector<GroupMember> of_cohort;
+  if (flight.in_cohort) {
+    const Cohort& cohort = flight.in_cohort->cohort;
+    if (!next.empty() && common_cohort(next) == cohort) of_cohort = std::exchange(next, {});
+    const base::Lock lock(mutex_);
+    of_cohort = cohorts_.end(*flight.in_cohort, std::move(of_cohort), parts_.strand.now());
+    wake_at(cohorts_.due_at(cohort));
+  }
+  send_next_group(std::move(next));
+  send_next_group(std::move(of_cohort));
+}
+
+void HotKeys::wake_at(std::optional<Instant> time) {
+  if (!time || (wakes_at_ && wakes_at_ <= time)) return;
+  wakes_at_ = time;
+  parts_.strand.post([this] { send_due_groups(); });
+}
+
+void HotKeys::send_due_groups() {
+  const Instant now = parts_.strand.now();
+  std::vector<GroupCommit::Members> groups;
+  std::optional<Instant> next;
+  {
+    const base::Lock lock(mutex_);
+    groups = cohorts_.take_due(now);
+    next = cohorts_.first_due();
+    wakes_at_ = next;
+  }
+  timer_ = next ? parts_.strand.call_later(*next - now, [this] { send_due_groups(); }) : nullptr;
+  for (GroupCommit::Members& group : groups)
+    send_next_group(std::move(group));
 }
 
 /// It does not look for conflicts again, because a transaction with two hot keys could then wait for ever.
@@ -215,7 +291,7 @@ void HotKeys::send_next_group(std::vector<GroupMember> waiting) {
   const FlightPtr flight = make_flight(group->steps());
   if (!group->members().front().awaits_lock) {
     const base::Lock lock(mutex_);
-    mark_keys(*flight);
+    begin(*flight, common_cohort(group->members()), group->members().size());
     for (GroupMember& member : others)
       hold_back(*flight, std::move(member));
   }
@@ -225,7 +301,7 @@ void HotKeys::send_next_group(std::vector<GroupMember> waiting) {
         on_result(*flight, *group, error, std::move(result));
       });
   operation->id = parts_.operations.next_id();
-  group->members().front().session->requests().begin(std::move(operation));
+  begin_group(*group, std::move(operation));
 }
 
 void HotKeys::on_result(Flight& flight, TransactionGroup& group, std::error_code error, TransactionResult result) {
@@ -240,8 +316,7 @@ void HotKeys::on_result(Flight& flight, TransactionGroup& group, std::error_code
       next.push_back(members[i]);
     }
   }
-  std::ranges::move(free_keys(flight), std::back_inserter(next));
-  send_next_group(std::move(next));
+  end(flight, std::move(next));
   for (std::size_t i = 0; i < members.size(); ++i) {
     if (!outcomes[i].goes_again) answer(members[i], outcomes[i].error, std::move(outcomes[i].result));
   }
@@ -253,6 +328,7 @@ bool HotKeys::set_state(const GroupMember& member, Operation::State state) {
 
 void HotKeys::answer(const GroupMember& member, std::error_code error, TransactionResult result) {
   const base::HandlerScope scope;
+  if (!error && member.flow) member.flow->note_cost(static_cast<std::int64_t>(result.touched_bytes));
   if (const OperationPtr held = parts_.operations.take(member.id))
     static_cast<HeldTransaction&>(*held).handler(error, std::move(result));
 }

@@ -1,8 +1,9 @@
-// HotKeys: lets the transactions of this node's clients share a commit if they use the same keys. An intent
-// holds its key for two replicated writes, so a hot key would otherwise take few transactions a second.
+// HotKeys: lets the transactions of this node's clients share a commit. An intent holds its key for two replicated
+// writes, so a hot key would otherwise take few transactions a second.
 //
 // A transaction over several partitions is held back while one of its keys is in a *flight*, which is another such
-// transaction from this node. When the flight ends, the waiting ones go as a TransactionGroup, in their order.
+// transaction from this node. When the flight ends, the waiting ones go as a TransactionGroup, in their order. Without
+// a shared key, GroupCommit decides whether a transaction waits.
 //
 // Thread rule: may be called from any thread, with no lock held.
 #pragma once
@@ -10,6 +11,7 @@
 #include <chrono>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <span>
 #include <vector>
 
@@ -20,6 +22,7 @@
 #include "base/id_map.h"
 #include "base/mutex.h"
 #include "node/session/session.h"
+#include "node/transactions/group_commit.h"
 #include "node/transactions/transaction_group.h"
 
 namespace dht::node {
@@ -41,6 +44,8 @@ class HotKeys {
                      const TransactionOptions& options, TransactionHandler handler);
   /// Sends the transactions that wait for a slow flight, which they may then wound. Called regularly.
   void run(Instant now);
+  /// Call this when all operations have ended, so that no waiting member keeps its session alive.
+  void stop();
 
  private:
   struct Flight;
@@ -49,12 +54,18 @@ class HotKeys {
   static constexpr std::size_t kMostKeptKeys = 4096;
 
   FlightPtr make_flight(std::span<const TransactionStep> steps) const;
-  OperationId hold(Flight& conflict, GroupMember member, TransactionHandler handler);
+  /// `conflict` is null if the member waits only for its cohort.
+  OperationId hold(Flight* conflict, GroupMember member, TransactionHandler handler);
   FlightPtr find_conflict(const Flight& flight) const DHT_REQUIRES(mutex_);
-  void mark_keys(Flight& flight) DHT_REQUIRES(mutex_);
+  void begin(Flight& flight, const std::optional<Cohort>& cohort, std::size_t members) DHT_REQUIRES(mutex_);
   void hold_back(Flight& flight, GroupMember member) DHT_REQUIRES(mutex_);
   /// Returns the transactions that have waited for the flight.
   std::vector<GroupMember> free_keys(Flight& flight);
+  /// Sends those that have waited for the flight, after `repeated`, or lets them wait for more of their cohort.
+  void end(Flight& flight, std::vector<GroupMember> repeated = {});
+  void wake_at(std::optional<Instant> time) DHT_REQUIRES(mutex_);
+  /// On the strand.
+  void send_due_groups();
   /// Sends the first transaction and all compatible ones as a group. The others wait for that group.
   void send_next_group(std::vector<GroupMember> waiting);
   void on_result(Flight& flight, TransactionGroup& group, std::error_code error, TransactionResult result);
@@ -67,6 +78,9 @@ class HotKeys {
   base::Mutex mutex_;
   base::IdMap<Flight*, kMostKeptKeys> flights_ DHT_GUARDED_BY(mutex_);  ///< the latest one with each key's hash
   std::vector<FlightPtr> awaited_ DHT_GUARDED_BY(mutex_);               ///< those for which transactions wait
+  GroupCommit cohorts_ DHT_GUARDED_BY(mutex_);
+  std::optional<Instant> wakes_at_ DHT_GUARDED_BY(mutex_);
+  std::unique_ptr<Scheduler::Timer> timer_;  ///< on the strand
 };
 
 }  // namespace dht::node

@@ -12,7 +12,7 @@ namespace {
 
 using Company = GroupMember::Company;
 
-/// The usual results of so many steps are small, so that a primary keeps them for a failover, however busy it is.
+/// Before kSharedKeysProtocol, a busy primary keeps only a small result for a failover.
 constexpr std::size_t kMostStepsWithSmallResult = replica::kLargestSmallResult / 32;
 
 }  // namespace
@@ -28,7 +28,10 @@ bool TransactionGroup::admits(const GroupMember& member, Instant now) const {
 
   const std::span<const TransactionStep> more = member.steps.get();
   const bool is_large_anyway = std::min(more.size(), members_.front().steps.get().size()) > kMostStepsWithSmallResult;
-  if (steps_.size() + more.size() > (is_large_anyway ? kMaxTransactionSteps : kMostStepsWithSmallResult)) return false;
+  // Each failure repeats the whole group, so a group stays small after the first one.
+  const bool may_be_large = is_large_anyway || (shares_keys_ && member.company == Company::any);
+  const std::size_t most_steps = may_be_large ? kMaxTransactionSteps : kMostStepsWithSmallResult;
+  if (steps_.size() + more.size() > most_steps) return false;
 
   // Such a condition would nearly always fail, and with it the group.
   const auto is_outdated = [this](const TransactionStep& step) {
@@ -47,6 +50,7 @@ void TransactionGroup::add(GroupMember member) {
     if (step.may_write()) written_.insert(step.key);
   }
   bytes_ += member.bytes;
+  expected_bytes_ += member.expected_bytes;
   first_deadline_ = std::min(first_deadline_, member.deadline);
   last_deadline_ = std::max(last_deadline_, member.deadline);
   members_.push_back(std::move(member));
@@ -73,7 +77,8 @@ std::vector<MemberOutcome> TransactionGroup::split_result(TransactionResult resu
     rest = rest.subspan(own.size());
     TransactionResult& part = outcomes.emplace_back().result;
     part.steps.assign(std::make_move_iterator(own.begin()), std::make_move_iterator(own.end()));
-    part.touched_bytes = result.touched_bytes / members_.size();
+    const std::size_t share = result.touched_bytes * own.size() / steps_.size();
+    part.touched_bytes = std::max(share, base::value_bytes_in(part));
   }
   return outcomes;
 }

@@ -7,6 +7,7 @@
 #include <atomic>
 #include <cstddef>
 #include <memory>
+#include <optional>
 #include <span>
 #include <string_view>
 #include <system_error>
@@ -18,6 +19,7 @@
 
 #include "base/accounting/flow.h"
 #include "model/transaction_run.h"
+#include "node/transactions/cohort.h"
 
 namespace dht::node {
 
@@ -39,7 +41,10 @@ struct GroupMember {
   OwnedSteps steps;
   Instant deadline{};
   std::size_t bytes = base::size_of_steps(steps.get()).bytes();
+  std::size_t expected_bytes = bytes;
+  std::optional<Cohort> cohort{};
   std::shared_ptr<base::Flow> flow{};
+  base::Tenant tenant = nullptr;
   std::shared_ptr<std::atomic<bool>> is_cancelled = std::make_shared<std::atomic<bool>>(false);
   Instant arrived{};
   Company company = Company::any;
@@ -64,6 +69,7 @@ class TransactionGroup {
   /// The views are those of the members.
   std::span<const TransactionStep> steps() const noexcept { return steps_; }
   std::span<GroupMember> members() noexcept { return members_; }
+  std::size_t expected_bytes() const noexcept { return expected_bytes_; }
   detail::TransactionExtras extras() const noexcept {
     return {.fails_if_locked = members_.size() > 1 ? shares_keys_ : members_.front().fails_if_locked};
   }
@@ -83,6 +89,7 @@ class TransactionGroup {
   std::vector<TransactionStep> steps_;
   std::unordered_set<std::string_view> written_;
   std::size_t bytes_ = 0;
+  std::size_t expected_bytes_ = 0;
   Instant first_deadline_{Duration::max()};
   Instant last_deadline_{Duration::min()};
 };

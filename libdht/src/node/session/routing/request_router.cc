@@ -36,6 +36,12 @@ void RequestRouter::begin(OperationPtr operation, NodeId primary) {
   dispatch(std::move(operation), primary);
 }
 
+void RequestRouter::begin_admitted(OperationPtr operation, base::Flow& flow) {
+  assign(*operation);
+  operation->timing.began = table_.now();
+  admit(std::move(operation), flow, {.writes = true});
+}
+
 void RequestRouter::dispatch(OperationPtr operation, NodeId primary) {
   if (is_late(*operation, operation->timing.began)) return operation->fail(Errc::not_applied);
   const bool is_of_client = operation->traits.origin == Traits::Origin::client;

@@ -34,6 +34,8 @@ class RequestRouter {
                      std::error_code refusal);
   /// Adds the operation to the node's table. Sends it to `primary`, or routes it if that is not set or out of reach.
   void begin(OperationPtr operation, NodeId primary = {});
+  /// Like `begin`, for a write that must pass the Admission. It costs the flow's estimate.
+  void begin_admitted(OperationPtr operation, base::Flow& flow);
   /// Runs an operation of the node's table on this node, sends it to its primary, or parks it.
   void route(OperationId id);
   /// Routes the operations of the RetryList. Called every few milliseconds.
