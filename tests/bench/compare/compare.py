@@ -1,7 +1,8 @@
 #!/usr/bin/env python3
 """Compares dhtd with other servers and prints the cost of each and the ratio. See compare.sh.
 
-   compare.py BUILD [--brief] [--turns N] [--write PAGE] [--dhtd FILE] [--redis-server FILE] [PART...]
+   compare.py BUILD [--brief] [--turns N] [--write PAGE] [--dhtd FILE] [--old-dhtd FILE] [--redis-server FILE]
+              [--megabytes N] [PART...]
 """
 import argparse
 import contextlib
@@ -24,6 +25,7 @@ import moves
 import one_node
 import page
 import peers
+import pipelines
 import production
 import security
 import strings
@@ -39,7 +41,8 @@ from servers import LOAD_CORE, Failed
 
 # Limits for the page's parts, with the default number of turns.
 PART_SECONDS = 100
-LONG_PART_SECONDS = {"breadth": 200, "production": 900}  # many rows; turns that are long enough for compactions
+# Many rows, or turns that are long enough for compactions.
+LONG_PART_SECONDS = {"breadth": 200, "pipelines": 400, "production": 900}
 ALL_SECONDS = 310 + sum(LONG_PART_SECONDS.values())
 TURNS = 15
 
@@ -54,6 +57,9 @@ class Bench:
         self.elements = 300 if brief else 12_000
         self.string_bytes = 15_000 if brief else 600_000
         self.bulk_keys = 10 if brief else 300
+        self.bulk_depth = 50 if brief else 1000
+        self.megabytes = 2 if brief else 200
+        self.old_dhtd = None
         self.accounts = 200 if brief else 10_000
         self.zipf_seconds = 0.02 if brief else 1
         self.turns = 2 if brief else TURNS
@@ -109,8 +115,8 @@ def parts_of(prefix, *modules):
 
 
 PAGE_PARTS = parts_of("tables_", strings, structures, client, interfaces, watches, listings, heavy, breadth, transfers,
-                      production)
-PARTS = PAGE_PARTS | parts_of("part_", one_node, durable, peers, moves, ends, security, listings)
+                      pipelines, production)
+PARTS = PAGE_PARTS | parts_of("part_", one_node, durable, peers, moves, ends, security, listings, pipelines)
 
 
 def run_page_part(bench, part, path, seconds):
@@ -158,6 +164,8 @@ def main():
     parser.add_argument("--turns", type=int, metavar="N", help="of each server; more turns raise the time limits, too")
     parser.add_argument("--write", type=pathlib.Path, metavar="PAGE", help="rewrite its tables, and the chart beside it")
     parser.add_argument("--dhtd", metavar="FILE", help="measure this program instead of the dhtd in BUILD")
+    parser.add_argument("--old-dhtd", metavar="FILE", help="a further side of the parts pipelines and written")
+    parser.add_argument("--megabytes", type=int, metavar="N", help="the size of the table in the part written")
     parser.add_argument("--redis-server", metavar="FILE", default="valkey-server", help="such as redis-server")
     parser.add_argument("parts", nargs="*", metavar="PART", help=", ".join(PARTS))
     options = parser.parse_intermixed_args()
@@ -165,6 +173,8 @@ def main():
     if unknown:
         parser.error(f"'{unknown[0]}' is no part; there are: {', '.join(PARTS)}")
     bench = Bench(Programs(options.build, options.dhtd, options.redis_server), options.brief)
+    bench.old_dhtd = options.old_dhtd
+    bench.megabytes = options.megabytes or bench.megabytes
     if options.turns:
         bench.turns = bench.pairs = options.turns
         bench.patience = max(1, options.turns / TURNS)

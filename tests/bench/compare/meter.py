@@ -48,6 +48,5 @@ class Meter:
         return [(last - first) / elapsed for first, last in zip(before, self._read(), strict=True)]
 
     def _read(self) -> Usage:
-        processes = self._server.all
-        return Usage(self._server.cpu_seconds() * 1e6, self._traffic.sample(processes),
-                     sum(process.written_bytes() for process in processes))
+        server = self._server
+        return Usage(server.cpu_seconds() * 1e6, self._traffic.sample(server.all), server.written_bytes())

@@ -6,8 +6,7 @@ import time
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack
 from functools import partial
-from pathlib import Path
-from typing import Any
+from typing import Any, NamedTuple
 
 import turns
 from harness import HOST, free_ports
@@ -60,19 +59,13 @@ class Contender(Server):
             b"true" in request("GET", "/health", port=port, tls=site.tls, excused=OSError).body for port in site.ports))
         self.take_load("grpc", site.ports)
 
-    def cpu_seconds(self) -> float:
-        """Also of children that have ended, because Valkey rewrites its log in one."""
-        ticks = sum(int(field) for server in self.all
-                    for field in Path(f"/proc/{server.process.pid}/stat").read_text().split()[15:17])
-        return float(super().cpu_seconds()) + ticks / os.sysconf("SC_CLK_TCK")
-
     def settled_cpu_seconds(self) -> float:
         """Waits for the compactions that a turn has caused."""
         while True:
             before = self.cpu_seconds()
             time.sleep(0.1)
             if (now := self.cpu_seconds()) - before < 0.01:
-                return now
+                return float(now)
 
     def evict_table_files(self) -> None:
         for path in self.directory.glob("*/*.sst"):
@@ -80,27 +73,51 @@ class Contender(Server):
                 os.posix_fadvise(file.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
 
 
+class Turn(NamedTuple):
+    requests: float
+    seconds: float
+    p99_ms: float
+
+
+class ZipfLoad:
+    """A process of zipf_load.cc, which describes the options and the turns."""
+
+    def __init__(self, stack: ExitStack, programs: Any, *options: str) -> None:
+        self.protocol = next(option for option in options if option.startswith("protocol="))
+        self.process = stack.enter_context(subprocess.Popen(
+            [programs.zipf_load, *options], stdin=subprocess.PIPE, stdout=subprocess.PIPE, bufsize=0))
+        stack.callback(self.process.kill)
+
+    def start_turn(self, seconds: float, read_share: float = 0) -> None:
+        assert self.process.stdin
+        self.process.stdin.write(b"%f %f\n" % (seconds, read_share))
+
+    def finish_turn(self) -> Turn:
+        assert self.process.stdout
+        if not (line := self.process.stdout.readline()):
+            raise Failed(f"the load has failed with {self.protocol}")
+        return Turn(*map(float, line.split()))
+
+    def turn(self, seconds: float, read_share: float = 0) -> Turn:
+        self.start_turn(seconds, read_share)
+        return self.finish_turn()
+
+
 class Load:
     def __init__(self, stack: ExitStack, server: Contender, is_cold: bool, *options: str) -> None:
         self.server, self.is_cold = server, is_cold
-        self.process = stack.enter_context(subprocess.Popen(
-            [server.programs.zipf_load, *server.load_options, *options], stdin=subprocess.PIPE, stdout=subprocess.PIPE,
-            bufsize=0))
-        stack.callback(self.process.kill)
+        self.load = ZipfLoad(stack, server.programs, *server.load_options, *options)
         self.turn(0, 0)
 
     def turn(self, seconds: float, read_share: float) -> tuple[float, float, float]:
         """Returns the CPU time of a request in us, the rate, and the p99 in ms."""
-        assert self.process.stdin and self.process.stdout
         before = self.server.cpu_seconds()
-        self.process.stdin.write(b"%f %f\n" % (seconds, read_share))
+        self.load.start_turn(seconds, read_share)
         end = time.monotonic() + seconds
         while self.is_cold and time.monotonic() < end:
             self.server.evict_table_files()
             time.sleep(0.1)
-        if not (line := self.process.stdout.readline()):
-            raise Failed(f"the load has failed with {self.server.load_options[0]}")
-        requests, elapsed, p99_ms = map(float, line.split())
+        requests, elapsed, p99_ms = self.load.finish_turn()
         return (self.server.settled_cpu_seconds() - before) * 1e6 / requests, requests / elapsed, p99_ms
 
 

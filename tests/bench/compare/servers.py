@@ -1,4 +1,6 @@
 """Servers under measurement: started on one core, their processor time and memory read from /proc."""
+import os
+from pathlib import Path
 
 from harness import wait_for
 from harness.clients import request
@@ -30,10 +32,16 @@ class Server(Servers):
         self.wait_until_listening(self.launch(f"server-{port}", command, port))
 
     def cpu_seconds(self):
-        return sum(server.cpu_seconds() for server in self.all)
+        """Also of children that have ended, because Valkey rewrites its log in one."""
+        ticks = sum(int(field) for server in self.running
+                    for field in Path(f"/proc/{server.process.pid}/stat").read_text().split()[15:17])
+        return sum(server.cpu_seconds() for server in self.all) + ticks / os.sysconf("SC_CLK_TCK")
 
     def resident_bytes(self):
         return sum(server.resident_bytes() for server in self.all)
+
+    def written_bytes(self):
+        return sum(server.written_bytes() for server in self.all)
 
     def forget_peak(self):
         for server in self.all:
