@@ -170,6 +170,21 @@ TEST_CASE("a primary that was paused does not run a script that has run elsewher
   CHECK(lab.ask(1, {"ZSCORE", lab.key, "hits"}) == "$1\r\n3\r\n");
 }
 
+TEST_CASE("below protocol 7, a primary that was paused does not run a script whose client has given up") {
+  LuaCluster lab(1, [](const dht::testing::NewProcess& process) {
+    process.options.keep_protocol = true;
+    return nullptr;
+  });
+  REQUIRE(lab.cluster.node(1).map()->least_protocol < dht::kSharedKeysProtocol);
+  for (const char* count : {":1\r\n", ":2\r\n"})
+    REQUIRE(lab.ask(1, {"EVAL", kCount, "1", lab.key}) == count);
+  lab.cluster.pause(0);
+  CHECK(lab.ask(1, {"EVAL", kCount, "1", lab.key}).starts_with("-OUTCOMEUNKNOWN"));
+  lab.cluster.resume(0);
+  lab.cluster.run_for(10s);
+  CHECK(lab.ask(1, {"ZSCORE", lab.key, "hits"}) == "$1\r\n2\r\n");
+}
+
 TEST_CASE("a locked key fails neither other clients' scripts nor the other commands of its pipeline") {
   LuaCluster lab(1, [](const dht::testing::NewProcess& process) {
     process.options.replicas = 1;

@@ -76,6 +76,23 @@ TEST_CASE("FollowerRole: a copy is complete with its last piece, and a sealed on
   CHECK(follower.follows({.term = 4}));
 }
 
+TEST_CASE("FollowerRole: a sealed backup learns from the same term only after its removal") {
+  Bench bench;
+  FollowerRole follower(bench.copy);
+  follower.on_piece(piece_of(3, 1, wire::PieceKind::copy), bench.effects);
+  follower.on_piece(piece_of(3, 2, wire::PieceKind::copied), bench.effects);
+  bench.copy.role = Role::backup;
+  follower.seal(3, bench.effects);
+  wire::StreamPiece for_learner = piece_of(3, 1, wire::PieceKind::copy);
+  for_learner.stream.since = 9;
+  follower.on_piece(auto(for_learner), bench.effects);
+  CHECK(bench.effects.ack.value().refused);
+
+  bench.copy.role = Role::learner;
+  follower.on_piece(auto(for_learner), bench.effects);
+  CHECK(follower.follows(for_learner.stream));
+}
+
 TEST_CASE("PrimaryRole: it serves when its backup is level, and drains when the backup has its last write") {
   Bench bench;
   bench.copy.role = Role::primary;
