@@ -17,10 +17,11 @@ sim::Report simulate_and_count(const dht::testing::SimulationOptions& options) {
   sim::Report report = dht::testing::simulate(options);
   // These runs have only plain puts and gets.
   if (options.kind == dht::testing::RunKind::restarts) return report;
+  report.coverage["grouped_transactions"] = report.transactions.grouped;
+  if (options.kind == dht::testing::RunKind::callers) return report;
   report.coverage["backup_reads"] = report.backup_reads;
   report.coverage["cross_partition_commits"] = report.transactions.commits;
   report.coverage["wounds"] = report.transactions.wounds;
-  report.coverage["grouped_transactions"] = report.transactions.grouped;
   return report;
 }
 

@@ -36,6 +36,7 @@ if not is_sanitized
   test('sim_rollouts', sim, args: ['--kind', 'rollouts', '--runs', '60'], suite: 'sim', timeout: 300)
   test('sim_reads', sim, args: ['--kind', 'reads', '--runs', '100'], suite: 'sim', timeout: 300)
   test('sim_restarts', sim, args: ['--kind', 'restarts', '--runs', '300'], suite: 'sim', timeout: 300)
+  test('sim_callers', sim, args: ['--kind', 'callers', '--runs', '60'], suite: 'sim', timeout: 300)
   test('sim_skews', sim, args: ['--kind', 'skews', '--runs', '40'], suite: 'sim', timeout: 300)
   # This found a restarted member whose probes were too impatient for a slow network.
   test('sim_seed_return', sim, args: ['--first', '109003396', '--runs', '1'], suite: 'sim')
@@ -65,7 +66,7 @@ test('sim_large', sim, args: ['--nodes', '24', '--runs', is_sanitized ? '1' : '1
 # A mix has too few runs of the rare kinds, so each kind has a campaign. `sim_program` checks that none is missing.
 campaign_runs = {'chaos': '14000', 'liveness': '4000', 'room': '20000', 'damage': '4000', 'twins': '4000',
                  'leavers': '4000', 'requests': '4000', 'disks': '4000', 'failovers': '4000', 'rollouts': '4000',
-                 'skews': '4000', 'reads': '4000', 'restarts': '10000'}
+                 'skews': '4000', 'reads': '4000', 'restarts': '10000', 'callers': '4000'}
 if get_option('all_checks')
   test('outcome_model', python, args: ['-B', files('model/outcomes.py')], suite: 'campaign', timeout: 300)
   test('eligible_copies_model', python, args: ['-B', files('model/eligible_copies.py')], suite: 'campaign', timeout: 300)

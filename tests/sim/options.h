@@ -16,7 +16,8 @@
 namespace sim {
 
 /// The values of `--kind`, in alphabetical order.
-inline constexpr std::array<std::pair<std::string_view, dht::testing::RunKind>, 13> kKinds{{
+inline constexpr std::array<std::pair<std::string_view, dht::testing::RunKind>, 14> kKinds{{
+    {"callers", dht::testing::RunKind::callers},
     {"chaos", dht::testing::RunKind::chaos},
     {"damage", dht::testing::RunKind::damage},
     {"disks", dht::testing::RunKind::disks},

@@ -198,7 +198,7 @@ void use_default_sizes(Setting& setting) {
   const NodeOptions defaults;
   NodeOptions& node = setting.node;
   setting.has_default_sizes = true;
-  node.partitions = kDefaultPartitions;
+  node.partitions = default_partition_count(setting.first_members);
   node.lease = milliseconds(ClusterSettings{}.lease_ms);
   node.join_step_timeout = defaults.join_step_timeout;
   node.max_moves_per_node = defaults.max_moves_per_node;

@@ -25,6 +25,7 @@
 #include "rollout_run.h"
 #include "room/room_run.h"
 #include "tcp_backoff.h"
+#include "transactions/callers_run.h"
 #include "twins/twin_run.h"
 #include "verdict.h"
 
@@ -203,17 +204,30 @@ SimulationReport simulate_any_kind(const SimulationOptions& options) {
   return simulate_chaos(options, has_default_sizes);
 }
 
+bool is_plain_mix(const SimulationOptions& options) {
+  return options.kind == RunKind::any && options.faults == FaultSet::all() && options.nodes == 0;
+}
+
 /// A restart run is short, so it precedes the run that the seed draws instead of replacing it.
-SimulationReport simulate_seed(const SimulationOptions& options) {
+SimulationReport simulate_with_restarts(const SimulationOptions& options) {
   constexpr std::uint64_t kSeedsPerRestartRun = 3;
   if (options.kind == RunKind::restarts) return simulate_restarts(options);
-  const bool is_plain = options.kind == RunKind::any && options.faults == FaultSet::all() && options.nodes == 0;
-  if (!is_plain || options.seed % kSeedsPerRestartRun != 0) return simulate_any_kind(options);
+  if (!is_plain_mix(options) || options.seed % kSeedsPerRestartRun != 0) return simulate_any_kind(options);
   SimulationReport restarts = simulate_restarts(options);
   if (restarts.ending != Ending::clean) return restarts;
   SimulationReport report = simulate_any_kind(options);
   report.excuses.merge(restarts.excuses);
   return report;
+}
+
+/// A caller run is short, too, so it follows the run that the seed draws.
+SimulationReport simulate_seed(const SimulationOptions& options) {
+  constexpr std::uint64_t kSeedsPerCallerRun = 16;
+  if (options.kind == RunKind::callers) return simulate_callers(options);
+  SimulationReport report = simulate_with_restarts(options);
+  if (report.ending != Ending::clean || !is_plain_mix(options) || options.seed % kSeedsPerCallerRun != 0) return report;
+  SimulationReport callers = simulate_callers(options);
+  return callers.ending == Ending::clean ? report : callers;
 }
 
 }  // namespace

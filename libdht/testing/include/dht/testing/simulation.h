@@ -185,6 +185,17 @@
 //   no empty table       no node begins an empty table while it knows the address of a member
 //   no entry is dropped  each write stays in the table that has acknowledged it, and reaches no other one
 //
+// In a *caller run* two nodes get bursts of transactions that share no key, or only one. Some callers have conditions
+// that fail, cancel, hang up or have short deadlines. One member may be paused, or its disk may hang. Beside `true
+// outcomes`, `whole transactions` and `answered once`:
+//
+//   own answers          a caller that waits gets its own result or its own error, whatever the other callers do
+//   own deadlines        each caller is answered by its own deadline
+//   no starvation        without a fault each call takes less than an eighth of a lease
+//   confined stalls      so does each call in partitions without a copy on the member that stands still
+//   no late write        a write stays absent if its caller has hung up on a paused node, and has found it absent
+//   merged callers       without a fault the nodes merge some transactions
+//
 // In three runs of ten each node has two event loops, as in dhtd: one for its membership and one for its data. They
 // fall behind independently. A member whose data loop stands still is failed over within four leases, or five if it
 // leads.
@@ -225,6 +236,7 @@ enum class RunKind : std::uint8_t {
   skews,      ///< room runs with heavy tags that grow, shrink and vanish
   reads,      ///< backups answer reads of busy keys while they lose their roles, and hear of it late
   restarts,   ///< nodes with the default options restart in any order; `any` begins every third seed with such a run
+  callers,    ///< nodes merge the transactions of unrelated callers; `any` ends every 16th seed with such a run
 };
 
 enum class RunSizes : std::uint8_t {
