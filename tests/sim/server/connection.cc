@@ -24,6 +24,7 @@ void Connection::write(std::string_view bytes) {
 
 void Connection::hang_up(bool resets) {
   input_ = resets ? Input::reset : Input::ending;
+  client_->has_hung_up = true;
   plan_turn();
 }
 
@@ -123,6 +124,7 @@ void Connection::flush() {
 
 void Connection::close() {
   if (!std::exchange(is_open_, false)) return;
+  client_->has_hung_up = true;
   session_->on_closed();
   memory_.close();
   client_->close();

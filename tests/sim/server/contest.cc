@@ -20,11 +20,33 @@ constexpr std::size_t kMostOvertakes = 100 * kRunners;
 Contest::Contest(Fleet& fleet, Observations& seen, std::uint64_t seed)
     : fleet_(fleet), seen_(seen), dice_(seed), planned_(fleet.cluster().timeline()) {}
 
-void Contest::start() {
+void Contest::start(bool has_subscriber) {
+  if (has_subscriber) return subscribe();
+  start_runners(/*has_only_scripts=*/false);
+}
+
+void Contest::subscribe() {
+  is_subscribing_ = true;
+  Client& client = clients_.emplace_back(fleet_, seen_, Protocol::redis, dice_.roll(), std::nullopt);
+  client.take_messages([](const std::string& /*channel*/, const std::string& /*event*/) {});
+  const auto on_reply = [this, &client](const Reply& reply) {
+    is_subscribing_ = false;
+    if (client.fate_of(reply.front()) == Fate::applied) start_runners(/*has_only_scripts=*/true);
+  };
+  client.send({.name = "PSUBSCRIBE",
+               .bytes = redis_command({"PSUBSCRIBE", fmt::format("__keyspace@0__:{}*", kContestedKey)}),
+               .deadlines = 2,
+               .on_reply = on_reply});
+}
+
+/// `has_only_scripts`: all but the plain runners send scripts in one slot, so that these share their rounds.
+void Contest::start_runners(bool has_only_scripts) {
   for (std::size_t i = 0; i < kRunners; ++i) {
     Client& client = clients_.emplace_back(fleet_, seen_, Protocol::redis, dice_.roll(), std::nullopt);
-    const Form form = i < kPlainRunners ? Form::pipeline : kForms[1 + dice_.below(kForms.size() - 1)];
-    const std::string own_key = fmt::format("{}runner{}", dice_.percent(30) ? kContestedKey : "", i);
+    Form form = Form::pipeline;
+    if (i >= kPlainRunners) form = has_only_scripts ? Form::script : kForms[1 + dice_.below(kForms.size() - 1)];
+    const std::string own_key =
+        fmt::format("{}runner{}", has_only_scripts || dice_.percent(30) ? kContestedKey : "", i);
     const bool has_own_key = form != Form::pipeline && dice_.percent(70);
     call(runners_.emplace_back(client, form, form == Form::multi ? "INCRBYFLOAT" : "INCRBY",
                                has_own_key ? own_key : ""));
@@ -62,7 +84,7 @@ void Contest::take(Runner& runner, const Reply& items, std::size_t replies_befor
   planned_.after(dice_.between(latency / 2, latency), [this, &runner] { call(runner); });
 }
 
-bool Contest::is_over() const { return std::ranges::all_of(runners_, &Runner::has_stopped); }
+bool Contest::is_over() const { return !is_subscribing_ && std::ranges::all_of(runners_, &Runner::has_stopped); }
 
 void Contest::disconnect() { std::ranges::for_each(clients_, &Client::disconnect); }
 

@@ -7,7 +7,8 @@ endif
 server_sim = executable('server_sim', sim_parts,
   files('banks.cc', 'client.cc', 'messages.cc', 'renames.cc', 'workload.cc', 'connection.cc', 'fleet.cc',
         'script_lanes.cc', 'server.cc', 'server_run.cc', 'main.cc', 'renewals.cc', 'forms.cc', 'contest.cc',
-        'notifications.cc', 'pointers.cc', 'script_failover.cc', 'shared_keys.cc', 'watches.cc'),
+        'notifications.cc', 'pointers.cc', 'script_failover.cc', 'shared_keys.cc', 'watches.cc',
+        'order_history.cc', 'pipeline_round.cc', 'pipelines.cc'),
   cpp_args: light_test_args, include_directories: [server_include, dht_testing_src],
   dependencies: [dht_server_dep, dht_testing_dep, fmt_dep], objects: optimized_objects, override_options: in_units)
 test('server_sim', server_sim, args: ['--runs', is_sanitized ? '3' : '100'], suite: 'sim', timeout: 600)

@@ -43,6 +43,7 @@ bool read_redis(std::string_view& rest, Reply& reply) {
   }
   if (type != '*') throw std::invalid_argument("an unknown type");
   if (text == "-1") reply.push_back({kAborted, true});
+  if (text == "0") reply.emplace_back();
   for (int left = std::stoi(text); left > 0; --left) {
     if (!read_redis(rest, reply)) return false;
   }

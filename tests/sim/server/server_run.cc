@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "contest.h"
+#include "pipelines.h"
 #include "script_failover.h"
 #include "server.h"
 #include "shared_keys.h"
@@ -17,6 +18,8 @@ constexpr Duration kPatience = 2min;
 bool keeps_protocol(std::uint64_t seed) { return seed % 4 == 1; }
 bool runs_by_slot(std::uint64_t seed) { return seed % 8 == 1; }
 bool shares_keys(std::uint64_t seed) { return seed % 4 == 0; }
+bool subscribes_to_contest(std::uint64_t seed) { return seed % 8 == 0; }
+bool checks_order(std::uint64_t seed) { return seed % 8 >= 5; }
 Workload::Options workload_options(std::uint64_t seed) {
   return {.has_long_reads = seed % 8 == 3, .has_busy_locks = seed % 4 == 1};
 }
@@ -31,6 +34,8 @@ Fleet::Setting draw_server_setting(Dice& dice, const dht::testing::SimulationOpt
   setting.node.lease = std::max(*setting.node.lease, 300ms);
   setting.pace = std::clamp<Duration>(setting.pace, 100ms, 500ms);
   if (!setting.durable) setting.node.replicas = std::max(*setting.node.replicas, 2U);
+  // With a common log, a write that only waits for its sync is ordered already.
+  setting.group_commit = setting.durable && checks_order(options.seed) && dice.percent(50);
   setting.node.refuse_after_leave = true;  // as in every server
   setting.node.keep_protocol = keeps_protocol(options.seed);
   if (options.trace) options.trace(describe(setting));
@@ -48,16 +53,21 @@ class ServerRun {
         shares_keys_(shares_keys(options.seed)),
         shared_keys_(fleet_, seen_, dice_.roll()),
         failover_(fleet_, seen_, dice_.roll()),
-        contest_(fleet_, seen_, dice_.roll()) {}
+        subscribes_to_contest_(subscribes_to_contest(options.seed)),
+        contest_(fleet_, seen_, dice_.roll()),
+        checks_order_(checks_order(options.seed)),
+        pipelines_(fleet_, seen_, dice_.roll()) {}
   ~ServerRun() { fleet_.end_all(); }
 
   Report run() {
     if (shares_keys_) start_shared_keys();
+    if (checks_order_) pipelines_.start();
     workload_.start();
     fleet_.inject_faults();
     fleet_.cluster().run_until([this] { return !seen_.findings.empty(); }, fleet_.time_of_faults());
     workload_.stop();
     shared_keys_.stop();
+    pipelines_.stop();
     fleet_.heal();
     wait_for_replies();
     wait_for_rest();
@@ -67,6 +77,7 @@ class ServerRun {
     for (const std::size_t place : fleet_.running())
       workload_.try_each_kind(place, [this] { wait_for_replies(); });
     if (shares_keys_) hold_contest();
+    if (checks_order_) send_unrelated_pipelines();
     drain();
     if (seen_.findings.empty()) workload_.check_end();
 
@@ -93,7 +104,8 @@ class ServerRun {
 
   void wait_for_replies() {
     wait("answered in time", 5ms, [this] {
-      return workload_.is_idle() && shared_keys_.is_idle() && failover_.is_idle() ? "" : "a request has no reply";
+      const bool is_idle = workload_.is_idle() && shared_keys_.is_idle() && failover_.is_idle() && pipelines_.is_idle();
+      return is_idle ? "" : "a request has no reply";
     });
   }
 
@@ -124,8 +136,18 @@ class ServerRun {
   }
 
   void hold_contest() {
-    if (seen_.findings.empty()) contest_.start();
+    if (seen_.findings.empty()) contest_.start(subscribes_to_contest_);
     wait("no starvation", 5ms, [this] { return contest_.is_over() ? "" : "the contest does not end"; });
+  }
+
+  void send_unrelated_pipelines() {
+    if (!seen_.findings.empty()) return;
+    const std::size_t place = dice_.pick(fleet_.running());
+    const auto& grouped = fleet_.cluster().node(place).metrics().transactions.grouped;
+    const std::uint64_t before = grouped;
+    pipelines_.start_unrelated(place);
+    wait_for_replies();
+    seen_.coverage["unrelated_merged"] = grouped - before;
   }
 
   /// A connection to a crashed machine would break only at its next request, whose outcome would be unknown.
@@ -145,6 +167,7 @@ class ServerRun {
     shared_keys_.disconnect();
     failover_.disconnect();
     contest_.disconnect();
+    pipelines_.disconnect();
     wait("nothing in flight", 100ms, [this] {
       for (const std::size_t place : fleet_.running()) {
         const std::string remains = fleet_.server(place).remains();
@@ -162,7 +185,10 @@ class ServerRun {
   const bool shares_keys_;
   SharedKeys shared_keys_;
   ScriptFailover failover_;
+  const bool subscribes_to_contest_;
   Contest contest_;
+  const bool checks_order_;
+  Pipelines pipelines_;
 };
 
 }  // namespace

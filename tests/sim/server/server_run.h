@@ -23,6 +23,10 @@
 //   serializable scripts  a script that computes a key sees the entries of one moment, even if it only reads or fails
 //   true replies          a script gets its reply although its primary crashes, if the failover ends in time
 //   no starvation         in a healed cluster, each client of a shared key gets its turn
+//
+// In three runs of eight, further clients send pipelines that read each other's keys:
+//
+//   ordered connections  the requests of a connection take effect in their order, except two reads or two EVALs
 #pragma once
 
 #include "../outcome.h"
