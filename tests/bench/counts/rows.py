@@ -128,6 +128,7 @@ ROWS = (
     FeatureRow("three", "redis", "dbsize", 1, 1),
     FeatureRow("three", "redis", "hset-large", 4, 1),
     FeatureRow("three", "redis", "getbit-large", 4, 1),
+    Row("three", "redis", "set", 16, 16),
     Row("disk", "http", "put", 64, 1),
     Row("disk", "http", "put", 1, 1),
     FeatureRow("disk", "redis", "hset-large", 4, 1),

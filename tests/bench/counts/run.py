@@ -7,6 +7,7 @@ A row is named SETUP PROTOCOL OPERATION CONNECTIONSxPIPELINE, and then what chan
     disk   one node that syncs each write. Its storage threads run freely, so a figure is the median of five
 
 The operations mget and mset have two keys, nearly always in two partitions: a snapshot, and a transaction.
+At three nodes, a pipeline of sets is a transaction over several partitions, too.
 features.py describes the operations on collections, on large strings and on the whole table.
 
 The nodes' clocks stand still, their seeds are fixed, and their event loops run one at a time (lockstep.py), so a busy
