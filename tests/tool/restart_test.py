@@ -131,6 +131,16 @@ class RestartTest(ToolTest):
         tokens.write_text("# nobody\n", encoding="utf-8")
         self.end(of_prefix, code=REFUSED)
 
+    @unittest.skipUnless(DISK, "needs RocksDB")
+    def test_an_orderly_stop_leaves_no_large_log_to_replay(self) -> None:
+        node = self.node("--write-buffer=128M", on_disk=True)
+        self.fill(node, 1000, value_bytes=10_000)
+        node.stop()
+        self.assertLess(sum(log.stat().st_size for log in node.data_directory.glob("*.log")), 1 << 20)
+        node.start()
+        self.servers.wait_until_safe([node])
+        self.assertEqual(len(self.entries(node)), 1000)
+
 
 if __name__ == "__main__":
     unittest.main()

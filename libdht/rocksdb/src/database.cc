@@ -16,6 +16,7 @@
 #include <rocksdb/advanced_cache.h>  // defines rocksdb::Cache from 8.0 on
 #endif
 
+#include "base/accounting/memory_budgets.h"
 #include "base/fork_guard.h"
 #include "base/threads.h"
 #include "files/directory.h"
@@ -62,6 +63,20 @@ void skip_rocksdb_at_exit_of_child() {
         std::_Exit(status);
       },
       nullptr);
+}
+
+/// A start replays the log three times, twice to check it, and then flushes it. With large write buffers that takes
+/// seconds, which a flush before the stop saves. The buffers are large only while the disk has room (`MutableOptions`).
+void flush_large_buffer(rocksdb::DB& database) {
+  constexpr std::uint64_t kLeastFlushedBytes = std::uint64_t{4} << 20U;
+  std::uint64_t buffered = 0;
+  database.GetIntProperty(rocksdb::DB::Properties::kCurSizeAllMemTables, &buffered);
+  const std::uint64_t buffer_bytes = database.GetOptions().write_buffer_size;
+  // The filter of a buffer takes a fiftieth of its size from the beginning.
+  if (buffer_bytes <= base::kUsualWriteBufferBytes || buffered < kLeastFlushedBytes + (buffer_bytes / 50)) return;
+  rocksdb::FlushOptions options;
+  options.allow_write_stall = true;  // otherwise the flush may wait for a compaction
+  database.Flush(options);           // after a failure the log still has all writes
 }
 
 }  // namespace
@@ -144,6 +159,9 @@ Database::~Database() {
   if ((synced() < written() || !sync_answers_) && !failure_.failed()) sync();
   if (!failure_.failed()) unsynced_->remove_unless_suspect();
   if (!failure_.failed() && !stopped_uncleanly_) write_closed_file(directory_, mark_);
+  // The log is synced and the stop is marked as clean, so the process may be killed during this flush.
+  if (rocks_ != nullptr && !failure_.failed() && !damage_.is_found() && !reserve_.is_short())
+    flush_large_buffer(*rocks_);
   damage_.save();
   if (rocks_ != nullptr) rocks_->Close();
 }
