@@ -51,6 +51,7 @@ bool read_redis(std::string_view& rest, Reply& reply) {
 }
 
 bool read_body(std::string_view& rest, std::string_view head, std::string& body) {
+  if (head.starts_with("HTTP/1.1 204")) return true;
   if (text_between(head, "Transfer-Encoding: ", "\r") != "chunked")
     return take_block(rest, std::stoul(text_between(head, "Content-Length: ", "\r")), "", body);
   while (const std::optional<std::string> line = take_until(rest, "\r\n")) {

@@ -46,6 +46,12 @@ PipelineRound::Shape Pipelines::draw_shape() {
                              .write_percent = dice_.pick<unsigned>({30, 50, 80}),
                              .plain_percent = dice_.pick<unsigned>({30, 70, 100}),
                              .shares_keys = shares_keys_};
+  if (!shares_keys_ && dice_.percent(75)) {
+    // A node merges only groups that cannot fail, and only while it has many steps in flight.
+    shape.length = dice_.between(12, 24);
+    shape.write_percent = 95;
+    shape.plain_percent = 100;
+  }
   const std::size_t drawn = dice_.below(100);
   shape.has_large_values = drawn < 5;
   if (drawn < 92 || !shares_keys_) return shape;
