@@ -7,6 +7,7 @@
 
 #include <doctest/doctest.h>
 
+#include "model/internal_errors.h"
 #include "support/server_double.h"
 
 using namespace dhtd;
@@ -143,7 +144,7 @@ TEST_CASE("lines of different keys run at the same time, and lines of one key on
   CHECK(server.table.gets.size() == 3);
 }
 
-TEST_CASE("puts of one hash slot run together, but each has its own result") {
+TEST_CASE("puts of one partition run together, but each has its own result") {
   const auto put = [](std::string key) {
     return R"({"op":"put","value":"v","if_absent":true,"key":")" + key + "\"}\n";
   };
@@ -158,6 +159,20 @@ TEST_CASE("puts of one hash slot run together, but each has its own result") {
       CHECK(answers.at(2) == "{\"status\":201," + version_of(server, "{t}b") + "}");
       CHECK(server.table.size() == 4);
     }
+  }
+  SUBCASE("the keys may have different slots, and a key that is locked for long fails no other line") {
+    HeldDouble server;
+    const auto partition_of = [&server](const std::string& key) {
+      return dht::HashSlotPartitioner().partition_of(key, server.admin.map()->settings.partitions);
+    };
+    std::string other = "k";
+    for (int i = 0; partition_of(other) != partition_of("t") || dht::hash_slot(other) == dht::hash_slot("t"); ++i)
+      other = "k" + std::to_string(i);
+    server.exchange(http_request("POST /batch", three + put(other)));
+    REQUIRE(server.table.transactions.size() == 1);
+    server.table.transactions.front()(dht::base::kKeyIsLocked, {});
+    server.wire.receive();
+    CHECK(server.table.writes.size() == 4);
   }
   SUBCASE("puts with an unknown outcome are not repeated") {
     HeldDouble server;

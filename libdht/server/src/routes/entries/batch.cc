@@ -26,6 +26,7 @@
 #include "http/failure.h"
 #include "http/text.h"
 #include "listener/read_window.h"
+#include "model/internal_errors.h"
 #include "model/transaction_run.h"
 #include "routes/entries/batch_line.h"
 #include "routes/entries/entry_json.h"
@@ -160,9 +161,8 @@ void run_atomic_batch(dht::Table& table, const ClusterAdmin& admin, const http::
 /// answers. So the answers are never in memory as a whole. A group with many or large reads needs several calls of
 /// `next`: see ReadWindow.
 ///
-/// If a group has many small puts in one KeyGroup, they run as one transaction. So they share one message and one write
-/// to the storage. A put whose condition does not hold is skipped, and the other puts still run. An import has such
-/// groups, because an export is in the order of the partitions.
+/// If a group has many small puts in one partition, they run as one transaction. So they share one message and one
+/// write to the storage. A put whose condition does not hold is skipped, and the other puts still run.
 /// Thread rule: as in BodySource. The table may answer on any thread.
 class BatchSource final : public http::BodySource {
  public:
@@ -175,7 +175,7 @@ class BatchSource final : public http::BodySource {
   struct BatchItem {
     BatchLine line;
     std::string answer;  ///< empty until the line is carried out
-    KeyGroup key_group{};
+    dht::PartitionId partition = 0;
     bool is_combined = false;  ///< true if the present call of `next` has put the line into a transaction
   };
 
@@ -195,7 +195,7 @@ class BatchSource final : public http::BodySource {
 
   std::deque<BatchItem> items_;  ///< the first `count_` are the present group; the others keep their memory
   std::size_t count_ = 0;
-  std::vector<BatchItem*> small_puts_;         ///< of the present group, sorted by KeyGroup
+  std::vector<BatchItem*> small_puts_;         ///< of the present group, sorted by partition
   std::size_t sent_ = 0;                       ///< how many items of the group have given their answer to the handler
   std::unordered_set<std::string_view> keys_;  ///< the keys of the present group
   std::atomic<std::size_t> missing_{0};        ///< how many requests have no answer yet
@@ -226,7 +226,7 @@ void reset(std::string& text) noexcept {
 bool should_retry_lines_alone(std::error_code error) noexcept {
   using enum dht::Errc;
   return error == too_large || error == invalid_argument || error == access_denied || error == out_of_memory ||
-         error == overloaded || error == different_slots;
+         error == overloaded || error == different_slots || error == dht::base::kKeyIsLocked;
 }
 
 BatchSource::BatchSource(dht::Table& table, const ClusterAdmin& admin, const http::Limits& limits,
@@ -341,20 +341,21 @@ void BatchSource::begin(BatchItem& item, bool is_first) {
   }
 }
 
-/// Begins a transaction for each KeyGroup in which the group has enough small puts.
+/// Begins a transaction for each partition in which the group has enough small puts.
 void BatchSource::combine_puts() {
   small_puts_.clear();
+  const dht::ClusterMapPtr map = admin_.map();
   for (std::size_t i = 0; i < count_; ++i) {
     BatchItem& item = items_[i];
     const bool is_put = item.answer.empty() && item.line.action == TransactionStep::Action::put;
     if (!is_put || item.line.value.size() > kMostCombinedValueBytes) continue;
-    item.key_group = locator_.group_of(item.line.key);
+    item.partition = partition_of(locator_.group_of(item.line.key), admin_, *map);
     small_puts_.push_back(&item);
   }
-  std::ranges::sort(small_puts_, {}, &BatchItem::key_group);
+  std::ranges::sort(small_puts_, {}, &BatchItem::partition);
   for (auto first = small_puts_.begin(); first != small_puts_.end();) {
     const auto end = std::find_if(first, small_puts_.end(),
-                                  [&](const BatchItem* item) { return item->key_group != (*first)->key_group; });
+                                  [&](const BatchItem* item) { return item->partition != (*first)->partition; });
     if (end - first >= kLeastCombinedPuts) begin_combined({first, end});
     first = end;
   }
@@ -368,22 +369,21 @@ void BatchSource::begin_combined(std::span<BatchItem* const> puts) {
     steps.emplace_back(item->line.step()).skips = true;
   }
   ++missing_;
-  table_.transact(steps, {admin_.deadline()},
-                  [this, puts](std::error_code error, const dht::TransactionResult& result) {
-                    // The lines keep their empty answers, so the next call of `next` runs each line alone.
-                    if (should_retry_lines_alone(error)) return end_one();
-                    std::string failure;
-                    append_batch_answer(failure, describe_table_error(error ? error : dht::Errc::precondition_failed,
-                                                                      admin_, puts.front()->key_group));
-                    for (std::size_t i = 0; i < puts.size(); ++i) {
-                      if (error || !result.steps[i].is_done) {
-                        puts[i]->answer = failure;
-                      } else {
-                        append_batch_answer(puts[i]->answer, TransactionStep::Action::put, result.steps[i]);
-                      }
-                    }
-                    end_one();
-                  });
+  const auto take = [this, puts](std::error_code error, const dht::TransactionResult& result) {
+    // The lines keep their empty answers, so the next call of `next` runs each line alone.
+    if (should_retry_lines_alone(error)) return end_one();
+    for (std::size_t i = 0; i < puts.size(); ++i) {
+      if (error || !result.steps[i].is_done) {
+        const KeyGroup keys = locator_.group_of(puts[i]->line.key);
+        append_batch_answer(puts[i]->answer,
+                            describe_table_error(error ? error : dht::Errc::precondition_failed, admin_, keys));
+      } else {
+        append_batch_answer(puts[i]->answer, TransactionStep::Action::put, result.steps[i]);
+      }
+    }
+    end_one();
+  };
+  table_.transact(steps, {.deadline = admin_.deadline(), .extras = {.fails_if_locked = true}}, take);
 }
 
 /// Notes that one request of the group has its answer. The last one gives all answers to the handler.
