@@ -16,6 +16,7 @@
 
 #include "files/start_files.h"
 #include "layout.h"
+#include "model/reserved_keys.h"
 #include "patches.h"
 #include "rocksdb_version.h"
 
@@ -82,11 +83,13 @@ class BackgroundErrorListener final : public rocksdb::EventListener {
 
 /// Lets RocksDB remember two places in memory for each partition: its record, and its last written entry. The search
 /// for the next place begins there. Each write replaces the record, so this saves a fifth of the time of a write.
-/// The sync number has such a place, too.
+/// The sync number has such a place, too, and so have the ledger and each intent, which transactions keep replacing.
 class PartitionPrefixExtractor final : public rocksdb::SliceTransform {
  public:
   const char* Name() const override { return "dht.PartitionRecords"; }
   rocksdb::Slice Transform(const rocksdb::Slice& key) const override {
+    const bool is_entry = key.size() > kEntryPrefixBytes;
+    if (is_entry && base::is_reserved_key(key.ToStringView().substr(kEntryPrefixBytes))) return key;
     return {key.data(), std::min(key.size(), kPartitionPrefixBytes)};
   }
   bool InDomain(const rocksdb::Slice& key) const override {
