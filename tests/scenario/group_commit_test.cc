@@ -60,7 +60,7 @@ struct Callers : Accounts {
 TEST_CASE_FIXTURE(Callers, "unrelated callers end up in one group, and not in two halves") {
   std::list<Repeater> callers;
   for (int i = 0; i < 16; ++i)
-    callers.emplace_back(cluster.table(0), std::vector{puts("caller" + std::to_string(i))});
+    callers.emplace_back(cluster.table(0), std::vector<Steps>{puts("caller" + std::to_string(i))});
   cluster.run_for(100ms);
   const std::uint64_t commits_before = commits();
   const std::size_t calls_before = callers.back().commits();

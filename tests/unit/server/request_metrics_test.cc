@@ -10,11 +10,12 @@ TEST_CASE("a request is counted by its result, and timed from its first step to 
   using enum metrics::RequestResult;
   HeldDouble server({{.max_value_bytes = 100}});
   metrics::RequestMeter& meter = server.wire.meter();
-  server.wire.send(http_request("GET /kv/private") + http_request("PUT /kv/secret", "v") +
-                   http_request("GET /kv/k?wait=60", "", "If-None-Match: \"0\"\r\n"));
+  server.wire.send(http_request("GET /kv/private") + http_request("GET /kv/k?wait=60", "", "If-None-Match: \"0\"\r\n") +
+                   http_request("PUT /kv/secret", "v"));
   meter.end_step();
   server.shared.time = {std::chrono::milliseconds(1)};
   server.table.gets.at(0).handler({}, std::nullopt);
+  server.wire.receive();
   meter.end_step();
   server.shared.time = {std::chrono::milliseconds(200)};
   server.table.answer(1, "v");

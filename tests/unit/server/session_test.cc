@@ -57,21 +57,6 @@ TEST_CASE("many requests of one read are answered together, in order") {
   CHECK(server.wire.session().finished());
 }
 
-TEST_CASE("in a pipeline a read waits for the write of its key, and other keys overlap") {
-  HeldDouble server;
-  server.wire.send(http_request("PUT /kv/a%20b", "new") + http_request("GET /kv/other") +
-                   http_request("GET /db/%61%20b"));
-  REQUIRE(server.table.gets.size() == 1);
-  server.table.answer(0, "first");
-  CHECK(server.wire.receive().empty());
-  REQUIRE(server.table.gets.size() == 1);
-  server.table.writes.at(0).handler({}, {.version = 7});
-  CHECK(server.wire.receive().ends_with("first"));
-  CHECK(server.table.gets.at(1).key == "a b");
-  server.table.answer(1, "new");
-  CHECK(body_of(server.wire.receive()) == "new");
-}
-
 TEST_CASE("in a pipeline a write waits for the reads of its key, which overlap, and keeps its own bytes") {
   HeldDouble server;
   server.wire.send(get(1) + get(1) + http_request("PUT /kv/1", "value", "If-Match: \"7\"\r\n"));

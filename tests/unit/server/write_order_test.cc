@@ -145,6 +145,8 @@ TEST_CASE_FIXTURE(HttpPipeline, "the writes that have not begun are refused when
 TEST_CASE_FIXTURE(HttpPipeline, "no request waits for a write that is already ordered") {
   table.on_write = [this] { wire.flow().is_write_ordered = true; };
   CHECK(send(put("a") + put("b") + http_request("GET /kv/c")) == "a | b | c");
+  CHECK(send(http_request("GET /db/%61")) == "a | b | c");  // but for one of its own key, however that is spelled
+  CHECK(finish() == "b | c | a");
 }
 
 TEST_CASE_FIXTURE(HttpPipeline, "the only member returns to single writes as soon as they are ordered again") {
