@@ -235,7 +235,7 @@ class Node::Impl final : public detail::OutcomeFinder,
   std::unique_ptr<Membership> own_membership_;            ///< the default, or a wrapper around a static one, or null
   Membership* const membership_;
   const node::WatchParts watch_parts_{id_, strand_, operations_, *membership_, [this] { return current(); }};
-  node::HotKeys hot_keys_{{strand_, operations_, *request_memory_, *this, metrics_}};
+  node::HotKeys hot_keys_{{strand_, operations_, *request_memory_, admission_, *this, metrics_}};
   node::WatchService watches_{watch_parts_, watch_budgets()};
   const std::shared_ptr<pubsub::ClusterBroker> broker_ =
       std::make_shared<pubsub::ClusterBroker>(pubsub::ClusterBroker::Parts{

@@ -185,6 +185,17 @@ TEST_CASE_FIXTURE(Pipeline, "later groups do not wait for an unserved partition 
   CHECK(replies.ends_with(repeated("+OK\r\n", 3)));
 }
 
+TEST_CASE_FIXTURE(Pipeline, "reads of a partition that stays down stall the later writes only once") {
+  set_members(admin, {.unserved_keys = {"x"}});
+  CHECK(send("GET x\nSET a 1") == "x");
+  service.now = [] { return dht::Instant{} + std::chrono::seconds(5); };
+  CHECK(finish(dht::Errc::not_applied) == "a");
+  finish();
+  CHECK(send("GET x\nSET b 1") == "b");
+  finish();
+  CHECK(reply_words() == "-TRYAGAIN +OK -TRYAGAIN +OK");
+}
+
 TEST_CASE_FIXTURE(Pipeline, "a bulk load goes in groups as large as the limits allow, and its input stays bounded") {
   set_protocol(dht::kSharedKeysProtocol);
   std::string load;
@@ -211,6 +222,14 @@ TEST_CASE_FIXTURE(Pipeline, "a group has up to 1,024 writes, and counts as one r
   send(load);
   CHECK(keys_in(finish()) == 1024);
   SUBCASE("it succeeds") { CHECK(keys_in(finish()) == 475); }
+  SUBCASE("commands that may return large values count singly") {
+    finish();
+    finish();
+    load.clear();
+    for (int i = 0; i < 500; ++i)
+      load += "GETDEL k" + std::to_string(i) + "\n";
+    CHECK(keys_in(send(load)) == 128);
+  }
   SUBCASE("one bad command does not make all others go singly") {
     table.stored.put("k500", "text");
     std::size_t rounds = 1;
@@ -232,10 +251,11 @@ TEST_CASE_FIXTURE(Pipeline, "no write waits for one that the node reports as ord
   set_members(admin, {.count = 1, .is_durable = true});
   dht::base::Flow& flow = wire.flow();
   table.on_write = [&flow] { flow.is_write_ordered = true; };
+  CHECK(send("SET a 1\nGET x") == "a | x");
+  finish();
+  finish();
   CHECK(send("SET a 1\nINCR b\nSET a 2\nSET c 1\nSET d 1") == "a | b");
   CHECK(finish() == "b | a | c | d");
-  CHECK(send("GET x") == "b | a | c | d | x");
-  CHECK(finish({}, 4) == "b | a | c | d");
   table.on_write = [] {};
   CHECK(send("SET e 1\nSET f 1") == "b | a | c | d | e");
 }

@@ -51,13 +51,17 @@ inline dht::PartitionId partition_of(KeyGroup group, const ClusterAdmin& admin, 
   return (admin.custom_partitioner() != nullptr ? number : number * map.settings.partitions) / dht::kHashSlots;
 }
 
+/// False if `map` shows that the partition's primary is down.
+inline bool has_primary(dht::PartitionId partition, const dht::ClusterMap& map) noexcept {
+  if (partition >= map.partitions.size()) return true;  // the table refuses the key at once
+  const dht::NodeRecord* const primary = map.find(map.partitions[partition].primary);
+  return primary != nullptr && primary->state != dht::NodeState::down;
+}
+
 /// False if `map` shows that the primary of these keys is down, or that their partition has too few copies.
 inline bool has_serving_primary(KeyGroup keys, const ClusterAdmin& admin, const dht::ClusterMap& map) noexcept {
   const dht::PartitionId number = partition_of(keys, admin, map);
-  if (number >= map.partitions.size()) return true;  // the table refuses the key at once
-  const dht::PartitionRecord& partition = map.partitions[number];
-  const dht::NodeRecord* const primary = map.find(partition.primary);
-  return primary != nullptr && primary->state != dht::NodeState::down && !map.is_short(partition);
+  return has_primary(number, map) && (number >= map.partitions.size() || !map.is_short(map.partitions[number]));
 }
 
 }  // namespace dhtd

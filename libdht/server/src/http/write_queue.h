@@ -44,10 +44,11 @@ class WriteQueue {
     return waiting_.empty() && awaited_ == kNone;
   }
   void add(Write write);
-  /// True if the latest write waits behind others that will be in its group.
+  /// True if the latest write waits behind others that will be in its group, and has a small answer.
   bool joins_group() const noexcept {
     return waiting_.size() > 1 && waiting_.size() <= dht::kMaxTransactionSteps &&
-           waiting_bytes_ <= pipeline::kMostGroupBytes;
+           waiting_bytes_ <= pipeline::kMostGroupBytes &&
+           pipeline::has_small_result(waiting_.back().step.get().front());
   }
 
   /// Call this when the handler of a write has returned without an answer. Returns true if no later request need wait

@@ -4,7 +4,7 @@
 // completes at once, or is ordered at once (base::Flow::is_write_ordered), while a group needs two syncs in a row. So
 // there a group is formed only if writes wait often, as for entries that are not in the cache.
 //
-// It also remembers that a group has waited in vain for an unserved partition, so that the next groups need not wait.
+// It also remembers that a request has waited in vain for an unserved partition, so that the next ones need not wait.
 //
 // Thread rule: a plain value.
 #pragma once
@@ -33,8 +33,9 @@ class GroupPolicy {
     return has_grouped_ ? GroupMode::once : GroupMode::none;
   }
 
-  /// Call this when writes for unserved partitions have failed at their deadline.
+  /// Call this when requests that may have been for unserved partitions have held up the connection for long.
   void note_timeout(const dht::ClusterMap& map) noexcept { timed_out_revision_ = map.revision; }
+  bool has_timeout() const noexcept { return timed_out_revision_.has_value(); }
   /// False for any later map, because it may belong to a failover that ends soon.
   bool has_timed_out(const dht::ClusterMap& map) const noexcept { return timed_out_revision_ == map.revision; }
 

@@ -8,10 +8,20 @@
 #include <dht/cluster_map.h>
 #include <dht/transaction.h>
 
+#include "model/edit.h"
+
 namespace dhtd::pipeline {
 
 /// The most bytes of keys and values in a group. For more, a round trip counts little beside the time of copying.
 inline constexpr std::size_t kMostGroupBytes = std::size_t{256} * 1024;
+
+/// False for a step that may return a stored value, as a read or a pop does. It counts for `max_in_flight` also in a
+/// group, which bounds the memory of the answers.
+inline bool has_small_result(const dht::TransactionStep& step) noexcept {
+  using Action = dht::TransactionStep::Action;
+  if (step.action == Action::edit) return step.may_write() && dht::base::most_growth(step.value) != 0;
+  return step.action == Action::add || step.returns == dht::TransactionStep::Returns::nothing;
+}
 
 class GroupSize {
  public:

@@ -32,7 +32,7 @@ struct BegunCommand {
   bool only_reads = false;  ///< TRYAGAIN may replace a large reply for which there is no memory
   std::size_t keys = 0;     ///< the limits count each key as one command, because each value may be large
   std::size_t bytes = 0;
-  bool is_grouped = false;  ///< it joins the CommandBatch of an earlier command
+  bool is_grouped = false;  ///< it joins the CommandBatch of an earlier command, and has a small reply
 };
 
 class ReplyQueue {

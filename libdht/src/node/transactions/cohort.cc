@@ -10,8 +10,6 @@
 namespace dht::node {
 namespace {
 
-constexpr std::size_t kMostCohortBytes = std::size_t{512} << 10U;
-
 bool may_fail(const TransactionStep& step) noexcept {
   if (step.action == TransactionStep::Action::add) return true;
   return !step.skips &&
@@ -20,6 +18,7 @@ bool may_fail(const TransactionStep& step) noexcept {
 }
 
 bool may_return_value(const TransactionStep& step) noexcept {
+  if (step.action == TransactionStep::Action::add) return false;  // only a number
   return step.returns != TransactionStep::Returns::nothing || step.action == TransactionStep::Action::edit;
 }
 
@@ -53,12 +52,12 @@ bool fits_group(std::size_t steps, std::size_t expected_bytes) noexcept {
 }
 
 std::optional<Cohort> cohort_of(std::span<const TransactionStep> steps, std::chrono::milliseconds time,
-                                std::size_t expected_bytes, const PartitionTable& table) {
+                                std::size_t expected_bytes, base::Tenant tenant, const PartitionTable& table) {
   // After a failure of its group, a member needs the time for a commit of its own.
   if (!table.shares_keys() || time < 2 * base::kLeastTimeForCommit) return std::nullopt;
   if (!fits_group(2 * steps.size(), 2 * expected_bytes) || std::ranges::any_of(steps, may_fail)) return std::nullopt;
   return table.read_map([&](const ClusterMap& map) {
-    return Cohort{members_for(steps, table, map), time, map.settings.partitions};
+    return Cohort{members_for(steps, table, map), time, tenant, map.settings.partitions};
   });
 }
 

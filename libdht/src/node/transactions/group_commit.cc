@@ -54,7 +54,7 @@ GroupCommit::Members GroupCommit::add(GroupMember member, Instant now) {
   if (!fits_group(queue.steps + member.steps.get().size(), queue.bytes + member.expected_bytes)) ready = queue.take();
   queue.push(std::move(member));
   const bool is_complete = queue.waiting.size() == queue.wanted_members || queue.steps == kMaxTransactionSteps;
-  if (is_complete) ready = queue.take();
+  if (is_complete && ready.empty()) ready = queue.take();
   await_flights(queue, now);
   if (queue.open_steps == 0 && !queue.due) queues_.erase(cohort);
   return ready;
@@ -63,7 +63,10 @@ GroupCommit::Members GroupCommit::add(GroupMember member, Instant now) {
 GroupCommit::Members GroupCommit::end(const Flight& flight, Members blocked, Instant now) {
   // A flight that has waited for a failover must not make the next waits long.
   const Duration time = std::min<Duration>(now - flight.began, 4 * usual_flight_ + std::chrono::milliseconds(5));
-  usual_flight_ += (time - usual_flight_) / 8;
+  if (flight.began >= last_sample_) {  // flights that overlap count once
+    usual_flight_ += (time - usual_flight_) / 8;
+    last_sample_ = now;
+  }
   const auto at = queues_.find(flight.cohort);
   if (at == queues_.end() || at->second.number != flight.queue) return blocked;
   Queue& queue = at->second;
@@ -90,14 +93,14 @@ GroupCommit::Members GroupCommit::end(const Flight& flight, Members blocked, Ins
 }
 
 /// It forgets the open flights, too, so that a slow one delays only one group.
-std::vector<GroupCommit::Members> GroupCommit::take_due(Instant now) {
-  std::vector<Members> groups;
+std::map<std::uint64_t, GroupCommit::Members> GroupCommit::take_due(Instant now) {
+  std::map<std::uint64_t, Members> groups;
   for (auto at = queues_.begin(); at != queues_.end();) {
     if (const std::optional<Instant> due = at->second.due; !due || *due > now) {
       ++at;
       continue;
     }
-    groups.push_back(at->second.take());
+    groups[at->second.number] = at->second.take();
     at = queues_.erase(at);
   }
   return groups;

@@ -39,7 +39,8 @@ class GroupCommit {
   Members add(GroupMember member, Instant now);
   /// `blocked` have waited for keys of the flight, and must be of its cohort.
   Members end(const Flight& flight, Members blocked, Instant now);
-  std::vector<Members> take_due(Instant now);
+  /// The keys only give the groups an order that depends on no address.
+  std::map<std::uint64_t, Members> take_due(Instant now);
 
   /// When `take_due` has work.
   std::optional<Instant> due_at(const Cohort& cohort) const;
@@ -65,6 +66,7 @@ class GroupCommit {
   std::map<Cohort, Queue> queues_;
   std::uint64_t last_queue_ = 0;
   Duration usual_flight_{0};
+  Instant last_sample_{Duration::min()};
 };
 
 }  // namespace dht::node

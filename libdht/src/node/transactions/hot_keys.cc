@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <iterator>
+#include <map>
 #include <utility>
 
 #include "base/handler_scope.h"
@@ -98,7 +99,7 @@ void begin_group(TransactionGroup& group, OperationPtr operation) {
   if (of_client == members.end()) return router.begin(std::move(operation));
   const auto flow = std::make_shared<base::Flow>();
   flow->tenant = of_client->tenant;
-  flow->estimate_bytes = static_cast<std::int64_t>(group.expected_bytes());
+  flow->estimate_bytes = static_cast<std::int64_t>(group.cost());
   router.begin_admitted(std::move(operation), *flow);
 }
 
@@ -116,7 +117,7 @@ OperationId HotKeys::submit(const std::shared_ptr<ClusterSession>& session, std:
                             const TransactionOptions& options, TransactionHandler handler) {
   const FlightPtr flight = make_flight(steps);
   const std::size_t bytes = expected_bytes_of(steps, base::Flow::current());
-  const std::optional<Cohort> cohort = cohort_of(steps, options.deadline, bytes, session->table());
+  const std::optional<Cohort> cohort = cohort_for(steps, options.deadline, bytes, session->table());
   FlightPtr conflict;
   bool waits = false;
   {
@@ -128,7 +129,7 @@ OperationId HotKeys::submit(const std::shared_ptr<ClusterSession>& session, std:
   if (waits) {
     GroupMember member = make_member(parts_.operations.next_id(), session, steps, flight->began, options);
     member.cohort = cohort;
-    if (cohort) member.expected_bytes = bytes;
+    member.expected_bytes = bytes;
     return hold(conflict.get(), std::move(member), std::move(handler));
   }
   TransactionHandler then = [this, flight, inner = std::move(handler)](std::error_code error,
@@ -186,12 +187,22 @@ void HotKeys::stop() {
   std::swap(dropped, cohorts_);
 }
 
+std::optional<Cohort> HotKeys::cohort_for(std::span<const TransactionStep> steps, std::chrono::milliseconds time,
+                                          std::size_t expected_bytes, const PartitionTable& table) const {
+  const base::Flow* const flow = base::Flow::current();
+  if (flow == nullptr) return cohort_of(steps, time, expected_bytes, nullptr, table);
+  // A light transaction passes those that wait for the Admission, and its group would not.
+  const bool is_light = std::cmp_less_equal(expected_bytes, Admission::kLightBytes);
+  if (is_light && !parts_.admission.is_open_here(*flow, true)) return std::nullopt;
+  return cohort_of(steps, time, expected_bytes, flow->tenant, table);
+}
+
 HotKeys::FlightPtr HotKeys::make_flight(std::span<const TransactionStep> steps) const {
   auto flight = std::make_shared<Flight>();
   flight->began = parts_.strand.now();
   flight->key_hashes.reserve(steps.size());
   for (const TransactionStep& step : steps)
-    flight->key_hashes.push_back(hash_(step.key) | 1U);  // IdMap does not take zero
+    flight->key_hashes.push_back(hash_of(step));
   return flight;
 }
 
@@ -200,6 +211,14 @@ HotKeys::FlightPtr HotKeys::find_conflict(const Flight& flight) const {
     if (Flight* const* const other = flights_.find(hash)) return (*other)->shared_from_this();
   }
   return nullptr;
+}
+
+bool HotKeys::shares_key(const Flight& flight, const GroupMember& member) const {
+  for (const TransactionStep& step : member.steps.get()) {
+    Flight* const* const latest = flights_.find(hash_of(step));
+    if (latest != nullptr && *latest == &flight) return true;
+  }
+  return false;
 }
 
 void HotKeys::begin(Flight& flight, const std::optional<Cohort>& cohort, std::size_t members) {
@@ -249,7 +268,7 @@ void HotKeys::wake_at(std::optional<Instant> time) {
 
 void HotKeys::send_due_groups() {
   const Instant now = parts_.strand.now();
-  std::vector<GroupCommit::Members> groups;
+  std::map<std::uint64_t, GroupCommit::Members> groups;
   std::optional<Instant> next;
   {
     const base::Lock lock(mutex_);
@@ -258,7 +277,7 @@ void HotKeys::send_due_groups() {
     wakes_at_ = next;
   }
   timer_ = next ? parts_.strand.call_later(*next - now, [this] { send_due_groups(); }) : nullptr;
-  for (GroupCommit::Members& group : groups)
+  for (auto& [number, group] : groups)
     send_next_group(std::move(group));
 }
 
@@ -271,6 +290,11 @@ void HotKeys::send_next_group(std::vector<GroupMember> waiting) {
     });
   }
   const base::HandlerScope scope;
+  while (!waiting.empty())
+    waiting = send_first_group(std::move(waiting));
+}
+
+std::vector<GroupMember> HotKeys::send_first_group(std::vector<GroupMember> waiting) {
   const Instant now = parts_.strand.now();
   const Duration lease = waiting.front().session->table().lease();
   const auto group = std::make_shared<TransactionGroup>(waiting.front().session->table().shares_keys());
@@ -286,14 +310,15 @@ void HotKeys::send_next_group(std::vector<GroupMember> waiting) {
       group->add(std::move(member));
     }
   }
-  if (group->members().empty()) return;
+  if (group->members().empty()) return {};
 
   const FlightPtr flight = make_flight(group->steps());
+  std::vector<GroupMember> unrelated;
   if (!group->members().front().awaits_lock) {
     const base::Lock lock(mutex_);
     begin(*flight, common_cohort(group->members()), group->members().size());
     for (GroupMember& member : others)
-      hold_back(*flight, std::move(member));
+      shares_key(*flight, member) ? hold_back(*flight, std::move(member)) : unrelated.push_back(std::move(member));
   }
   if (group->members().size() > 1) parts_.metrics.transactions.grouped += group->members().size();
   auto operation =
@@ -302,6 +327,7 @@ void HotKeys::send_next_group(std::vector<GroupMember> waiting) {
       });
   operation->id = parts_.operations.next_id();
   begin_group(*group, std::move(operation));
+  return unrelated;
 }
 
 void HotKeys::on_result(Flight& flight, TransactionGroup& group, std::error_code error, TransactionResult result) {

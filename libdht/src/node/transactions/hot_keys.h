@@ -33,6 +33,7 @@ class HotKeys {
     Scheduler& strand;
     OperationTable& operations;
     RequestMemory& memory;
+    const Admission& admission;
     SessionHost& host;
     NodeMetrics& metrics;
   };
@@ -53,6 +54,10 @@ class HotKeys {
 
   static constexpr std::size_t kMostKeptKeys = 4096;
 
+  std::optional<Cohort> cohort_for(std::span<const TransactionStep> steps, std::chrono::milliseconds time,
+                                   std::size_t expected_bytes, const PartitionTable& table) const;
+  /// Never zero, which IdMap does not take.
+  std::uint64_t hash_of(const TransactionStep& step) const noexcept { return hash_(step.key) | 1U; }
   FlightPtr make_flight(std::span<const TransactionStep> steps) const;
   /// `conflict` is null if the member waits only for its cohort.
   OperationId hold(Flight* conflict, GroupMember member, TransactionHandler handler);
@@ -66,8 +71,11 @@ class HotKeys {
   void wake_at(std::optional<Instant> time) DHT_REQUIRES(mutex_);
   /// On the strand.
   void send_due_groups();
-  /// Sends the first transaction and all compatible ones as a group. The others wait for that group.
+  /// Sends the transactions in groups. One that does not fit into a group with one of its keys waits for that group.
   void send_next_group(std::vector<GroupMember> waiting);
+  /// Sends the first transaction and all compatible ones. Returns the others that need not wait for them.
+  std::vector<GroupMember> send_first_group(std::vector<GroupMember> waiting);
+  bool shares_key(const Flight& flight, const GroupMember& member) const DHT_REQUIRES(mutex_);
   void on_result(Flight& flight, TransactionGroup& group, std::error_code error, TransactionResult result);
   bool set_state(const GroupMember& member, Operation::State state);
   void answer(const GroupMember& member, std::error_code error, TransactionResult result = {});

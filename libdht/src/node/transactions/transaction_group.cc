@@ -31,7 +31,10 @@ bool TransactionGroup::admits(const GroupMember& member, Instant now) const {
   // Each failure repeats the whole group, so a group stays small after the first one.
   const bool may_be_large = is_large_anyway || (shares_keys_ && member.company == Company::any);
   const std::size_t most_steps = may_be_large ? kMaxTransactionSteps : kMostStepsWithSmallResult;
-  if (steps_.size() + more.size() > most_steps) return false;
+  const std::size_t steps = steps_.size() + more.size();
+  if (steps > most_steps) return false;
+  const bool has_limited_result = member.cohort || (steps > kMostStepsWithSmallResult && !is_large_anyway);
+  if (has_limited_result && !fits_group(steps, expected_bytes_ + member.expected_bytes)) return false;
 
   // Such a condition would nearly always fail, and with it the group.
   const auto is_outdated = [this](const TransactionStep& step) {

@@ -4,6 +4,7 @@
 // Thread rule: use an object from one thread at a time.
 #pragma once
 
+#include <algorithm>
 #include <atomic>
 #include <cstddef>
 #include <memory>
@@ -69,7 +70,8 @@ class TransactionGroup {
   /// The views are those of the members.
   std::span<const TransactionStep> steps() const noexcept { return steps_; }
   std::span<GroupMember> members() noexcept { return members_; }
-  std::size_t expected_bytes() const noexcept { return expected_bytes_; }
+  /// For the Admission. A member whose result is unknown expects much, so the sum is capped.
+  std::size_t cost() const noexcept { return std::max(bytes_, std::min(expected_bytes_, kMostCohortBytes)); }
   detail::TransactionExtras extras() const noexcept {
     return {.fails_if_locked = members_.size() > 1 ? shares_keys_ : members_.front().fails_if_locked};
   }

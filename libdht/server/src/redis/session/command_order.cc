@@ -1,8 +1,10 @@
 // RedisSession: which commands of a pipeline wait for earlier ones, and which go together.
 #include <algorithm>
 #include <optional>
+#include <utility>
 
 #include "redis/command_table.h"
+#include "redis/protocol/error_texts.h"
 #include "redis/session/redis_session.h"
 
 namespace dhtd::redis {
@@ -38,12 +40,14 @@ bool RedisSession::take_turn(const CommandCall& call, SlotUse slots, Access acce
     send_batch();
   }
   if (must_wait(call.command, access)) {
-    if (!waits_in_order_) grouping_ = group_policy_.after_wait(*service_.admin.map(), replies_.next_number());
-    waits_in_order_ = true;
+    if (!std::exchange(waits_in_order_, true)) {
+      grouping_ = group_policy_.after_wait(*service_.admin.map(), replies_.next_number());
+      waits_since_ = service_.now();
+    }
     if (grouping_ != pipeline::GroupMode::none || replies_.has_conflict(slots)) uses_batches_ = true;
     return false;
   }
-  waits_in_order_ = false;
+  if (waits_in_order_) end_wait();
   if (replies_.has_conflict(slots)) {
     uses_batches_ = true;
     return false;
@@ -81,10 +85,26 @@ bool RedisSession::must_wait(const Command& command, Access access) const {
   return !replies_.is_complete_before(end) && client_.view == View::one_redis && !service_.exec_by_slot;
 }
 
+void RedisSession::end_wait() {
+  waits_in_order_ = false;
+  if (2 * (service_.now() - waits_since_) > service_.deadline()) group_policy_.note_timeout(*service_.admin.map());
+}
+
+/// Each read of a partition that stays down would otherwise stall the connection's later writes until its deadline.
+void RedisSession::check_primary(const CommandCall& call) const {
+  const dht::ClusterMapPtr map = service_.admin.map();
+  if (!group_policy_.has_timed_out(*map)) return;
+  const KeyGroup keys =
+      KeyLocator(service_.admin, call.database).group_of(key_arguments(call.command, call.arguments).front());
+  if (!has_primary(partition_of(keys, service_.admin, *map), *map))
+    throw CommandError(error_text(dht::Errc::not_applied, service_.admin));
+}
+
 /// Call this after a command has begun outside of a batch, unless all commands are complete.
 void RedisSession::note_in_flight(const Command& command, const BegunCommand& begun, SlotUse slots) {
   if (replies_.is_last_complete()) return;
-  if (begun.only_reads) {
+  // Later writes wait for a publication, too.
+  if (begun.only_reads || command.call_broker != nullptr) {
     end_of_reads_ = replies_.next_number();
     return;
   }

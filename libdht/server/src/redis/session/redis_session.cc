@@ -302,13 +302,15 @@ bool RedisSession::begin(Arguments arguments) {
                                    : has_one_key  ? 1
                                                   : key_arguments(*command, arguments).size(),
                            .bytes = client_.queued ? client_.queued->bytes : memory_of_command(arguments),
-                           .is_grouped = !command_batch_.empty()};
+                           .is_grouped = batched && !command_batch_.empty() &&
+                                         std::ranges::all_of(batched->steps, pipeline::has_small_result)};
   if (command->answer == nullptr) last_operation_ = begun.operation;
   std::optional<Replier> replier;
   try {
     if (subscriber_.is_subscribed()) check_use_by_subscriber(*command, client_.version);
     if (command->access == Access::reads && !command->is_never_queued && !memory_.may_begin_read())
       throw CommandError(error_text(dht::Errc::overloaded));
+    if (access == Access::reads && has_one_key && !batched && group_policy_.has_timeout()) check_primary(call);
     if (client_.view == View::cluster && !redirector_.admit(call, slots, reader_.is_at_last_command())) return false;
     observed_.count_request(command->name);
     replier.emplace(replies_, replies_.add(begun), client_.version);
@@ -322,7 +324,8 @@ bool RedisSession::begin(Arguments arguments) {
     if (!replies_.empty()) {
       const SlotUse used = defers_slot ? slots_of(call) : slots;
       if (defers_slot) replies_.set_slots(used);
-      if (access != Access::none && !batched) note_in_flight(*command, begun, used);
+      if (!batched && (access != Access::none || command->call_broker != nullptr))
+        note_in_flight(*command, begun, used);
     }
     if (!replies_.empty() || observed_.is_worth_timing()) watch_time(*command, arguments);
   } catch (const CommandError& error) {

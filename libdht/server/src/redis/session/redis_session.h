@@ -115,6 +115,8 @@ class RedisSession final : public listener::ProtocolSession {
   bool may_join_batch(SlotUse slots, Access access) const;
   bool may_write_follow() const;
   bool must_wait(const Command& command, Access access) const;
+  void end_wait();
+  void check_primary(const CommandCall& call) const;
   void note_in_flight(const Command& command, const BegunCommand& begun, SlotUse slots);
   bool passes_sentinel(const Command& command);
   bool needs_slots() const noexcept;
@@ -149,6 +151,7 @@ class RedisSession final : public listener::ProtocolSession {
   ReplyQueue::CommandNumber end_of_reads_ = 0;
   ReplyQueue::CommandNumber end_of_scripts_ = 0;
   ReplyQueue::CommandNumber end_of_batch_ = 0;  ///< the number after the last command in `command_batch_`
+  dht::Instant waits_since_{};                  ///< if `waits_in_order_`
   std::uint64_t begun_commands_ = 0;
   std::size_t last_operation_ = commands_.size();
   std::optional<Refusal> refusal_;

@@ -313,9 +313,11 @@ class PartitionTable final : public replica::ReplicaRunner {
                                          .feed_share_bytes = parts_.watch_budgets.feed_bytes / size_};
   replica::RecordBudget record_budget_{parts_.scheduler, parts_.max_record_bytes, size_, parts_.searched_records};
   replica::CollectionBudget collection_budget_{parts_.max_collection_bytes};
-  replica::EraseBudget erase_budget_{parts_.scheduler, parts_.max_erase_bytes, replica::kEraseBuckets* limit_factor_};
+  replica::EraseBudget erase_budget_{parts_.scheduler, parts_.max_erase_bytes,
+                                     (replica::kEraseBuckets * limit_factor_)};
   RequestMemory patched_memory_{replica::kMostPatchedBytesInFlight};
-  replica::IndexContext indexes_{parts_.index_prefixes, parts_.index_bytes, replica::kMostKeysOfIndex* limit_factor_};
+  replica::IndexContext indexes_{parts_.index_prefixes, parts_.index_bytes,
+                                 (replica::kMostKeysOfIndex * limit_factor_)};
   replica::ScanMeter scan_meter_;
   MemberBits member_bits_;
   const std::unique_ptr<LockedSlot[]> slots_;
