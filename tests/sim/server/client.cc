@@ -38,7 +38,7 @@ Fate Client::fate_of(const Item& item) {
   } else if (code != kDisconnected) {
     seen_.wrong("lawful answers", "a request gets the error " + item.text);
   }
-  if (seen_.is_healed) seen_.stall("progress", "after healing a request gets " + item.text);
+  if (seen_.is_healed && !is_hanging_up_) seen_.stall("progress", "after healing a request gets " + item.text);
   return is_refused ? Fate::refused : Fate::unknown;
 }
 
@@ -120,7 +120,9 @@ void Client::answer_first(const Reply& reply) {
 void Client::disconnect() {
   if (!sent_.empty()) seen_.reach("disconnect");
   if (const auto connection = connection_.lock()) connection->hang_up(dice_.percent(50));
+  is_hanging_up_ = true;
   on_closed();
+  is_hanging_up_ = false;
 }
 
 void Client::on_closed() {

@@ -73,6 +73,7 @@ class Client {
   std::optional<std::size_t> place_;
   std::weak_ptr<Connection> connection_;
   unsigned generation_ = 0;
+  bool is_hanging_up_ = false;  ///< inside `disconnect`
   std::deque<Request> waiting_;
   std::deque<Request> sent_;
   Instant first_since_;  ///< since then the first of `sent_` has no request before it

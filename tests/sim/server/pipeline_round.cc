@@ -178,7 +178,7 @@ void PipelineRound::send_step(Client& client, const Step& step) {
   }
   request.on_reply = [this, &client, index, step](const Reply& reply) {
     --unanswered_;
-    const Fate fate = reply.front().text == kDisconnected ? Fate::unknown : client.fate_of(reply.front());
+    const Fate fate = client.fate_of(reply.front());
     history_.note_reply(index, fate);
     if (fate == Fate::applied && !step.writes) note_sights(index, step, reply);
   };
