@@ -57,6 +57,9 @@ compile_bug = ['env', 'LD_PRELOAD=libjemalloc.so.2', 'clang++-22', '-std=c++23',
 foreach folder : ['include', 'src', 'rocksdb/include', 'rocksdb/src', 'server/include', 'server/src']
   compile_bug += '-I' + meson.project_source_root() / 'libdht' / folder
 endforeach
+if is_variable('llhttp_include')
+  compile_bug += ['-idirafter', llhttp_include]
+endif
 precompiled = custom_target('planted_headers', input: 'common_headers.h', output: 'common_headers.pch',
   depfile: 'common_headers.d',
   command: [compile_bug, '-fpch-instantiate-templates', '-x', 'c++-header', '@INPUT@', '-o', '@OUTPUT@', '-MD', '-MF',
