@@ -113,7 +113,7 @@ def main():
     examples = [plain(file.read_text(encoding="utf-8")) for pattern in ("*.cc", "*.h")
                 for folder in ("examples", "tests/docs") for file in (root / folder).rglob(pattern)]
     limits = {root / "README.md": MOST_README_LINES, root / "CHANGELOG.md": sys.maxsize}
-    limits |= dict.fromkeys([*manual, root / "tests/bench/RESULTS.md", root / "examples/README.md"], MOST_LINES)
+    limits |= dict.fromkeys([*manual, *(root / "tests/bench").glob("*.md"), root / "examples/README.md"], MOST_LINES)
     faults = [(page, fault) for page, most in limits.items() for fault in faults_of(page, examples, most)]
     listed = {file for page in (index, index.parent / "internals/README.md") for file, _ in links_of(page)} | {index}
     faults += [(page, "the index does not list it") for page in manual if page not in listed]

@@ -44,5 +44,15 @@ TEST_CASE_FIXTURE(ScriptPipeline, "scripts wait for an earlier write, and a late
   CHECK(wire.receive() == ":0\r\n");
 }
 
+TEST_CASE_FIXTURE(ScriptPipeline, "a read waits for an earlier script, and a script for an earlier read") {
+  wire.send(script_on("a") + "GET x\n" + script_on("b"));
+  CHECK(in_flight() == "a");
+  while (in_flight() == "a")
+    table.finish();
+  CHECK(in_flight() == "x");
+  table.finish();
+  CHECK(in_flight() == "b");
+}
+
 }  // namespace
 }  // namespace dhtd::testing::lua_order

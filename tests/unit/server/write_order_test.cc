@@ -73,6 +73,12 @@ TEST_CASE_FIXTURE(HttpPipeline, "reads wait for earlier writes of any key, and w
   CHECK(statuses() == "201 404 404 204");
 }
 
+TEST_CASE_FIXTURE(HttpPipeline, "a write does not overtake one that waits for its own key") {
+  CHECK(send(put("a") + put("a") + put("b")) == "a");
+  CHECK(finish() == "a");
+  CHECK(finish() == "b");
+}
+
 TEST_CASE_FIXTURE(HttpPipeline, "a group has up to 1,024 requests, and counts as one in flight") {
   dht::ClusterMap map = *admin.map();
   map.least_protocol = dht::kSharedKeysProtocol;

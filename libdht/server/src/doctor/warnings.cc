@@ -89,8 +89,8 @@ std::optional<Finding> check_partition_count(const dht::ClusterMap& map) {
   return Finding{kFewPartitions,
                  {},
                  fmt::format("The cluster has only {} {} for {} members, so the members get uneven shares of keys and "
-                             "requests. The number cannot change. For even shares, bootstrap a new cluster with "
-                             "--partitions {} or more, and copy the entries with 'dht export' and 'dht import'.",
+                             "requests. The number cannot change. For even shares, run 'dht export', bootstrap a new "
+                             "cluster with --partitions {} or more on empty data directories, and run 'dht import'.",
                              partitions, partitions == 1 ? "partition" : "partitions", members, advised)};
 }
 

@@ -42,7 +42,7 @@ std::string describe_storage(const dht::ServerOptions& options, const dht::Serve
   std::error_code error;
   const std::string path = std::filesystem::absolute(options.data_dir, error).lexically_normal().string();
   const std::uint64_t buffer_bytes = std::max(options.write_buffer_bytes, dht::base::kUsualWriteBufferBytes);
-  return fmt::format("in {}{}, with write buffers of {} (option --write-buffer)", error ? options.data_dir : path,
+  return fmt::format("in {}{}, with write buffers of up to {} (option --write-buffer)", error ? options.data_dir : path,
                      options.sync_answers ? "" : ", without syncs", dht::format_byte_size(buffer_bytes));
 }
 
