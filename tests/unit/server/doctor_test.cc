@@ -93,7 +93,7 @@ TEST_CASE("the doctor has one finding for each risk, and none for a safe cluster
     c.facts[1].refused_calls.commands = {"\x1b[2J", std::string(1000, 'a')};
   });
   check_finding("few_partitions", "only 8 partitions for 3 members", [](auto& c) { c.map->settings.partitions = 8; });
-  check_finding("few_partitions", "--partitions 128 or more, and copy the entries with 'dht export'",
+  check_finding("few_partitions", "run 'dht export', bootstrap a new cluster with --partitions 128 or more",
                 [](auto& c) { c.map->settings.partitions = 1; });
   check_finding("no_member_file", b, [](auto& c) { c.facts[1].lacks_member_file = true; });
   check_finding("same_name", R"("b:1" and "c:1")", [](auto& c) { c.nodes[2].name = "b"; });
