@@ -20,7 +20,8 @@ if not is_sanitized
   # An MGET of two keys runs by slot, on a new connection of a node that is cut off.
   test('server_sim_short_mget', server_sim, args: ['--first', '9301241', '--runs', '1'], suite: 'sim', timeout: 120)
   # A script runs on slow disks; a watch begins after the node has ended; a group meets a locked key.
-  foreach name, seed : {'slow_attempts': '9100152', 'late_watch': '9101616', 'locked_group': '9102944'}
+  foreach name, seed : {'slow_attempts': '9100152', 'late_watch': '9101616', 'locked_group': '9102944',
+                        'parked_first_call': '2027010951220'}
     test('server_sim_' + name, server_sim, args: ['--first', seed, '--runs', '1'], suite: 'sim', timeout: 120)
   endforeach
 endif

@@ -87,9 +87,15 @@ class RequestOperation : public Operation {
     write_mark.reset();
     if constexpr (requires { Kind::touched_bytes(result); }) {
       // A failure tells no cost, or too low a one.
-      if (!error) ticket.settle(static_cast<std::int64_t>(std::min(Kind::touched_bytes(result), kMaxFramePayload)));
+      if (!error) note_cost(static_cast<std::int64_t>(std::min(Kind::touched_bytes(result), kMaxFramePayload)));
     }
     handler(error, std::move(result));
+  }
+
+  /// An operation that was parked has lost its ticket. Its flow must still learn, or a new flow would stay heavy.
+  void note_cost(std::int64_t bytes) {
+    if (ticket) return ticket.settle(bytes);
+    if (timing.flow) timing.flow->note_cost(bytes);
   }
 
   void own_bytes() {
