@@ -11,7 +11,8 @@ server_sim = executable('server_sim', sim_parts,
         'order_history.cc', 'pipeline_round.cc', 'pipelines.cc'),
   cpp_args: light_test_args, include_directories: [server_include, dht_testing_src],
   dependencies: [dht_server_dep, dht_testing_dep, fmt_dep], objects: optimized_objects, override_options: in_units)
-test('server_sim', server_sim, args: ['--runs', is_sanitized ? '3' : '100'], suite: 'sim', timeout: 600)
+# Each case must be reached, and only about one seed in 30 reaches the rarest.
+test('server_sim', server_sim, args: ['--runs', is_sanitized ? '3' : '200'], suite: 'sim', timeout: 600)
 if not is_sanitized
   test('server_sim_replay', sh, args: [files('same_trace.sh'), server_sim], suite: 'sim', timeout: 120)
   # An EXEC has conflicts, and then its commit meets a cut link.

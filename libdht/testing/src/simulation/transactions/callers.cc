@@ -127,6 +127,8 @@ void Callers::check_answer(Call& call, const TransactionResult& result) {
   if (own_error && call.error == own_error && result.failed_step == call.steps - 1) return;
   const bool has_given_up = !call.is_patient() || (call.flow && call.flow->has_hung_up);
   if (has_given_up && (call.error == Errc::not_applied || call.error == Errc::outcome_unknown)) return;
+  // Its own node may have been the home, and was replaced.
+  if (call.was_paused && call.error == Errc::outcome_unknown) return;
   if (call.kind == CallKind::is_cancelled && call.error == Errc::cancelled) return;
   findings_.add("own answers", fmt::format("{} gets \"{}\"", name_of(call), call.error.message()));
 }
@@ -169,7 +171,9 @@ void Callers::read_keys(const std::vector<Call*>& calls, Table& table) {
 void Callers::abandon(std::size_t place, Duration stall, Table& other) {
   std::vector<Call*> abandoned;
   for (Call& open : calls_) {
-    if (open.place != place || open.answered || !open.flow) continue;
+    if (open.place != place || open.answered) continue;
+    open.was_paused = true;
+    if (!open.flow) continue;
     if (!open.flow->has_hung_up && dice_.percent(50)) continue;
     open.flow->has_hung_up = true;
     open.flow->input_stall = stall;

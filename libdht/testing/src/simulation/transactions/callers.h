@@ -52,6 +52,7 @@ class Callers {
     std::error_code error{};
     std::size_t present_keys = 0;  ///< in the last read
     bool must_stay_absent = false;
+    bool was_paused = false;  ///< its node has stood still before the answer
   };
 
   Callers(Cluster& cluster, Findings& findings, const Trace& trace, Habits habits, std::uint64_t seed);
