@@ -73,7 +73,7 @@ class ReplyQueue {
   std::size_t expected_reply_bytes() const noexcept { return expected_reply_.bytes(); }
   /// True if the limits allow one more command.
   bool has_room() const noexcept;
-  /// True if a command on `slots` must wait for a command that is under way. Those from `end` on do not count.
+  /// True if a command on `slots` must wait for a command in flight whose number is below `end`.
   bool has_conflict(SlotUse slots, CommandNumber end = UINT64_MAX) const noexcept;
 
   /// The number that the next command gets.

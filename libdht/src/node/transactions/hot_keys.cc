@@ -191,7 +191,7 @@ std::optional<Cohort> HotKeys::cohort_for(std::span<const TransactionStep> steps
                                           std::size_t expected_bytes, const PartitionTable& table) const {
   const base::Flow* const flow = base::Flow::current();
   if (flow == nullptr) return cohort_of(steps, time, expected_bytes, nullptr, table);
-  // A light transaction passes those that wait for the Admission, and its group would not.
+  // A light transaction skips the Admission's queue, but its group would not.
   const bool is_light = std::cmp_less_equal(expected_bytes, Admission::kLightBytes);
   if (is_light && !parts_.admission.is_open_here(*flow, true)) return std::nullopt;
   return cohort_of(steps, time, expected_bytes, flow->tenant, table);

@@ -66,12 +66,12 @@ class HotKeys {
   void hold_back(Flight& flight, GroupMember member) DHT_REQUIRES(mutex_);
   /// Returns the transactions that have waited for the flight.
   std::vector<GroupMember> free_keys(Flight& flight);
-  /// Sends those that have waited for the flight, after `repeated`, or lets them wait for more of their cohort.
+  /// Sends the retries in `repeated`, and then the blocked transactions, unless GroupCommit queues them.
   void end(Flight& flight, std::vector<GroupMember> repeated = {});
   void wake_at(std::optional<Instant> time) DHT_REQUIRES(mutex_);
   /// On the strand.
   void send_due_groups();
-  /// Sends the transactions in groups. One that does not fit into a group with one of its keys waits for that group.
+  /// Sends the transactions in groups. A transaction that does not fit waits only if it shares a key with the group.
   void send_next_group(std::vector<GroupMember> waiting);
   /// Sends the first transaction and all compatible ones. Returns the others that need not wait for them.
   std::vector<GroupMember> send_first_group(std::vector<GroupMember> waiting);
