@@ -55,6 +55,12 @@ inline bool only_reads(std::span<const TransactionStep> steps) noexcept {
   return std::ranges::none_of(steps, &TransactionStep::may_write);
 }
 
+/// The result of an addition does not count, because it is only a number.
+inline bool may_return_value(const TransactionStep& step) noexcept {
+  if (step.action == TransactionStep::Action::add) return false;
+  return step.returns != TransactionStep::Returns::nothing || step.action == TransactionStep::Action::edit;
+}
+
 inline std::size_t value_bytes_in(const TransactionResult& result) noexcept {
   std::size_t bytes = 0;
   for (const StepResult& step : result.steps)

@@ -131,6 +131,7 @@ void MapFollower::adopt_slot(PartitionId partition, const ClusterMap& map, bool 
     // removed the learner.
     if (is_news || slot.has_role(replica::Role::learner)) {
       slot.primary = is_down(map, record.primary) ? NodeId{} : record.primary;
+      slot.primary_bit = table_.member_bits().primary_of(partition, map);
       slot.followers = table_.member_bits().followers_of(partition, map);
       is_kept_in_vain = slot.kept && (is_active(map, table_.self()) || begins_empty(record, table_.self()));
       dropped = follow_record(partition, slot, map, effects);

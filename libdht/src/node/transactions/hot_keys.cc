@@ -100,7 +100,7 @@ void begin_group(TransactionGroup& group, OperationPtr operation) {
   const auto flow = std::make_shared<base::Flow>();
   flow->tenant = of_client->tenant;
   flow->estimate_bytes = static_cast<std::int64_t>(group.cost());
-  router.begin_admitted(std::move(operation), *flow);
+  router.begin_admitted(std::move(operation), *flow, group.steps());
 }
 
 }  // namespace

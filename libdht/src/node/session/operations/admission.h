@@ -45,8 +45,8 @@ class Admission {
 
   /// What an operation asks for.
   struct Claim {
-    NodeId primary{};  ///< not set for this node
-    MemberMask followers = 0;
+    NodeId primary{};          ///< not set for this node
+    MemberMask followers = 0;  ///< the other members that the primary waits for
     bool writes = false;
     bool is_exact = false;  ///< true if the operation touches no more than `bytes`
     std::int64_t bytes = 0;

@@ -36,10 +36,10 @@ void RequestRouter::begin(OperationPtr operation, NodeId primary) {
   dispatch(std::move(operation), primary);
 }
 
-void RequestRouter::begin_admitted(OperationPtr operation, base::Flow& flow) {
+void RequestRouter::begin_admitted(OperationPtr operation, base::Flow& flow, std::span<const TransactionStep> steps) {
   assign(*operation);
   operation->timing.began = table_.now();
-  admit(std::move(operation), flow, {.writes = true});
+  admit(std::move(operation), flow, {.writes = true}, steps);
 }
 
 void RequestRouter::dispatch(OperationPtr operation, NodeId primary) {
@@ -55,11 +55,14 @@ void RequestRouter::dispatch(OperationPtr operation, NodeId primary) {
   if (is_of_client) parts_.host.wake_housekeeping();
 }
 
-void RequestRouter::admit(OperationPtr operation, base::Flow& flow, Admission::Claim claim) {
-  if (!claim.primary) {
+void RequestRouter::admit(OperationPtr operation, base::Flow& flow, Admission::Claim claim,
+                          std::span<const TransactionStep> spanning) {
+  if (!claim.primary || !spanning.empty()) {
+    // A silent member of any participant stalls a transaction, just as a follower of its home does.
+    const MemberMask members = spanning.empty() ? 0 : table_.members_of(spanning);
     table_.with_slot(operation->partition, [&](const PartitionSlot& slot) {
       claim.primary = remote_primary(slot);
-      claim.followers = slot.followers;
+      claim.followers = slot.followers | (members & ~slot.primary_bit);
     });
   }
   operation->ticket = admission_.try_take(flow, claim);

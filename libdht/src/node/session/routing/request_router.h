@@ -7,6 +7,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <span>
 #include <system_error>
 
 #include "base/handler_scope.h"
@@ -34,8 +35,8 @@ class RequestRouter {
                      std::error_code refusal);
   /// Adds the operation to the node's table. Sends it to `primary`, or routes it if that is not set or out of reach.
   void begin(OperationPtr operation, NodeId primary = {});
-  /// Like `begin`, for a write that must pass the Admission. It costs the flow's estimate.
-  void begin_admitted(OperationPtr operation, base::Flow& flow);
+  /// Like `begin`, for a transaction that must pass the Admission. It costs the flow's estimate.
+  void begin_admitted(OperationPtr operation, base::Flow& flow, std::span<const TransactionStep> steps);
   /// Runs an operation of the node's table on this node, sends it to its primary, or parks it.
   void route(OperationId id);
   /// Routes the operations of the RetryList. Called every few milliseconds.
@@ -94,10 +95,13 @@ class RequestRouter {
     if constexpr (std::is_same_v<Kind, request::Get>) return {};
     return call.writes && call.flow != nullptr ? call.flow->stall_at(now) : Duration{0};
   }
+  /// Empty unless the request is a transaction over several partitions.
   template <typename Kind>
-  static bool needs_operation(const Kind& request) noexcept {
-    if constexpr (std::is_same_v<Kind, request::Transact>) return request.is_cross_partition;
-    return false;
+  static std::span<const TransactionStep> spanning_steps(const Kind& request) noexcept {
+    if constexpr (std::is_same_v<Kind, request::Transact>) {
+      if (request.is_cross_partition) return request.steps();
+    }
+    return {};
   }
   /// True for a write whose caller has given up, and may have made later writes since.
   bool is_late(const Operation& operation, Instant now) const;
@@ -152,7 +156,8 @@ class RequestRouter {
   /// `timing.began` must be the present time.
   void dispatch(OperationPtr operation, NodeId primary);
   /// Like `dispatch`, but the operation may have to wait for the Admission.
-  void admit(OperationPtr operation, base::Flow& flow, Admission::Claim claim);
+  void admit(OperationPtr operation, base::Flow& flow, Admission::Claim claim,
+             std::span<const TransactionStep> spanning);
   /// For handlers that are nested too deeply: a task on the strand begins the operation or, with `error`, fails it.
   void begin_later(OperationPtr operation, std::error_code error);
   bool reserve_memory(Operation& operation);
@@ -204,7 +209,7 @@ OperationId RequestRouter::run_or_dispatch(const Call<Kind>& call, std::chrono::
   bool has_run = false;
   bool is_ordered = false;
   const auto serve = [&](Primary& primary) {
-    has_run = stall_of(call, primary.now()) == Duration{0} && !needs_operation(call.request) &&
+    has_run = stall_of(call, primary.now()) == Duration{0} && spanning_steps(call.request).empty() &&
               !primary.must_wait(call.request, primary.now());
     if (!has_run) return;
     primary.set_operation(call.id);
@@ -229,8 +234,11 @@ OperationId RequestRouter::run_or_dispatch(const Call<Kind>& call, std::chrono::
   if (is_open) with_primary(parts_, call.partition, serve, when_not_serving);
   if (!has_run || (outcome && outcome->error && table_.awaits_hand_over(call.partition, outcome->error, time))) {
     OperationPtr operation = operation_of(call, table_.now());
-    call.flow != nullptr ? admit(std::move(operation), *call.flow, claim_of(call, followers, remote))
-                         : dispatch(std::move(operation), remote);
+    if (call.flow != nullptr) {
+      admit(std::move(operation), *call.flow, claim_of(call, followers, remote), spanning_steps(call.request));
+    } else {
+      dispatch(std::move(operation), remote);
+    }
     return call.id;
   }
   if (refused) refused->fail(refused->given_up(Errc::stopped));

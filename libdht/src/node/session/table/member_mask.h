@@ -33,6 +33,9 @@ class MemberBits {
       mask |= bit_of(learner.node, map);
     return mask;
   }
+  MemberMask primary_of(PartitionId partition, const ClusterMap& map) {
+    return bit_of(map.partitions[partition].primary, map);
+  }
 
  private:
   MemberMask bit_of(NodeId member, const ClusterMap& map) {

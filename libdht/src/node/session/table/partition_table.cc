@@ -1,6 +1,7 @@
 #include "node/session/table/partition_table.h"
 
 #include <algorithm>
+#include <bit>
 #include <bitset>
 #include <cstddef>
 #include <functional>
@@ -36,6 +37,7 @@ PartitionTable::PartitionTable(const Parts& parts, ClusterMapPtr map, EffectRunn
   note_map(*map);
   for_each_slot([&](PartitionId partition, PartitionSlot& slot) {
     slot.primary = map->partitions[partition].primary;
+    slot.primary_bit = member_bits_.primary_of(partition, *map);
     slot.followers = member_bits_.followers_of(partition, *map);
     slot.revision = map->revision;
   });
@@ -75,6 +77,16 @@ bool PartitionTable::has_down_primary(std::span<const TransactionStep> steps) co
   return std::ranges::any_of(steps, [&](const TransactionStep& step) {
     return cluster::is_down(*map, map->partitions[partition_of(step.key)].primary);
   });
+}
+
+MemberMask PartitionTable::members_of(std::span<const TransactionStep> steps) const {
+  const std::size_t all = read_map([](const ClusterMap& map) { return map.nodes.size(); });
+  MemberMask members = 0;
+  for (const TransactionStep& step : steps) {
+    if (std::cmp_greater_equal(std::popcount(members), all)) break;
+    with_slot(partition_of(step.key), [&](const PartitionSlot& slot) { members |= slot.primary_bit | slot.followers; });
+  }
+  return members;
 }
 
 bool PartitionTable::share_partition(std::span<const TransactionStep> steps) const noexcept {

@@ -67,6 +67,7 @@ struct Parked {
 struct PartitionSlot {
   std::unique_ptr<Replica> replica{};
   NodeId primary{};                ///< the primary in the map of `revision`; none if it is down
+  MemberMask primary_bit = 0;      ///< also if it is down
   MemberMask followers = 0;        ///< its backups and learners
   Revision revision = 0;           ///< revision of the map that this slot has adopted
   std::uint64_t operations = 0;    ///< counts the clients' operations that replicas in this slot have taken
@@ -164,6 +165,8 @@ class PartitionTable final : public replica::ReplicaRunner {
   bool lacks_primary(std::span<const TransactionStep> steps) const {
     return has_down_members_.load(std::memory_order_relaxed) && has_down_primary(steps);
   }
+  /// The primaries and followers of all keys. Call it with no slot locked.
+  MemberMask members_of(std::span<const TransactionStep> steps) const;
   std::size_t max_partition_steps() const noexcept { return max_partition_steps_.load(std::memory_order_relaxed); }
   /// True from kSharedKeysProtocol on.
   bool shares_keys() const noexcept { return shares_keys_.load(std::memory_order_relaxed); }

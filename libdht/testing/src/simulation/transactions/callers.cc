@@ -102,6 +102,8 @@ void Callers::call(std::size_t place, Function<void()> then) {
     made.deadline =
         dice_.percent(50) ? std::chrono::seconds(1) : std::chrono::ceil<std::chrono::milliseconds>(until_giving_up);
   const std::vector<TransactionStep> steps = draw_steps(made);
+  const Node& node = cluster_.node(place);
+  made.is_at_home = node.map()->partitions[made.partitions.front()].primary == node.id();
   auto on_answer = [this, &made, then = std::move(then), alive = std::weak_ptr(lifetime_)](
                        std::error_code error, const TransactionResult& result) mutable {
     if (alive.expired()) return;
@@ -127,8 +129,7 @@ void Callers::check_answer(Call& call, const TransactionResult& result) {
   if (own_error && call.error == own_error && result.failed_step == call.steps - 1) return;
   const bool has_given_up = !call.is_patient() || (call.flow && call.flow->has_hung_up);
   if (has_given_up && (call.error == Errc::not_applied || call.error == Errc::outcome_unknown)) return;
-  // Its own node may have been the home, and was replaced.
-  if (call.was_paused && call.error == Errc::outcome_unknown) return;
+  if (call.may_have_lost_home && call.error == Errc::outcome_unknown) return;
   if (call.kind == CallKind::is_cancelled && call.error == Errc::cancelled) return;
   findings_.add("own answers", fmt::format("{} gets \"{}\"", name_of(call), call.error.message()));
 }
@@ -169,10 +170,13 @@ void Callers::read_keys(const std::vector<Call*>& calls, Table& table) {
 }
 
 void Callers::abandon(std::size_t place, Duration stall, Table& other) {
+  // A group has the home of its first member.
+  const auto has_home_here = [place](const Call& one) { return one.place == place && !one.answered && one.is_at_home; };
+  const bool is_home = std::ranges::any_of(calls_, has_home_here);
   std::vector<Call*> abandoned;
   for (Call& open : calls_) {
     if (open.place != place || open.answered) continue;
-    open.was_paused = true;
+    open.may_have_lost_home = is_home;
     if (!open.flow) continue;
     if (!open.flow->has_hung_up && dice_.percent(50)) continue;
     open.flow->has_hung_up = true;

@@ -52,7 +52,8 @@ class Callers {
     std::error_code error{};
     std::size_t present_keys = 0;  ///< in the last read
     bool must_stay_absent = false;
-    bool was_paused = false;  ///< its node has stood still before the answer
+    bool is_at_home = false;          ///< its node is the primary of its first key
+    bool may_have_lost_home = false;  ///< its node has stood still as a home, and was replaced
   };
 
   Callers(Cluster& cluster, Findings& findings, const Trace& trace, Habits habits, std::uint64_t seed);
