@@ -18,12 +18,12 @@ Entries entries_of(TestNode& node, const Entries& all) {
   return own;
 }
 
-/// Sends a get or a put for every key at once, and returns the answers. The gets come first, so that they wait for
-/// their deadlines together.
+/// Sends a get or a put for every key at once, and returns the answers. The keys differ, so the requests wait for their
+/// deadlines together.
 std::vector<Response> ask_all(TestNode& node, const Entries& entries) {
   std::vector<std::string> requests;
   for (const auto& [key, value] : entries) {
-    const bool is_get = requests.size() < entries.size() / 2;
+    const bool is_get = requests.size() % 2 == 0;
     requests.push_back(is_get ? node.http().format("GET", db(key))
                               : node.http().format("PUT", db(key), "lost in any case"));
   }

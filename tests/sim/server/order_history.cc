@@ -33,7 +33,8 @@ const char* OrderHistory::constraint(Index first, Index second) const {
   const Operation& other = operations_[second];
   if (one.fate == Fate::applied && first < second) {
     if (second >= one.first_later) return "is answered before the start of";
-    const bool have_order = (one.writes || other.writes) && !(one.is_eval && other.is_eval);
+    const bool are_http_reads = !one.writes && !other.writes && one.client->protocol() == Protocol::http;
+    const bool have_order = !are_http_reads && !(one.is_eval && other.is_eval);
     if (have_order && one.client == other.client) return "precedes in its pipeline";
   }
   if (!std::ranges::contains(one.successors, second)) return nullptr;

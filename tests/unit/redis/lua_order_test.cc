@@ -1,4 +1,4 @@
-// Scripts in a pipeline: they keep their order with the other writes, but do not wait for scripts in other slots.
+// Scripts in a pipeline: they keep their order with all commands, except for calls of the same script in other slots.
 #include <chrono>
 #include <string>
 
@@ -42,6 +42,15 @@ TEST_CASE_FIXTURE(ScriptPipeline, "scripts wait for an earlier write, and a late
   CHECK(wire.receive() == "+OK\r\n:1\r\n:1\r\n");
   table.finish();
   CHECK(wire.receive() == ":0\r\n");
+}
+
+TEST_CASE_FIXTURE(ScriptPipeline, "a script waits for another script in any slot") {
+  wire.send(script_on("data") + resp_command({"EVAL", "return redis.call('del', KEYS[1])", "1", "lock"}));
+  CHECK(in_flight() == "data");
+  while (in_flight() == "data")
+    table.finish();
+  CHECK(in_flight() == "lock");
+  CHECK(wire.receive() == ":1\r\n");
 }
 
 TEST_CASE_FIXTURE(ScriptPipeline, "a read waits for an earlier script, and a script for an earlier read") {

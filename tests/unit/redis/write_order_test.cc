@@ -76,15 +76,39 @@ TEST_CASE_FIXTURE(Pipeline, "every kind of read waits for an earlier write, and 
   }
 }
 
-TEST_CASE_FIXTURE(Pipeline, "the reads between two writes join their group, and later ones run side by side") {
-  CHECK(send("SET a 1\nGET x\nGET y\nSET b 2\nGET a\nHGET h f\nSET c 3\nGET b\nGET x\nGET y") == "a");
-  CHECK(finish() == "x | y");
-  CHECK(finish({}, 1) == "x");
+TEST_CASE_FIXTURE(Pipeline, "the reads between two writes join their group") {
+  CHECK(send("SET a 1\nGET x\nSET b 2\nGET a\nHGET h f\nSET c 3\nGET b\nGET x") == "a");
+  CHECK(finish() == "x");
   CHECK(finish() == "b a h c b");
-  CHECK(finish() == "x | y");
+  CHECK(finish() == "x");
   finish();
+  CHECK(reply_words() == "+OK $-1 +OK $1 1 $-1 +OK $1 2 $-1");
+}
+
+TEST_CASE_FIXTURE(Pipeline, "a read waits for an earlier read, so it sees no older state") {
+  CHECK(send("GET flag\nGET data") == "flag");
+  table.stored.put("data", "42");
+  table.stored.put("flag", "1");
+  CHECK(finish() == "data");
   finish();
-  CHECK(reply_words() == "+OK $-1 $-1 +OK $1 1 $-1 +OK $1 2 $-1 $-1");
+  CHECK(replies == "$1\r\n1\r\n$2\r\n42\r\n");
+}
+
+TEST_CASE_FIXTURE(Pipeline, "reads that wait often go as one snapshot, which no write joins") {
+  table.stored.put("text", "1");
+  CHECK(send("GET a\nGET b\nGET c\nEXISTS text\nTTL d\nHGETALL e\nSET f 1") == "a");
+  CHECK(finish() == "b");
+  CHECK(finish() == "c text d e");
+  CHECK(finish() == "f");
+  finish();
+  CHECK(reply_words() == "$-1 $-1 $-1 :1 :-2 *0 +OK");
+}
+
+TEST_CASE_FIXTURE(Pipeline, "a read of the wrong type fails alone in a group of reads") {
+  table.stored.put("text", "1");
+  for (std::string in_flight = send("GET a\nGET b\nGET text\nHGET text f\nGET c"); !in_flight.empty();)
+    in_flight = finish();
+  CHECK(reply_words() == "$-1 $-1 $1 1 -WRONGTYPE $-1");
 }
 
 TEST_CASE_FIXTURE(Pipeline, "many reads in a row, and reads of large values, join no group") {

@@ -63,6 +63,22 @@ TEST_CASE_FIXTURE(HttpPipeline, "the requests that write behind a write in fligh
   CHECK(contains(answers, "ETag: \"" + std::to_string(table.stored.get("first").value_or(dht::Entry()).version)));
 }
 
+TEST_CASE_FIXTURE(HttpPipeline, "requests for a partition that stays down stall the pipeline only once") {
+  set_members(admin, {.unserved_keys = {"x"}});
+  const std::string get = http_request("GET /kv/x");
+  CHECK(send(get + put("x") + get + put("first") + get) == "x");
+  CHECK(finish(dht::Errc::not_applied) == "first");
+  CHECK(finish().empty());
+  CHECK(statuses() == "503 503 503 200 503");
+}
+
+TEST_CASE_FIXTURE(HttpPipeline, "a client without a pipeline always waits for a failover") {
+  set_members(admin, {.unserved_keys = {"x"}});
+  send(put("x"));
+  finish(dht::Errc::not_applied);
+  CHECK(send(put("x")) == "x");
+}
+
 TEST_CASE_FIXTURE(HttpPipeline, "reads wait for earlier writes of any key, and writes for earlier reads") {
   CHECK(send(put("mine") + http_request("GET /kv/x") + http_request("GET /kv/y") + http_request("DELETE /kv/lock")) ==
         "mine");

@@ -265,6 +265,7 @@ bool HttpSession::accept_answer(RequestTag tag, unsigned status, std::size_t byt
   OpenRequest& request = open_[tag.number - first_unanswered_];
   request.status = status;
   writes_.note_answer(tag.number);
+  if ((status == 503 || status == 504) && !deferred_.empty()) writes_.note_failure();
   if (!request.is_refusable || memory_.try_add(bytes)) return true;
   refuse_read(tag);
   expected_answer_.add_answer(bytes);

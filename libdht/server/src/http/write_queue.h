@@ -62,6 +62,13 @@ class WriteQueue {
   void note_answer(std::uint64_t request) {
     if (request == awaited_) end_wait();
   }
+  /// Call this when a request has got 503 or 504, and later ones have waited behind it.
+  void note_failure() noexcept { has_failed_ = true; }
+  /// For reads, too: see GroupPolicy. Otherwise each change between reading and writing would wait for a deadline.
+  bool fails_at_once(KeyGroup keys, bool writes, const ClusterAdmin& admin) {
+    if (std::exchange(has_failed_, false)) policy_.note_timeout(*admin.map());
+    return policy_.has_timeout() && policy_.fails_at_once(keys, writes, admin);
+  }
   /// Answers the writes that have not begun with `error`.
   void refuse_waiting(std::error_code error);
 
@@ -81,6 +88,7 @@ class WriteQueue {
   std::list<Write> waiting_;
   std::size_t waiting_bytes_ = 0;  ///< of keys and values
   pipeline::GroupPolicy policy_;
+  bool has_failed_ = false;
   bool is_sending_ = false;  ///< `send_waiting` runs, or is posted
 };
 

@@ -9,6 +9,7 @@
 #include <dht/transaction.h>
 
 #include "model/edit.h"
+#include "model/transaction_run.h"
 
 namespace dhtd::pipeline {
 
@@ -18,16 +19,14 @@ inline constexpr std::size_t kMostGroupBytes = std::size_t{256} * 1024;
 /// False for a step that may return a stored value, as a read or a pop does. It counts for `max_in_flight` also in a
 /// group, which bounds the memory of the answers.
 inline bool has_small_result(const dht::TransactionStep& step) noexcept {
-  using Action = dht::TransactionStep::Action;
-  if (step.action == Action::edit) return step.may_write() && dht::base::most_growth(step.value) != 0;
-  return step.action == Action::add || step.returns == dht::TransactionStep::Returns::nothing;
+  const bool is_edit = step.action == dht::TransactionStep::Action::edit;
+  return !dht::base::may_return_value(step) || (is_edit && step.may_write() && dht::base::most_growth(step.value) != 0);
 }
 
 class GroupSize {
  public:
   void add(const dht::TransactionStep& step) noexcept {
-    const bool returns_value =
-        step.returns != dht::TransactionStep::Returns::nothing || step.action == dht::TransactionStep::Action::edit;
+    const bool returns_value = dht::base::may_return_value(step) || step.action == dht::TransactionStep::Action::add;
     ++steps_;
     result_bytes_ += returns_value ? 32 : 17;  // a value counts as a short number
   }

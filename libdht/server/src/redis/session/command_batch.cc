@@ -9,12 +9,13 @@
 namespace dhtd::redis {
 namespace {
 
-/// False for commands whose result may depend on the batch. Other reads than GET and HGET may tell a time, or may need
-/// several transactions.
-bool may_be_batched(const CommandCall& call) {
-  if (call.command.is_lua_script(call.service)) return false;
-  if (call.command.access != Access::writes) return call.command.name == "get" || call.command.name == "hget";
-  return call.command.translate != nullptr;
+/// False for commands whose result may depend on the batch. Behind a write, other reads than GET and HGET may tell
+/// a time.
+bool may_be_batched(const CommandCall& call, bool follows_write) {
+  const Command& command = call.command;
+  if (command.translate == nullptr || command.is_lua_script(call.service)) return false;
+  if (command.access == Access::writes) return true;
+  return follows_write ? command.name == "get" || command.name == "hget" : command.access == Access::reads;
 }
 
 /// A key or value with these words does no harm: its TTL then counts from the command's arrival.
@@ -72,9 +73,10 @@ bool CommandBatch::is_in_one_slot() const noexcept {
 }
 
 std::optional<Translation> CommandBatch::translate(const CommandCall& call, SlotUse slots) const try {
-  if (!slots.only_slot() || !may_be_batched(call) || spans_custom_partitions(call)) return std::nullopt;
-  const bool follows = empty() ? call.command.access == Access::writes : &call.table() == table_;
-  if (!follows || bytes_ + bytes_of(call.arguments) > pipeline::kMostGroupBytes) return std::nullopt;
+  if (!slots.only_slot() || !may_be_batched(call, reads_ < size()) || spans_custom_partitions(call))
+    return std::nullopt;
+  const bool has_same_table = empty() || &call.table() == table_;
+  if (!has_same_table || bytes_ + bytes_of(call.arguments) > pipeline::kMostGroupBytes) return std::nullopt;
   enter_database(call);
   Translation translation = checked_translation(call);
   const std::size_t steps = translation.steps.size();

@@ -29,6 +29,8 @@ class CommandBatch {
 
   bool empty() const noexcept { return members_.empty(); }
   std::size_t size() const noexcept { return members_.size(); }
+  /// For a batch that is not empty. Only such a batch begins with a read.
+  bool only_reads() const noexcept { return reads_ == size(); }
   bool is_full() const noexcept { return size_.is_full(keeps_large_results_); }
   /// True if the values of all reads, and of one more, would be few enough bytes for a group.
   bool has_room_for_read(std::size_t value_bytes) const noexcept {
@@ -40,8 +42,8 @@ class CommandBatch {
   bool has_slot(SlotUse slots) const noexcept;
   /// True if all keys are in one slot and one partition.
   bool is_in_one_slot() const noexcept;
-  /// Returns the command's translation if the command may be added. The first command must write. The translation
-  /// refers to the command's arguments, so call `send` or `copy_arguments` before they end.
+  /// Returns the command's translation if the command may be added. The translation refers to the command's
+  /// arguments, so call `send` or `copy_arguments` before they end.
   std::optional<Translation> translate(const CommandCall& call, SlotUse slots) const;
   void add(const CommandCall& call, SlotUse slots, Translation translation, Replier replier);
   void copy_arguments();

@@ -1,6 +1,8 @@
 // RedisSession: which commands of a pipeline wait for earlier ones, and which go together.
 #include <algorithm>
+#include <functional>
 #include <optional>
+#include <string_view>
 #include <utility>
 
 #include "redis/command_table.h"
@@ -13,16 +15,29 @@ namespace {
 /// A read in a group locks its key, so more reads in a row cost more than the round trip that they save.
 constexpr std::size_t kMostGroupedReadsInARow = 16;
 
+/// Of the script's text, or of its SHA-1.
+std::size_t script_hash(const CommandCall& call) noexcept { return std::hash<std::string_view>()(call[1]); }
+
 }  // namespace
+
+/// True if the open batch takes commands of any slot.
+bool RedisSession::is_grouping() const noexcept {
+  return grouping_ != pipeline::GroupMode::none || command_batch_.only_reads();
+}
 
 /// The next parse invalidates the arguments of the batch. A group stays open if more input has arrived.
 void RedisSession::release_arguments() {
-  if (grouping_ == pipeline::GroupMode::none || reader_.waiting_bytes() == 0) return send_batch();
+  if (!is_grouping() || reader_.waiting_bytes() == 0) return send_batch();
   command_batch_.copy_arguments();
 }
 
 void RedisSession::send_batch() {
   if (command_batch_.empty()) return;
+  if (command_batch_.only_reads()) {
+    command_batch_.send(group_policy_);
+    end_of_reads_ = end_of_batch_;
+    return;
+  }
   uses_batches_ = command_batch_.size() > 1;
   if (!uses_batches_ || grouping_ == pipeline::GroupMode::once) grouping_ = pipeline::GroupMode::none;
   const bool is_in_one_slot = command_batch_.is_in_one_slot();
@@ -39,10 +54,12 @@ bool RedisSession::take_turn(const CommandCall& call, SlotUse slots, Access acce
     if (batched) return true;
     send_batch();
   }
-  if (must_wait(call.command, access)) {
+  if (must_wait(call, access)) {
     if (!std::exchange(waits_in_order_, true)) {
       grouping_ = group_policy_.after_wait(*service_.admin.map(), replies_.next_number());
       waits_since_ = service_.now();
+      groups_reads_ = access == Access::reads && !replies_.is_complete_before(end_of_reads_) &&
+                      group_policy_.after_wait_for_read(replies_.next_number());
     }
     if (grouping_ != pipeline::GroupMode::none || replies_.has_conflict(slots)) uses_batches_ = true;
     return false;
@@ -52,18 +69,20 @@ bool RedisSession::take_turn(const CommandCall& call, SlotUse slots, Access acce
     uses_batches_ = true;
     return false;
   }
-  if (uses_batches_) batched = command_batch_.translate(call, slots);
+  const bool groups_reads = std::exchange(groups_reads_, false);
+  if (access == Access::reads ? groups_reads : uses_batches_) batched = command_batch_.translate(call, slots);
   return true;
 }
 
 bool RedisSession::may_join_batch(SlotUse slots, Access access) const {
   if (command_batch_.is_full()) return false;
   // No command outside of the batch is in flight in a slot of the batch.
-  if (grouping_ == pipeline::GroupMode::none) return command_batch_.has_slot(slots);
+  if (!is_grouping()) return command_batch_.has_slot(slots);
   if (replies_.has_conflict(slots, end_of_batch_ - command_batch_.size())) return false;
-  if (access == Access::writes) return true;
+  // A write would turn the reads before it into locks.
+  if (access == Access::writes) return !command_batch_.only_reads();
   return command_batch_.has_room_for_read(replies_.expected_reply_bytes()) &&
-         (may_write_follow() || command_batch_.has_slot(slots));
+         (command_batch_.only_reads() || may_write_follow() || command_batch_.has_slot(slots));
 }
 
 /// For a read behind the batch: true if a write comes soon, or may be in the input that is not parsed yet.
@@ -77,11 +96,12 @@ bool RedisSession::may_write_follow() const {
   return false;
 }
 
-bool RedisSession::must_wait(const Command& command, Access access) const {
+bool RedisSession::must_wait(const CommandCall& call, Access access) const {
   if (access == Access::none) return false;
-  ReplyQueue::CommandNumber end = end_of_writes_;
-  if (access == Access::writes) end = std::max(end, end_of_reads_);
-  if (access == Access::reads || !command.is_lua_script(service_)) end = std::max(end, end_of_scripts_);
+  ReplyQueue::CommandNumber end = std::max(end_of_writes_, end_of_reads_);
+  const bool repeats_script =
+      access == Access::writes && call.command.is_lua_script(service_) && script_hash(call) == last_script_;
+  if (!repeats_script) end = std::max(end, end_of_scripts_);
   return !replies_.is_complete_before(end) && client_.view == View::one_redis && !service_.exec_by_slot;
 }
 
@@ -90,25 +110,24 @@ void RedisSession::end_wait() {
   if (2 * (service_.now() - waits_since_) > service_.deadline()) group_policy_.note_timeout(*service_.admin.map());
 }
 
-/// Each read of a partition that stays down would otherwise stall the connection's later writes until its deadline.
+/// Each read of a partition that stays down would otherwise stall the connection's later commands until its deadline.
 void RedisSession::check_primary(const CommandCall& call) const {
-  const dht::ClusterMapPtr map = service_.admin.map();
-  if (!group_policy_.has_timed_out(*map)) return;
   const KeyGroup keys =
       KeyLocator(service_.admin, call.database).group_of(key_arguments(call.command, call.arguments).front());
-  if (!has_primary(partition_of(keys, service_.admin, *map), *map))
+  if (group_policy_.fails_at_once(keys, false, service_.admin))
     throw CommandError(error_text(dht::Errc::not_applied, service_.admin));
 }
 
 /// Call this after a command has begun outside of a batch, unless all commands are complete.
-void RedisSession::note_in_flight(const Command& command, const BegunCommand& begun, SlotUse slots) {
+void RedisSession::note_in_flight(const CommandCall& call, const BegunCommand& begun, SlotUse slots) {
   if (replies_.is_last_complete()) return;
-  // Later writes wait for a publication, too.
-  if (begun.only_reads || command.call_broker != nullptr) {
+  // Later commands wait for a publication, too.
+  if (begun.only_reads || call.command.call_broker != nullptr) {
     end_of_reads_ = replies_.next_number();
     return;
   }
-  if (command.is_lua_script(service_)) {
+  if (call.command.is_lua_script(service_)) {
+    last_script_ = script_hash(call);
     end_of_scripts_ = replies_.next_number();
     return;
   }

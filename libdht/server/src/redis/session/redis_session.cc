@@ -129,9 +129,9 @@ std::size_t RedisSession::held_bytes() const noexcept {
 bool RedisSession::wants_input() const noexcept {
   if (is_closing_ || has_input_ended_) return false;
   if (!reader_.has_command()) return true;
-  // The writes that arrive during a wait join the next group.
-  const bool fills_group =
-      waits_in_order_ && grouping_ != pipeline::GroupMode::none && reader_.waiting_bytes() < pipeline::kMostGroupBytes;
+  // The commands that arrive during a wait join the next group.
+  const bool forms_group = grouping_ != pipeline::GroupMode::none || groups_reads_;
+  const bool fills_group = waits_in_order_ && forms_group && reader_.waiting_bytes() < pipeline::kMostGroupBytes;
   return !refusal_ && (fills_group || replies_.is_output_full()) &&
          reader_.waiting_bytes() < service_.limits.max_batch_bytes && memory_.is_fair(held_bytes());
 }
@@ -324,8 +324,7 @@ bool RedisSession::begin(Arguments arguments) {
     if (!replies_.empty()) {
       const SlotUse used = defers_slot ? slots_of(call) : slots;
       if (defers_slot) replies_.set_slots(used);
-      if (!batched && (access != Access::none || command->call_broker != nullptr))
-        note_in_flight(*command, begun, used);
+      if (!batched && (access != Access::none || command->call_broker != nullptr)) note_in_flight(call, begun, used);
     }
     if (!replies_.empty() || observed_.is_worth_timing()) watch_time(*command, arguments);
   } catch (const CommandError& error) {

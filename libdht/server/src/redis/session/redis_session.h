@@ -4,10 +4,10 @@
 // table may reorder operations that are under way together. Once a command has had to wait for this reason, the session
 // sends such commands in a CommandBatch, until a batch has only one command.
 //
-// On the plain port, commands also keep their order across slots, unless both only read. A command waits in the reader
-// while such an earlier one is in flight, and later commands wait behind it. The CommandBatch then takes the writes of
-// any slots, and the reads between them. Scripts that may write do not wait for each other in different slots, because
-// they cannot join a batch.
+// On the plain port, commands also keep their order across slots. A command waits in the reader while an earlier one is
+// in flight, and later commands wait behind it. The CommandBatch then takes the writes of any slots and the reads
+// between them, or only reads. Calls of one writing script do not wait for each other in different slots, because they
+// cannot join a batch.
 //
 // Backpressure: no command begins while too many replies wait. Many clients send a whole pipeline before they read the
 // first reply. So the session goes on reading while its output is full, up to `max_batch_bytes`. The session buffers
@@ -114,13 +114,14 @@ class RedisSession final : public listener::ProtocolSession {
   bool take_turn(const CommandCall& call, SlotUse slots, Access access, std::optional<Translation>& batched);
   bool may_join_batch(SlotUse slots, Access access) const;
   bool may_write_follow() const;
-  bool must_wait(const Command& command, Access access) const;
+  bool must_wait(const CommandCall& call, Access access) const;
   void end_wait();
   void check_primary(const CommandCall& call) const;
-  void note_in_flight(const Command& command, const BegunCommand& begun, SlotUse slots);
+  void note_in_flight(const CommandCall& call, const BegunCommand& begun, SlotUse slots);
   bool passes_sentinel(const Command& command);
   bool needs_slots() const noexcept;
   void watch_time(const Command& command, Arguments arguments);
+  bool is_grouping() const noexcept;
   void release_arguments();
   void send_batch();
   void write_messages();
@@ -152,12 +153,14 @@ class RedisSession final : public listener::ProtocolSession {
   ReplyQueue::CommandNumber end_of_scripts_ = 0;
   ReplyQueue::CommandNumber end_of_batch_ = 0;  ///< the number after the last command in `command_batch_`
   dht::Instant waits_since_{};                  ///< if `waits_in_order_`
+  std::size_t last_script_ = 0;                 ///< a hash of the script of `end_of_scripts_`
   std::uint64_t begun_commands_ = 0;
   std::size_t last_operation_ = commands_.size();
   std::optional<Refusal> refusal_;
   unsigned unauthenticated_commands_ = 0;  ///< in a row
   bool is_client_ = false;
   bool uses_batches_ = false;
+  bool groups_reads_ = false;     ///< the read that waits will begin a batch
   bool waits_in_order_ = false;   ///< the first command in `reader_` waits because of `must_wait`
   bool waits_for_room_ = false;   ///< a command waits because of the limits of ReplyQueue
   bool has_input_ended_ = false;  ///< the complete commands in `reader_` are the last ones

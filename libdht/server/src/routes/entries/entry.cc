@@ -137,6 +137,8 @@ void EntryHandler::handle(const http::Request& request, Responder&& responder) {
   }
   const AnswerContext context{KeyLocator(admin_, request.database.value_or(access::Database())).group_of(*key),
                               request.path[1] == kStrictPrefix[1]};
+  if (request.write_queue->fails_at_once(context.group, !http::is_read(request.method), admin_))
+    return send_failure(responder, describe_table_error(dht::Errc::not_applied, admin_, context.group));
   EntryParameters parameters;
   if (request.method == Method::patch) {
     if (const auto failure = read_new_ttl(request, parameters)) return responder.fail(*failure);
