@@ -50,6 +50,8 @@ class Primary {
   }
   PartitionSlot& slot() noexcept { return slot_; }
   void set_operation(OperationId id) noexcept { operation_ = id; }
+  /// The claim of a parked request ends with the request.
+  void set_deadline(Instant deadline) noexcept { deadline_ = deadline; }
 
   /// True if a transaction blocks the request, which must then be parked. Ask this before each request runs. A request
   /// that is blocked also claims its keys, and may wound that transaction. It `arrived` before it was parked.
@@ -166,6 +168,7 @@ class Primary {
   const Instant now_;
   ReplicaActions& effects_;
   OperationId operation_ = 0;  ///< zero for the request of a peer
+  Instant deadline_{Duration::max()};
 };
 
 /// If this node serves the partition, calls `serve(primary)`, carries out the effects and returns true. Otherwise calls

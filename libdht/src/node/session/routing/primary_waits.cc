@@ -1,4 +1,5 @@
 // Primary: which requests must wait for the intent or the claim of a transaction.
+#include <algorithm>
 #include <chrono>
 #include <vector>
 
@@ -22,7 +23,7 @@ bool Primary::meets(replica::Intent* intent, const wire::TransactionRef* waiter)
 void Primary::claim(const wire::TransactionRef& transaction, std::span<const TransactionStep> steps,
                     const replica::Intent* blocker) {
   if (blocker != nullptr && blocker->is_stuck) return;
-  ledger().claims().add(transaction, steps, now_ + table_.patience());
+  ledger().claims().add(transaction, steps, std::min(now_ + table_.patience(), deadline_));
   effects_.has_ledger_work = true;
 }
 

@@ -106,6 +106,7 @@ void RequestRouter::route(OperationId id) {
   Admission::Ticket unused;  // while the operation is parked, those for other keys need its place
   const auto serve = [&](Primary& primary) {
     operations_.visit(id, [&](Operation& operation) {
+      primary.set_deadline(operation.deadline);
       if (operation.must_wait(primary)) {
         if (!std::exchange(operation.has_waited, true)) primary.count_wait();
         unused = std::move(operation.ticket);
