@@ -18,9 +18,12 @@ std::optional<request::Push> Intent::block(const wire::TransactionRef* waiter, I
 }
 
 std::optional<request::Push> Intent::take_due_push(Instant now, Duration interval) {
-  if (since && now - pushed_at.value_or(*since) < interval) return std::nullopt;
+  const bool is_due = !since || now - pushed_at.value_or(*since) >= interval;
+  const bool is_suspect = !was_pushed && blocks_since && now - *blocks_since >= interval / 8;
+  if (!is_due && !is_suspect) return std::nullopt;
   if (!since) since = now;
-  pushed_at = now;
+  if (is_due) pushed_at = now;
+  was_pushed = true;
   const auto waited_ms = (now - blocks_since.value_or(now)) / std::chrono::milliseconds(1);
   return request::Push{.id = transaction.id,
                        .wounds = is_wounded,

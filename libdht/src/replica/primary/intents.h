@@ -28,7 +28,8 @@ struct Intent {
   /// Notes that a request waits for this intent. `waiter` is null unless the request belongs to a transaction over
   /// several partitions. Returns a push if that transaction is the first to wound the intent.
   std::optional<request::Push> block(const wire::TransactionRef* waiter, Instant now);
-  /// Returns a push once in each `interval`, because the home's own apply or release may be lost.
+  /// Returns a push once in each `interval`, because the home's own apply or release may be lost. An intent that
+  /// blocks a request gets one push sooner, because the release may also have overtaken the prepare.
   std::optional<request::Push> take_due_push(Instant now, Duration interval);
 
   wire::TransactionRef transaction{};
@@ -39,6 +40,7 @@ struct Intent {
   std::optional<Instant> since{};         ///< empty until the first push of an inherited intent
   std::optional<Instant> pushed_at{};     ///< by `take_due_push`
   std::optional<Instant> blocks_since{};  ///< when the first request had to wait
+  bool was_pushed = false;
   bool is_wounded = false;
   bool is_stuck = false;                    ///< it has blocked requests for longer than a failover of its home takes
   TransactionMemory::Reservation memory{};  ///< empty if it is inherited, because no limit may refuse it then

@@ -27,7 +27,9 @@ void RequestRouter::assign(Operation& operation) const {
 bool RequestRouter::is_late(const Operation& operation, Instant now) const {
   constexpr Duration kSlack = std::chrono::milliseconds(20);  // a write with a deadline of zero gets one attempt
   if (operation.is_repeatable()) return false;
-  return now > operation.deadline + kSlack || operation.is_abandoned(now, table_.lease());
+  // A parked prepare that ran after its deadline would leave an intent that its home has already released.
+  const Duration slack = operation.has_waited ? Duration{0} : kSlack;
+  return now > operation.deadline + slack || operation.is_abandoned(now, table_.lease());
 }
 
 void RequestRouter::begin(OperationPtr operation, NodeId primary) {
