@@ -99,7 +99,8 @@ TEST_CASE_FIXTURE(ServiceOver<FakeTable>,
 }
 
 TEST_CASE_FIXTURE(ServiceOver<HeldTable>,
-                  "commands on other slots run side by side, and their replies keep the order") {
+                  "with by-slot, commands on other slots run side by side, and their replies keep the order") {
+  service.exec_by_slot = true;
   CHECK(wire.ask("GET a\nGET b\nPING").empty());
   table.answer(1, "2");
   CHECK(wire.receive().empty());
