@@ -80,7 +80,7 @@ TEST_CASE_FIXTURE(ThreeCopies, "an absence mark holds only while its key stays a
     run(1, {Step::put(key, "x"), Step::erase(key)});
     cluster.crash(1);
   }
-  CHECK(run(2, {Step::add(c, 1), Step::read(key, dht::base::has_version(mark))}).error == expected);
+  CHECK(run(2, {Step::add(c, 1), Step::read(key, dht::Precondition::matches(mark))}).error == expected);
 }
 
 }  // namespace

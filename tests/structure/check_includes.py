@@ -59,7 +59,7 @@ ALLOWED = {
              "request", "net", "lease", "asio", "facade"},
     "client": {"base", "model", "table", "contracts", "wire", "pubsub", "request", "net", "asio"},
     "client_server": {"contracts", "wire", "pubsub", "request"},
-    "coordination": {"base", "table", "contracts", "net", "pubsub"},
+    "coordination": {"base", "model", "table", "wire", "contracts", "net", "pubsub"},
     "rocksdb": {"base", "model", "contracts", "storage"},
     "gnutls": {"contracts"},
     # The simulator reads what nodes have stored, and counts majorities, to know which faults the cluster must survive.

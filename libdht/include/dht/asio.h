@@ -19,6 +19,7 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <initializer_list>
 #include <memory>
 #include <optional>
 #include <span>
@@ -198,18 +199,18 @@ auto async_wait_for_change(Table& table, std::string_view key, Version known, st
 
 /// Calls `Table::multi_get`. The handler's signature: void(std::error_code, std::vector<std::optional<Entry>>). Cannot
 /// be cancelled.
-template <typename Token>
-auto async_multi_get(Table& table, std::span<const std::string_view> keys, const ReadOptions& options, Token&& token) {
+template <typename Token, typename Keys = std::initializer_list<std::string_view>>
+auto async_multi_get(Table& table, Keys&& keys, const ReadOptions& options, Token&& token) {
   return asio::async_initiate<Token, void(std::error_code, std::vector<std::optional<Entry>>)>(
-      [&table, keys = std::vector<std::string>(keys.begin(), keys.end()), options](auto handler) {
-        const std::vector<std::string_view> views(keys.begin(), keys.end());
-        detail::start_operation(std::move(handler),
-                                [&](MultiGetHandler done) { table.multi_get(views, options, std::move(done)); });
+      [&table, keys = detail::collect_keys(keys), options](auto handler) {
+        detail::start_operation(std::move(handler), [&](MultiGetHandler done) {
+          table.multi_get(detail::views_of(keys), options, std::move(done));
+        });
       },
       token);
 }
-template <typename Token>
-auto async_multi_get(Table& table, std::span<const std::string_view> keys, Token&& token) {
+template <typename Token, typename Keys = std::initializer_list<std::string_view>>
+auto async_multi_get(Table& table, Keys&& keys, Token&& token) {
   return async_multi_get(table, keys, ReadOptions{}, std::forward<Token>(token));
 }
 
@@ -248,6 +249,16 @@ auto async_transact(Table& table, std::span<const TransactionStep> steps, const 
 template <typename Token>
 auto async_transact(Table& table, std::span<const TransactionStep> steps, Token&& token) {
   return async_transact(table, steps, TransactionOptions{}, std::forward<Token>(token));
+}
+template <typename Token, typename Steps = std::initializer_list<TransactionStep>>
+requires detail::StepRange<Steps> || std::same_as<Steps, std::initializer_list<TransactionStep>>
+auto async_transact(Table& table, Steps&& steps, const TransactionOptions& options, Token&& token) {
+  return async_transact(table, detail::collect_steps(steps), options, std::forward<Token>(token));
+}
+template <typename Token, typename Steps = std::initializer_list<TransactionStep>>
+requires detail::StepRange<Steps> || std::same_as<Steps, std::initializer_list<TransactionStep>>
+auto async_transact(Table& table, Steps&& steps, Token&& token) {
+  return async_transact(table, detail::collect_steps(steps), std::forward<Token>(token));
 }
 
 /// Calls `Table::increment`. The handler's signature: void(std::error_code, std::int64_t).

@@ -12,6 +12,8 @@
 #include <concepts>
 #include <cstddef>
 #include <cstdint>
+#include <exception>
+#include <initializer_list>
 #include <map>
 #include <memory>
 #include <optional>
@@ -23,9 +25,16 @@
 #include <system_error>
 #include <type_traits>
 #include <utility>
+#include <vector>
+
+#include <asio/awaitable.hpp>
+#include <asio/steady_timer.hpp>
+#include <asio/this_coro.hpp>
+#include <asio/use_awaitable.hpp>
 
 #include <dht/asio.h>
 #include <dht/collections.h>
+#include <dht/detail/transaction_loop.h>
 #include <dht/lock.h>
 #include <dht/mirror.h>
 #include <dht/typed_table.h>
@@ -101,6 +110,20 @@ auto async_requested_lock(Table& table, std::string_view key, LockOptions option
       });
 }
 
+template <typename Token>
+auto async_end(TransactionLoop& loop, bool has_thrown, Token& token) {
+  return async_stoppable<Token&, void(std::error_code, AttemptVerdict)>(
+      kWriteCancellation, token,
+      [&loop, has_thrown](const std::stop_token& stop, auto done) { loop.end(has_thrown, stop, std::move(done)); });
+}
+
+template <typename Token>
+auto async_pause(TransactionLoop& loop, Duration time, Token& token) {
+  return async_stoppable<Token&, void(std::error_code)>(
+      asio::cancellation_type::none, token,
+      [&loop, time](const std::stop_token& /*stop*/, auto done) { loop.pause(time, std::move(done)); });
+}
+
 }  // namespace detail
 
 // Table.
@@ -122,8 +145,7 @@ auto async_update(Table& table, std::string_view key, Update function, Token&& t
 template <typename Token>
 auto async_compare_and_set(Table& table, std::string_view key, Version expected, std::string_view value, Ttl ttl,
                            Token&& token) {
-  const WriteOptions options{.precondition = expected == 0 ? Precondition::absent() : Precondition::matches(expected),
-                             .ttl = ttl};
+  const WriteOptions options{.precondition = Precondition::matches(expected), .ttl = ttl};
   return detail::async_operation<Token, Version>(
       table, detail::kWriteCancellation, token,
       [&table, key = std::string(key), value = std::string(value), options](auto done) {
@@ -157,6 +179,51 @@ template <typename Token>
 auto async_try_transact(Table& table, std::span<const TransactionStep> steps, Token&& token) {
   return async_try_transact(table, steps, TransactionOptions{}, std::forward<Token>(token));
 }
+
+#if defined(ASIO_HAS_CO_AWAIT)
+/// `transact` (dht/transact.h) for a function that is a coroutine, and reads by `async_get(t, key, use_awaitable)` and
+/// the like. The result is an awaitable, so pass it to `asio::co_spawn` for any other token.
+template <std::invocable<Transaction&> Body, typename Result = typename detail::ResultOf<Body>::value_type>
+asio::awaitable<Result> async_transact(Table& table, Body function, TransactionOptions options,
+                                       asio::use_awaitable_t<> token = {}) {
+  const std::shared_ptr<detail::TransactionLoop> loop = detail::TransactionLoop::make(table, options);
+  const bool has_timers = table.time_source() != nullptr;
+  while (true) {
+    std::optional<std::conditional_t<std::is_void_v<Result>, bool, Result>> result;
+    std::exception_ptr thrown;
+    try {
+      if constexpr (std::is_void_v<Result>) {
+        co_await function(loop->begin());
+      } else {
+        result.emplace(co_await function(loop->begin()));
+      }
+    } catch (...) {
+      thrown = std::current_exception();
+    }
+    const detail::AttemptVerdict verdict = co_await detail::async_end(*loop, thrown != nullptr, token);
+    if (!verdict.pause) {
+      if (verdict.error) loop->fail(verdict.error);
+      if (thrown) std::rethrow_exception(thrown);
+      if constexpr (std::is_void_v<Result>) {
+        co_return;
+      } else {
+        co_return std::move(result).value();
+      }
+    }
+    if (*verdict.pause == Duration{0}) continue;
+    if (has_timers) {
+      co_await detail::async_pause(*loop, *verdict.pause, token);
+    } else {
+      asio::steady_timer timer(co_await asio::this_coro::executor, *verdict.pause);
+      co_await timer.async_wait(token);
+    }
+  }
+}
+template <std::invocable<Transaction&> Body>
+auto async_transact(Table& table, Body function, asio::use_awaitable_t<> token = {}) {
+  return async_transact(table, std::move(function), TransactionOptions{}, token);
+}
+#endif
 
 /// Like `wait_until_ready` of a Client, Node or Server. The handler's signature: void(std::error_code).
 template <typename Target, typename Token>
@@ -244,6 +311,20 @@ auto async_get(const TypedTable<T, ValueCodec>& view, std::string_view key, cons
 template <typename T, typename ValueCodec, typename Token>
 auto async_get(const TypedTable<T, ValueCodec>& view, std::string_view key, Token&& token) {
   return async_get(view, key, ReadOptions{}, std::forward<Token>(token));
+}
+
+/// Cannot be cancelled.
+template <typename T, typename ValueCodec, typename Token, typename Keys = std::initializer_list<std::string_view>>
+auto async_multi_get(const TypedTable<T, ValueCodec>& view, Keys&& keys, const ReadOptions& options, Token&& token) {
+  return detail::async_stoppable<Token, void(std::error_code, std::vector<std::optional<T>>)>(
+      asio::cancellation_type::none, token,
+      [view, keys = detail::collect_keys(keys), options](const std::stop_token& /*stop*/, auto done) {
+        view.multi_get(keys, options, std::move(done));
+      });
+}
+template <typename T, typename ValueCodec, typename Token, typename Keys = std::initializer_list<std::string_view>>
+auto async_multi_get(const TypedTable<T, ValueCodec>& view, Keys&& keys, Token&& token) {
+  return async_multi_get(view, keys, ReadOptions{}, std::forward<Token>(token));
 }
 
 template <typename T, typename ValueCodec, typename Token>

@@ -27,6 +27,7 @@
 #include <vector>
 
 #include <dht/table.h>
+#include <dht/transact.h>
 
 namespace dht {
 
@@ -100,6 +101,8 @@ class Edit {
 class Hash {
  public:
   Hash(Table& table, std::string key) : table_(&table), key_(std::move(key)) {}
+  /// The same entry as a part of the transaction.
+  Hash in(Transaction& t) const { return {t, t.key_of(*table_, key_)}; }
 
   Table& table() const noexcept { return *table_; }
   const std::string& key() const noexcept { return key_; }
@@ -125,6 +128,8 @@ class Hash {
 class Set {
  public:
   Set(Table& table, std::string key) : table_(&table), key_(std::move(key)) {}
+  /// The same entry as a part of the transaction.
+  Set in(Transaction& t) const { return {t, t.key_of(*table_, key_)}; }
 
   Table& table() const noexcept { return *table_; }
   const std::string& key() const noexcept { return key_; }
@@ -151,6 +156,8 @@ class Set {
 class SortedSet {
  public:
   SortedSet(Table& table, std::string key) : table_(&table), key_(std::move(key)) {}
+  /// The same entry as a part of the transaction.
+  SortedSet in(Transaction& t) const { return {t, t.key_of(*table_, key_)}; }
 
   Table& table() const noexcept { return *table_; }
   const std::string& key() const noexcept { return key_; }

@@ -8,6 +8,7 @@
 #include <concepts>
 #include <cstddef>
 #include <cstdint>
+#include <format>
 #include <optional>
 #include <ostream>
 #include <string>
@@ -30,7 +31,8 @@ inline constexpr std::size_t kDefaultMaxValueBytes = 1024 * 1024;
 template <typename T>
 concept NotAString = std::integral<T> || std::same_as<T, std::nullptr_t>;
 
-/// Owns the bytes of a value. Converts to std::string, and can be compared with text and written to a stream.
+/// Owns the bytes of a value. Converts to std::string and std::string_view, and can be compared with text, formatted,
+/// and written to a stream.
 class Value {
  public:
   Value() = default;
@@ -39,10 +41,10 @@ class Value {
   explicit Value(const char* text) : bytes_(text) {}
   explicit Value(NotAString auto) = delete;
 
-  /// A view is valid as long as the value exists and does not change. So a value that is about to be destroyed gives no
-  /// view: copy it into a std::string.
+  /// A view is valid as long as the value exists and does not change. To keep the bytes, copy them into a std::string.
   std::string_view view() const& noexcept { return bytes_; }
   std::string_view view() && = delete;
+  operator std::string_view() const noexcept { return bytes_; }
   operator std::string() const& { return bytes_; }
   operator std::string() && noexcept { return std::move(*this).release(); }
   std::size_t size() const noexcept { return bytes_.size(); }
@@ -133,7 +135,10 @@ struct Precondition {
 
   static Precondition absent() { return {.kind = Kind::absent}; }
   static Precondition present() { return {.kind = Kind::present}; }
-  static Precondition matches(Version version) { return {.kind = Kind::version, .version = version}; }
+  /// Zero means that the key must be absent, so `matches(version_of(entry))` holds while the entry is unchanged.
+  static Precondition matches(Version version) {
+    return {.kind = version == 0 ? Kind::absent : Kind::version, .version = version};
+  }
   static Precondition equals(std::string_view value) {
     const detail::SharedBuffer copied = detail::SharedBuffer::copy_and_repoint({&value});
     return {.kind = Kind::value, .value = value, .buffer = copied};
@@ -168,3 +173,6 @@ struct WriteResult {
 };
 
 }  // namespace dht
+
+template <>
+struct std::formatter<dht::Value> : std::formatter<std::string_view> {};

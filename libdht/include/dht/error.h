@@ -3,7 +3,9 @@
 // Thread rule: everything here may be used from any thread.
 #pragma once
 
+#include <format>
 #include <string>
+#include <string_view>
 #include <system_error>
 
 namespace dht {
@@ -84,3 +86,11 @@ struct Status {
 
 template <>
 struct std::is_error_code_enum<dht::Errc> : std::true_type {};
+
+/// Gives the error's message.
+template <>
+struct std::formatter<dht::Errc> : std::formatter<std::string_view> {
+  auto format(dht::Errc code, auto& context) const {
+    return std::formatter<std::string_view>::format(dht::make_error_code(code).message(), context);
+  }
+};

@@ -61,6 +61,10 @@ class Lock {
   /// Returns nullopt if another holder has the lock. Throws for errors of the table. Both ways to acquire throw
   /// Errc::wrong_type if the key has an entry without a TTL, which is not a lock.
   [[nodiscard]] static LockAttempt try_acquire(Table& table, std::string_view key, LockOptions options = {});
+  /// The same, but sets `error` instead of throwing.
+  [[nodiscard]] static LockAttempt try_acquire(Table& table, std::string_view key, LockOptions options,
+                                               std::error_code& error);
+  [[nodiscard]] static LockAttempt try_acquire(Table& table, std::string_view key, std::error_code& error);
   /// `try_acquire` with a handler. `stop` acts like `options.stop`. The destructor of this lock does not block.
   static void request(Table& table, std::string_view key, LockOptions options, std::stop_token stop,
                       RequestHandler handler);
@@ -89,6 +93,8 @@ class Lock {
  private:
   class Acquisition;
   class Holder;
+
+  static std::optional<Lock> acquire(const std::shared_ptr<Holder>& holder, std::error_code& error);
 
   std::shared_ptr<Holder> holder_;  ///< shared with handlers; null after a move
   Version token_ = 0;

@@ -19,6 +19,7 @@
 #include <utility>
 
 #include <dht/table_decorator.h>
+#include <dht/transact.h>
 
 namespace dht {
 
@@ -29,6 +30,8 @@ class PrefixedTable final : public TableDecorator {
   ~PrefixedTable() override { detach_users(); }
 
   const std::string& prefix() const noexcept { return prefix_; }
+  /// The same keys as a part of the transaction.
+  PrefixedTable in(Transaction& t) const { return {t, t.key_of(*this, {})}; }
 
  private:
   OperationId do_get(std::string_view key, const ReadOptions& options, GetHandler handler) override;

@@ -26,6 +26,7 @@
 #include <memory>
 #include <optional>
 #include <span>
+#include <stop_token>
 #include <string>
 #include <string_view>
 #include <system_error>
@@ -33,9 +34,12 @@
 #include <vector>
 
 #include <dht/changes.h>
+#include <dht/detail/ranges.h>
 #include <dht/entry.h>
+#include <dht/entry_range.h>
 #include <dht/error.h>
 #include <dht/function.h>
+#include <dht/operations.h>
 #include <dht/scheduler.h>
 #include <dht/shared_string.h>
 #include <dht/transaction.h>
@@ -43,140 +47,6 @@
 
 namespace dht {
 
-/// Identifies an operation under way, for `cancel`. Zero means "no operation".
-using OperationId = std::uint64_t;
-
-struct ReadOptions {
-  std::chrono::milliseconds deadline{5000};  ///< if the read has no result after this time, it fails
-  /// If this is set, the read waits until the entry has another version than this one. Zero means that the key does not
-  /// exist. If nothing changes before the deadline, the read fails with Errc::unchanged.
-  std::optional<Version> changed_from{};
-};
-
-namespace detail {
-/// Names one attempt of a remote sender to write. Only a server sets it.
-struct WriteAttempt {
-  std::uint64_t id = 0;  ///< zero if the sender will not ask for the outcome
-  Epoch term = 0;        ///< the only primary term in which the write may be applied; zero for any
-
-  explicit operator bool() const noexcept { return term != 0; }
-  bool operator==(const WriteAttempt&) const = default;
-};
-
-/// What libdht and its server ask of a transaction beyond its steps. It needs kSharedKeysProtocol.
-struct TransactionExtras {
-  /// Unless it is zero: the priority under which a read claims its keys, or under which they were claimed.
-  std::uint64_t claim = 0;
-  bool ends_claim = false;
-  /// True: it fails at once if a key has been locked for long, so that it delays none of the callers that it serves.
-  bool fails_if_locked = false;
-  std::string_view records{};  ///< the write records of remote callers; valid during the call
-
-  explicit operator bool() const noexcept { return claim != 0 || fails_if_locked || !records.empty(); }
-};
-}  // namespace detail
-
-struct WriteOptions {
-  std::chrono::milliseconds deadline{5000};
-  Precondition precondition{};
-  Ttl ttl{};  ///< for a put: when the entry ends
-  detail::WriteAttempt attempt{};
-};
-
-struct TransactionOptions {
-  std::chrono::milliseconds deadline{5000};
-  detail::WriteAttempt attempt{};
-  detail::TransactionExtras extras{};
-};
-
-struct IncrementOptions {
-  std::chrono::milliseconds deadline{5000};
-  Ttl ttl{};  ///< for a new entry only: an entry that exists keeps its end
-};
-
-struct UpdateOptions {
-  std::chrono::milliseconds deadline{5000};  ///< for all attempts together
-  Ttl ttl = Ttl::keep();
-};
-
-struct PublishOptions {
-  std::chrono::milliseconds deadline{5000};
-  bool is_sharded = false;  ///< true: for the subscribers of Redis' SSUBSCRIBE, whose channels are separate
-};
-
-struct ListOptions {
-  SharedString prefix{};    ///< only keys that begin with these bytes
-  bool with_values = true;  ///< false: the values of the listed entries are empty
-  /// True: a page has only the number of its entries (`TablePage::count`). Without a prefix no entry is read for this.
-  bool only_counts = false;
-  /// True: only the partitions of which this node is the primary. A partition that moves meanwhile may be left out.
-  bool only_own = false;
-  /// About how many bytes of keys and values a page has.
-  std::size_t page_bytes = 64 * 1024;
-  /// The most entries of a page. A page has more only if the further entries have the same cursor as the last one.
-  std::uint32_t page_entries = UINT32_MAX;
-  std::chrono::milliseconds deadline{5000};  ///< for each page
-  /// Splits the table into `segments` parts, which can be listed in parallel, each from cursor zero. A table that
-  /// cannot split, such as a Client, has all entries in segment 0.
-  std::uint32_t segment = 0;
-  std::uint32_t segments = 1;
-  /// With `only_own` on a Node: leaves out the entries that a damaged file makes unreadable, instead of failing.
-  bool skips_damaged = false;
-};
-
-/// The place where a listing goes on. Zero begins a listing. In `TablePage::next`, zero means that the listing is
-/// complete. A cursor has at most 53 bits. In another cluster a cursor means the beginning, because the order of the
-/// entries differs there.
-using TableCursor = std::uint64_t;
-
-struct ListedEntry {
-  std::string key{};
-  Entry entry{};
-
-  bool operator==(const ListedEntry&) const = default;
-};
-
-struct TablePage {
-  std::vector<ListedEntry> entries{};  ///< may be empty, even if more pages follow
-  TableCursor next = 0;
-  std::uint64_t count = 0;  ///< with `ListOptions::only_counts`: the number of entries that the page stands for
-};
-
-using GetHandler = Function<void(std::error_code, std::optional<Entry>)>;
-using MultiGetHandler = Function<void(std::error_code, std::vector<std::optional<Entry>>)>;
-using WriteHandler = Function<void(std::error_code, WriteResult)>;
-using TransactionHandler = Function<void(std::error_code, TransactionResult)>;
-using IncrementHandler = Function<void(std::error_code, std::int64_t)>;
-using ExpireHandler = Function<void(std::error_code, bool)>;
-using TablePageHandler = Function<void(std::error_code, TablePage)>;
-using PublishHandler = Function<void(std::error_code, std::uint64_t)>;
-/// A function that takes the error and the result of an operation.
-template <typename Handler, typename Result>
-concept HandlerOf = std::invocable<Handler, std::error_code, Result>;
-/// Gets the present entry, or nullopt if the key does not exist. Returns the new value, or nullopt to change nothing.
-using UpdateFunction = Function<std::optional<std::string>(const std::optional<Entry>&)>;
-
-/// Describes a put or an erase. The views are valid only during the call.
-struct WriteRequest {
-  enum class Kind : std::uint8_t { put, erase };
-  Kind kind = Kind::put;
-  std::string_view key;
-  std::string_view value;
-};
-
-/// The answer to a blocking `wait_for_change`, and to `async_wait_for_change` (dht/asio.h).
-struct ChangeResult {
-  bool is_changed = false;       ///< false if the time is over
-  std::optional<Entry> entry{};  ///< the changed entry; nullopt if the key does not exist any more
-
-  explicit operator bool() const noexcept { return is_changed; }
-};
-
-/// Keys that own their bytes, such as a std::vector<std::string>.
-template <typename Keys>
-concept OwnedKeys = std::convertible_to<const Keys&, std::span<const std::string>>;
-
-class EntryRange;
 struct TableInternals;
 namespace pubsub {
 class Broker;
@@ -206,15 +76,17 @@ class Table {
   /// until each key has had another version. Each key is also read alone if the table refuses the transaction with
   /// Errc::different_slots or std::errc::operation_not_supported. Single reads are no snapshot.
   void multi_get(std::span<const std::string_view> keys, const ReadOptions& options, MultiGetHandler handler);
-  void multi_get(const OwnedKeys auto& keys, const ReadOptions& options, MultiGetHandler handler) {
-    multi_get(views_of(keys), options, std::move(handler));
-  }
   void multi_get(std::initializer_list<std::string_view> keys, const ReadOptions& options, MultiGetHandler handler) {
     multi_get(std::span(keys), options, std::move(handler));
   }
   template <typename Keys = std::initializer_list<std::string_view>>
-  void multi_get(const Keys& keys, HandlerOf<std::vector<std::optional<Entry>>> auto handler) {
+  void multi_get(Keys&& keys, HandlerOf<std::vector<std::optional<Entry>>> auto handler) {
     multi_get(keys, {}, std::move(handler));
+  }
+  /// All forms of `multi_get`, also the blocking ones, for any other range of keys.
+  auto multi_get(detail::KeyRange auto&& keys, const ReadOptions& options = {}, auto&&... error_or_handler) {
+    return multi_get(detail::views_of(detail::collect_keys(keys)), options,
+                     std::forward<decltype(error_or_handler)>(error_or_handler)...);
   }
   /// Inserts or overwrites the entry, if the precondition holds.
   template <std::invocable<std::error_code, WriteResult> Handler>
@@ -254,6 +126,15 @@ class Table {
   }
   OperationId transact(std::initializer_list<TransactionStep> steps, HandlerOf<TransactionResult> auto handler) {
     return do_transact(steps, {}, std::move(handler));
+  }
+  /// All forms of `transact`, also the blocking ones, for any other range of steps.
+  auto transact(detail::StepRange auto&& steps, const TransactionOptions& options = {}, auto&&... error_or_handler) {
+    return transact(detail::collect_steps(steps), options,
+                    std::forward<decltype(error_or_handler)>(error_or_handler)...);
+  }
+  template <detail::ErrorOrHandlerOf<TransactionResult> Last>
+  auto transact(detail::StepRange auto&& steps, Last&& last) {
+    return transact(detail::collect_steps(steps), std::forward<Last>(last));
   }
   /// Like the blocking `update`. `function` runs on any thread, and must not block or throw. Cannot be cancelled,
   /// unlike `async_update` (dht/async.h).
@@ -314,14 +195,12 @@ class Table {
   ChangeResult wait_for_change(std::string_view key, Version known, std::chrono::milliseconds time);
   ChangeResult wait_for_change(std::string_view key, Version known, std::chrono::milliseconds time,
                                std::error_code& error);
+  /// A stop ends the wait like the end of its time: the result is false, and there is no error.
+  ChangeResult wait_for_change(std::string_view key, Version known, std::chrono::milliseconds time,
+                               const std::stop_token& stop);
+  ChangeResult wait_for_change(std::string_view key, Version known, std::chrono::milliseconds time,
+                               const std::stop_token& stop, std::error_code& error);
   std::vector<std::optional<Entry>> multi_get(std::span<const std::string_view> keys, const ReadOptions& options = {});
-  std::vector<std::optional<Entry>> multi_get(const OwnedKeys auto& keys, const ReadOptions& options = {}) {
-    return multi_get(views_of(keys), options);
-  }
-  std::vector<std::optional<Entry>> multi_get(const OwnedKeys auto& keys, const ReadOptions& options,
-                                              std::error_code& error) {
-    return multi_get(views_of(keys), options, error);
-  }
   std::vector<std::optional<Entry>> multi_get(std::initializer_list<std::string_view> keys,
                                               const ReadOptions& options = {}) {
     return multi_get(std::span(keys), options);
@@ -331,7 +210,7 @@ class Table {
     return multi_get(std::span(keys), options, error);
   }
   template <typename Keys = std::initializer_list<std::string_view>>
-  std::vector<std::optional<Entry>> multi_get(const Keys& keys, std::error_code& error) {
+  std::vector<std::optional<Entry>> multi_get(Keys&& keys, std::error_code& error) {
     return multi_get(keys, {}, error);
   }
   std::vector<std::optional<Entry>> multi_get(std::span<const std::string_view> keys, const ReadOptions& options,
@@ -395,6 +274,23 @@ class Table {
   std::optional<TransactionResult> try_transact(std::initializer_list<TransactionStep> steps,
                                                 const TransactionOptions& options = {}) {
     return try_transact(std::span(steps), options);
+  }
+  std::optional<TransactionResult> try_transact(detail::StepRange auto&& steps,
+                                                const TransactionOptions& options = {}) {
+    return try_transact(detail::collect_steps(steps), options);
+  }
+  /// The same, but sets `error` instead of throwing. A condition that does not hold is no error.
+  template <typename Steps = std::initializer_list<TransactionStep>>
+  std::optional<TransactionResult> try_transact(Steps&& steps, const TransactionOptions& options,
+                                                std::error_code& error) {
+    std::optional<TransactionResult> result = transact(steps, options, error);
+    if (error) result.reset();
+    if (error == Errc::precondition_failed) error.clear();
+    return result;
+  }
+  template <typename Steps = std::initializer_list<TransactionStep>>
+  std::optional<TransactionResult> try_transact(Steps&& steps, std::error_code& error) {
+    return try_transact(steps, {}, error);
   }
   std::int64_t increment(std::string_view key, std::int64_t amount = 1, const IncrementOptions& options = {});
   std::int64_t increment(std::string_view key, std::error_code& error) { return increment(key, 1, {}, error); }
@@ -482,10 +378,6 @@ class Table {
   friend struct TableInternals;
   friend class TableDecorator;
 
-  static std::vector<std::string_view> views_of(std::span<const std::string> keys) {
-    return {keys.begin(), keys.end()};
-  }
-
   /// A copy of a table has no users.
   struct TableUsers {
     TableUsers() = default;
@@ -503,48 +395,5 @@ class Table {
 /// Throws std::system_error as the blocking calls do: with `operation`, the key if it is not empty, and the cause.
 [[noreturn]] void throw_table_error(const Table& table, std::error_code error, std::string_view operation,
                                     std::string_view key);
-
-/// The entries of a table, for one loop (see Table::entries). The table must outlive the range.
-class EntryRange {
- public:
-  class Iterator {
-   public:
-    using value_type = ListedEntry;
-    using difference_type = std::ptrdiff_t;
-
-    explicit Iterator(EntryRange& range) noexcept : range_(&range) {}
-    const ListedEntry& operator*() const noexcept { return range_->page_.entries[range_->at_]; }
-    const ListedEntry* operator->() const noexcept { return &**this; }
-    Iterator& operator++() {
-      ++range_->at_;
-      range_->read_on();
-      return *this;
-    }
-    void operator++(int) { ++*this; }
-    bool operator==(std::default_sentinel_t) const noexcept { return range_->is_at_end(); }
-
-   private:
-    EntryRange* range_;
-  };
-
-  EntryRange(Table& table, std::string_view prefix, bool with_values)
-      : table_(&table), prefix_(prefix), with_values_(with_values) {}
-
-  /// Begins the listing. Call this once.
-  Iterator begin();
-  std::default_sentinel_t end() const noexcept { return {}; }
-
- private:
-  bool is_at_end() const noexcept { return at_ == page_.entries.size(); }
-  /// Reads further pages if the present page has no entry left.
-  void read_on();
-  void read_page(TableCursor from);
-
-  Table* table_;
-  std::string prefix_;
-  bool with_values_;
-  TablePage page_{};
-  std::size_t at_ = 0;
-};
 
 }  // namespace dht

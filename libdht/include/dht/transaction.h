@@ -10,6 +10,7 @@
 #pragma once
 
 #include <chrono>
+#include <concepts>
 #include <cstddef>
 #include <cstdint>
 #include <memory>
@@ -45,9 +46,17 @@ inline constexpr std::size_t kMaxTotalTransactionBytes = std::size_t{64} * 1024 
 /// one. Edits of a hash or set that follow each other count its value once.
 inline constexpr std::size_t kMaxEditedBytes = 64 * 1024 * 1024;
 
-/// A step from a factory (`read`, `put`, `erase`, `add`, `expire`, `Edit::on`, `Lock::guard`) owns copies of its key,
-/// its value and its condition's value. Copies of the step share these bytes. If you set `key` or `value` yourself,
-/// nothing is copied, and the view must be valid during the call that takes the step.
+/// The range that the sum of an addition must be in, with both ends.
+struct Bounds {
+  std::int64_t min = INT64_MIN;
+  std::int64_t max = INT64_MAX;
+
+  bool operator==(const Bounds&) const = default;
+};
+
+/// A step from a factory (`read`, `check`, `put`, `erase`, `add`, `expire`, `Edit::on`, `Lock::guard`) owns copies of
+/// its key, its value and its condition's value. Copies of the step share these bytes. If you set `key` or `value`
+/// yourself, nothing is copied, and the view must be valid during the call that takes the step.
 struct TransactionStep {
   enum class Action : std::uint8_t {
     read,   ///< changes nothing
@@ -86,11 +95,25 @@ struct TransactionStep {
   bool may_write() const noexcept;
 
   static TransactionStep read(std::string_view key, const Precondition& condition = {});
+  /// Only requires that `condition` holds. Unlike `read`, it does not return the value.
+  static TransactionStep check(std::string_view key, const Precondition& condition);
   static TransactionStep put(std::string_view key, std::string_view value, const Precondition& condition = {},
                              Ttl ttl = {});
+  static TransactionStep put(std::string_view key, std::string_view value, std::convertible_to<Ttl> auto ttl) {
+    return put(key, value, Precondition(), ttl);
+  }
   static TransactionStep erase(std::string_view key, const Precondition& condition = {});
   static TransactionStep add(std::string_view key, std::int64_t amount, Ttl ttl = {});
+  /// Fails with Errc::precondition_failed if the sum would be out of `bounds`: `add("stock", -1, {.min = 0})`. The step
+  /// is an `edit`, which a primary of release 0.8.0 refuses with Errc::invalid_argument.
+  template <typename = void>  // so that `{}` still means a Ttl
+  static TransactionStep add(std::string_view key, std::int64_t amount, const Bounds& bounds, Ttl ttl = {}) {
+    return add_within(key, amount, bounds, ttl);
+  }
   static TransactionStep expire(std::string_view key, Ttl ttl);
+
+ private:
+  static TransactionStep add_within(std::string_view key, std::int64_t amount, const Bounds& bounds, Ttl ttl);
 };
 
 /// Steps with copies of their keys and values, however the steps were made, for a table that begins a transaction

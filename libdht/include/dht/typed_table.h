@@ -11,15 +11,19 @@
 #include <array>
 #include <charconv>
 #include <concepts>
+#include <cstddef>
 #include <cstdint>
+#include <initializer_list>
 #include <optional>
 #include <string>
 #include <string_view>
 #include <system_error>
 #include <type_traits>
 #include <utility>
+#include <vector>
 
 #include <dht/table.h>
+#include <dht/transact.h>
 
 namespace dht {
 
@@ -62,17 +66,14 @@ struct Codec<bool> {
   }
 };
 
-namespace detail {
-template <typename Last, typename Result>
-concept ErrorOrHandlerOf = std::same_as<Last, std::error_code&> || HandlerOf<Last, Result>;
-}  // namespace detail
-
 template <typename T, typename ValueCodec = Codec<T>>
 class TypedTable {
   /// The cluster adds only to decimal integers.
   static constexpr bool kIsCounter = std::integral<T> && !std::same_as<T, bool> && std::same_as<ValueCodec, Codec<T>>;
 
  public:
+  using Values = std::vector<std::optional<T>>;
+
   /// `prefix` goes before each key.
   explicit TypedTable(Table& table, std::string prefix = {}) : table_(&table), prefix_(std::move(prefix)) {}
 
@@ -95,6 +96,35 @@ class TypedTable {
   template <std::invocable<std::error_code, std::optional<T>> Handler>
   OperationId get(std::string_view key, const ReadOptions& options, Handler handler) const {
     return table_->get(full_key(key), options, decoding(std::move(handler)));
+  }
+
+  /// Reads the keys, which may be any range, as `Table::multi_get` does.
+  template <typename Keys = std::initializer_list<std::string_view>>
+  Values multi_get(Keys&& keys, const ReadOptions& options = {}) const {
+    const std::vector<std::string> whole = full_keys(keys);
+    Values values;
+    for (const std::optional<Entry>& entry : table_->multi_get(whole, options)) {
+      std::error_code error;
+      values.push_back(decode(entry, error));
+      if (error) fail(error, "multi_get", whole[values.size() - 1]);
+    }
+    return values;
+  }
+  template <typename Keys = std::initializer_list<std::string_view>>
+  Values multi_get(Keys&& keys, const ReadOptions& options, std::error_code& error) const {
+    return decode_all(table_->multi_get(full_keys(keys), options, error), error);
+  }
+  template <typename Keys = std::initializer_list<std::string_view>>
+  void multi_get(Keys&& keys, const ReadOptions& options, HandlerOf<Values> auto handler) const {
+    table_->multi_get(full_keys(keys), options,
+                      [handler = std::move(handler)](std::error_code error, const auto& entries) mutable {
+                        Values values = decode_all(entries, error);
+                        handler(error, std::move(values));
+                      });
+  }
+  template <detail::ErrorOrHandlerOf<Values> Last, typename Keys = std::initializer_list<std::string_view>>
+  auto multi_get(Keys&& keys, Last&& last) const {
+    return multi_get(keys, {}, std::forward<Last>(last));
   }
 
   template <typename... ErrorOrHandler>
@@ -168,15 +198,46 @@ class TypedTable {
   }
   void increment(NotAString auto key, auto&&...) const = delete;
 
-  /// Calls `visit(key, value)` for each entry with the prefix, like `Table::entries`. The key is without the prefix.
+  /// Like `Table::entries`. Each element is a std::pair of the key, without the view's prefix, and the value.
+  auto entries(std::string_view prefix = {}) const {
+    return detail::ConvertedEntries(table_->entries(full_key(prefix)), Decoder{table_, prefix_.size()});
+  }
+  /// Calls `visit(key, value)` for each entry.
   template <std::invocable<std::string_view, T> Visit>
   void for_each(Visit visit) const {
     for (const ListedEntry& listed : table_->entries(prefix_)) {
-      std::optional<T> value = ValueCodec::decode(listed.entry.value.view());
-      if (!value) fail(Errc::corrupt, "listing", listed.key);
-      visit(std::string_view(listed.key).substr(prefix_.size()), *std::move(value));
+      auto [key, value] = Decoder{table_, prefix_.size()}(listed);
+      visit(std::string_view(key), std::move(value));
     }
   }
+
+  // In a transaction, these do what the calls of Transaction do. The view's table must be that of the transaction, or a
+  // PrefixedTable of it.
+
+  std::optional<T> get(Transaction& t, std::string_view key) const { return in(t).get(key); }
+  template <std::same_as<Transaction> InTransaction, typename Keys = std::initializer_list<std::string_view>>
+  Values multi_get(InTransaction& t, Keys&& keys) const {
+    return in(t).multi_get(keys);
+  }
+  void put(Transaction& t, std::string_view key, const T& value, const WriteOptions& options = {}) const {
+    t.put(in(t).full_key(key), ValueCodec::encode(value), options);
+  }
+  void put(Transaction& t, std::string_view key, const T& value, std::convertible_to<Ttl> auto ttl) const {
+    put(t, key, value, {.ttl = ttl});
+  }
+  void erase(Transaction& t, std::string_view key, const WriteOptions& options = {}) const {
+    t.erase(in(t).full_key(key), options);
+  }
+  std::int64_t increment(Transaction& t, std::string_view key, std::int64_t amount = 1,
+                         const IncrementOptions& options = {}) const requires kIsCounter {
+    return in(t).increment(key, amount, options);
+  }
+  void add(Transaction& t, std::string_view key, std::int64_t amount,
+           const IncrementOptions& options = {}) const requires kIsCounter {
+    t.add(in(t).full_key(key), amount, options);
+  }
+  /// The same view on `t.table()`, for `update` and for `async_get`.
+  TypedTable in(Transaction& t) const { return TypedTable(t, t.key_of(*table_, prefix_)); }
 
   /// The key in the table, for the operations that this view lacks.
   std::string full_key(std::string_view key) const { return std::string(prefix_).append(key); }
@@ -202,6 +263,30 @@ class TypedTable {
   }
 
  private:
+  struct Decoder {
+    std::pair<std::string, T> operator()(const ListedEntry& listed) const {
+      std::optional<T> value = ValueCodec::decode(listed.entry.value.view());
+      if (!value) throw_table_error(*table, Errc::corrupt, "listing", listed.key);
+      return {listed.key.substr(prefix_bytes), *std::move(value)};
+    }
+
+    Table* table;
+    std::size_t prefix_bytes;
+  };
+
+  std::vector<std::string> full_keys(auto& keys) const {
+    std::vector<std::string> whole;
+    for (auto&& key : keys)
+      whole.push_back(full_key(key));
+    return whole;
+  }
+  static Values decode_all(const std::vector<std::optional<Entry>>& entries, std::error_code& error) {
+    Values values;
+    for (const std::optional<Entry>& entry : entries)
+      values.push_back(decode(entry, error));
+    if (error) values.clear();
+    return values;
+  }
   static auto decoding(auto handler) {
     return [handler = std::move(handler)](std::error_code error, const std::optional<Entry>& entry) mutable {
       std::optional<T> value = decode(entry, error);

@@ -207,7 +207,8 @@ OperationId Client::do_transact(std::span<const TransactionStep> steps, const Tr
                                 TransactionHandler handler) {
   if (const std::error_code error = base::check_steps(steps, kMaxKeyBytes, kMaxValueBytes))
     return base::refuse(error, std::move(handler));
-  return impl_->submit(client::make_request(request::Transact{steps}, options.deadline, std::move(handler)));
+  const request::Transact transact{.borrowed = steps, .extras = {options.extras.claim, options.extras.ends_claim}};
+  return impl_->submit(client::make_request(transact, options.deadline, std::move(handler)));
 }
 
 OperationId Client::do_list(TableCursor from, const ListOptions& options, TablePageHandler handler) {

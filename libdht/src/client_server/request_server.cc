@@ -28,7 +28,8 @@ OperationId start_on(RequestHost& host, auto& kind, std::chrono::milliseconds de
 }
 
 OperationId start_on(RequestHost& host, request::FindOutcome& question, std::chrono::milliseconds deadline, auto done) {
-  if (auto* const finder = host.outcome_finder(question.key))
+  // A client that may not write the key must not learn the results of writes to it.
+  if (auto* const finder = host.may_write(question.key) ? host.outcome_finder() : nullptr)
     return finder->find_outcome(question, deadline, std::move(done));
   done(Errc::access_denied, request::Outcome{});
   return 0;
@@ -116,6 +117,10 @@ void RequestServer::begin(const wire::RequestHeader& header, Kind& kind, std::si
     // A read that may not wait is answered at once, so its client polls.
     open.known = may_wait ? kind.changed_from : std::exchange(kind.changed_from, std::nullopt);
     facts = kind.facts();
+  }
+  if constexpr (std::is_same_v<Kind, request::Transact>) {
+    // The client chooses the priority, so a claim could keep all writers from its keys.
+    if (kind.extras.claim != 0 && !host_.may_write(facts.key)) kind.extras = {};
   }
   if (facts.waits_for_change && !may_wait) return refuse(header.request, Errc::overloaded);
   open.may_write = facts.effect == request::Effect::writes;

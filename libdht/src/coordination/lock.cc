@@ -301,6 +301,28 @@ Lock::Lock(Table& table, std::string_view key, LockOptions options) {
   *this = *std::move(lock);
 }
 
+std::optional<Lock> Lock::acquire(const std::shared_ptr<Holder>& holder, std::error_code& error) {
+  base::AwaitedResult<std::optional<Lock>> awaited;
+  std::stop_source overdue;
+  std::make_shared<Acquisition>(holder, overdue.get_token(), awaited.handler())->write();
+  const bool is_late = !holder->wait_for(awaited.completion());
+  if (is_late) overdue.request_stop();
+  error = holder->table() == nullptr ? Errc::stopped : Errc::not_applied;
+  return awaited.completion().is_done() ? awaited.take(error, is_late) : std::nullopt;
+}
+
+LockAttempt Lock::try_acquire(Table& table, std::string_view key, LockOptions options, std::error_code& error) {
+  if (!is_lock_ttl(options.ttl) || !base::BlockingCall::is_allowed(table)) {
+    error = is_lock_ttl(options.ttl) ? Errc::would_deadlock : Errc::invalid_argument;
+    return LockAttempt();
+  }
+  return LockAttempt(acquire(base::TableUser::make<Holder>(table, key, std::move(options), true), error));
+}
+
+LockAttempt Lock::try_acquire(Table& table, std::string_view key, std::error_code& error) {
+  return try_acquire(table, key, {}, error);
+}
+
 LockAttempt Lock::try_acquire(Table& table, std::string_view key, LockOptions options) {
   if (!is_lock_ttl(options.ttl)) {
     throw std::invalid_argument(fmt::format("a lock's TTL cannot be {} ms; it must be from {} ms to a year",
@@ -308,13 +330,8 @@ LockAttempt Lock::try_acquire(Table& table, std::string_view key, LockOptions op
   }
   if (!base::BlockingCall::is_allowed(table)) throw_table_error(table, Errc::would_deadlock, "locking", key);
   const auto holder = base::TableUser::make<Holder>(table, key, std::move(options), true);
-  base::AwaitedResult<std::optional<Lock>> awaited;
-  std::stop_source overdue;
-  std::make_shared<Acquisition>(holder, overdue.get_token(), awaited.handler())->write();
-  const bool is_late = !holder->wait_for(awaited.completion());
-  if (is_late) overdue.request_stop();
-  std::error_code error = Errc::not_applied;
-  std::optional<Lock> lock = awaited.completion().is_done() ? awaited.take(error, is_late) : std::nullopt;
+  std::error_code error;
+  std::optional<Lock> lock = acquire(holder, error);
   if (!error) return LockAttempt(std::move(lock));
   if (holder->table() == nullptr) throw std::system_error(Errc::stopped, holder->explain(error));
   if (error == Errc::stopped && table.is_private_copy())

@@ -3,6 +3,10 @@ dht_coordination_sources = files(
   'mirror.cc',
   'prefixed_table.cc',
   'snapshot_reader.cc',
+  'transact/attempt_table.cc',
+  'transact/key_claims.cc',
+  'transact/transaction_loop.cc',
+  'transact/write_buffer.cc',
   'watch.cc',
   'watch_state.cc',
 )

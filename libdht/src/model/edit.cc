@@ -84,7 +84,27 @@ EditResult set_bit(std::string_view words, std::string_view before, std::size_t 
   return {{}, true, std::move(after), std::string(former)};
 }
 
+EditResult add_within(std::string_view words, std::optional<std::string_view> value) {
+  const auto take_number = [&words] { return parse_integer(take_item(words).value_or("")); };
+  const std::optional<std::int64_t> amount = take_number();
+  const std::optional<std::int64_t> min = take_number();
+  const std::optional<std::int64_t> max = take_number();
+  if (!amount || !min || !max || *min > *max || !words.empty()) return {Errc::invalid_argument};
+  const std::expected<std::int64_t, Errc> sum = sum_of(value, *amount);
+  if (!sum) return {sum.error()};
+  if (*sum < *min || *sum > *max) return {Errc::precondition_failed};
+  return {{}, true, std::to_string(*sum), std::to_string(*sum)};
+}
+
 }  // namespace
+
+std::expected<std::int64_t, Errc> sum_of(std::optional<std::string_view> value, std::int64_t amount) noexcept {
+  const std::optional<std::int64_t> before = value ? parse_integer(*value) : 0;
+  if (!before) return std::unexpected(Errc::not_an_integer);
+  std::int64_t sum = 0;
+  if (__builtin_add_overflow(*before, amount, &sum)) return std::unexpected(Errc::out_of_range);
+  return sum;
+}
 
 std::string encode_edit(Edit::Kind kind, std::span<const std::string_view> words) {
   std::size_t size = 1;
@@ -119,6 +139,7 @@ EditResult apply_edit(std::string_view edit, std::optional<std::string_view> val
   if (const auto sorted = sorted_set_kind_of(edit))
     return edit_sorted_set(*sorted, edit.substr(1), value, max_value_bytes);
   if (kind == kSetBit) return set_bit(edit.substr(1), value.value_or(""), max_value_bytes);
+  if (kind == kAddWithin) return add_within(edit.substr(1), value);
   if (kind > EditKind::find_members) return {Errc::invalid_argument};
   const std::string_view words = edit.substr(1);
   if (kind == EditKind::append || kind == EditKind::overwrite)

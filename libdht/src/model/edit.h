@@ -5,6 +5,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <expected>
 #include <optional>
 #include <span>
 #include <string>
@@ -22,6 +23,10 @@ inline constexpr std::size_t kEditOverheadBytes = 64;
 /// of the first byte on, and "0" or "1". It answers the former bit.
 inline constexpr auto kSetBit = static_cast<Edit::Kind>(32);
 
+/// An addition with Bounds. Its words are the amount, the lowest sum and the highest. It answers the sum. It is an edit
+/// because an older primary refuses an unknown edit, but would ignore a further field of an `add`.
+inline constexpr auto kAddWithin = static_cast<Edit::Kind>(33);
+
 struct EditResult {
   std::error_code error{};
   bool is_change = false;
@@ -33,6 +38,8 @@ struct EditResult {
 inline Edit::Kind kind_of_edit(std::string_view edit) noexcept {
   return static_cast<Edit::Kind>(edit.empty() ? '\377' : edit.front());
 }
+/// An absent value counts as 0.
+std::expected<std::int64_t, Errc> sum_of(std::optional<std::string_view> value, std::int64_t amount) noexcept;
 std::string encode_edit(Edit::Kind kind, std::span<const std::string_view> words);
 /// True for the kinds that change nothing.
 bool is_search(std::string_view edit) noexcept;

@@ -28,6 +28,7 @@ KeyEvent event_of_sorted_set(SortedSetEdit kind, std::string_view words) noexcep
 KeyEvent event_of_edit(std::string_view edit) noexcept {
   if (const auto kind = sorted_set_kind_of(edit)) return event_of_sorted_set(*kind, edit.substr(1));
   if (kind_of_edit(edit) == kSetBit) return KeyEvent::setbit;
+  if (kind_of_edit(edit) == kAddWithin) return KeyEvent::incrby;
   switch (kind_of_edit(edit)) {
     case Edit::Kind::put_fields:
     case Edit::Kind::put_absent_fields:

@@ -8,7 +8,6 @@
 
 #include "base/assert.h"
 #include "base/borrowed_steps.h"
-#include "base/integer_text.h"
 #include "model/collection.h"
 #include "model/collection_query.h"
 #include "model/edit.h"
@@ -423,12 +422,10 @@ bool TransactionRun::edit(const TransactionStep& step, KeyState& state, StepResu
 
 std::error_code TransactionRun::add(const TransactionStep& step, std::optional<StoredEntry>& entry,
                                     std::uint64_t now_ms) {
-  const std::optional<std::int64_t> before = entry ? parse_integer(entry->value.view()) : 0;
-  if (!before) return Errc::not_an_integer;
-  std::int64_t sum = 0;
-  if (__builtin_add_overflow(*before, step.amount, &sum)) return Errc::out_of_range;
+  const auto sum = sum_of(entry ? std::optional(entry->value.view()) : std::nullopt, step.amount);
+  if (!sum) return sum.error();
   if (!entry) entry = StoredEntry{.expires_at_ms = expiry_after(step.ttl, now_ms, 0)};
-  entry->value = Value(std::to_string(sum));
+  entry->value = Value(std::to_string(*sum));
   return {};
 }
 

@@ -68,11 +68,6 @@ inline std::size_t value_bytes_in(const TransactionResult& result) noexcept {
   return bytes;
 }
 
-/// Zero means that the key is absent. The version may be an absence mark.
-inline Precondition has_version(Version version) noexcept {
-  return version == 0 ? Precondition::absent() : Precondition::matches(version);
-}
-
 /// Only the time left matters for a copy of an entry, so its time stands still. Zero would mean no expiry.
 inline constexpr std::uint64_t kCopyTimeMs = 1;
 /// The entry that a read step has found, for a TransactionRun at kCopyTimeMs.

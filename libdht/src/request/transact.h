@@ -93,7 +93,7 @@ struct Transact {
   wire::WriteAttempt attempt{};
   /// It may be routed again after it has begun, so it must keep its steps. This is not sent to another node.
   bool is_cross_partition = false;
-  detail::TransactionExtras extras{};  ///< a server ignores those of a Client
+  detail::TransactionExtras extras{};  ///< of a Client, only the claim counts
 
   std::span<const TransactionStep> steps() const noexcept { return owned.empty() ? borrowed : owned; }
   Facts facts() const {
@@ -168,9 +168,11 @@ struct Transact {
   bool fits(std::error_code error, const Result& all) const {
     if (all.failed_step.value_or(0) >= steps().size()) return false;
     return error || std::ranges::equal(steps(), all.steps, [](const TransactionStep& step, const StepResult& result) {
-             const bool has_sum = step.action == TransactionStep::Action::add && !step.skips &&
-                                  step.returns == TransactionStep::Returns::value_after;
-             return !has_sum || (result.value && base::parse_integer(result.value->view()));
+             const bool has_sum = step.action == TransactionStep::Action::edit
+                                      ? base::kind_of_edit(step.value) == base::kAddWithin
+                                      : step.action == TransactionStep::Action::add &&
+                                            step.returns == TransactionStep::Returns::value_after;
+             return !has_sum || step.skips || (result.value && base::parse_integer(result.value->view()));
            });
   }
   static std::size_t touched_bytes(const Result& all) noexcept {
@@ -182,7 +184,7 @@ struct Transact {
     return !is_cross_partition && extras.claim == 0 && base::only_reads(steps()) && backup.run(steps(), all);
   }
   OperationId start(Table& table, std::chrono::milliseconds deadline, TransactionHandler handler) const {
-    return table.transact(steps(), {deadline, attempt}, std::move(handler));
+    return table.transact(steps(), {deadline, attempt, {extras.claim, extras.ends_claim}}, std::move(handler));
   }
 };
 

@@ -90,7 +90,9 @@ OperationId Table::do_read_changes(const ChangeQuery& /*query*/, ChangePageHandl
 
 OperationId Table::increment(std::string_view key, std::int64_t amount, const IncrementOptions& options,
                              IncrementHandler handler) {
-  const TransactionStep step = borrowed::add(key, amount, options.ttl);
+  const Bounds bounds{options.min, options.max};
+  const TransactionStep step = bounds == Bounds() ? borrowed::add(key, amount, options.ttl)
+                                                  : TransactionStep::add(key, amount, bounds, options.ttl);
   return do_transact({&step, 1}, {.deadline = options.deadline},
                      [handler = std::move(handler)](std::error_code error, const TransactionResult& result) mutable {
                        handler(error, error ? 0 : sum_in(result));
@@ -115,10 +117,22 @@ std::optional<Entry> Table::get(std::string_view key, const ReadOptions& options
 
 ChangeResult Table::wait_for_change(std::string_view key, Version known, std::chrono::milliseconds time,
                                     std::error_code& error) {
+  return wait_for_change(key, known, time, std::stop_token(), error);
+}
+
+ChangeResult Table::wait_for_change(std::string_view key, Version known, std::chrono::milliseconds time,
+                                    const std::stop_token& stop, std::error_code& error) {
+  const ReadOptions options{.deadline = time, .changed_from = known};
+  std::optional<std::stop_callback<Function<void()>>> on_stop;
   ChangeResult result;
-  result.entry = get(key, {.deadline = time, .changed_from = known}, error);
+  result.entry = BlockingCall::run<std::optional<Entry>>(
+      *this, time_for(options), Errc::not_applied, error, [&](GetHandler handler) {
+        const OperationId operation = do_get(key, options, std::move(handler));
+        if (operation != 0) on_stop.emplace(stop, [this, operation] { cancel(operation); });
+        return operation;
+      });
   result.is_changed = !error;
-  if (error == Errc::unchanged) error.clear();
+  if (error == Errc::unchanged || (error == Errc::cancelled && stop.stop_requested())) error.clear();
   return result;
 }
 
@@ -174,8 +188,13 @@ std::optional<Entry> Table::get(std::string_view key, const ReadOptions& options
 }
 
 ChangeResult Table::wait_for_change(std::string_view key, Version known, std::chrono::milliseconds time) {
+  return wait_for_change(key, known, time, std::stop_token());
+}
+
+ChangeResult Table::wait_for_change(std::string_view key, Version known, std::chrono::milliseconds time,
+                                    const std::stop_token& stop) {
   return or_throw(*this, "wait_for_change", key, {},
-                  [&](auto& error) { return wait_for_change(key, known, time, error); });
+                  [&](auto& error) { return wait_for_change(key, known, time, stop, error); });
 }
 
 std::vector<std::optional<Entry>> Table::multi_get(std::span<const std::string_view> keys, const ReadOptions& options) {
@@ -201,8 +220,7 @@ Version Table::compare_and_set(std::string_view key, Version expected, std::stri
 
 Version Table::try_compare_and_set(std::string_view key, Version expected, std::string_view value, Ttl ttl,
                                    std::error_code& error) {
-  const WriteOptions options{.precondition = expected == 0 ? Precondition::absent() : Precondition::matches(expected),
-                             .ttl = ttl};
+  const WriteOptions options{.precondition = Precondition::matches(expected), .ttl = ttl};
   const WriteResult written = put(key, value, options, error);
   if (!error) return written.version;
   if (error == Errc::precondition_failed) error.clear();

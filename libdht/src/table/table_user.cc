@@ -4,12 +4,15 @@
 #include <mutex>
 #include <vector>
 
+#include "table/contended_keys.h"
+
 namespace dht {
 
 struct Table::TableUsers::List {
   base::ForkGuard fork;
   std::mutex mutex;
   std::vector<std::weak_ptr<base::TableUser>> all;
+  std::shared_ptr<base::ContendedKeys> contended_keys;
 };
 
 void Table::detach_users() noexcept {
@@ -50,6 +53,17 @@ void TableUser::attach(const std::shared_ptr<TableUser>& user, Table& table) {
 std::string TableUser::explain(std::error_code error) const {
   if (const Table* const used = table()) return used->explain(error);
   return is_inherited() ? kInheritedText : "the table was destroyed. It must outlive the objects that use it";
+}
+
+std::shared_ptr<ContendedKeys> TableUser::contended_keys() const {
+  Table* innermost = table_;
+  while (Table* const inner = TableInternals::decorated_by(*innermost))
+    innermost = inner;
+  TableInternals::Users::List& users = *TableInternals::users_of(*innermost).list;
+  if (users.fork.is_inherited()) return std::make_shared<ContendedKeys>();
+  const std::lock_guard lock(users.mutex);
+  if (!users.contended_keys) users.contended_keys = std::make_shared<ContendedKeys>();
+  return users.contended_keys;
 }
 
 void TableUser::expect_answer_within(std::chrono::milliseconds deadline) {

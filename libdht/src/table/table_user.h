@@ -18,6 +18,8 @@
 
 namespace dht::base {
 
+class ContendedKeys;
+
 class TableUser {
  public:
   /// Makes a user, which gets `table` as its first argument.
@@ -37,6 +39,9 @@ class TableUser {
   bool is_inherited() const noexcept { return fork_.is_inherited(); }
   /// The cause of an error, as `Table::explain`.
   std::string explain(std::error_code error) const;
+
+  /// Shared by all users of the table and of its decorators. There must be a table.
+  std::shared_ptr<ContendedKeys> contended_keys() const;
 
   /// Call this before each request that a blocking call may wait for.
   void expect_answer_within(std::chrono::milliseconds deadline);

@@ -23,9 +23,8 @@ class UpdateAttempts {
   /// Returns nullopt just before the deadline, because a write would then end with an unknown outcome.
   std::optional<WriteOptions> write_over(const std::optional<Entry>& old) const {
     if (budget_.left() < whole_time_ / 10) return std::nullopt;
-    return WriteOptions{.deadline = budget_.left(),
-                        .precondition = old ? Precondition::matches(old->version) : Precondition::absent(),
-                        .ttl = ttl_};
+    return WriteOptions{
+        .deadline = budget_.left(), .precondition = Precondition::matches(version_of(old)), .ttl = ttl_};
   }
   /// Call this after another writer has won.
   bool may_try_again() {

@@ -24,8 +24,8 @@
 #include "redis/scripts/script.h"
 #include "redis/topology/sentinel.h"
 #include "redis/topology/slot_map.h"
-#include "redis/transactions/contended_keys.h"
 #include "redis/unsupported.h"
+#include "table/contended_keys.h"
 
 namespace dhtd::redis {
 
@@ -90,7 +90,7 @@ struct RedisService : RedisParts {
   Sentinel sentinel{admin, unchecked_table, sentinel_names};
   ScriptCache scripts{};
   DatabaseMarker database_marker{};
-  ContendedKeys contended_keys{};
+  dht::base::ContendedKeys contended_keys{};
   UnsupportedLog unsupported{log_sink};
   std::atomic<dht::TableCursor> random_key_cursor = 0;  ///< where the next RANDOMKEY looks
   std::atomic<bool> has_large_hashes = false;           ///< HGET has met one

@@ -114,7 +114,7 @@ class SnapshotRead final : public std::enable_shared_from_this<SnapshotRead> {
       for (const base::TransactionPart& part : split_.get()) {
         for (const std::uint32_t place : part.places)
           checks.push_back(
-              {.key = steps_.get()[place].key, .condition = base::has_version(result_.get().steps[place].version)});
+              {.key = steps_.get()[place].key, .condition = Precondition::matches(result_.get().steps[place].version)});
       }
     }
     has_conflict_ = false;

@@ -34,7 +34,13 @@ bool Timeline::run_one() {
   return true;
 }
 
+void Timeline::set_suspender(Suspender* suspender) noexcept {
+  DHT_ASSERT(suspender == nullptr || suspender_ == nullptr);
+  suspender_ = suspender;
+}
+
 void Timeline::run_for(Duration duration) {
+  if (suspender_ != nullptr) return void(run_until([] { return false; }, duration));
   DHT_ASSERT(!running_);
   const Instant end = now_ + duration;
   while (next_is_due_by(end))
@@ -49,6 +55,7 @@ bool Timeline::run_until_idle(Duration limit) {
 bool Timeline::run_until(Function<bool()> predicate, Duration limit) {
   DHT_ASSERT(!running_);
   const Instant end = now_ + limit;
+  if (suspender_ != nullptr) return suspender_->suspend(predicate, end);
   while (!predicate()) {
     if (!next_is_due_by(end)) {
       now_ = end;

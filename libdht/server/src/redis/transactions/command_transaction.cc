@@ -105,7 +105,7 @@ std::vector<Step> CommandTransaction::watch_checks() const {
   std::vector<Step> checks;
   checks.reserve(size());
   for (const auto& [key, version] : watched_) {
-    checks.push_back({.key = key, .condition = dht::base::has_version(version)});
+    checks.push_back({.key = key, .condition = dht::Precondition::matches(version)});
     if (dht::base::is_absence_mark(version)) checks.back().flags = dht::base::kTellsDoubt;
   }
   return checks;

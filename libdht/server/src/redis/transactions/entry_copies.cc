@@ -184,7 +184,7 @@ std::vector<Step> EntryCopies::guarded_steps() const {
   for (const auto& [key, copy] : copies_) {
     const std::size_t first = steps.size();
     copy.append_steps(key, steps);
-    steps[first].condition = dht::base::has_version(copy.first_version);
+    steps[first].condition = dht::Precondition::matches(copy.first_version);
     if (copy.is_merged) steps[first].flags = dht::base::kIsMerged;
   }
   return steps;
@@ -193,7 +193,7 @@ std::vector<Step> EntryCopies::guarded_steps() const {
 void EntryCopies::reduce_to_guards(std::vector<Step>& steps) {
   for (auto& [key, copy] : copies_) {
     copy.entry.reset();
-    if (copy.is_added) steps.push_back({.key = key, .condition = dht::base::has_version(copy.first_version)});
+    if (copy.is_added) steps.push_back({.key = key, .condition = dht::Precondition::matches(copy.first_version)});
   }
 }
 

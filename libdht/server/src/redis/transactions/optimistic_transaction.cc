@@ -4,7 +4,7 @@
 #include <set>
 #include <utility>
 
-#include "redis/transactions/contended_keys.h"
+#include "table/contended_keys.h"
 
 namespace dhtd::redis {
 
@@ -89,7 +89,7 @@ milliseconds OptimisticTransaction::timeout(dht::Instant now) const noexcept {
 OptimisticTransaction::Next OptimisticTransaction::take(std::error_code error, dht::TransactionResult& result,
                                                         dht::Instant now) {
   if (error == dht::Errc::precondition_failed) {
-    const std::size_t lost_key_hash = ContendedKeys::hash_of(steps_.at(result.failed_step.value_or(0)).key);
+    const std::size_t lost_key_hash = dht::base::ContendedKeys::hash_of(steps_.at(result.failed_step.value_or(0)).key);
     for (const Part& part : waiting_)
       part.work->lost_key_hash = lost_key_hash;
     const bool may_spare_others = waiting_.size() > 1 && result.failed_step;

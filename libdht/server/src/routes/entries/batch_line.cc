@@ -30,6 +30,8 @@ enum LineField : unsigned {
   kAdd = 32,
   kIfVersion = 64,
   kIfAbsent = 128,
+  kMin = 256,
+  kMax = 512,
 };
 
 struct LineFieldForm {
@@ -44,6 +46,8 @@ constexpr LineFieldForm kLineFields[] = {
     {"value", kValue, false, "a string"},
     {"ttl", kTtl, false, "a number of seconds above 0, and at most 100 years"},
     {"add", kAdd, false, "an integer of 64 bits"},
+    {"min", kMin, false, "an integer of 64 bits"},
+    {"max", kMax, false, "an integer of 64 bits"},
     {"if_version", kIfVersion, false,
      R"(a string of only digits, as in "if_version":"123". Remove the quotes of an ETag)"},
     {"if_absent", kIfAbsent, false, "true or false"},
@@ -62,7 +66,7 @@ constexpr LineActionForm kLineActions[] = {
     {"get", LineAction::read, kKey, 0},
     {"put", LineAction::put, kKey | kValue, kTtl | kKeepTtl | kIfVersion | kIfAbsent},
     {"delete", LineAction::erase, kKey, kIfVersion},
-    {"add", LineAction::add, kKey | kAdd, kTtl | kIfVersion | kIfAbsent},
+    {"add", LineAction::add, kKey | kAdd, kMin | kMax | kTtl | kIfVersion | kIfAbsent},
 };
 
 std::string_view name_of(unsigned field) noexcept {
@@ -108,8 +112,11 @@ class LineReader {
     return true;
   }
   bool number_integer(std::int64_t number) {
-    if (form_ == nullptr || form_->field != kAdd) return number_float(static_cast<double>(number), {});
-    line_.amount = number;
+    if (form_ == nullptr || (form_->field & (kAdd | kMin | kMax)) == 0)
+      return number_float(static_cast<double>(number), {});
+    if (form_->field == kAdd) line_.amount = number;
+    if (form_->field == kMin) line_.bounds.min = number;
+    if (form_->field == kMax) line_.bounds.max = number;
     return true;
   }
   bool number_unsigned(std::uint64_t number) {
@@ -141,6 +148,7 @@ class LineReader {
     if ((present_ & kIfVersion) != 0 && (present_ & kIfAbsent) != 0) {
       return "'if_version' and 'if_absent' exclude each other.";
     }
+    if (line_.bounds.min > line_.bounds.max) return "'min' is above 'max'.";
     if ((present_ & kKeepTtl) != 0) line_.ttl = dht::Ttl::keep();
     if ((present_ & kIfAbsent) != 0) line_.condition = dht::Precondition::absent();
     return {};
@@ -178,7 +186,7 @@ class LineReader {
   }
   bool take_version(std::string_view digits) {
     const auto version = dht::base::parse_decimal<dht::Version>(digits);
-    if (version) line_.condition = *version == 0 ? dht::Precondition::absent() : dht::Precondition::matches(*version);
+    if (version) line_.condition = dht::Precondition::matches(*version);
     return version.has_value();
   }
 
@@ -205,7 +213,12 @@ http::HttpFailure over_limit(std::string_view what, std::size_t limit_bytes) {
 
 }  // namespace
 
-dht::TransactionStep BatchLine::step() const noexcept {
+dht::TransactionStep BatchLine::step() const {
+  if (bounds != dht::Bounds()) {
+    dht::TransactionStep bounded = dht::TransactionStep::add(key, amount, bounds, ttl);
+    bounded.condition = condition;
+    return bounded;
+  }
   const bool returns_value = action == LineAction::read || action == LineAction::add;
   return {
       .action = action,
@@ -238,6 +251,7 @@ std::optional<http::HttpFailure> parse_batch_line(std::string_view json, const h
   }
   line.key.clear();
   line.value.clear();
+  line.bounds = {};
   line.condition = {};
   line.ttl = {};
   LineReader reader(line);

@@ -21,11 +21,12 @@ struct BatchLine {
   std::string key{};
   std::string value{};
   std::int64_t amount = 0;
+  dht::Bounds bounds{};
   dht::Precondition condition{};
   dht::Ttl ttl{};
 
   /// Returns the same request as a step of a transaction. The step refers to this object.
-  dht::TransactionStep step() const noexcept;
+  dht::TransactionStep step() const;
 };
 
 /// Removes blank lines from the beginning of a batch.

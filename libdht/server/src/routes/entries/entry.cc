@@ -37,6 +37,7 @@ constexpr const char* kTtlWithoutBody =
 struct EntryParameters {
   dht::Ttl ttl{};
   std::optional<std::int64_t> add{};
+  dht::Bounds bounds{};
   std::optional<std::chrono::milliseconds> wait{};
 };
 
@@ -71,7 +72,14 @@ std::optional<http::HttpFailure> read_parameters(const http::Request& request, b
     if (ttl) parameters.ttl = *ttl;
     if (keeps_ttl) parameters.ttl = dht::Ttl::keep();
   }
-  if (request.method == Method::post) parameters.add = reader.integer("add", Integer::min(), Integer::max());
+  if (request.method == Method::post) {
+    parameters.add = reader.integer("add", Integer::min(), Integer::max());
+    const auto min = reader.integer("min", Integer::min(), Integer::max());
+    const auto max = reader.integer("max", Integer::min(), Integer::max());
+    parameters.bounds = {min.value_or(Integer::min()), max.value_or(Integer::max())};
+    if ((min || max) && !parameters.add) reader.refuse("'min' and 'max' bound the sum of 'add', which is missing.");
+    if (parameters.bounds.min > parameters.bounds.max) reader.refuse("'min' is above 'max'.");
+  }
   if (!is_strict && http::is_read(request.method)) return reader.failure();
   // A request with one of these comes here only as fields=false, but the message for a misspelt one names them.
   for (const std::string_view name : {"field", "member", "fields", "members"}) {
@@ -160,10 +168,11 @@ void EntryHandler::handle(const http::Request& request, Responder&& responder) {
                            "Nothing was changed: a value cannot be written in parts. Send it without Content-Range."});
   }
   using Step = dht::TransactionStep;
-  Step step = parameters.add                    ? dht::borrowed::add(*key, *parameters.add, parameters.ttl)
-              : request.method == Method::del   ? dht::borrowed::erase(*key)
-              : request.method == Method::patch ? dht::borrowed::expire(*key, parameters.ttl)
-                                                : dht::borrowed::put(*key, request.body, {}, parameters.ttl);
+  Step step = parameters.bounds != dht::Bounds() ? Step::add(*key, *parameters.add, parameters.bounds, parameters.ttl)
+              : parameters.add                   ? dht::borrowed::add(*key, *parameters.add, parameters.ttl)
+              : request.method == Method::del    ? dht::borrowed::erase(*key)
+              : request.method == Method::patch  ? dht::borrowed::expire(*key, parameters.ttl)
+                                                 : dht::borrowed::put(*key, request.body, {}, parameters.ttl);
   dht::Table& table = request.account->table();
   if (has_conditions(request)) {
     EntityConditions conditions(request);

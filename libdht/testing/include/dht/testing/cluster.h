@@ -10,12 +10,13 @@
 // Nodes send and answer only while time runs. Time runs inside `run_for`, `run_until`, the methods that wait, and
 // blocking calls on a node's table. Otherwise it stands still.
 //
-// Thread rule: one thread only.
+// Thread rule: one thread only. `race` lets several blocking callers meet.
 #pragma once
 
 #include <cstddef>
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <random>
@@ -27,6 +28,7 @@
 #include <dht/node.h>
 #include <dht/testing/manual_scheduler.h>
 #include <dht/testing/memory_network.h>
+#include <dht/testing/race.h>
 #include <dht/testing/simulated_disk.h>
 #include <dht/testing/timeline.h>
 
@@ -165,6 +167,9 @@ class Cluster {
   bool run_until(Function<bool()> predicate, Duration limit = std::chrono::hours{1}) {
     return timeline_.run_until(std::move(predicate), limit);
   }
+  /// Runs blocking callers side by side, in an order that the cluster's seed decides: see dht/testing/race.h. A caller
+  /// may also use the methods of this class, for example to crash a node while the others are inside their calls.
+  void race(const std::vector<std::function<void()>>& callers) { testing::race(timeline_, seeds_(), callers); }
 
   MemoryNetwork& network() noexcept { return network_; }
   Timeline& timeline() noexcept { return timeline_; }

@@ -46,6 +46,17 @@ class Timeline {
   /// Runs until `predicate` holds, which is checked at once and after every task. False if `limit` passes before.
   bool run_until(Function<bool()> predicate, Duration limit = std::chrono::hours{1});
 
+  /// For `race`. While one is set, it does the waiting of `run_for` and `run_until`.
+  class Suspender {
+   public:
+    virtual bool suspend(Function<bool()>& predicate, Instant end) = 0;
+
+   protected:
+    ~Suspender() = default;
+  };
+  /// Only one can be set at a time.
+  void set_suspender(Suspender* suspender) noexcept;
+
   // For schedulers.
 
   /// Adds a task. A `due` in the past means now.
@@ -72,6 +83,7 @@ class Timeline {
   Instant now_;
   std::uint64_t made_ = 0;
   bool running_ = false;
+  Suspender* suspender_ = nullptr;
   Tasks tasks_;
   std::map<const void*, Tasks> paused_;  ///< by owner
 };

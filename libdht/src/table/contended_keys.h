@@ -1,5 +1,5 @@
-// ContendedKeys: the keys on which the work of this node has lately lost. Further work on them claims its keys at
-// once. Otherwise each call would wait twice behind all holders, only to lose. It is a hint, and may forget a key.
+// ContendedKeys: the keys on which the work of one node or client has lately lost. Further work on them claims its keys
+// at once. Otherwise each call would wait twice behind all holders, only to lose. It is a hint, and may forget a key.
 //
 // Thread rule: may be used from any thread.
 #pragma once
@@ -16,7 +16,7 @@
 #include <dht/scheduler.h>
 #include <dht/transaction.h>
 
-namespace dhtd::redis {
+namespace dht::base {
 
 class ContendedKeys {
  public:
@@ -24,16 +24,16 @@ class ContendedKeys {
 
   static std::size_t hash_of(std::string_view key) noexcept { return std::hash<std::string_view>{}(key); }
 
-  void add(std::size_t key_hash, dht::Instant now) noexcept {
+  void add(std::size_t key_hash, Instant now) noexcept {
     Slot& slot = slots_[key_hash % kSlots];
     slot.key_hash = key_hash;
     slot.until = now + kRetention;
     last_until_ = now + kRetention;
   }
 
-  bool has_key_of(std::span<const dht::TransactionStep> steps, dht::Instant now) const noexcept {
+  bool has_key_of(std::span<const TransactionStep> steps, Instant now) const noexcept {
     if (now >= last_until_.load()) return false;
-    return std::ranges::any_of(steps, [&](const dht::TransactionStep& step) {
+    return std::ranges::any_of(steps, [&](const TransactionStep& step) {
       const std::size_t key_hash = hash_of(step.key);
       const Slot& slot = slots_[key_hash % kSlots];
       return slot.key_hash == key_hash && now < slot.until.load();
@@ -45,11 +45,11 @@ class ContendedKeys {
 
   struct Slot {
     std::atomic<std::size_t> key_hash = 0;
-    std::atomic<dht::Instant> until{};
+    std::atomic<Instant> until{};
   };
 
   std::array<Slot, kSlots> slots_{};
-  std::atomic<dht::Instant> last_until_{};
+  std::atomic<Instant> last_until_{};
 };
 
-}  // namespace dhtd::redis
+}  // namespace dht::base

@@ -1,0 +1,212 @@
+// TransactionLoop, and the blocking `transact` on it.
+#include <algorithm>
+#include <chrono>
+#include <exception>
+#include <functional>
+#include <memory>
+#include <string>
+#include <thread>
+#include <utility>
+#include <vector>
+
+#include <dht/detail/composed.h>
+#include <dht/detail/transaction_loop.h>
+
+#include "base/mutex.h"
+#include "coordination/transact/attempt_table.h"
+#include "coordination/transact/key_claims.h"
+#include "coordination/transact/retry_policy.h"
+#include "model/transaction_run.h"
+#include "table/table_user.h"
+#include "table/time_budget.h"
+
+namespace dht::detail {
+namespace {
+
+class Attempts final : public TransactionLoop, public base::TableUser, public std::enable_shared_from_this<Attempts> {
+ public:
+  Attempts(Table& used, const TransactionOptions& options)
+      : TableUser(used),
+        table_(used),
+        clock_(used.time_source()),
+        budget_(clock_, options.deadline),
+        retries_(budget_.left()) {}
+
+  Transaction& begin() override {
+    if (!claims_) claims_ = std::make_shared<coordination::KeyClaims>(clock_, contended_keys());
+    std::vector<std::string> former_keys = ended_ ? ended_->buffer.keys_to_prefetch() : std::vector<std::string>();
+    attempt_ = std::make_shared<AttemptTable>(table_, budget_, claims_, std::move(former_keys));
+    return attempt_->transaction();
+  }
+
+  void end(bool has_thrown, const std::stop_token& stop, Handler handler) override {
+    ended_ = std::make_shared<const AttemptTable::Outcome>(attempt_->finish());
+    stop_ = stop;
+    handler_ = std::move(handler);
+    failure_ = has_thrown ? Failure() : ended_->buffer.failure();
+    if (table() == nullptr) return conclude(Errc::stopped);
+    if (ended_->transient_error) return repeat(ended_->transient_error);
+    send(has_thrown || failure_.error ? ended_->buffer.validation_steps() : ended_->buffer.commit_steps());
+  }
+
+  void pause(Duration time, Function<void(std::error_code)> done) override {
+    if (table() == nullptr) return done(Errc::stopped);
+    const base::Lock lock(pause_mutex_);
+    after_pause_ = std::move(done);
+    timer_ = clock_->call_later(time, [weak = weak_from_this()] {
+      if (const auto self = weak.lock()) self->end_pause({});
+    });
+  }
+
+  [[noreturn]] void fail(std::error_code error) const override {
+    if (table() == nullptr) throw std::system_error(error, explain(error));
+    throw_table_error(table_, error, "transaction", error == failure_.error ? failure_.key : std::string());
+  }
+
+  /// `end` for a thread that may block.
+  AttemptVerdict end_and_wait(bool has_thrown) {
+    std::error_code error;
+    const AttemptVerdict verdict = base::BlockingCall::run<AttemptVerdict>(
+        table_, time_for_commit() + base::BlockingCall::kGrace, Errc::outcome_unknown, error, [&](Handler done) {
+          end(has_thrown, {}, std::move(done));
+          return OperationId{0};
+        });
+    return error ? AttemptVerdict{.error = error} : verdict;
+  }
+
+  /// The real time limits the pause, too, because the clock of a fake table may stand still.
+  void sleep(Duration time) {
+    if (clock_ == nullptr) return std::this_thread::sleep_for(time);
+    const base::AwaitedResult<bool> awaited;
+    pause(time, awaited.handler());
+    const Instant until = base::now_on(nullptr) + time;
+    base::BlockingCall::wait(table_, awaited.completion(), [until] { return until - base::now_on(nullptr); });
+  }
+
+  std::error_code last_error_of_function() const noexcept { return ended_ ? ended_->last_error : std::error_code(); }
+
+ private:
+  using Failure = coordination::WriteBuffer::Failure;
+  struct Sent {
+    std::shared_ptr<const AttemptTable::Outcome> owner;
+    std::vector<TransactionStep> steps;
+  };
+
+  /// A commit that is given up has an unknown outcome, so it may take somewhat longer than the deadline.
+  std::chrono::milliseconds time_for_commit() const { return std::max(budget_.left(), base::kLeastTimeForCommit); }
+
+  void send(std::vector<TransactionStep> steps) {
+    if (steps.empty()) return conclude(failure_.error);
+    if (stop_.stop_requested()) return conclude(Errc::cancelled);
+    if (budget_.is_spent()) return repeat(Errc::not_applied);
+    const std::uint64_t priority = claims_->priority();
+    const TransactionOptions options{.deadline = time_for_commit(), .extras = {priority, priority != 0}};
+    // The answer may begin the next request on another thread, while the table still reads these steps.
+    const auto sent = std::make_shared<const Sent>(ended_, std::move(steps));
+    start_cancellable(table_, std::stop_token(stop_), std::bind_front(&Attempts::on_answer, shared_from_this(), sent),
+                      [&used = table_, &sent, &options](TransactionHandler done) {
+                        return used.transact(sent->steps, options, std::move(done));
+                      });
+  }
+
+  void on_answer(const std::shared_ptr<const Sent>& sent, std::error_code error, const TransactionResult& result) {
+    if (!error) {
+      claims_->note_ended(sent->steps);
+      return conclude(failure_.error);
+    }
+    if (table() == nullptr) return conclude(error == Errc::outcome_unknown ? error : Errc::stopped);
+    if (error == Errc::outcome_unknown && base::only_reads(sent->steps)) error = Errc::not_applied;
+    if (error == Errc::invalid_argument && claims_->give_up()) error = Errc::not_applied;
+    if (coordination::is_transient(error)) return repeat(error);
+    const std::string_view key = result.failed_step ? sent->steps.at(*result.failed_step).key : std::string_view();
+    if (error == Errc::precondition_failed && (key.empty() || ended_->buffer.is_guarded(key))) {
+      return claims_->after_conflict(table_, key, ended_->buffer.newest_version(),
+                                     [self = shared_from_this()] { self->repeat(Errc::conflict); });
+    }
+    const bool is_final = failure_.error || error == Errc::outcome_unknown || error == Errc::stopped;
+    failure_ = {error, std::string(key)};
+    if (is_final) return conclude(error);
+    // Inconsistent reads may have led to the step that has failed.
+    send(ended_->buffer.validation_steps());
+  }
+
+  void repeat(std::error_code cause) {
+    if (table() == nullptr) return conclude(Errc::stopped);
+    if (stop_.stop_requested()) return conclude(Errc::cancelled);
+    failure_ = {};
+    const std::optional<Duration> time = retries_.pause_after(cause, budget_.left(), coordination::random_of(clock_));
+    if (!time) return conclude(retries_.error());
+    std::exchange(handler_, nullptr)({}, {.pause = time});
+  }
+
+  void conclude(std::error_code error) {
+    auto answer = [handler = std::exchange(handler_, nullptr), error]() mutable { handler({}, {.error = error}); };
+    if (table() == nullptr) return answer();
+    claims_->release(table_, std::move(answer));
+  }
+
+  void on_table_end() noexcept override { end_pause(Errc::stopped); }
+
+  void end_pause(std::error_code error) {
+    Function<void(std::error_code)> done;
+    {
+      const base::Lock lock(pause_mutex_);
+      timer_.reset();
+      done = std::exchange(after_pause_, nullptr);
+    }
+    if (done) done(error);
+  }
+
+  Table& table_;  ///< valid unless `table()` is null
+  Scheduler* const clock_;
+  const base::TimeBudget budget_;
+  coordination::RetryPolicy retries_;
+  std::shared_ptr<coordination::KeyClaims> claims_;
+  std::shared_ptr<AttemptTable> attempt_;
+
+  // Of the last `end`.
+  std::shared_ptr<const AttemptTable::Outcome> ended_;
+  Failure failure_;  ///< it counts if the reads are consistent
+  std::stop_token stop_;
+  Handler handler_;
+
+  base::Mutex pause_mutex_;
+  std::unique_ptr<Scheduler::Timer> timer_ DHT_GUARDED_BY(pause_mutex_);
+  Function<void(std::error_code)> after_pause_ DHT_GUARDED_BY(pause_mutex_);
+};
+
+}  // namespace
+
+std::shared_ptr<TransactionLoop> TransactionLoop::make(Table& table, const TransactionOptions& options) {
+  return base::TableUser::make<Attempts>(table, options);
+}
+
+void run_transaction(Table& table, Function<void(Transaction&)> function, const TransactionOptions& options,
+                     std::error_code* error) {
+  const auto attempts = base::TableUser::make<Attempts>(table, options);
+  AttemptVerdict verdict{.error = Errc::would_deadlock};
+  std::exception_ptr thrown;
+  std::error_code thrown_code;
+  while (base::BlockingCall::is_allowed(table)) {
+    thrown = nullptr;
+    thrown_code = {};
+    try {
+      function(attempts->begin());
+    } catch (const std::system_error& failure) {
+      thrown = std::current_exception();
+      thrown_code = failure.code();
+    } catch (...) {
+      thrown = std::current_exception();
+    }
+    verdict = attempts->end_and_wait(thrown != nullptr);
+    if (!verdict.pause) break;
+    if (*verdict.pause > Duration{0}) attempts->sleep(*verdict.pause);
+  }
+  const bool is_of_table = thrown_code && thrown_code == attempts->last_error_of_function();
+  if (error != nullptr && !verdict.error && is_of_table) verdict.error = thrown_code;
+  if (error != nullptr) *error = verdict.error;
+  if (!verdict.error && thrown) std::rethrow_exception(thrown);
+  if (verdict.error && error == nullptr) attempts->fail(verdict.error);
+}
+
+}  // namespace dht::detail

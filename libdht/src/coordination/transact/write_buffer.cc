@@ -1,0 +1,152 @@
+#include "coordination/transact/write_buffer.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/borrowed_steps.h"
+#include "model/transaction_run.h"
+
+namespace dht::coordination {
+namespace {
+
+/// True if the step's effect does not depend on the entry before it.
+bool overwrites(const TransactionStep& step) noexcept {
+  using Action = TransactionStep::Action;
+  const bool replaces = step.action == Action::erase || (step.action == Action::put && step.ttl != Ttl::keep());
+  return replaces && step.condition.kind == Precondition::Kind::none;
+}
+
+TransactionStep without_result(TransactionStep step) {
+  if (step.returns != TransactionStep::Returns::string_before) step.returns = TransactionStep::Returns::nothing;
+  return borrowed::to_owned(std::move(step));
+}
+
+TransactionStep without_conditions(TransactionStep step) {
+  step.condition = {};
+  step.skips = false;
+  step.only_if = TransactionStep::OnlyIf::always;
+  return without_result(std::move(step));
+}
+
+}  // namespace
+
+WriteBuffer::Key& WriteBuffer::state_of(std::string_view key) {
+  const auto at = keys_.lower_bound(key);
+  return at != keys_.end() && at->first == key ? at->second : keys_.emplace_hint(at, key, Key())->second;
+}
+
+bool WriteBuffer::knows(std::string_view key) const {
+  const auto at = keys_.find(key);
+  if (at == keys_.end()) return false;
+  const Key& state = at->second;
+  return state.is_current || state.read_version || (!state.steps.empty() && overwrites(state.steps.front()));
+}
+
+void WriteBuffer::add_reads(std::span<const TransactionStep> reads, std::span<StepResult> results) {
+  ++snapshots_;
+  for (std::size_t i = 0; i < reads.size(); ++i) {
+    if (knows(reads[i].key)) continue;
+    Key& key = state_of(reads[i].key);
+    key.read_version = results[i].version;
+    key.read_bytes = results[i].value.transform(&Value::size).value_or(0);
+    key.entry = base::copy_of_entry(std::move(results[i]));
+  }
+}
+
+void WriteBuffer::defer(const TransactionStep& step) { state_of(step.key).steps.push_back(without_result(step)); }
+
+/// Runs the deferred steps of a known key.
+void WriteBuffer::catch_up(std::string_view name, Key& key) {
+  if (!key.is_current) key.is_guarded = key.steps.empty() || !overwrites(key.steps.front());
+  key.is_current = true;
+  if (key.decided == key.steps.size()) return;
+  const auto first = key.steps.begin() + static_cast<std::ptrdiff_t>(key.decided);
+  const std::vector<TransactionStep> deferred(first, key.steps.end());
+  key.steps.erase(first, key.steps.end());
+  TransactionResult unused;
+  const std::error_code error = run_on_copies(deferred, unused);
+  if (error && !failure_.error) failure_ = {error, std::string(name)};
+}
+
+std::error_code WriteBuffer::run(std::span<const TransactionStep> steps, TransactionResult& result) {
+  for (const TransactionStep& step : steps)
+    catch_up(step.key, state_of(step.key));
+  return failure_.error ? failure_.error : run_on_copies(steps, result);
+}
+
+std::error_code WriteBuffer::run_on_copies(std::span<const TransactionStep> steps, TransactionResult& result) {
+  if (const std::error_code error = base::check_steps(steps, kMaxKeyBytes, kMaxValueBytes)) return error;
+  base::TransactionRun copies(steps);
+  for (std::size_t i = 0; i < copies.keys().size(); ++i)
+    copies.set_entry(i, state_of(copies.keys()[i].key).entry);
+  const std::error_code error =
+      copies.run(base::kCopyTimeMs, kMaxValueBytes, [this] { return ++provisional_version_; });
+  result = std::move(copies.result());
+  if (error) return error;
+  for (base::TransactionRun::KeyState& copy : copies.keys()) {
+    if (copy.is_changed) state_of(copy.key).entry = std::move(copy.entry);
+  }
+  for (std::size_t i = 0; i < steps.size(); ++i) {
+    if (!result.steps[i].is_done || !steps[i].may_write()) continue;
+    Key& key = state_of(steps[i].key);
+    key.steps.push_back(without_conditions(steps[i]));
+    key.decided = key.steps.size();
+  }
+  return {};
+}
+
+/// Afterwards a failed condition on a guarded key can only be a conflict.
+void WriteBuffer::finish() {
+  for (auto& [name, key] : keys_) {
+    if (key.is_current) catch_up(name, key);
+  }
+}
+
+std::vector<TransactionStep> WriteBuffer::commit_steps() const {
+  if (std::ranges::all_of(keys_, [](const auto& item) { return item.second.steps.empty(); })) return validation_steps();
+  std::vector<TransactionStep> steps;
+  for (const auto& [name, key] : keys_) {
+    const std::size_t first = steps.size();
+    steps.append_range(key.steps);
+    if (!key.is_guarded) continue;
+    if (key.steps.empty()) steps.push_back({.key = name});
+    steps[first].condition = Precondition::matches(key.read_version.value_or(0));
+  }
+  return steps;
+}
+
+std::vector<TransactionStep> WriteBuffer::validation_steps() const {
+  std::vector<TransactionStep> steps;
+  if (snapshots_ <= 1) return steps;
+  for (const auto& [name, key] : keys_) {
+    if (key.is_guarded)
+      steps.push_back({.key = name, .condition = Precondition::matches(key.read_version.value_or(0))});
+  }
+  return steps;
+}
+
+bool WriteBuffer::is_guarded(std::string_view key) const {
+  const auto at = keys_.find(key);
+  return at != keys_.end() && at->second.is_guarded;
+}
+
+Version WriteBuffer::newest_version() const noexcept {
+  Version newest = 0;
+  for (const auto& [name, key] : keys_)
+    newest = std::max(newest, key.read_version.value_or(0));
+  return newest;
+}
+
+std::vector<std::string> WriteBuffer::keys_to_prefetch() const {
+  std::vector<std::string> names;
+  std::size_t bytes = 0;
+  for (const auto& [name, key] : keys_) {
+    if (!key.is_guarded) continue;
+    names.push_back(name);
+    bytes += name.size() + key.read_bytes;
+  }
+  if (names.size() > kMaxTransactionSteps || bytes > kMaxTransactionBytes / 2) names.clear();
+  return names;
+}
+
+}  // namespace dht::coordination
