@@ -180,6 +180,17 @@ auto async_try_transact(Table& table, std::span<const TransactionStep> steps, To
   return async_try_transact(table, steps, TransactionOptions{}, std::forward<Token>(token));
 }
 
+template <typename Token, typename Steps = std::initializer_list<TransactionStep>>
+requires detail::StepRange<Steps> || std::same_as<Steps, std::initializer_list<TransactionStep>>
+auto async_try_transact(Table& table, Steps&& steps, const TransactionOptions& options, Token&& token) {
+  return async_try_transact(table, detail::collect_steps(steps), options, std::forward<Token>(token));
+}
+template <typename Token, typename Steps = std::initializer_list<TransactionStep>>
+requires detail::StepRange<Steps> || std::same_as<Steps, std::initializer_list<TransactionStep>>
+auto async_try_transact(Table& table, Steps&& steps, Token&& token) {
+  return async_try_transact(table, detail::collect_steps(steps), std::forward<Token>(token));
+}
+
 #if defined(ASIO_HAS_CO_AWAIT)
 /// `transact` (dht/transact.h) for a function that is a coroutine, and reads by `async_get(t, key, use_awaitable)` and
 /// the like. The result is an awaitable, so pass it to `asio::co_spawn` for any other token.

@@ -8,6 +8,7 @@
 
 #include <dht/asio.h>
 #include <dht/client.h>
+#include <dht/table_decorator.h>
 #include <dht/testing/fake_table.h>
 
 #include "client/request.h"
@@ -25,7 +26,7 @@ ClusterMapPtr map_of(std::uint64_t cluster) {
 }
 
 /// A node that leaves its cluster after `checks_in_cluster` calls of `map`.
-struct LeavingHost final : RequestHost {
+struct LeavingHost : RequestHost {
   Table& table() override { return entries; }
   ClusterMapPtr map() override { return map_of(checks_in_cluster-- > 0 ? 1 : 2); }
   NodeId node_id() override { return NodeId{1}; }
@@ -68,6 +69,28 @@ std::pair<MessageType, std::string> get(std::uint64_t request, std::optional<Ver
 std::pair<MessageType, std::string> put(std::uint64_t request) {
   return {MessageType::write,
           encode_request({request, 1000}, request::Write{{WriteRequest::Kind::put, "key", "value"}})};
+}
+
+TEST_CASE("the claim of a client reaches the table only if the client may write") {
+  struct ClaimHost final : LeavingHost, TableDecorator {
+    ClaimHost() : TableDecorator(LeavingHost::entries) {}
+    Table& table() override { return *this; }
+    bool may_write(std::string_view key) override { return key == "own"; }
+    OperationId do_transact(std::span<const TransactionStep> steps, const TransactionOptions& options,
+                            TransactionHandler handler) override {
+      claims.push_back(options.extras.claim);
+      return TableDecorator::do_transact(steps, options, std::move(handler));
+    }
+
+    std::vector<std::uint64_t> claims;
+  } host;
+  host.greet();
+  for (const std::string_view key : {"own", "other"}) {
+    const TransactionStep read{.key = key};
+    const request::Transact claiming{.borrowed = {&read, 1}, .extras = {.claim = 7}};
+    host.ask({{MessageType::transact, encode_request({1, 1000}, claiming)}});
+  }
+  CHECK(host.claims == std::vector<std::uint64_t>{7, 0});
 }
 
 TEST_CASE("a connection serves nothing before its greeting") {

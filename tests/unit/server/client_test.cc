@@ -23,6 +23,7 @@
 #include <dht/lock.h>
 #include <dht/node.h>
 #include <dht/table_decorator.h>
+#include <dht/typed_table.h>
 
 #include "../../temp_directory.h"
 #include "../client/sorted_set_checks.h"
@@ -65,6 +66,26 @@ dht::Status failure_of(dht::ClientOptions options, std::chrono::milliseconds dea
 void check_failure(const dht::Status& failure, Errc code, const char* cause) {
   CHECK(failure.code == code);
   CHECK_MESSAGE(failure.message.find(cause) != std::string::npos, failure.message);
+}
+
+TEST_CASE("threads that share a client and a node lose no transfer") {
+  RunningServer server;
+  dht::Client client{{.servers = server.where()}};
+  const auto transfer_often = [](dht::Table& table) {
+    const dht::TypedTable<int> money{table};
+    const auto transfer = [&money](dht::Transaction& t) {
+      money.put(t, "a", money.get(t, "a").value_or(0) - 1);
+      money.put(t, "b", money.get(t, "b").value_or(0) + 1);
+    };
+    for (int i = 0; i < 50; ++i)
+      dht::transact(table, transfer, {.deadline = 1min});
+  };
+  std::vector<std::future<void>> threads;
+  for (dht::Table* const table : std::initializer_list<dht::Table*>{&client, &client, &server.table(), &server.table()})
+    threads.push_back(std::async(std::launch::async, transfer_often, std::ref(*table)));
+  for (std::future<void>& thread : threads)
+    thread.get();
+  CHECK(dht::TypedTable<int>(client).multi_get({"a", "b"}) == std::vector<std::optional<int>>{-200, 200});
 }
 
 std::string saved(const std::filesystem::path& path, const std::string& text) {

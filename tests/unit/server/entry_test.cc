@@ -105,6 +105,21 @@ TEST_CASE("add is 409 if the value is no integer or the sum is too large, and ob
   CHECK(server.table.get("n")->value == "9223372036854775807");
 }
 
+TEST_CASE("add is 412 outside of its bounds, alone and in a batch") {
+  ServerDouble server;
+  CHECK(body_of(server.exchange(http_request("POST /kv/n?add=1&min=0&max=1"))) == "1");
+  CHECK(status_of(server.exchange(http_request("POST /kv/n?add=1&max=1"))) == "412");
+  CHECK(status_of(server.exchange(http_request("POST /kv/n?min=0", "5"))) == "400");
+  CHECK(status_of(server.exchange(http_request("POST /kv/n?add=1&min=2&max=1"))) == "400");
+  const std::string take = R"({"op":"add","key":"n","add":-1,"min":0})";
+  CHECK(status_of(server.exchange(http_request("POST /batch?atomic", take + '\n' + take))) == "412");
+  const std::string answers = server.exchange(http_request("POST /batch", take + '\n' + take));
+  CHECK(contains(answers, R"("value":"0")"));
+  CHECK(contains(answers, R"("status":412)"));
+  CHECK(server.table.get("n").value().value == "0");
+  CHECK(status_of(server.exchange(http_request("PUT /kv/absent", "1", "If-Match: \"0\"\r\n"))) == "412");
+}
+
 TEST_CASE("a wait answers at the first change") {
   ServerDouble server;
   CHECK(server.exchange(wait_request("\"0\"")).empty());
