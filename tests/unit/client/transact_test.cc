@@ -81,7 +81,7 @@ TEST_CASE_FIXTURE(Shop, "a transaction takes the round trips of its reads, and o
 
 TEST_CASE_FIXTURE(Shop, "one snapshot needs no validation, and two need one") {
   transact(table, [](Transaction& t) { return t.multi_get({"a", "b"}); });
-  transact(table, [](Transaction& t) { return t.get("c") == t.get("d"); });
+  transact(table, [](Transaction& t) { return t.get("c") || t.get("d"); });
   transact(table, [](Transaction& /*t*/) {});
   CHECK(table.requests == "ab c d cd");
 }
