@@ -29,7 +29,7 @@ class CommandBatch {
 
   bool empty() const noexcept { return members_.empty(); }
   std::size_t size() const noexcept { return members_.size(); }
-  /// For a batch that is not empty. Only such a batch begins with a read.
+  /// The batch must not be empty. No write joins a batch that begins with a read.
   bool only_reads() const noexcept { return reads_ == size(); }
   bool is_full() const noexcept { return size_.is_full(keeps_large_results_); }
   /// True if the values of all reads, and of one more, would be few enough bytes for a group.

@@ -132,11 +132,12 @@ bool PeerServer::serve(const LinkInfo& from, Frame frame, RequestMemory::Reserva
       fate = may_be_late ? Fate::sender_down : Fate::taken;
       if (may_be_late) return;
       const Instant arrived = parked ? parked->since : primary.now();
+      const Instant deadline = arrived + std::chrono::milliseconds(header.deadline_ms);
+      primary.set_deadline(deadline);
       if (primary.must_wait(message->body, arrived)) {
         if (!parked) primary.count_wait();
         return park_in(primary.slot(), base::DelayCause::queue);
       }
-      const Instant deadline = arrived + std::chrono::milliseconds(header.deadline_ms);
       primary.run(message->body, deadline - primary.now() - kWaitMargin, reply_to(arrived));
     };
     const auto wait = [&](PartitionSlot& slot) {

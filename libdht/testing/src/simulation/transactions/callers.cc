@@ -129,6 +129,8 @@ void Callers::check_answer(Call& call, const TransactionResult& result) {
   if (own_error && call.error == own_error && result.failed_step == call.steps - 1) return;
   const bool has_given_up = !call.is_patient() || (call.flow && call.flow->has_hung_up);
   if (has_given_up && (call.error == Errc::not_applied || call.error == Errc::outcome_unknown)) return;
+  // The Admission refuses a call that has waited for most of its time. The run judges that wait.
+  if (call.kind == CallKind::is_hasty && call.error == Errc::overloaded) return;
   if (call.may_have_lost_home && call.error == Errc::outcome_unknown) return;
   if (call.kind == CallKind::is_cancelled && call.error == Errc::cancelled) return;
   findings_.add("own answers", fmt::format("{} gets \"{}\"", name_of(call), call.error.message()));

@@ -31,7 +31,11 @@ class CallersRun {
                 habits_.has_shared_key ? ", a shared key" : "");
     burst_regularly();
     cluster_.run_for(dice_.between(500ms, 1s));
-    if (stall_ != Stall::none) stand_still();
+    if (stall_ != Stall::none) {
+      stand_still();
+    } else {
+      cluster_.run_until([this] { return merged_calls() > 0; }, 10s);  // the first bursts may be too sparse
+    }
     is_calling_ = false;
     if (!cluster_.run_until([this] { return callers_.is_idle(); }, Callers::kPatience * 2))
       findings_.add({Ending::stall, "answered once", "a call has no answer", {}});
@@ -135,10 +139,15 @@ class CallersRun {
     }
   }
 
-  SimulationReport report() {
+  std::uint64_t merged_calls() {
     std::uint64_t grouped = 0;
     for (std::size_t place = 0; place < kSenders; ++place)
       grouped += cluster_.node(place).metrics().transactions.grouped;
+    return grouped;
+  }
+
+  SimulationReport report() {
+    const std::uint64_t grouped = merged_calls();
     trace_.line("{} calls, of which {} were merged", callers_.calls().size(), grouped);
     if (grouped == 0 && stall_ == Stall::none)
       findings_.add({Ending::stall, "merged callers", "no node has merged any transactions", {}});
