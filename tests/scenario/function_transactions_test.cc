@@ -1,6 +1,8 @@
 // dht::transact with several callers on the same keys.
+#include <algorithm>
 #include <array>
 #include <chrono>
+#include <deque>
 #include <format>
 #include <functional>
 #include <map>
@@ -196,51 +198,63 @@ TEST_CASE("these programs keep their rules through nodes and clients of a cluste
   }
 }
 
-TEST_CASE("16 callers on one item need at most 2 attempts for an order, and none fails") {
-  constexpr int kCallers = 16;
-  constexpr int kOrders = 10;
-  std::size_t clients = 0;
-  SUBCASE("through the nodes") {}
-  SUBCASE("through one client") { clients = 1; }
-  SUBCASE("each with a client") { clients = kCallers; }
-  Cluster cluster{{.sync_delay = 1ms}};
-  std::vector<Table*> tables;
-  while (tables.size() < (clients == 0 ? cluster.size() : clients))
-    tables.push_back(clients == 0 ? &cluster.table(tables.size()) : &cluster.add_client());
-  Numbers(cluster.table(0)).put("stock", kCallers * kOrders);
-  int attempts = 0;
-  Callers callers;
-  for (std::size_t caller = 0; caller < kCallers; ++caller) {
-    callers.emplace_back([&attempts, caller, &table = *tables[caller % tables.size()]] {
-      const Numbers stock{table};
-      for (int order = 0; order < kOrders; ++order) {
-        dht::transact(table, [&](Transaction& t) {
-          ++attempts;
-          stock.put(t, "stock", stock.get(t, "stock").value() - 1);
-          t.put(std::format("order:{}:{}", caller, order), "tea");
-        });
-      }
-    });
-  }
-  const dht::Instant began = cluster.timeline().now();
-  cluster.race(callers);
-  CHECK(Numbers(cluster.table(0)).get("stock") == 0);
-  CHECK(attempts <= 2 * kCallers * kOrders);
-  CHECK(cluster.timeline().now() - began < kCallers * kOrders * 10ms);
-}
-
 /// Stands for a client on a machine whose wall clock is wrong.
 struct SkewedTable final : dht::TableDecorator {
-  SkewedTable(Table& table, dht::testing::Timeline& timeline) : TableDecorator(table), clock(timeline, 1) {}
+  SkewedTable(Table& table, dht::testing::Timeline& timeline, std::uint64_t seed)
+      : TableDecorator(table), clock(timeline, seed) {}
   ~SkewedTable() override { detach_users(); }
   dht::Scheduler* do_time_source() override { return &clock; }
 
   dht::testing::ManualScheduler clock;
 };
 
+TEST_CASE("16 callers on one item need at most 2 attempts for an order, and none fails") {
+  constexpr int kCallers = 16;
+  constexpr int kOrders = 10;
+  std::size_t clients = 0;
+  std::chrono::milliseconds skew{0};
+  SUBCASE("through the nodes") {}
+  SUBCASE("through one client") { clients = 1; }
+  SUBCASE("each with a client") { clients = kCallers; }
+  SUBCASE("each with a client whose clock is wrong") {
+    clients = kCallers;
+    skew = 1min;
+  }
+  Cluster cluster{{.sync_delay = 1ms}};
+  std::vector<Table*> tables;
+  std::deque<SkewedTable> skewed;
+  while (tables.size() < (clients == 0 ? cluster.size() : clients)) {
+    tables.push_back(clients == 0 ? &cluster.table(tables.size()) : &cluster.add_client());
+    tables.back() = &skewed.emplace_back(*tables.back(), cluster.timeline(), tables.size());
+    skewed.back().clock.set_wall_offset(skew * (std::ssize(tables) - kCallers / 2));
+  }
+  Numbers(cluster.table(0)).put("stock", kCallers * kOrders);
+  int attempts = 0;
+  dht::Duration longest{0};
+  Callers callers;
+  for (std::size_t caller = 0; caller < kCallers; ++caller) {
+    callers.emplace_back([&, caller, &table = *tables[caller % tables.size()]] {
+      const Numbers stock{table};
+      for (int order = 0; order < kOrders; ++order) {
+        const dht::Instant began = cluster.timeline().now();
+        dht::transact(table, [&](Transaction& t) {
+          ++attempts;
+          stock.put(t, "stock", stock.get(t, "stock").value() - 1);
+          t.put(std::format("order:{}:{}", caller, order), "tea");
+        });
+        longest = std::max(longest, cluster.timeline().now() - began);
+      }
+    });
+  }
+  cluster.race(callers);
+  CHECK(Numbers(cluster.table(0)).get("stock") == 0);
+  CHECK(attempts <= 2 * kCallers * kOrders);
+  CHECK(longest < 3 * kCallers * 10ms);
+}
+
 TEST_CASE("a slow transaction does not starve beside plain writers, even if its clock is ahead") {
   Cluster cluster;
-  SkewedTable table{cluster.add_client(), cluster.timeline()};
+  SkewedTable table{cluster.add_client(), cluster.timeline(), 1};
   SUBCASE("a right clock") {}
   SUBCASE("a clock that is an hour ahead") { table.clock.set_wall_offset(1h); }
   int left = 3;

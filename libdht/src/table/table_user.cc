@@ -4,7 +4,7 @@
 #include <mutex>
 #include <vector>
 
-#include "table/contended_keys.h"
+#include "table/claim_hints.h"
 
 namespace dht {
 
@@ -12,7 +12,7 @@ struct Table::TableUsers::List {
   base::ForkGuard fork;
   std::mutex mutex;
   std::vector<std::weak_ptr<base::TableUser>> all;
-  std::shared_ptr<base::ContendedKeys> contended_keys;
+  std::shared_ptr<base::ClaimHints> claim_hints;
 };
 
 void Table::detach_users() noexcept {
@@ -55,15 +55,15 @@ std::string TableUser::explain(std::error_code error) const {
   return is_inherited() ? kInheritedText : "the table was destroyed. It must outlive the objects that use it";
 }
 
-std::shared_ptr<ContendedKeys> TableUser::contended_keys() const {
+std::shared_ptr<ClaimHints> TableUser::claim_hints() const {
   Table* innermost = table_;
   while (Table* const inner = TableInternals::decorated_by(*innermost))
     innermost = inner;
   TableInternals::Users::List& users = *TableInternals::users_of(*innermost).list;
-  if (users.fork.is_inherited()) return std::make_shared<ContendedKeys>();
+  if (users.fork.is_inherited()) return std::make_shared<ClaimHints>();
   const std::lock_guard lock(users.mutex);
-  if (!users.contended_keys) users.contended_keys = std::make_shared<ContendedKeys>();
-  return users.contended_keys;
+  if (!users.claim_hints) users.claim_hints = std::make_shared<ClaimHints>();
+  return users.claim_hints;
 }
 
 void TableUser::expect_answer_within(std::chrono::milliseconds deadline) {

@@ -18,7 +18,7 @@
 
 namespace dht::base {
 
-class ContendedKeys;
+struct ClaimHints;
 
 class TableUser {
  public:
@@ -41,7 +41,7 @@ class TableUser {
   std::string explain(std::error_code error) const;
 
   /// Shared by all users of the table and of its decorators. There must be a table.
-  std::shared_ptr<ContendedKeys> contended_keys() const;
+  std::shared_ptr<ClaimHints> claim_hints() const;
 
   /// Call this before each request that a blocking call may wait for.
   void expect_answer_within(std::chrono::milliseconds deadline);

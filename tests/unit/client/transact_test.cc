@@ -150,6 +150,18 @@ TEST_CASE_FIXTURE(Shop, "nothing that came from inconsistent reads leaves the ca
   CHECK(runs == 2);
 }
 
+TEST_CASE_FIXTURE(Shop, "a step does not fail a transaction whose one read is outdated") {
+  stored.put("stock", "1");
+  const bool is_new = transact(table, [&](Transaction& t) {
+    if (t.get("the order")) return false;
+    if (++runs == 1) stored.transact({TransactionStep::add("stock", -1), TransactionStep::put("the order", "tea")});
+    t.add("stock", -1, {.min = 0});
+    t.put("the order", "tea");
+    return true;
+  });
+  CHECK_FALSE(is_new);
+}
+
 TEST_CASE_FIXTURE(Shop, "an exception writes nothing, and passes also the form with an error code") {
   const auto failing = [&](Transaction& t) {
     t.put("a", "1");

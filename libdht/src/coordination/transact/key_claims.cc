@@ -6,6 +6,7 @@
 #include <random>
 #include <utility>
 
+#include "model/hybrid_clock.h"
 #include "table/time_budget.h"
 #include "wire/claim_priority.h"
 
@@ -13,29 +14,34 @@ namespace dht::coordination {
 namespace {
 
 constexpr std::chrono::milliseconds kReleaseDeadline{250};
-/// A smaller lead of this machine's clock only costs a transaction some places in the queue.
-constexpr std::uint64_t kHarmlessLead = wire::priority_at(250);
 
-std::uint64_t wall_ms_of(const Scheduler* clock) {
-  if (clock != nullptr) return clock->wall_ms();
-  return static_cast<std::uint64_t>(std::chrono::system_clock::now().time_since_epoch() / std::chrono::milliseconds(1));
+std::int64_t wall_ms_of(const Scheduler* clock) {
+  if (clock != nullptr) return static_cast<std::int64_t>(clock->wall_ms());
+  return std::chrono::system_clock::now().time_since_epoch() / std::chrono::milliseconds(1);
 }
 
 }  // namespace
 
 std::uint64_t random_of(Scheduler* clock) { return clock != nullptr ? clock->random() : std::random_device()(); }
 
-KeyClaims::KeyClaims(Scheduler* clock, std::shared_ptr<base::ContendedKeys> contended)
-    : clock_(clock), contended_(std::move(contended)), began_(base::now_on(clock)) {}
+KeyClaims::KeyClaims(Scheduler* clock, std::shared_ptr<base::ClaimHints> hints)
+    : clock_(clock), hints_(std::move(hints)), began_(base::now_on(clock)) {}
 
-std::uint64_t KeyClaims::priority_by_own_clock() const {
-  return wire::claim_priority(wall_ms_of(clock_), base::now_on(clock_) - began_, random_of(clock_));
+std::uint64_t KeyClaims::new_priority() const {
+  const std::int64_t cluster_ms = std::max<std::int64_t>(wall_ms_of(clock_) - hints_->clock_lead.ms(), 0);
+  return wire::claim_priority(static_cast<std::uint64_t>(cluster_ms), base::now_on(clock_) - began_, random_of(clock_));
+}
+
+void KeyClaims::observe(Version version) {
+  if (version == 0) return;
+  const auto written_ms = static_cast<std::int64_t>(version / base::HybridClock::version_at(1));
+  hints_->clock_lead.observe(wall_ms_of(clock_) - written_ms, base::now_on(clock_));
 }
 
 std::uint64_t KeyClaims::claim(std::span<const TransactionStep> reads) {
   const base::Lock lock(mutex_);
   if (is_refused_) return 0;
-  if (priority_ == 0 && contended_->has_key_of(reads, base::now_on(clock_))) priority_ = priority_by_own_clock();
+  if (priority_ == 0 && hints_->contended.has_key_of(reads, base::now_on(clock_))) priority_ = new_priority();
   if (priority_ == 0) return 0;
   for (const TransactionStep& read : reads)
     keys_.emplace(read.key);
@@ -47,29 +53,20 @@ std::uint64_t KeyClaims::priority() const {
   return is_refused_ ? 0 : priority_;
 }
 
-void KeyClaims::note_ended(std::span<const TransactionStep> steps) {
+void KeyClaims::note_ended(std::span<const TransactionStep> steps, const TransactionResult& result) {
   const base::Lock lock(mutex_);
+  if (priority_ == 0) return;
   for (const TransactionStep& step : steps) {
     if (const auto at = keys_.find(step.key); at != keys_.end()) keys_.erase(at);
   }
+  observe(std::ranges::max_element(result.steps, {}, &StepResult::version)->version);
 }
 
-/// A client does not know the cluster's time. If its clock is ahead, all other writers seem to be older. But the
-/// version of a busy key tells the time, because versions and priorities count the milliseconds in the same bits.
-void KeyClaims::after_conflict(Table& table, std::string_view lost_key, Version newest, Function<void()> done) {
-  contended_->add(base::ContendedKeys::hash_of(lost_key), base::now_on(clock_));
-  const std::uint64_t former = priority();
-  std::uint64_t next = former != 0 ? former : priority_by_own_clock();
-  if (newest != 0 && newest + kHarmlessLead < next)
-    next = wire::claim_priority(newest / wire::priority_at(1), {}, random_of(clock_));
-  if (next == former) return done();
-  release(table, [self = shared_from_this(), next, done = std::move(done)]() mutable {
-    {
-      const base::Lock lock(self->mutex_);
-      self->priority_ = next;
-    }
-    done();
-  });
+void KeyClaims::note_conflict(std::string_view lost_key, Version newest) {
+  observe(newest);
+  hints_->contended.add(base::ContendedKeys::hash_of(lost_key), base::now_on(clock_));
+  const base::Lock lock(mutex_);
+  if (priority_ == 0) priority_ = new_priority();
 }
 
 bool KeyClaims::give_up() {

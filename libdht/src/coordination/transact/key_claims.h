@@ -15,22 +15,22 @@
 #include <dht/table.h>
 
 #include "base/mutex.h"
-#include "table/contended_keys.h"
+#include "table/claim_hints.h"
 
 namespace dht::coordination {
 
-class KeyClaims : public std::enable_shared_from_this<KeyClaims> {
+class KeyClaims {
  public:
   /// `clock` is the table's, and may be null.
-  KeyClaims(Scheduler* clock, std::shared_ptr<base::ContendedKeys> contended);
+  KeyClaims(Scheduler* clock, std::shared_ptr<base::ClaimHints> hints);
 
   /// Returns the priority under which the reads claim their keys, or zero.
   std::uint64_t claim(std::span<const TransactionStep> reads);
   std::uint64_t priority() const;
-  /// Call this when steps with `ends_claim` have succeeded.
-  void note_ended(std::span<const TransactionStep> steps);
-  /// `newest` is the newest version that the attempt has read. The next attempt must wait for `done`.
-  void after_conflict(Table& table, std::string_view lost_key, Version newest, Function<void()> done);
+  /// Call this when the steps of a commit or a validation have succeeded.
+  void note_ended(std::span<const TransactionStep> steps, const TransactionResult& result);
+  /// `newest` is the newest version that the attempt has read.
+  void note_conflict(std::string_view lost_key, Version newest);
   /// Call this after Errc::invalid_argument. A server of release 0.8.0 refuses a claim in that way, so there will be no
   /// further ones. Returns true if there was a claim.
   bool give_up();
@@ -38,10 +38,11 @@ class KeyClaims : public std::enable_shared_from_this<KeyClaims> {
   void release(Table& table, Function<void()> done);
 
  private:
-  std::uint64_t priority_by_own_clock() const;
+  std::uint64_t new_priority() const;
+  void observe(Version version);
 
   Scheduler* const clock_;
-  const std::shared_ptr<base::ContendedKeys> contended_;
+  const std::shared_ptr<base::ClaimHints> hints_;
   const Instant began_;
   mutable base::Mutex mutex_;
   std::uint64_t priority_ DHT_GUARDED_BY(mutex_) = 0;

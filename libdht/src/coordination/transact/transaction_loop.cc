@@ -33,7 +33,8 @@ class Attempts final : public TransactionLoop, public base::TableUser, public st
         retries_(budget_.left()) {}
 
   Transaction& begin() override {
-    if (!claims_) claims_ = std::make_shared<coordination::KeyClaims>(clock_, contended_keys());
+    if (table() == nullptr) fail(Errc::stopped);
+    if (!claims_) claims_ = std::make_shared<coordination::KeyClaims>(clock_, claim_hints());
     std::vector<std::string> former_keys = ended_ ? ended_->buffer.keys_to_prefetch() : std::vector<std::string>();
     attempt_ = std::make_shared<AttemptTable>(table_, budget_, claims_, std::move(former_keys));
     return attempt_->transaction();
@@ -111,7 +112,7 @@ class Attempts final : public TransactionLoop, public base::TableUser, public st
 
   void on_answer(const std::shared_ptr<const Sent>& sent, std::error_code error, const TransactionResult& result) {
     if (!error) {
-      claims_->note_ended(sent->steps);
+      claims_->note_ended(sent->steps, result);
       return conclude(failure_.error);
     }
     if (table() == nullptr) return conclude(error == Errc::outcome_unknown ? error : Errc::stopped);
@@ -120,14 +121,14 @@ class Attempts final : public TransactionLoop, public base::TableUser, public st
     if (coordination::is_transient(error)) return repeat(error);
     const std::string_view key = result.failed_step ? sent->steps.at(*result.failed_step).key : std::string_view();
     if (error == Errc::precondition_failed && (key.empty() || ended_->buffer.is_guarded(key))) {
-      return claims_->after_conflict(table_, key, ended_->buffer.newest_version(),
-                                     [self = shared_from_this()] { self->repeat(Errc::conflict); });
+      claims_->note_conflict(key, ended_->buffer.newest_version());
+      return repeat(Errc::conflict);
     }
     const bool is_final = failure_.error || error == Errc::outcome_unknown || error == Errc::stopped;
     failure_ = {error, std::string(key)};
     if (is_final) return conclude(error);
-    // Inconsistent reads may have led to the step that has failed.
-    send(ended_->buffer.validation_steps());
+    // A step may fail before a guard does. It has seen a later moment, so even one snapshot may be outdated.
+    send(ended_->buffer.guard_steps());
   }
 
   void repeat(std::error_code cause) {
@@ -136,7 +137,10 @@ class Attempts final : public TransactionLoop, public base::TableUser, public st
     failure_ = {};
     const std::optional<Duration> time = retries_.pause_after(cause, budget_.left(), coordination::random_of(clock_));
     if (!time) return conclude(retries_.error());
-    std::exchange(handler_, nullptr)({}, {.pause = time});
+    auto answer = [handler = std::exchange(handler_, nullptr), time]() mutable { handler({}, {.pause = time}); };
+    // A fault in one partition must not hold up the writers of other keys.
+    if (cause == Errc::conflict) return answer();
+    claims_->release(table_, std::move(answer));
   }
 
   void conclude(std::error_code error) {

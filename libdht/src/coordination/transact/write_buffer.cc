@@ -115,9 +115,8 @@ std::vector<TransactionStep> WriteBuffer::commit_steps() const {
   return steps;
 }
 
-std::vector<TransactionStep> WriteBuffer::validation_steps() const {
+std::vector<TransactionStep> WriteBuffer::guard_steps() const {
   std::vector<TransactionStep> steps;
-  if (snapshots_ <= 1) return steps;
   for (const auto& [name, key] : keys_) {
     if (key.is_guarded)
       steps.push_back({.key = name, .condition = Precondition::matches(key.read_version.value_or(0))});

@@ -41,9 +41,14 @@ class WriteBuffer {
   /// Call this when the function has ended, before `failure` and `commit_steps`.
   void finish();
   const Failure& failure() const noexcept { return failure_; }
-  /// The steps of these two refer to this object. Both are empty if there is nothing to check or to change.
+  // These steps refer to this object. They are empty if there is nothing to check or to change.
   std::vector<TransactionStep> commit_steps() const;
-  std::vector<TransactionStep> validation_steps() const;
+  /// They hold while all that was read is unchanged.
+  std::vector<TransactionStep> guard_steps() const;
+  /// They prove that all reads were true at one moment. One snapshot needs no proof.
+  std::vector<TransactionStep> validation_steps() const {
+    return snapshots_ > 1 ? guard_steps() : std::vector<TransactionStep>();
+  }
   /// True if the commit requires the version that was read.
   bool is_guarded(std::string_view key) const;
   /// Zero if all keys were absent.
