@@ -121,6 +121,9 @@ void RequestServer::begin(const wire::RequestHeader& header, Kind& kind, std::si
   if constexpr (std::is_same_v<Kind, request::Transact>) {
     // The client chooses the priority, so a claim could keep all writers from its keys.
     if (kind.extras.claim != 0 && !host_.may_write(facts.key)) kind.extras = {};
+    // Such reads must not fill the connection, because they may wait for a commit that comes behind them.
+    open.is_waiting_read = kind.extras.claim != 0 && facts.effect != request::Effect::writes;
+    if (open.is_waiting_read && !host_.admit_waiting_read()) return refuse(header.request, Errc::overloaded);
   }
   if (facts.waits_for_change && !may_wait) return refuse(header.request, Errc::overloaded);
   open.may_write = facts.effect == request::Effect::writes;
@@ -178,38 +181,41 @@ template <typename Kind, typename Start>
 void RequestServer::start(std::uint64_t request, OpenRequest open, Label label, std::string_view key,
                           Start start_operation) {
   open.admission = host_.note_begin(label);
+  open.is_waiting_read = open.is_waiting_read || waits_for_change(label);
+  const bool may_wake = open.is_waiting_read;
   batch_.back().may_write = open.may_write;
   starting_ = &open;
   starting_request_ = request;
-  open.operation = start_operation([this, host = host_.share(), request, label](std::error_code error, auto result) {
-    if (host->runs_here() && starting_ != nullptr && starting_request_ == request)
-      return reply<Kind>(request, *std::exchange(starting_, nullptr), error, std::move(result));
-    // One write may wake many reads, and the host counts their replies only on its own thread.
-    const std::size_t bytes = waits_for_change(label) && !error ? extra_bytes<Kind>(result) : 0;
-    if (woken_bytes_.fetch_add(bytes) > kMostWokenBytes && bytes > 0 && label != Label::receive) {
-      error = label == Label::watch ? Errc::unchanged : Errc::overloaded;
-      result = decltype(result)();
-    }
-    host->post([this, host, request, error, bytes, result = std::move(result)]() mutable {
-      woken_bytes_ -= bytes;
-      const auto waiting = open_.find(request);
-      if (waiting == open_.end()) return;
-      reply<Kind>(request, waiting->second, error, std::move(result));
-      forget(waiting);
-      say_goodbye_if_done();
-    });
-  });
+  open.operation =
+      start_operation([this, host = host_.share(), request, label, may_wake](std::error_code error, auto result) {
+        if (host->runs_here() && starting_ != nullptr && starting_request_ == request)
+          return reply<Kind>(request, *std::exchange(starting_, nullptr), error, std::move(result));
+        // One write may wake many reads, and the host counts their replies only on its own thread.
+        const std::size_t bytes = may_wake && !error ? extra_bytes<Kind>(result) : 0;
+        if (woken_bytes_.fetch_add(bytes) > kMostWokenBytes && bytes > 0 && label != Label::receive) {
+          error = label == Label::watch ? Errc::unchanged : Errc::overloaded;
+          result = decltype(result)();
+        }
+        host->post([this, host, request, error, bytes, result = std::move(result)]() mutable {
+          woken_bytes_ -= bytes;
+          const auto waiting = open_.find(request);
+          if (waiting == open_.end()) return;
+          reply<Kind>(request, waiting->second, error, std::move(result));
+          forget(waiting);
+          say_goodbye_if_done();
+        });
+      });
   const bool is_open = std::exchange(starting_, nullptr) != nullptr;
   if (!key.empty()) host_.note_started(is_open ? &open.admission : nullptr, key);
   if (!is_open) return;
   request_bytes_ += open.bytes;
-  if (waits_for_change(label)) ++waiting_reads_;
+  if (may_wake) ++waiting_reads_;
   open_.emplace(request, std::move(open));
 }
 
 void RequestServer::forget(std::map<std::uint64_t, OpenRequest>::iterator at) {
   request_bytes_ -= at->second.bytes;
-  if (waits_for_change(at->second.admission.label)) --waiting_reads_;
+  if (at->second.is_waiting_read) --waiting_reads_;
   open_.erase(at);
 }
 

@@ -98,6 +98,7 @@ class RequestServer {
     OperationId operation = 0;
     std::size_t bytes = 0;
     bool may_write = false;
+    bool is_waiting_read = false;    ///< for a change, or for its turn among the claims of a key
     std::optional<Version> known{};  ///< see `ReadOptions::changed_from`
   };
   struct Begun {

@@ -96,6 +96,9 @@ class BlockingCall {
   }
 };
 
+/// Like `throw_table_error`, but names an invalid key or TTL.
+[[noreturn]] void throw_step_error(const Table& table, std::error_code error, const TransactionStep& step);
+
 inline constexpr const char* kStalledLoopText =
     "the table's event loop does not run. Call run() on its io_context in another thread, or look for a handler that "
     "blocks";

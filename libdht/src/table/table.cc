@@ -76,6 +76,11 @@ void throw_table_error(const Table& table, std::error_code error, std::string_vi
   throw_with_cause(error, operation, key, table.explain(error));
 }
 
+void base::throw_step_error(const Table& table, std::error_code error, const TransactionStep& step) {
+  blame_arguments(error, "transaction", step.key, step.ttl);
+  throw_table_error(table, error, "transaction", step.key);
+}
+
 bool Table::may_block() const noexcept { return !base::HandlerScope::is_inside() && !runs_on_this_thread(); }
 
 OperationId Table::do_read_changes(const ChangeQuery& /*query*/, ChangePageHandler handler) {

@@ -93,6 +93,25 @@ TEST_CASE("the claim of a client reaches the table only if the client may write"
   CHECK(host.claims == std::vector<std::uint64_t>{7, 0});
 }
 
+TEST_CASE("a read with a claim counts as waiting, so it leaves the connection's room to the holder's commit") {
+  struct SlowHost final : LeavingHost {
+    Table& table() override { return slow; }
+
+    testing::ManualScheduler scheduler;
+    testing::FakeTable slow{scheduler};
+  } host;
+  host.greet();
+  const TransactionStep read{.key = "key"};
+  host.ask({{MessageType::transact, encode_request({1, 1000}, request::Transact{.borrowed = {&read, 1}})},
+            {MessageType::transact,
+             encode_request({2, 1000}, request::Transact{.borrowed = {&read, 1}, .extras = {.claim = 7}})}});
+  CHECK(host.server.in_flight() == 2);
+  CHECK(host.server.waiting_reads() == 1);
+  host.scheduler.run_until_idle();
+  CHECK(host.ask({}).size() == 2);
+  CHECK(host.server.waiting_reads() == 0);
+}
+
 TEST_CASE("a connection serves nothing before its greeting") {
   LeavingHost host;
   CHECK((host.ask({put(1)}).at(0).second.code == wire::ReplyHeader::Code::wrong_node));

@@ -191,6 +191,12 @@ TEST_CASE_FIXTURE(Shop, "a step that cannot be applied fails the whole transacti
   CHECK_THROWS_WITH(transact(table, add_to_text), doctest::Contains("\"text\""));
 }
 
+TEST_CASE_FIXTURE(Shop, "an invalid write names its cause") {
+  CHECK_THROWS_WITH(transact(table, [](Transaction& t) { t.put("", "1"); }), doctest::Contains("the key is empty"));
+  CHECK_THROWS_WITH(transact(table, [](Transaction& t) { t.put("a", "1", 0s); }), doctest::Contains("the TTL must"));
+  CHECK(error_of([](Transaction& t) { t.erase(""); }) == Errc::invalid_argument);
+}
+
 TEST_CASE_FIXTURE(Shop, "a failed call of the table changes nothing, and the function may go on") {
   transact(table, [&](Transaction& t) {
     CHECK(t.table().compare_and_set("a", 7, "wrong") == 0);

@@ -26,8 +26,13 @@ AttemptTable::AttemptTable(Table& table, base::TimeBudget budget, std::shared_pt
     : TableDecorator(table), budget_(budget), claims_(std::move(claims)), prefetched_(std::move(prefetched)) {}
 
 void AttemptTable::defer(const TransactionStep& step) {
-  const base::Lock lock(mutex_);
-  outcome_.buffer.defer(step);
+  const std::error_code error = base::check_steps({&step, 1}, kMaxKeyBytes, kMaxValueBytes);
+  {
+    const base::Lock lock(mutex_);
+    if (!error) return outcome_.buffer.defer(step);
+    outcome_.last_error = error;
+  }
+  base::throw_step_error(*this, error, step);
 }
 
 /// Any other decorator would be bypassed.
