@@ -18,6 +18,7 @@
 #include <string_view>
 
 #include <dht/table.h>
+#include <dht/transact.h>
 
 struct User {
   std::string id{};
@@ -30,7 +31,7 @@ class UserDirectory {
  public:
   explicit UserDirectory(dht::Table& table) : table_(table) {}
 
-  /// Returns false if the id or the address is taken.
+  /// Returns false if the id or the address is taken. Conditions decide that, so a list of steps is enough.
   bool add(std::string_view id, std::string_view email) {
     const auto added = table_.try_transact({Step::put(record_key(id), email, Precondition::absent()),
                                             Step::put(index_key(email), id, Precondition::absent())});
@@ -44,40 +45,36 @@ class UserDirectory {
   }
 
   std::optional<User> find_by_email(std::string_view email) const {
-    while (const std::optional<dht::Entry> index = table_.get(index_key(email))) {
-      // The condition fails if the address has been given up since the first read.
-      const auto read = table_.try_transact({Step::read(index_key(email), Precondition::matches(index->version)),
-                                             Step::read(record_key(index->value.view()))});
-      if (!read) continue;
-      const std::optional<dht::Value>& record = read->steps[1].value;
-      if (!record) return std::nullopt;
-      return User{.id = index->value, .email = *record};
-    }
-    return std::nullopt;
+    return dht::transact(table_, [&](dht::Transaction& t) -> std::optional<User> {
+      const std::optional<dht::Entry> index = t.get(index_key(email));
+      if (!index) return std::nullopt;
+      return UserDirectory(t).find(index->value);
+    });
   }
 
   /// Returns false if there is no such user, or if another user has the address.
   bool change_email(std::string_view id, std::string_view email) {
-    while (const std::optional<dht::Entry> record = table_.get(record_key(id))) {
-      const auto changed = table_.try_transact(
-          {Step::put(record_key(id), email, Precondition::matches(record->version)),
-           Step::erase(index_key(record->value.view())), Step::put(index_key(email), id, Precondition::absent())});
-      if (changed) return true;
-      // If the record is the same, the condition on the new address has failed.
-      if (dht::version_of(table_.get(record_key(id))) == record->version) return false;
-    }
-    return false;
+    return dht::transact(table_, [&](dht::Transaction& t) {
+      const std::optional<dht::Entry> record = t.get(record_key(id));
+      if (!record) return false;
+      const std::optional<dht::Entry> owner = t.get(index_key(email));
+      if (owner) return owner->value == id;
+      t.erase(index_key(record->value));
+      t.put(record_key(id), email);
+      t.put(index_key(email), id);
+      return true;
+    });
   }
 
   /// Returns false if there is no such user.
   bool remove(std::string_view id) {
-    while (const std::optional<dht::Entry> record = table_.get(record_key(id))) {
-      // Without the condition, a concurrent change of the address would leave its index entry behind.
-      const auto removed = table_.try_transact({Step::erase(record_key(id), Precondition::matches(record->version)),
-                                                Step::erase(index_key(record->value.view()))});
-      if (removed) return true;
-    }
-    return false;
+    return dht::transact(table_, [&](dht::Transaction& t) {
+      const std::optional<dht::Entry> record = t.get(record_key(id));
+      if (!record) return false;
+      t.erase(record_key(id));
+      t.erase(index_key(record->value));
+      return true;
+    });
   }
 
  private:

@@ -1,6 +1,7 @@
 #define DOCTEST_CONFIG_IMPLEMENT_WITH_MAIN
 #include "user_directory.h"
 
+#include <algorithm>
 #include <chrono>
 #include <cstddef>
 #include <functional>
@@ -17,17 +18,19 @@
 
 namespace {
 
-/// Lets another writer come between a read and the transaction that depends on it.
+/// Lets another writer come between the reads of a transaction and its commit, which requires their versions.
 class RacedTable final : public dht::TableDecorator {
  public:
   using TableDecorator::TableDecorator;
 
-  std::function<void()> before_next_transaction;
+  std::function<void()> before_next_commit;
 
  private:
   dht::OperationId do_transact(std::span<const dht::TransactionStep> steps, const dht::TransactionOptions& options,
                                dht::TransactionHandler handler) override {
-    if (const auto rival = std::exchange(before_next_transaction, nullptr)) rival();
+    const bool is_commit = std::ranges::any_of(
+        steps, [](const dht::TransactionStep& step) { return step.condition.kind != dht::Precondition::Kind::none; });
+    if (is_commit && before_next_commit) std::exchange(before_next_commit, nullptr)();
     return inner().transact(steps, options, std::move(handler));
   }
 };
@@ -63,7 +66,7 @@ TEST_CASE_FIXTURE(TwoUsers, "a changed or removed address becomes free") {
 
 TEST_CASE_FIXTURE(TwoUsers, "a concurrent change leaves no index entry behind") {
   RacedTable raced{table};
-  raced.before_next_transaction = [&] { users.change_email("1", "anna@example.org"); };
+  raced.before_next_commit = [&] { users.change_email("1", "anna@example.org"); };
   SUBCASE("during a change") {
     CHECK(UserDirectory(raced).change_email("1", "anna@example.net"));
     CHECK(table.size() == 4);
@@ -84,7 +87,7 @@ TEST_CASE("the record and its index entry agree after a crash during a change") 
     UserDirectory users{client};
     REQUIRE(users.add("1", "anna@example.com"));
     std::unique_ptr<dht::Scheduler::Timer> crash;
-    client.before_next_transaction = [&] {
+    client.before_next_commit = [&] {
       crash = cluster.scheduler((victim + 1) % 3).call_later(1ms, [&] { cluster.crash(victim); });
     };
     CHECK(users.change_email("1", "anna@example.org"));
