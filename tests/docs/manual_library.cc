@@ -4,10 +4,12 @@
 #include <cstdint>
 #include <exception>
 #include <filesystem>
+#include <future>
 #include <iostream>
 #include <map>
 #include <memory>
 #include <optional>
+#include <ranges>
 #include <sstream>
 #include <stdexcept>
 #include <string>
@@ -17,6 +19,11 @@
 #include <utility>
 #include <vector>
 
+#include <asio/co_spawn.hpp>
+#include <asio/io_context.hpp>
+#include <asio/use_future.hpp>
+
+#include <dht/async.h>
 #include <dht/client.h>
 #include <dht/collections.h>
 #include <dht/gnutls.h>
@@ -27,6 +34,7 @@
 #include <dht/rocksdb.h>
 #include <dht/server.h>
 #include <dht/subscription.h>
+#include <dht/transact.h>
 #include <dht/typed_mirror.h>
 #include <dht/typed_table.h>
 #include <dht/watch.h>
@@ -129,6 +137,9 @@ void count(dht::Table& table) {
   const bool is_allowed = table.increment("requests:anna", 1, {.ttl = 1min}) <= 100;
 
   check(visits == 1 && is_allowed, "an absent counter counts as 0");
+  std::error_code error;
+  table.increment("seats", -1, {.min = 0}, error);
+  check(error == dht::Errc::precondition_failed && !table.get("seats"), "a sum below its bound changes nothing");
 }
 
 void write_report(dht::Version token) { check(token != 0, "the holder has the lock"); }
@@ -146,21 +157,65 @@ void lock(dht::Table& table) {
   check(!table.get("lock:report") && lock && lock->is_held(), "the first lock is released, and the second is held");
 }
 
-void guarded_write(dht::Table& table) {
-  const dht::Lock lock{table, "lock:report"};
-  table.transact({lock.guard(), dht::TransactionStep::put("report", "done")});
-  check(table.get("report").has_value(), "the holder has written");
+void transact_by_function(dht::Table& table) {
+  table.put("stock:tea", "2");
+
+  const dht::TypedTable<int> stock{table, "stock:"};
+  const bool is_sold = dht::transact(table, [&](dht::Transaction& t) {
+    const int left = stock.get(t, "tea").value_or(0);
+    if (left == 0) return false;
+    stock.put(t, "tea", left - 1);
+    t.put("order:41", "tea", 24h);  // with a TTL
+    t.add("sales", 1);
+    return true;
+  });
+
+  check(is_sold && stock.get("tea") == 1 && has_value(table, "sales", "1"), "all writes are applied");
 }
 
-void transact(dht::Table& table) {
+void transact_with_views(dht::Table& table) {
+  const dht::Lock lock{table, "lock:report"};
+  const dht::Set unreported{table, "unreported"};
+  const dht::PrefixedTable anna{table, "anna/"};
+  unreported.add("anna");
+  dht::transact(table, [&](dht::Transaction& t) {
+    t.apply(lock.guard());
+    if (unreported.in(t).erase("anna")) anna.in(t).put("report", "done");
+  });
+
+  check(has_value(table, "anna/report", "done") && !unreported.contains("anna"), "the holder has written");
+}
+
+asio::awaitable<bool> take_one(dht::Table& table, std::string item) {
+  const dht::TypedTable<int> stock{table, "stock:"};
+  co_return co_await dht::async_transact(table, [&](dht::Transaction& t) -> asio::awaitable<bool> {
+    const int left = (co_await dht::async_get(stock.in(t), item, asio::use_awaitable)).value_or(0);
+    if (left > 0) stock.put(t, item, left - 1);
+    co_return left > 0;
+  });
+}
+
+void transact_in_coroutine(dht::Table& table) {
+  table.put("stock:milk", "1");
+  asio::io_context loop;
+  std::future<bool> first = asio::co_spawn(loop, take_one(table, "milk"), asio::use_future);
+  std::future<bool> second = asio::co_spawn(loop, take_one(table, "milk"), asio::use_future);
+  loop.run();
+  check(first.get() != second.get(), "one of two coroutines gets the last item");
+}
+
+void transact_by_steps(dht::Table& table) {
+  table.put("stock:book", "1");
+
   using Step = dht::TransactionStep;
   const std::optional<dht::TransactionResult> result = table.try_transact({
-      Step::put("order:42", "book", dht::Precondition::absent()),
-      Step::add("balance:anna", -20),
+      Step::check("shop:closed", dht::Precondition::absent()),
+      Step::add("stock:book", -1, {.min = 0}),
+      Step::put("reserved:42", "book", 1h),
   });
-  if (!result) std::cout << "the order exists, so the balance is unchanged\n";
+  if (!result) std::cout << "closed or sold out, so nothing has changed\n";
 
-  check(result && has_value(table, "balance:anna", "-20"), "both steps are applied");
+  check(result && has_value(table, "stock:book", "0"), "all steps are applied");
 
   std::vector<Step> steps;
   for (int item = 1; item <= 3; ++item)
@@ -176,6 +231,11 @@ void list(dht::Table& table) {
 
   for (const auto& [key, entry] : table.entries("user:"))
     std::cout << key << " = " << entry.value << '\n';
+
+  std::vector<std::string> keys;
+  for (const std::string& key : table.entries("user:") | std::views::keys)
+    keys.push_back(key);
+  check(keys.size() == 2, "a view has the keys");
 
   std::uint64_t users = 0;
   dht::TableCursor cursor = 0;
@@ -404,9 +464,9 @@ void serve_from_disk() {
 
 int main() try {
   dht::Node node{{.listen = "localhost:0"}};
-  for (const auto section :
-       {put_get_erase, handle_errors, update, typed_values, share_by_prefix, expire, count, lock, guarded_write,
-        transact, list, wait_for_change, mirror, watch, hashes_and_sets, publish_and_subscribe}) {
+  for (const auto section : {put_get_erase, handle_errors, update, typed_values, share_by_prefix, expire, count, lock,
+                             transact_by_function, transact_with_views, transact_in_coroutine, transact_by_steps, list,
+                             wait_for_change, mirror, watch, hashes_and_sets, publish_and_subscribe}) {
     section(node);
   }
   ask_placement(node);
