@@ -107,6 +107,7 @@ std::error_code AttemptTable::take_reads(std::span<const TransactionStep> reads,
                                          TransactionResult& result) {
   const bool is_in_doubt = error == Errc::outcome_unknown;
   if (is_in_doubt || (error == Errc::invalid_argument && claims_->give_up())) error = Errc::not_applied;
+  claims_->note_result(result);
   const base::Lock lock(mutex_);
   if (!error) outcome_.buffer.add_reads(reads, result.steps);
   if (coordination::is_transient(error)) outcome_.transient_error = error;

@@ -32,10 +32,14 @@ std::uint64_t KeyClaims::new_priority() const {
   return wire::claim_priority(static_cast<std::uint64_t>(cluster_ms), base::now_on(clock_) - began_, random_of(clock_));
 }
 
-void KeyClaims::observe(Version version) {
-  if (version == 0) return;
-  const auto written_ms = static_cast<std::int64_t>(version / base::HybridClock::version_at(1));
-  hints_->clock_lead.observe(wall_ms_of(clock_) - written_ms, base::now_on(clock_));
+void KeyClaims::note_result(const TransactionResult& result) {
+  const auto newest = std::ranges::max_element(result.steps, {}, &StepResult::version);
+  if (newest == result.steps.end() || newest->version == 0) return;
+  const auto written_ms = static_cast<std::int64_t>(newest->version / base::HybridClock::version_at(1));
+  const std::int64_t lead_ms = wall_ms_of(clock_) - written_ms;
+  const base::Lock lock(mutex_);
+  lead_ms_ = std::min(lead_ms, lead_ms_.value_or(lead_ms));
+  if (priority_ != 0) hints_->clock_lead.observe(*lead_ms_, base::now_on(clock_));
 }
 
 std::uint64_t KeyClaims::claim(std::span<const TransactionStep> reads) {
@@ -53,19 +57,17 @@ std::uint64_t KeyClaims::priority() const {
   return is_refused_ ? 0 : priority_;
 }
 
-void KeyClaims::note_ended(std::span<const TransactionStep> steps, const TransactionResult& result) {
+void KeyClaims::note_ended(std::span<const TransactionStep> steps) {
   const base::Lock lock(mutex_);
-  if (priority_ == 0) return;
   for (const TransactionStep& step : steps) {
     if (const auto at = keys_.find(step.key); at != keys_.end()) keys_.erase(at);
   }
-  observe(std::ranges::max_element(result.steps, {}, &StepResult::version)->version);
 }
 
-void KeyClaims::note_conflict(std::string_view lost_key, Version newest) {
-  observe(newest);
+void KeyClaims::note_conflict(std::string_view lost_key) {
   hints_->contended.add(base::ContendedKeys::hash_of(lost_key), base::now_on(clock_));
   const base::Lock lock(mutex_);
+  if (lead_ms_) hints_->clock_lead.observe(*lead_ms_, base::now_on(clock_));
   if (priority_ == 0) priority_ = new_priority();
 }
 

@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <set>
 #include <span>
 #include <string>
@@ -27,10 +28,11 @@ class KeyClaims {
   /// Returns the priority under which the reads claim their keys, or zero.
   std::uint64_t claim(std::span<const TransactionStep> reads);
   std::uint64_t priority() const;
+  /// Call this at once for each result of the table, because its versions tell the time.
+  void note_result(const TransactionResult& result);
   /// Call this when the steps of a commit or a validation have succeeded.
-  void note_ended(std::span<const TransactionStep> steps, const TransactionResult& result);
-  /// `newest` is the newest version that the attempt has read.
-  void note_conflict(std::string_view lost_key, Version newest);
+  void note_ended(std::span<const TransactionStep> steps);
+  void note_conflict(std::string_view lost_key);
   /// Call this after Errc::invalid_argument. A server of release 0.8.0 refuses a claim in that way, so there will be no
   /// further ones. Returns true if there was a claim.
   bool give_up();
@@ -39,13 +41,13 @@ class KeyClaims {
 
  private:
   std::uint64_t new_priority() const;
-  void observe(Version version);
 
   Scheduler* const clock_;
   const std::shared_ptr<base::ClaimHints> hints_;
   const Instant began_;
   mutable base::Mutex mutex_;
   std::uint64_t priority_ DHT_GUARDED_BY(mutex_) = 0;
+  std::optional<std::int64_t> lead_ms_ DHT_GUARDED_BY(mutex_);  ///< the least bound for the ClockLead so far
   bool is_refused_ DHT_GUARDED_BY(mutex_) = false;
   std::set<std::string, std::less<>> keys_ DHT_GUARDED_BY(mutex_);
 };

@@ -112,7 +112,8 @@ class Attempts final : public TransactionLoop, public base::TableUser, public st
 
   void on_answer(const std::shared_ptr<const Sent>& sent, std::error_code error, const TransactionResult& result) {
     if (!error) {
-      claims_->note_ended(sent->steps, result);
+      claims_->note_result(result);
+      claims_->note_ended(sent->steps);
       return conclude(failure_.error);
     }
     if (table() == nullptr) return conclude(error == Errc::outcome_unknown ? error : Errc::stopped);
@@ -121,7 +122,7 @@ class Attempts final : public TransactionLoop, public base::TableUser, public st
     if (coordination::is_transient(error)) return repeat(error);
     const std::string_view key = result.failed_step ? sent->steps.at(*result.failed_step).key : std::string_view();
     if (error == Errc::precondition_failed && (key.empty() || ended_->buffer.is_guarded(key))) {
-      claims_->note_conflict(key, ended_->buffer.newest_version());
+      claims_->note_conflict(key);
       return repeat(Errc::conflict);
     }
     const bool is_final = failure_.error || error == Errc::outcome_unknown || error == Errc::stopped;

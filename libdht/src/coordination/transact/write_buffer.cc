@@ -129,13 +129,6 @@ bool WriteBuffer::is_guarded(std::string_view key) const {
   return at != keys_.end() && at->second.is_guarded;
 }
 
-Version WriteBuffer::newest_version() const noexcept {
-  Version newest = 0;
-  for (const auto& [name, key] : keys_)
-    newest = std::max(newest, key.read_version.value_or(0));
-  return newest;
-}
-
 std::vector<std::string> WriteBuffer::keys_to_prefetch() const {
   std::vector<std::string> names;
   std::size_t bytes = 0;

@@ -51,8 +51,6 @@ class WriteBuffer {
   }
   /// True if the commit requires the version that was read.
   bool is_guarded(std::string_view key) const;
-  /// Zero if all keys were absent.
-  Version newest_version() const noexcept;
   /// The guarded keys, if they and their values are few enough to be read together.
   std::vector<std::string> keys_to_prefetch() const;
 

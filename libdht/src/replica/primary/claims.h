@@ -50,8 +50,11 @@ class Claims {
     add_keys(claim, steps);
   }
 
-  bool has_older(const wire::TransactionRef& transaction, std::span<const TransactionStep> steps) const {
-    return has_claim_on(steps, true, [&](const Claim& claim) { return claim.transaction.is_older_than(transaction); });
+  bool has_older(const wire::TransactionRef& transaction, std::span<const TransactionStep> steps,
+                 bool with_holds = true) const {
+    return has_claim_on(steps, true, [&](const Claim& claim) {
+      return (with_holds || !claim.is_hold) && claim.transaction.is_older_than(transaction);
+    });
   }
   /// Only the steps that write count, unless `with_reads` is set.
   bool has_older_hold(std::uint64_t priority, std::span<const TransactionStep> steps, bool with_reads) const {

@@ -61,7 +61,7 @@ class Primary {
     return may_be_blocked && is_blocked(request, arrived);
   }
   /// The same for the commit of the home's own `steps`, which fails if a key is locked for long.
-  bool must_wait(const wire::TransactionRef& transaction, std::span<const TransactionStep> steps);
+  bool must_wait(const wire::TransactionRef& transaction, std::span<const TransactionStep> steps, Instant arrived);
   /// Call this when the transaction with these extras has its keys, or no longer needs them.
   void end_hold(const detail::TransactionExtras& extras);
   /// Counts a request that is parked for the first time, because of `must_wait`.
@@ -114,6 +114,7 @@ class Primary {
   bool is_blocked(const request::Merge& request, Instant arrived);
   static bool is_blocked(const auto& /*other*/, Instant /*arrived*/) noexcept { return false; }
   bool waits_for_keys(std::span<const TransactionStep> steps, Instant arrived);
+  bool yields_to_holds(std::span<const TransactionStep> steps, Instant arrived) const;
   bool waits_as_holder(const request::Transact& request);
   /// The failure of steps of which one must wait for a stuck intent.
   std::optional<replica::TransactionOutcome> failure_if_locked(std::span<const TransactionStep> steps,

@@ -99,11 +99,21 @@ bool Primary::waits_as_holder(const request::Transact& request) {
   return waits;
 }
 
-bool Primary::is_blocked(const request::Prepare& request, Instant /*arrived*/) {
+/// Steps that require a version have most likely lost to a holder by now, and can win only if no holder has committed.
+/// While they wait, they take room in connections and windows that the holders' commits need.
+bool Primary::yields_to_holds(std::span<const TransactionStep> steps, Instant arrived) const {
+  const auto is_guarded = [](const TransactionStep& step) {
+    return step.condition.kind == Precondition::Kind::version || step.condition.kind == Precondition::Kind::absent;
+  };
+  return now_ - arrived < table_.patience() || std::ranges::none_of(steps, is_guarded);
+}
+
+bool Primary::is_blocked(const request::Prepare& request, Instant arrived) {
   if (request.extras.fails_if_locked && failure_if_locked(request.steps(), true)) return false;
   replica::Intent* const intent = ledger().intents().blocker_of_prepare(request.steps());
   const bool waits =
-      meets(intent, &request.transaction) || ledger().claims().has_older(request.transaction, request.steps());
+      meets(intent, &request.transaction) ||
+      ledger().claims().has_older(request.transaction, request.steps(), yields_to_holds(request.steps(), arrived));
   if (waits) {
     claim(request.transaction, request.steps(), intent);
   } else {
@@ -112,12 +122,14 @@ bool Primary::is_blocked(const request::Prepare& request, Instant /*arrived*/) {
   return waits;
 }
 
-bool Primary::must_wait(const wire::TransactionRef& transaction, std::span<const TransactionStep> steps) {
+bool Primary::must_wait(const wire::TransactionRef& transaction, std::span<const TransactionStep> steps,
+                        Instant arrived) {
   // The commit of an aborted transaction fails, and must wound nobody.
   if (!has_locks() || !ledger().decisions().is_open(transaction.id) || failure_if_locked(steps)) return false;
   replica::Intent* const intent = ledger().intents().blocker_of(steps);
   const bool waits =
-      meets(intent, &transaction) || ledger().claims().has_older_hold(transaction.priority, steps, false);
+      meets(intent, &transaction) ||
+      (ledger().claims().has_older_hold(transaction.priority, steps, false) && yields_to_holds(steps, arrived));
   if (waits) claim(transaction, steps, intent);
   return waits;
 }

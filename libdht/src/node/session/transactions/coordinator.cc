@@ -107,7 +107,7 @@ class TransactionAttempt::CommitOperation final : public Operation {
   }
 
   bool must_wait(Primary& primary) const override {
-    return primary.must_wait(owner_->ref_, owner_->transaction_->home().steps);
+    return primary.must_wait(owner_->ref_, owner_->transaction_->home().steps, timing.began);
   }
   void run(Primary& primary, RetryList& /*retries*/) override { owner_->run_commit(primary); }
   void fail(std::error_code error) override {
