@@ -212,9 +212,14 @@ TEST_CASE("16 callers on one item need at most 2 attempts for an order, and none
   constexpr int kCallers = 16;
   constexpr int kOrders = 10;
   std::size_t clients = 0;
+  std::string order_prefix = "order";
   std::chrono::milliseconds skew{0};
   SUBCASE("through the nodes") {}
   SUBCASE("through one client") { clients = 1; }
+  SUBCASE("through one client, with the item at the home") {
+    clients = 1;
+    order_prefix = "to ship";
+  }
   SUBCASE("each with a client") { clients = kCallers; }
   SUBCASE("each with a client whose clock is wrong") {
     clients = kCallers;
@@ -240,7 +245,7 @@ TEST_CASE("16 callers on one item need at most 2 attempts for an order, and none
         dht::transact(table, [&](Transaction& t) {
           ++attempts;
           stock.put(t, "stock", stock.get(t, "stock").value() - 1);
-          t.put(std::format("order:{}:{}", caller, order), "tea");
+          t.put(std::format("{}:{}:{}", order_prefix, caller, order), "tea");
         });
         longest = std::max(longest, cluster.timeline().now() - began);
       }
@@ -248,7 +253,7 @@ TEST_CASE("16 callers on one item need at most 2 attempts for an order, and none
   }
   cluster.race(callers);
   CHECK(Numbers(cluster.table(0)).get("stock") == 0);
-  CHECK(attempts <= 2 * kCallers * kOrders);
+  CHECK(attempts <= kCallers * kOrders * 3 / 2);
   CHECK(longest < 3 * kCallers * 10ms);
 }
 
@@ -278,6 +283,27 @@ TEST_CASE("a slow transaction does not starve beside plain writers, even if its 
   cluster.race({writer, writer, caller});
   CHECK(attempts <= 6);
   CHECK(cluster.table(0).increment("n", 0) == 3'000'000 + increments);
+}
+
+TEST_CASE("an outdated commit does not wait for the whole queue of holders") {
+  using Step = dht::TransactionStep;
+  Cluster cluster;
+  std::vector<Step> outdated{Step::put("n", "0", dht::Precondition::matches(1)), Step::put("other", "0")};
+  SUBCASE("at its home") {}
+  SUBCASE("at a participant") { std::ranges::reverse(outdated); }
+  const auto slow = [&](Transaction& t) {
+    t.increment("n");
+    cluster.run_for(100ms);
+  };
+  Callers callers(16, [&] { dht::transact(cluster.table(0), slow); });
+  callers.emplace_back([&] {
+    cluster.run_for(200ms);
+    const dht::Instant began = cluster.timeline().now();
+    CHECK_FALSE(cluster.table(1).try_transact(outdated));
+    CHECK(cluster.timeline().now() - began < 400ms);
+  });
+  cluster.race(callers);
+  CHECK(cluster.table(0).increment("n", 0) == 16);
 }
 
 TEST_CASE("a transaction that has claimed a key and writes nothing holds up no writer") {

@@ -192,16 +192,23 @@ auto async_try_transact(Table& table, Steps&& steps, Token&& token) {
 }
 
 #if defined(ASIO_HAS_CO_AWAIT)
-/// `transact` (dht/transact.h) for a function that is a coroutine, and reads by `async_get(t, key, use_awaitable)` and
-/// the like. The result is an awaitable, so pass it to `asio::co_spawn` for any other token.
-template <std::invocable<Transaction&> Body, typename Result = typename detail::ResultOf<Body>::value_type>
-asio::awaitable<Result> async_transact(Table& table, Body function, TransactionOptions options,
-                                       asio::use_awaitable_t<> token = {}) {
-  const std::shared_ptr<detail::TransactionLoop> loop = detail::TransactionLoop::make(table, options);
+namespace detail {
+template <typename Body, typename Result = typename ResultOf<Body>::value_type>
+asio::awaitable<Result> run_async_transaction(Table& table, Body function, TransactionOptions options,
+                                              std::error_code* error) {
+  const std::shared_ptr<TransactionLoop> loop = TransactionLoop::make(table, options);
   const bool has_timers = table.time_source() != nullptr;
-  while (true) {
-    std::optional<std::conditional_t<std::is_void_v<Result>, bool, Result>> result;
-    std::exception_ptr thrown;
+  std::optional<std::conditional_t<std::is_void_v<Result>, bool, Result>> result;
+  std::exception_ptr thrown;
+  AttemptVerdict verdict{.pause = Duration{0}};
+  while (verdict.pause) {
+    if (verdict.pause > Duration{0} && has_timers) {
+      co_await async_pause(*loop, *verdict.pause, asio::use_awaitable);
+    } else if (verdict.pause > Duration{0}) {
+      asio::steady_timer timer(co_await asio::this_coro::executor, *verdict.pause);
+      co_await timer.async_wait(asio::use_awaitable);
+    }
+    thrown = nullptr;
     try {
       if constexpr (std::is_void_v<Result>) {
         co_await function(loop->begin());
@@ -211,28 +218,36 @@ asio::awaitable<Result> async_transact(Table& table, Body function, TransactionO
     } catch (...) {
       thrown = std::current_exception();
     }
-    const detail::AttemptVerdict verdict = co_await detail::async_end(*loop, thrown != nullptr, token);
-    if (!verdict.pause) {
-      if (verdict.error) loop->fail(verdict.error);
-      if (thrown) std::rethrow_exception(thrown);
-      if constexpr (std::is_void_v<Result>) {
-        co_return;
-      } else {
-        co_return std::move(result).value();
-      }
-    }
-    if (*verdict.pause == Duration{0}) continue;
-    if (has_timers) {
-      co_await detail::async_pause(*loop, *verdict.pause, token);
-    } else {
-      asio::steady_timer timer(co_await asio::this_coro::executor, *verdict.pause);
-      co_await timer.async_wait(token);
-    }
+    verdict = co_await async_end(*loop, thrown != nullptr, asio::use_awaitable);
   }
+  loop->report(verdict.error, thrown, error);
+  if constexpr (std::default_initializable<Result>) {
+    if (error != nullptr && *error) co_return Result();
+  }
+  if constexpr (!std::is_void_v<Result>) co_return std::move(result).value();
+}
+}  // namespace detail
+
+/// `transact` (dht/transact.h) for a function that is a coroutine, and reads by `async_get(t, key, use_awaitable)` and
+/// the like. The result is an awaitable, so pass it to `asio::co_spawn` for any other token.
+template <std::invocable<Transaction&> Body>
+auto async_transact(Table& table, Body function, const TransactionOptions& options, asio::use_awaitable_t<> = {}) {
+  return detail::run_async_transaction(table, std::move(function), options, nullptr);
 }
 template <std::invocable<Transaction&> Body>
-auto async_transact(Table& table, Body function, asio::use_awaitable_t<> token = {}) {
-  return async_transact(table, std::move(function), TransactionOptions{}, token);
+auto async_transact(Table& table, Body function, asio::use_awaitable_t<> = {}) {
+  return detail::run_async_transaction(table, std::move(function), {}, nullptr);
+}
+/// Sets `error` as the blocking form does. A cancellation and the end of the table may still throw.
+template <std::invocable<Transaction&> Body>
+auto async_transact(Table& table, Body function, const TransactionOptions& options, std::error_code& error) {
+  using Result = typename detail::ResultOf<Body>::value_type;
+  static_assert(std::is_void_v<Result> || std::default_initializable<Result>, "an error needs a default result");
+  return detail::run_async_transaction(table, std::move(function), options, &error);
+}
+template <std::invocable<Transaction&> Body>
+auto async_transact(Table& table, Body function, std::error_code& error) {
+  return async_transact(table, std::move(function), TransactionOptions{}, error);
 }
 #endif
 

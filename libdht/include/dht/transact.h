@@ -10,8 +10,8 @@
 //
 // The transaction is strictly serializable. Its writes wait in memory, and take effect together after the function has
 // returned, if all that it has read is still unchanged. Otherwise, and after a transient error, the function runs
-// again. So it must have no other effects, and it must bear keys that it reads one after the other being from
-// different moments. Neither the result nor the exception of such a run leaves the call. An exception writes nothing.
+// again. So it must have no other effects. Two reads of one run may be from different moments, but neither the result
+// nor the exception of such a run leaves the call. An exception writes nothing.
 //
 // Errors: conflict (other writers have won until the deadline); outcome_unknown, which is never repeated; the error of
 // a write whose condition or type does not fit; and the other errors of Table.

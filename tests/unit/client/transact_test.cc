@@ -333,6 +333,23 @@ TEST_CASE_FIXTURE(CoroutineShop, "coroutines that meet lose no update") {
   CHECK(runs > 5);
 }
 
+TEST_CASE_FIXTURE(CoroutineShop, "a coroutine pauses after transient errors, and can get an error code") {
+  stored.fail_next(Errc::overloaded);
+  stored.fail_next(Errc::overloaded);
+  const auto take_one = [&](Transaction& t) -> asio::awaitable<bool> {
+    ++runs;
+    t.add("stock", -1, {.min = 0});
+    co_return true;
+  };
+  std::error_code error;
+  spawn(async_transact(table, take_one, error));
+  run();
+  CHECK_FALSE(thrown);
+  CHECK(error == Errc::precondition_failed);
+  CHECK(runs == 3);
+  CHECK(timeline.now().since_start >= 4ms);
+}
+
 TEST_CASE_FIXTURE(CoroutineShop, "a coroutine that throws or is cancelled writes nothing") {
   bool is_cancelled = false;
   SUBCASE("throws") {}

@@ -4,6 +4,7 @@
 // Thread rule: call one method at a time, and the next only after its handler. The handlers run on any thread.
 #pragma once
 
+#include <exception>
 #include <memory>
 #include <optional>
 #include <stop_token>
@@ -31,7 +32,9 @@ class TransactionLoop {
   virtual void end(bool has_thrown, const std::stop_token& stop, Handler handler) = 0;
   /// Needs a table with a time source. `done` is called sooner if the table ends.
   virtual void pause(Duration time, Function<void(std::error_code)> done) = 0;
-  [[noreturn]] virtual void fail(std::error_code error) const = 0;
+  /// Call this with the last verdict's error and the last run's exception. It throws them, except that an error of the
+  /// table goes to `error` if that is not null.
+  virtual void report(std::error_code failure, const std::exception_ptr& thrown, std::error_code* error) const = 0;
 };
 
 }  // namespace dht::detail

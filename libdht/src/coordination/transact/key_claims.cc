@@ -27,9 +27,9 @@ std::uint64_t random_of(Scheduler* clock) { return clock != nullptr ? clock->ran
 KeyClaims::KeyClaims(Scheduler* clock, std::shared_ptr<base::ClaimHints> hints)
     : clock_(clock), hints_(std::move(hints)), began_(base::now_on(clock)) {}
 
-std::uint64_t KeyClaims::new_priority() const {
+std::uint64_t KeyClaims::priority_since(Instant time) const {
   const std::int64_t cluster_ms = std::max<std::int64_t>(wall_ms_of(clock_) - hints_->clock_lead.ms(), 0);
-  return wire::claim_priority(static_cast<std::uint64_t>(cluster_ms), base::now_on(clock_) - began_, random_of(clock_));
+  return wire::claim_priority(static_cast<std::uint64_t>(cluster_ms), base::now_on(clock_) - time, random_of(clock_));
 }
 
 void KeyClaims::note_result(const TransactionResult& result) {
@@ -45,10 +45,11 @@ void KeyClaims::note_result(const TransactionResult& result) {
 std::uint64_t KeyClaims::claim(std::span<const TransactionStep> reads) {
   const base::Lock lock(mutex_);
   if (is_refused_) return 0;
-  if (priority_ == 0 && hints_->contended.has_key_of(reads, base::now_on(clock_))) priority_ = new_priority();
+  if (priority_ == 0 && hints_->contended.has_key_of(reads, base::now_on(clock_))) priority_ = priority_since(began_);
   if (priority_ == 0) return 0;
   for (const TransactionStep& read : reads)
     keys_.emplace(read.key);
+  priority_of_keys_ = priority_;
   return priority_;
 }
 
@@ -68,7 +69,12 @@ void KeyClaims::note_conflict(std::string_view lost_key) {
   hints_->contended.add(base::ContendedKeys::hash_of(lost_key), base::now_on(clock_));
   const base::Lock lock(mutex_);
   if (lead_ms_) hints_->clock_lead.observe(*lead_ms_, base::now_on(clock_));
-  if (priority_ == 0) priority_ = new_priority();
+  if (priority_ == 0) {
+    priority_ = priority_since(began_);
+  } else if (!std::exchange(has_yielded_, true)) {
+    // With its old priority it would outdate the next holder's read, and that one the next, without an end.
+    priority_ = priority_since(base::now_on(clock_));
+  }
 }
 
 bool KeyClaims::give_up() {
@@ -87,7 +93,7 @@ void KeyClaims::release(Table& table, Function<void()> done) {
   {
     const base::Lock lock(mutex_);
     keys.swap(keys_);
-    options.extras.claim = priority_;
+    options.extras.claim = priority_of_keys_;
   }
   if (keys.empty()) return done();
   const auto shared = std::make_shared<Release>(std::move(done), keys.size());

@@ -32,6 +32,7 @@ class KeyClaims {
   void note_result(const TransactionResult& result);
   /// Call this when the steps of a commit or a validation have succeeded.
   void note_ended(std::span<const TransactionStep> steps);
+  /// Call `release` before the next attempt.
   void note_conflict(std::string_view lost_key);
   /// Call this after Errc::invalid_argument. A server of release 0.8.0 refuses a claim in that way, so there will be no
   /// further ones. Returns true if there was a claim.
@@ -40,7 +41,7 @@ class KeyClaims {
   void release(Table& table, Function<void()> done);
 
  private:
-  std::uint64_t new_priority() const;
+  std::uint64_t priority_since(Instant time) const;
 
   Scheduler* const clock_;
   const std::shared_ptr<base::ClaimHints> hints_;
@@ -48,6 +49,8 @@ class KeyClaims {
   mutable base::Mutex mutex_;
   std::uint64_t priority_ DHT_GUARDED_BY(mutex_) = 0;
   std::optional<std::int64_t> lead_ms_ DHT_GUARDED_BY(mutex_);  ///< the least bound for the ClockLead so far
+  std::uint64_t priority_of_keys_ DHT_GUARDED_BY(mutex_) = 0;
+  bool has_yielded_ DHT_GUARDED_BY(mutex_) = false;
   bool is_refused_ DHT_GUARDED_BY(mutex_) = false;
   std::set<std::string, std::less<>> keys_ DHT_GUARDED_BY(mutex_);
 };

@@ -59,9 +59,17 @@ class Attempts final : public TransactionLoop, public base::TableUser, public st
     });
   }
 
-  [[noreturn]] void fail(std::error_code error) const override {
-    if (table() == nullptr) throw std::system_error(error, explain(error));
-    throw_table_error(table_, error, "transaction", error == failure_.error ? failure_.key : std::string());
+  void report(std::error_code failure, const std::exception_ptr& thrown, std::error_code* error) const override {
+    if (failure && error == nullptr) fail(failure);
+    if (error != nullptr) *error = failure;
+    if (failure || !thrown) return;
+    try {
+      std::rethrow_exception(thrown);
+    } catch (const std::system_error& exception) {
+      const bool is_of_table = exception.code() && ended_ && exception.code() == ended_->last_error;
+      if (error == nullptr || !is_of_table) throw;
+      *error = exception.code();
+    }
   }
 
   /// `end` for a thread that may block.
@@ -84,14 +92,19 @@ class Attempts final : public TransactionLoop, public base::TableUser, public st
     base::BlockingCall::wait(table_, awaited.completion(), [until] { return until - base::now_on(nullptr); });
   }
 
-  std::error_code last_error_of_function() const noexcept { return ended_ ? ended_->last_error : std::error_code(); }
-
  private:
   using Failure = coordination::WriteBuffer::Failure;
   struct Sent {
     std::shared_ptr<const AttemptTable::Outcome> owner;
     std::vector<TransactionStep> steps;
   };
+
+  [[noreturn]] void fail(std::error_code error) const {
+    if (table() == nullptr) throw std::system_error(error, explain(error));
+    if (error == Errc::conflict)
+      throw std::system_error(error, "transaction: other writers have won until its deadline");
+    throw_table_error(table_, error, "transaction", error == failure_.error ? failure_.key : std::string());
+  }
 
   /// A commit that is given up has an unknown outcome, so it may take somewhat longer than the deadline.
   std::chrono::milliseconds time_for_commit() const { return std::max(budget_.left(), base::kLeastTimeForCommit); }
@@ -138,16 +151,16 @@ class Attempts final : public TransactionLoop, public base::TableUser, public st
     failure_ = {};
     const std::optional<Duration> time = retries_.pause_after(cause, budget_.left(), coordination::random_of(clock_));
     if (!time) return conclude(retries_.error());
-    auto answer = [handler = std::exchange(handler_, nullptr), time]() mutable { handler({}, {.pause = time}); };
-    // A fault in one partition must not hold up the writers of other keys.
-    if (cause == Errc::conflict) return answer();
-    claims_->release(table_, std::move(answer));
+    answer({.pause = time});
   }
 
-  void conclude(std::error_code error) {
-    auto answer = [handler = std::exchange(handler_, nullptr), error]() mutable { handler({}, {.error = error}); };
-    if (table() == nullptr) return answer();
-    claims_->release(table_, std::move(answer));
+  void conclude(std::error_code error) { answer({.error = error}); }
+
+  /// No claim stays during a pause, because a fault in one partition must not hold up the writers of other keys.
+  void answer(AttemptVerdict verdict) {
+    auto give = [handler = std::exchange(handler_, nullptr), verdict]() mutable { handler({}, verdict); };
+    if (table() == nullptr) return give();
+    claims_->release(table_, std::move(give));
   }
 
   void on_table_end() noexcept override { end_pause(Errc::stopped); }
@@ -191,15 +204,10 @@ void run_transaction(Table& table, Function<void(Transaction&)> function, const 
   const auto attempts = base::TableUser::make<Attempts>(table, options);
   AttemptVerdict verdict{.error = Errc::would_deadlock};
   std::exception_ptr thrown;
-  std::error_code thrown_code;
   while (base::BlockingCall::is_allowed(table)) {
     thrown = nullptr;
-    thrown_code = {};
     try {
       function(attempts->begin());
-    } catch (const std::system_error& failure) {
-      thrown = std::current_exception();
-      thrown_code = failure.code();
     } catch (...) {
       thrown = std::current_exception();
     }
@@ -207,11 +215,7 @@ void run_transaction(Table& table, Function<void(Transaction&)> function, const 
     if (!verdict.pause) break;
     if (*verdict.pause > Duration{0}) attempts->sleep(*verdict.pause);
   }
-  const bool is_of_table = thrown_code && thrown_code == attempts->last_error_of_function();
-  if (error != nullptr && !verdict.error && is_of_table) verdict.error = thrown_code;
-  if (error != nullptr) *error = verdict.error;
-  if (!verdict.error && thrown) std::rethrow_exception(thrown);
-  if (verdict.error && error == nullptr) attempts->fail(verdict.error);
+  attempts->report(verdict.error, thrown, error);
 }
 
 }  // namespace dht::detail
