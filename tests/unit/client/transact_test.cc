@@ -169,7 +169,8 @@ TEST_CASE_FIXTURE(Shop, "an exception writes nothing, and passes also the form w
     throw std::system_error(Errc::not_applied);
   };
   CHECK_THROWS_AS(transact(table, failing), std::system_error);
-  CHECK_THROWS_AS(error_of(failing), std::system_error);
+  std::error_code error;
+  CHECK_THROWS_AS(transact(table, failing, error), std::system_error);
   CHECK(runs == 2);
   CHECK(value_of("a") == "absent");
 }
