@@ -220,6 +220,16 @@ TEST_CASE_FIXTURE(Pipeline, "reads of a partition that stays down stall the late
   CHECK(reply_words() == "-TRYAGAIN +OK -TRYAGAIN +OK");
 }
 
+TEST_CASE_FIXTURE(Pipeline, "a node without a majority lets only the first read of a pipeline wait") {
+  admin.node_status.ready = false;
+  CHECK(send("GET a\nMGET b c\nEXISTS d") == "a");
+  service.now = [] { return dht::Instant{} + std::chrono::seconds(5); };
+  CHECK(finish(dht::Errc::not_applied).empty());
+  CHECK(reply_words() == "-TRYAGAIN -TRYAGAIN -TRYAGAIN");
+  admin.node_status.ready = true;
+  CHECK(send("GET a") == "a");
+}
+
 TEST_CASE_FIXTURE(Pipeline, "a bulk load goes in groups as large as the limits allow, and its input stays bounded") {
   set_protocol(dht::kSharedKeysProtocol);
   std::string load;

@@ -47,6 +47,7 @@ class GroupPolicy {
   bool fails_at_once(KeyGroup keys, bool writes, const ClusterAdmin& admin) const {
     const dht::ClusterMapPtr map = admin.map();
     if (!has_timed_out(*map)) return false;
+    if (!admin.is_ready()) return true;  // without a majority, no map can show who is down
     return !(writes ? has_serving_primary(keys, admin, *map) : has_primary(partition_of(keys, admin, *map), *map));
   }
 

@@ -112,8 +112,9 @@ void RedisSession::end_wait() {
 
 /// Each read of a partition that stays down would otherwise stall the connection's later commands until its deadline.
 void RedisSession::check_primary(const CommandCall& call) const {
-  const KeyGroup keys =
-      KeyLocator(service_.admin, call.database).group_of(key_arguments(call.command, call.arguments).front());
+  const Arguments named = key_arguments(call.command, call.arguments);
+  if (named.empty()) return;
+  const KeyGroup keys = KeyLocator(service_.admin, call.database).group_of(named.front());
   if (group_policy_.fails_at_once(keys, false, service_.admin))
     throw CommandError(error_text(dht::Errc::not_applied, service_.admin));
 }

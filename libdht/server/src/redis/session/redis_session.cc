@@ -310,7 +310,8 @@ bool RedisSession::begin(Arguments arguments) {
     if (subscriber_.is_subscribed()) check_use_by_subscriber(*command, client_.version);
     if (command->access == Access::reads && !command->is_never_queued && !memory_.may_begin_read())
       throw CommandError(error_text(dht::Errc::overloaded));
-    if (access == Access::reads && has_one_key && !batched && group_policy_.has_timeout()) check_primary(call);
+    if (group_policy_.has_timeout() && access == Access::reads && !batched && !command->is_never_queued)
+      check_primary(call);
     if (client_.view == View::cluster && !redirector_.admit(call, slots, reader_.is_at_last_command())) return false;
     observed_.count_request(command->name);
     replier.emplace(replies_, replies_.add(begun), client_.version);
