@@ -33,11 +33,12 @@ constexpr std::string_view kSecondIntent =
 
 TEST_CASE_FIXTURE(ServiceOver<HeldTable>, "the error of a command on one slot names the intent in that slot") {
   lock_two_keys(admin, "a");
-  wire.ask("GET a\nGET b");
+  wire.ask("GET a");
   table.gets.at(0).handler(dht::Errc::not_applied, {});
   const std::string locked = wire.receive();
   CHECK(locked.starts_with("-TRYAGAIN "));
   CHECK_MESSAGE(locked.contains(kSecondIntent), locked);
+  wire.ask("GET b");
   table.gets.at(1).handler(dht::Errc::not_applied, {});
   CHECK(wire.receive() ==
         "-TRYAGAIN the command was not carried out: no primary took it in time. GET /dht/status on the HTTP port "
