@@ -5,8 +5,8 @@
 #                             [--old-dhtd FILE] [--megabytes N] [PART...]
 #
 # Without PART, the parts of RESULTS.md run, for at most 31 minutes after the build:
-#   memory cluster durable hashes scripts pubsub client interfaces watches listings heavy breadth transfers production
-#   pipelines
+#   memory cluster durable hashes scripts pubsub client interfaces watches listings heavy breadth transfers transact
+#   production pipelines
 # These parts only print their figures, and take up to minutes each:
 #   single forwarded copies connections threads idle start disk peers large tail move growth eviction ends tls export
 #   written

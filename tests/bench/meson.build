@@ -75,7 +75,7 @@ if benchmark_dep.found()
     bench_transfer_load = []
     if crypto_dep.found()
       bench_transfer_load = executable('bench_transfer_load', 'compare/transfer_load.cc',
-                                       dependencies: [crypto_dep, fmt_dep, threads_dep])
+                                       dependencies: [dht_dep, dht_gnutls_dep, crypto_dep, fmt_dep, threads_dep])
       executable('bench_zipf_load', 'compare/zipf_load.cc', dependencies: [crypto_dep, fmt_dep, threads_dep])
     endif
     bench_client = hiredis_dep.found() ? executable('bench_client', 'client_bench.cc', 'table_calls.cc',
@@ -85,6 +85,7 @@ if benchmark_dep.found()
     if dht_rocksdb_dep.found()
       brief_parts += ['disk', 'watches']
       brief_parts += crypto_dep.found() ? ['breadth', 'transfers'] : []
+      brief_parts += has_tls ? ['transact'] : []
     endif
     if hiredis_dep.found()
       brief_parts += ['client', 'interfaces']

@@ -7,6 +7,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <stdexcept>
 #include <string>
 #include <string_view>
@@ -14,6 +15,10 @@
 #include <vector>
 
 #include <fmt/format.h>
+
+#include <dht/client.h>
+#include <dht/transact.h>
+#include <dht/typed_table.h>
 
 #include "protobuf.h"
 #include "tls_clients.h"
@@ -23,6 +28,12 @@ namespace banks {
 using protobuf::field;
 using protobuf::number_field;
 
+/// The limit is so high that no run reaches it, so each transfer writes.
+inline void check_credit(std::int64_t balance, std::int64_t amount) {
+  constexpr std::int64_t kCreditLimit = 1'000'000'000;
+  if (balance + kCreditLimit < amount) throw std::runtime_error("a transfer exceeds the credit limit");
+}
+
 class Bank {
  public:
   virtual ~Bank() = default;
@@ -30,7 +41,8 @@ class Bank {
   virtual void open_account(std::string_view account) = 0;
   /// A linearizable read.
   virtual std::int64_t balance(std::string_view account) = 0;
-  virtual void transfer(std::string_view from, std::string_view to, std::int64_t amount) = 0;
+  /// Returns the number of attempts.
+  virtual int transfer(std::string_view from, std::string_view to, std::int64_t amount) = 0;
 };
 
 class DhtBank final : public Bank {
@@ -43,13 +55,15 @@ class DhtBank final : public Bank {
   std::int64_t balance(std::string_view account) override {
     return number_in(post("/batch", get_line(account)), "value");
   }
-  void transfer(std::string_view from, std::string_view to, std::int64_t amount) override {
+  int transfer(std::string_view from, std::string_view to, std::int64_t amount) override {
     if (way_ == Way::add) {
       post("/batch?atomic", add_line(from, -amount) + add_line(to, amount));
-      return;
+      return 1;
     }
-    while (!try_transfer(from, to, amount)) {
-    }
+    int attempts = 1;
+    while (!try_transfer(from, to, amount))
+      ++attempts;
+    return attempts;
   }
 
  private:
@@ -90,6 +104,36 @@ class DhtBank final : public Bank {
   const Way way_;
 };
 
+/// An attempt is one run of the transaction's function.
+class TransactBank final : public Bank {
+ public:
+  explicit TransactBank(std::shared_ptr<dht::Client> client) : client_(std::move(client)), accounts_(*client_) {}
+
+  void open_account(std::string_view account) override { accounts_.put(account, 0); }
+  std::int64_t balance(std::string_view account) override { return balance_in(accounts_.get(account)); }
+  int transfer(std::string_view from, std::string_view to, std::int64_t amount) override {
+    int attempts = 0;
+    dht::transact(*client_, [&](dht::Transaction& transaction) {
+      ++attempts;
+      const auto balances = accounts_.multi_get(transaction, {from, to});
+      const std::int64_t source = balance_in(balances.at(0));
+      check_credit(source, amount);
+      accounts_.put(transaction, from, source - amount);
+      accounts_.put(transaction, to, balance_in(balances.at(1)) + amount);
+    });
+    return attempts;
+  }
+
+ private:
+  static std::int64_t balance_in(std::optional<std::int64_t> read) {
+    if (!read) throw std::runtime_error("an account is missing");
+    return *read;
+  }
+
+  const std::shared_ptr<dht::Client> client_;
+  const dht::TypedTable<std::int64_t> accounts_;
+};
+
 /// etcd cannot add, so a transfer reads both accounts, and writes them if their revisions are unchanged. The member
 /// answers the first read from its own copy, which is safe because of that comparison. A `Txn` that fails returns the
 /// new balances, so a retry needs no further read.
@@ -101,15 +145,19 @@ class EtcdBank final : public Bank {
   std::int64_t balance(std::string_view account) override {
     return account_in(call("/etcdserverpb.KV/Range", field(kKey, account))).balance;
   }
-  void transfer(std::string_view from, std::string_view to, std::int64_t amount) override {
+  int transfer(std::string_view from, std::string_view to, std::int64_t amount) override {
     const std::string own_copy = number_field(kSerializable, 1);
     std::string response = call(kTxn, field(kSuccess, read(from, own_copy)) + field(kSuccess, read(to, own_copy)));
+    int attempts = 0;
     do {
+      ++attempts;
       const std::vector<protobuf::Field> reads = protobuf::find_all(response, kResponses);
       const Account source = account_in(protobuf::find(reads.at(0).bytes, kRange).bytes);
       const Account target = account_in(protobuf::find(reads.at(1).bytes, kRange).bytes);
+      check_credit(source.balance, amount);
       response = call(kTxn, add_if_unchanged(from, source, -amount) + add_if_unchanged(to, target, amount));
     } while (protobuf::find(response, kSucceeded).number == 0);
+    return attempts;
   }
 
  private:
@@ -159,7 +207,7 @@ inline std::unique_ptr<Bank> open(std::string_view way, int socket, const std::s
   if (way == "add") return std::make_unique<DhtBank>(socket, token, DhtBank::Way::add);
   if (way == "compare") return std::make_unique<DhtBank>(socket, token, DhtBank::Way::compare);
   if (way == "etcd") return std::make_unique<EtcdBank>(socket);
-  throw std::runtime_error("way= must be add, compare or etcd");
+  throw std::runtime_error("way= must be add, compare, transact or etcd");
 }
 
 }  // namespace banks

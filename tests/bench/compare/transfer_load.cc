@@ -1,10 +1,14 @@
-// transfer_load: moves money between random accounts over TLS. Each connection has a thread and one open transfer.
+// transfer_load: moves money between random accounts over TLS. Each caller has a thread and one open transfer.
 //
-//   transfer_load ports=PORT,... way=add|compare|etcd token=TOKEN prefix=TEXT accounts=N [connections=48]
+//   transfer_load ports=PORT,... way=add|compare|transact|etcd token=TOKEN prefix=TEXT accounts=N [connections=48]
+//
+// Each caller has its own connection. But with way=transact all callers share one dht::Client, which needs the
+// certificate of the cluster's authority: authority=PEM.
 //
 // Each line of input has the seconds of a turn. With 0 seconds, the turn opens all accounts. The output is the turn's
-// transfers, its seconds, and the p99 in milliseconds. At the end of the input, each account must have the balance that
-// follows from the acknowledged transfers, so the sum is unchanged, too. An error or a wrong balance gives exit code 1.
+// transfers, its seconds, the p99 in milliseconds, and the attempts of all transfers. At the end of the input, each
+// account must have the balance that follows from the acknowledged transfers, so the sum is unchanged, too. An error or
+// a wrong balance gives exit code 1.
 #include <algorithm>
 #include <atomic>
 #include <chrono>
@@ -19,6 +23,10 @@
 #include <vector>
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <dht/client.h>
+#include <dht/gnutls.h>
 
 #include "../../integration/support/deadline.h"
 #include "banks.h"
@@ -31,6 +39,13 @@ using banks::Bank;
 using Clock = std::chrono::steady_clock;
 using dht::integration::seconds_since;
 
+std::shared_ptr<dht::Client> make_client(const mixed_load::Options& options) {
+  return std::make_shared<dht::Client>(
+      dht::ClientOptions{.servers = fmt::format("127.0.0.1:{}", fmt::join(options.ports(), ",127.0.0.1:")),
+                         .token = options.text("token", ""),
+                         .tls = dht::make_client_tls_context(options.text("authority", ""))});
+}
+
 class TransferLoad {
  public:
   explicit TransferLoad(const mixed_load::Options& options)
@@ -38,6 +53,11 @@ class TransferLoad {
         balances_(static_cast<std::size_t>(options.number("accounts", 2))),
         banks_(static_cast<std::size_t>(options.number("connections", 48))) {
     if (balances_.size() < 2) throw std::runtime_error("accounts= must be at least 2");
+    if (options.text("way", "") == "transact") {
+      const auto client = make_client(options);
+      std::ranges::generate(banks_, [&] { return std::make_unique<banks::TransactBank>(client); });
+      return;
+    }
     const auto ports = options.ports();
     for (std::size_t i = 0; i < banks_.size(); ++i) {
       banks_[i] = banks::open(options.text("way", ""), mixed_load::connect_to(ports[i % ports.size()]),
@@ -47,6 +67,7 @@ class TransferLoad {
 
   void run(double seconds) {
     const auto begin = Clock::now();
+    attempts_ = 0;
     std::vector<double> times_s;
     if (seconds == 0) {
       times_s = for_each_account([this](Bank& bank, std::size_t account) { bank.open_account(name_of(account)); });
@@ -55,7 +76,8 @@ class TransferLoad {
     }
     const double elapsed = seconds_since(begin);
     std::ranges::sort(times_s);
-    std::cout << times_s.size() << ' ' << elapsed << ' ' << 1000 * times_s.at(times_s.size() * 99 / 100) << '\n';
+    const double p99_ms = 1000 * times_s.at(times_s.size() * 99 / 100);
+    std::cout << times_s.size() << ' ' << elapsed << ' ' << p99_ms << ' ' << attempts_ << '\n';
     std::cout.flush();
   }
 
@@ -108,7 +130,7 @@ class TransferLoad {
       const std::size_t to = (from + 1 + random() % (accounts - 1)) % accounts;
       const std::int64_t amount = amounts(random);
       const auto sent = Clock::now();
-      bank.transfer(name_of(from), name_of(to), amount);
+      attempts_ += bank.transfer(name_of(from), name_of(to), amount);
       times_s.push_back(seconds_since(sent));
       balances_[from] -= amount;
       balances_[to] += amount;
@@ -119,6 +141,7 @@ class TransferLoad {
   const std::string prefix_;
   std::vector<std::atomic<std::int64_t>> balances_;
   std::vector<std::unique_ptr<Bank>> banks_;
+  std::atomic<std::int64_t> attempts_ = 0;  ///< of the present turn
 };
 
 }  // namespace
