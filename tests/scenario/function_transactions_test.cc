@@ -322,6 +322,24 @@ TEST_CASE("a transaction that has claimed a key and writes nothing holds up no w
   CHECK(cluster.timeline().now() - began < 20ms);
 }
 
+TEST_CASE("a failed validation leaves no hold on a key that was read without a claim") {
+  Cluster cluster;
+  Table& table = cluster.add_client();
+  const auto lose_once = [&](const std::vector<std::string>& keys) {
+    int attempts = 0;
+    dht::transact(table, [&](Transaction& t) {
+      for (const std::string& key : keys)
+        t.get(key);
+      if (++attempts == 1) cluster.table(0).increment(keys.front());
+    });
+    CHECK(attempts == 2);
+  };
+  lose_once({"busy", "other"});
+  const dht::Instant began = cluster.timeline().now();
+  lose_once({"quiet", "busy"});
+  CHECK(cluster.timeline().now() - began < 100ms);
+}
+
 TEST_CASE("bounded additions of many callers never oversell") {
   Cluster cluster;
   cluster.table(0).put("stock", "5");

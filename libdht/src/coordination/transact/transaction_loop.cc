@@ -114,6 +114,8 @@ class Attempts final : public TransactionLoop, public base::TableUser, public st
     if (stop_.stop_requested()) return conclude(Errc::cancelled);
     if (budget_.is_spent()) return repeat(Errc::not_applied);
     const std::uint64_t priority = claims_->priority();
+    // A validation claims all its keys, also those that were read without a claim, and keeps them if it fails.
+    if (priority != 0 && base::only_reads(steps)) claims_->claim(steps);
     const TransactionOptions options{.deadline = time_for_commit(), .extras = {priority, priority != 0}};
     // The answer may begin the next request on another thread, while the table still reads these steps.
     const auto sent = std::make_shared<const Sent>(ended_, std::move(steps));
