@@ -266,8 +266,10 @@ TEST_CASE("a slow transaction does not starve beside plain writers, even if its 
   int attempts = 0;
   std::int64_t increments = 0;
   const auto writer = [&] {
-    for (; left > 0; ++increments)
+    while (left > 0) {
       cluster.table(1).increment("n");
+      ++increments;
+    }
   };
   const auto slow = [&](Transaction& t) {
     ++attempts;
