@@ -28,8 +28,7 @@ OperationId start_on(RequestHost& host, auto& kind, std::chrono::milliseconds de
 }
 
 OperationId start_on(RequestHost& host, request::FindOutcome& question, std::chrono::milliseconds deadline, auto done) {
-  // A client that may not write the key must not learn the results of writes to it.
-  if (auto* const finder = host.may_write(question.key) ? host.outcome_finder() : nullptr)
+  if (auto* const finder = host.outcome_finder(question.key))
     return finder->find_outcome(question, deadline, std::move(done));
   done(Errc::access_denied, request::Outcome{});
   return 0;

@@ -49,8 +49,10 @@ class RequestHost {
   virtual ClusterMapPtr map() = 0;
   virtual NodeId node_id() = 0;
   virtual wire::ServerState state() = 0;
+  /// Only asks, and logs no refusal.
   virtual bool may_write(std::string_view /*key*/) { return true; }
-  virtual detail::OutcomeFinder* outcome_finder() { return nullptr; }
+  /// Null if this client may not write the key, and so may not learn the results of writes to it.
+  virtual detail::OutcomeFinder* outcome_finder(std::string_view /*key*/) { return nullptr; }
   /// Keeps the host alive for a handler.
   virtual std::shared_ptr<RequestHost> share() = 0;
   /// These two may be called from any thread. `task` runs later, on the host's thread, and may add output.

@@ -124,7 +124,9 @@ class NativeSession final : public listener::ProtocolSession, public dht::client
     const access::Account& account = host_.login().account();
     return account.has_role(access::Role::write) && account.may_use(key);
   }
-  dht::detail::OutcomeFinder* outcome_finder() override { return parts_.outcomes; }
+  dht::detail::OutcomeFinder* outcome_finder(std::string_view key) override {
+    return host_.login().account().authorize(access::Role::write, key) ? parts_.outcomes : nullptr;
+  }
   dht::wire::ServerState state() override {
     using enum dht::wire::ServerState;
     // A client whose token is revoked gets no routes, and learns the cause when it connects again.

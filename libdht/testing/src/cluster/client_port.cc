@@ -22,7 +22,9 @@ class ClientPort::Connection final : public client::RequestHost, public std::ena
   Table& table() override { return *port_.node_; }
   ClusterMapPtr map() override { return port_.node_->map(); }
   NodeId node_id() override { return port_.node_->id(); }
-  detail::OutcomeFinder* outcome_finder() override { return &detail::NodeHooks::outcome_finder(*port_.node_); }
+  detail::OutcomeFinder* outcome_finder(std::string_view /*key*/) override {
+    return &detail::NodeHooks::outcome_finder(*port_.node_);
+  }
   wire::ServerState state() override {
     using enum wire::ServerState;
     const Node& node = *port_.node_;
