@@ -140,34 +140,43 @@ void Admission::update(const Window& window) {
   if (window.can_start() && !std::exchange(is_starting_, true)) strand_.post([this] { start_waiting(); });
 }
 
-/// Takes the windows in turn.
-std::optional<Admission::Admitted> Admission::admit_next() {
-  const base::Lock lock(mutex_);
-  bool waits_for_pace = false;
-  auto at = windows_.upper_bound(last_served_);
+/// Takes the windows in turn. The paced ones share one rate, so each has a start for every flow that waits in it.
+/// Otherwise the flows of a crowded window would starve beside those that are alone in theirs.
+Admission::Window* Admission::next_window(bool is_for_paced) {
+  Turn& turn = is_for_paced ? paced_turn_ : turn_;
+  auto at = turn.starts_left > 0 ? windows_.lower_bound(turn.window) : windows_.upper_bound(turn.window);
   for (std::size_t left = windows_.size(); left > 0; --left, ++at) {
     if (at == windows_.end()) at = windows_.begin();
     Window& window = at->second;
-    if (!window.can_start()) continue;
-    if (is_held_by_pace(window)) {
-      waits_for_pace = true;
-      continue;
+    if (is_paced(window.writes) != is_for_paced || !window.can_start()) continue;
+    if (at->first != turn.window || turn.starts_left == 0) turn = {at->first, is_for_paced ? window.queue.size() : 1};
+    --turn.starts_left;
+    return &window;
+  }
+  return nullptr;
+}
+
+std::optional<Admission::Admitted> Admission::admit_next() {
+  const base::Lock lock(mutex_);
+  const bool waits_for_pace = is_paced(true) && strand_.now() < writes_.next_at;
+  Window* window = is_paced(true) && !waits_for_pace ? next_window(true) : nullptr;
+  if (window == nullptr) window = next_window(false);
+  if (window == nullptr) {
+    is_starting_ = false;
+    const auto has_writes = [](const auto& item) { return item.second.writes && item.second.can_start(); };
+    if (waits_for_pace && std::ranges::any_of(windows_, has_writes)) {
+      pace_timer_ =
+          strand_.call_later(std::max(writes_.next_at - strand_.now(), Duration{0}), [this] { start_waiting(); });
     }
-    last_served_ = at->first;
-    Backlog& backlog = *(window.is_full() ? window.queue.pop(window.room()) : window.queue.pop());
-    const Waiting operation = backlog.operations.front();
-    backlog.operations.pop_front();
-    Admitted admitted{
-        operation, charge(window, *backlog.flow, operation.claim.followers, cost_of(*backlog.flow, operation.claim))};
-    backlog.operations.empty() ? static_cast<void>(backlogs_.erase(admitted.ticket.flow_.get())) : enqueue(backlog);
-    return admitted;
+    return std::nullopt;
   }
-  is_starting_ = false;
-  if (waits_for_pace) {
-    pace_timer_ =
-        strand_.call_later(std::max(writes_.next_at - strand_.now(), Duration{0}), [this] { start_waiting(); });
-  }
-  return std::nullopt;
+  Backlog& backlog = *(window->is_full() ? window->queue.pop(window->room()) : window->queue.pop());
+  const Waiting operation = backlog.operations.front();
+  backlog.operations.pop_front();
+  Admitted admitted{operation,
+                    charge(*window, *backlog.flow, operation.claim.followers, cost_of(*backlog.flow, operation.claim))};
+  backlog.operations.empty() ? static_cast<void>(backlogs_.erase(admitted.ticket.flow_.get())) : enqueue(backlog);
+  return admitted;
 }
 
 void Admission::start_waiting() {

@@ -142,6 +142,10 @@ class Admission {
     /// True if a waiting operation has room.
     bool can_start() const noexcept;
   };
+  struct Turn {
+    std::pair<NodeId, bool> window{};  ///< the one that was served last
+    std::size_t starts_left = 0;
+  };
   struct Admitted {
     Waiting operation;
     Ticket ticket;
@@ -155,6 +159,7 @@ class Admission {
   void pace(const Claim& claim, std::int64_t bytes);
 
   Window& window_for(const Claim& claim) DHT_REQUIRES(mutex_);
+  Window* next_window(bool is_for_paced) DHT_REQUIRES(mutex_);
   Ticket charge(Window& window, base::Flow& flow, MemberMask followers, std::int64_t bytes) DHT_REQUIRES(mutex_);
   bool is_held_by_pace(const Window& window) const DHT_REQUIRES(mutex_);
   bool is_paced(bool writes) const noexcept DHT_REQUIRES(mutex_) { return writes && write_bytes_per_s_ != 0; }
@@ -171,7 +176,8 @@ class Admission {
 
   base::Mutex mutex_;
   std::map<std::pair<NodeId, bool>, Window> windows_ DHT_GUARDED_BY(mutex_);
-  std::pair<NodeId, bool> last_served_ DHT_GUARDED_BY(mutex_);
+  Turn turn_ DHT_GUARDED_BY(mutex_);
+  Turn paced_turn_ DHT_GUARDED_BY(mutex_);
   std::unordered_map<const base::Flow*, Backlog> backlogs_ DHT_GUARDED_BY(mutex_);
   std::uint64_t write_bytes_per_s_ DHT_GUARDED_BY(mutex_) = 0;
   base::Pacer<Instant> writes_ DHT_GUARDED_BY(mutex_) = kWritePacer;
