@@ -67,6 +67,7 @@ struct WatchEvent {
   std::string token{};
   PartitionStamp position{};  ///< the stamp is zero for a listed entry
   std::string events{};       ///< only for the keyspace notifications of libdht's server
+  std::string page{};  ///< only for `ChangeQuery::with_pages`: if set, `entry` is this page of the key's collection
 
   bool operator==(const WatchEvent&) const = default;
 };
@@ -81,6 +82,8 @@ struct ChangeQuery {
   bool catches_up = false;
   std::chrono::milliseconds wait{0};         ///< how long to wait if there is no change
   std::chrono::milliseconds deadline{5000};  ///< for the whole call, or `wait` if that is longer
+  bool summarizes = false;                   ///< see `WatchOptions::summarizes`
+  bool with_pages = false;                   ///< only for the snapshots of libdht's server
 };
 
 struct ChangePage {

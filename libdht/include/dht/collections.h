@@ -33,8 +33,26 @@ namespace dht {
 
 enum class ValueType : std::uint8_t { string, hash, set, sorted_set };
 
+/// A larger collection is stored as a tree of pages. Clients get it in the same form as a small one.
+inline constexpr std::size_t kFlatCollectionBytes = 8 * 1024;
+/// The most bytes that one step reads of a collection, and that one step stores as a whole collection. A higher
+/// `NodeOptions::max_value_bytes` replaces both. Above them the error is Errc::too_large.
+inline constexpr std::size_t kMaxCollectionReadBytes = 32 * 1024 * 1024;
+inline constexpr std::size_t kMaxCollectionLoadBytes = 8 * 1024 * 1024;
+
 /// Every value that is no well-formed hash, set or sorted set is a string.
 ValueType type_of(std::string_view value) noexcept;
+struct CollectionSummary {
+  ValueType type = ValueType::hash;
+  std::uint64_t size = 0;   ///< the number of elements
+  std::uint64_t bytes = 0;  ///< the size of the value
+  /// False if the entry has only this summary, because it comes from a call with the option `summarizes`.
+  bool has_elements = true;
+
+  bool operator==(const CollectionSummary&) const = default;
+};
+/// Returns nullopt if the entry is a string.
+std::optional<CollectionSummary> summary_of(const Entry& entry) noexcept;
 /// Returns nullopt if the value is no hash.
 std::optional<std::map<std::string, std::string>> fields_of(std::string_view value);
 /// Returns nullopt if the value is no set.

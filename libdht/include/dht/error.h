@@ -62,9 +62,11 @@ enum class Errc {
   wrong_type,
   /// A subscription has ended, because it may have missed a message (dht/subscription.h).
   message_gap,
+  /// An import has stored only a part of this hash, set or sorted set; nothing was changed. Puts and erases still work.
+  incomplete,
 };
 /// The last error code. Nodes send each other these codes as numbers, so add new codes only at the end.
-inline constexpr Errc kLastErrc = Errc::message_gap;
+inline constexpr Errc kLastErrc = Errc::incomplete;
 
 /// Returns the category of these error codes, named "dht".
 const std::error_category& error_category() noexcept;

@@ -56,6 +56,7 @@ struct ServerParts {
   PlacementService* placement = nullptr;            ///< outlives the server's nodes
   NodeMetrics* metrics = nullptr;                   ///< outlives the server's nodes
   std::shared_ptr<MemberFile> member_file{};        ///< replaces `NodeOptions::member_file`
+  std::size_t flat_collection_bytes = 0;            ///< unless it is zero, replaces kFlatCollectionBytes
 };
 }  // namespace detail
 

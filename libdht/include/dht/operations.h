@@ -28,6 +28,8 @@ struct ReadOptions {
   /// If this is set, the read waits until the entry has another version than this one. Zero means that the key does not
   /// exist. If nothing changes before the deadline, the read fails with Errc::unchanged.
   std::optional<Version> changed_from{};
+  /// True: a large collection may come as its summary (`summary_of`, dht/collections.h) in place of its value.
+  bool summarizes = false;
 };
 
 namespace detail {
@@ -102,6 +104,9 @@ struct ListOptions {
   std::uint32_t segments = 1;
   /// With `only_own` on a Node: leaves out the entries that a damaged file makes unreadable, instead of failing.
   bool skips_damaged = false;
+  /// See `ReadOptions::summarizes`. Without it, a page fails with Errc::too_large if it has a collection above
+  /// kMaxCollectionReadBytes. On a Node that page has only this entry, with its summary.
+  bool summarizes = false;
 };
 
 /// The place where a listing goes on. Zero begins a listing. In `TablePage::next`, zero means that the listing is

@@ -35,6 +35,9 @@ struct WatchOptions {
   /// `next` fails if the cluster does not answer within this time, or within 4 s if that is longer. A watch that is
   /// synced gives a single partition 15 s.
   std::chrono::milliseconds deadline{5000};
+  /// True: a large collection may come as its summary (`summary_of`, dht/collections.h) in place of its value.
+  /// Otherwise each change of it costs as much as its size, and the watch fails if it is larger than a value.
+  bool summarizes = false;
 };
 
 using WatchHandler = Function<void(std::error_code, WatchEvent)>;

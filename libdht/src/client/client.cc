@@ -216,8 +216,13 @@ OperationId Client::do_list(TableCursor from, const ListOptions& options, TableP
     return base::refuse(Errc::invalid_argument, std::move(handler));
   if (options.segment != 0) return base::refuse({}, std::move(handler));
   const auto page_bytes = static_cast<std::uint32_t>(std::min(options.page_bytes, kMaxValueBytes));
-  const request::ListTable list{
-      from, page_bytes, options.page_entries, options.with_values, options.only_counts, options.prefix};
+  const request::ListTable list{.from = from,
+                                .page_bytes = page_bytes,
+                                .page_entries = options.page_entries,
+                                .with_values = options.with_values,
+                                .only_counts = options.only_counts,
+                                .prefix = options.prefix,
+                                .summarizes = options.summarizes};
   return impl_->submit(client::make_request(list, options.deadline, std::move(handler)));
 }
 

@@ -37,7 +37,8 @@ ChangeQuery WatchState::query() const {
           .with_values = options_.with_values,
           .catches_up = catches_up_,
           .wait = until_progress_.left(),
-          .deadline = options_.deadline};
+          .deadline = options_.deadline,
+          .summarizes = options_.summarizes};
 }
 
 Status WatchState::take(std::error_code error, ChangePage page, std::vector<WatchEvent>& events) {

@@ -30,6 +30,13 @@ inline void append_item(std::string& out, std::string_view item) {
   out.append(item);
 }
 
+inline std::size_t size_of_item(std::string_view item) noexcept {
+  std::size_t bytes = item.size() + 1;
+  for (std::size_t rest = item.size() >> 7U; rest != 0; rest >>= 7U)
+    ++bytes;
+  return bytes;
+}
+
 /// Removes the first item from `bytes`. Returns nullopt if there is no complete one.
 inline std::optional<std::string_view> take_item(std::string_view& bytes) noexcept {
   std::uint64_t size = 0;
@@ -147,6 +154,7 @@ class CollectionWriter {
   void add(std::string_view name, std::string_view value = {});
   /// Adds whole elements of a collection of the same type.
   void add_items(std::string_view items) { bytes_.append(items); }
+  std::size_t bytes() const noexcept { return bytes_.size(); }
   /// Returns the value, or nullopt if there is no element.
   std::optional<std::string> finish() &&;
 

@@ -3,10 +3,14 @@
 #include <algorithm>
 #include <cmath>
 #include <cstdint>
+#include <span>
+#include <string>
 #include <utility>
+#include <vector>
 
 #include "base/float_text.h"
 #include "base/integer_text.h"
+#include "base/name_index.h"
 
 namespace dht::base {
 namespace {
@@ -23,20 +27,6 @@ bool for_each_named(std::string_view edit, auto visit) {
     visit(Element{*name, *value});
   }
   return true;
-}
-
-std::size_t count_names(std::span<const std::string_view> edits) {
-  std::size_t count = 0;
-  for (const std::string_view edit : edits)
-    for_each_named(edit, [&count](const Element&) { ++count; });
-  return count;
-}
-
-std::size_t size_of_item(std::string_view item) noexcept {
-  std::size_t bytes = item.size() + 1;
-  for (std::size_t rest = item.size() >> 7U; rest != 0; rest >>= 7U)
-    ++bytes;
-  return bytes;
 }
 
 EditResult sum_of_integers(std::string_view before_text, std::string_view amount_text) {
@@ -56,36 +46,60 @@ EditResult sum_of_floats(std::string_view before_text, std::string_view amount_t
   return {.is_change = true, .answer = float_text(*before + *amount)};
 }
 
-}  // namespace
+/// Borrows the value and the named elements.
+class CollectionEditor {
+ public:
+  CollectionEditor(ValueType type, std::span<const Element> named) : type_(type), index_(named.size()) {
+    for (const Element& element : named)
+      index_.add(element.name);
+    slots_.resize(index_.names().size());
+  }
 
-bool takes_pairs(Edit::Kind kind) noexcept {
-  return kind == ElementEdit::put_fields || kind == ElementEdit::put_absent_fields ||
-         kind == ElementEdit::add_to_field || kind == ElementEdit::add_float_to_field;
-}
+  /// Finds the named elements. Returns false if the value has another type.
+  bool read(std::string_view value) {
+    const std::optional<std::string_view> items = checked_items(value, type_);
+    const bool is_whole = items && walk_items(*items, type_, [this](const Element& element) {
+                            if (index_.may_contain(element.name)) note_original(element);
+                          });
+    items_ = items.value_or("");
+    last_rank_ = originals_.size();
+    return is_whole;
+  }
+  EditResult carry_out(Edit::Kind kind, std::span<const Element> named);
+  /// The named elements that exist, or nullopt.
+  std::optional<std::string> found() const;
+  /// Returns nullopt if there is no element.
+  std::optional<std::string> value(std::size_t added_bytes) const;
 
-std::optional<ValueType> CollectionEditor::type_for(std::string_view edit) noexcept {
-  const ElementEdit kind = kind_of_edit(edit);
-  if (takes_pairs(kind) || kind == ElementEdit::erase_fields || kind == ElementEdit::find_fields)
-    return ValueType::hash;
-  if (kind == ElementEdit::add_members || kind == ElementEdit::erase_members || kind == ElementEdit::find_members)
-    return ValueType::set;
-  return std::nullopt;
-}
+ private:
+  /// An element that the edit names.
+  struct Slot {
+    std::optional<std::string_view> value{};  ///< nullopt while the collection lacks the element
+    std::size_t rank = 0;                     ///< orders the elements that are present
+    bool is_changed = false;
+  };
+  /// The items of a named element in the original value.
+  struct Original {
+    std::string_view items;
+    std::size_t slot = 0;
+  };
 
-CollectionEditor::CollectionEditor(std::optional<std::string_view> value, std::span<const std::string_view> edits)
-    : type_(type_for(edits.front()).value_or(ValueType::set)), index_(count_names(edits)) {
-  for (const std::string_view edit : edits)
-    for_each_named(edit, [this](const Element& element) { index_.add(element.name); });
-  slots_.resize(index_.names().size());
-  if (!value) return;
-  const std::optional<std::string_view> items = checked_items(*value, type_);
-  has_right_type_ = items && walk_items(*items, type_, [this](const Element& element) {
-                      if (index_.may_contain(element.name)) note_original(element);
-                    });
-  items_ = items.value_or("");
-  item_bytes_ = items_.size();
-  last_rank_ = originals_.size();
-}
+  void note_original(Element element);
+  EditResult add_to_field(Edit::Kind kind, const Element& field);
+  std::size_t slot_of(std::string_view name) const noexcept { return index_.find(name).value_or(0); }
+  void set(std::size_t slot, std::optional<std::string_view> value);
+  /// Adds the elements above this rank, in the order of the collection.
+  void write_above(std::size_t rank, CollectionWriter& out) const;
+
+  const ValueType type_;
+  NameIndex index_;
+  std::vector<Slot> slots_;  ///< by the numbers of `index_`
+  std::string_view items_;
+  std::vector<Original> originals_;  ///< the slot of number i has the rank i + 1
+  std::size_t last_rank_ = 0;
+  std::string sum_;
+  bool is_changed_ = false;
+};
 
 /// Is not inlined, so that the walk over all other elements stays in registers.
 [[gnu::noinline]] void CollectionEditor::note_original(Element element) {
@@ -95,26 +109,6 @@ CollectionEditor::CollectionEditor(std::optional<std::string_view> value, std::s
   // A program may have stored a name twice. The first one counts, and a change drops the others.
   Slot& slot = slots_[*number];
   if (!slot.value) slot = {.value = element.value, .rank = originals_.size()};
-  slot.bytes += element.bytes.size();
-}
-
-EditResult CollectionEditor::apply(std::string_view edit, std::size_t max_value_bytes) {
-  std::vector<Element> named;
-  if (!for_each_named(edit, [&named](const Element& element) { named.push_back(element); }) || named.empty())
-    return {Errc::invalid_argument};
-  if (is_search(edit)) return find(named);
-  const std::size_t limit = std::max(max_value_bytes, value_bytes());
-  const std::size_t item_bytes_before = item_bytes_;
-  undo_.clear();
-  EditResult result = carry_out(kind_of_edit(edit), named);
-  if (value_bytes() <= limit) {
-    is_changed_ = is_changed_ || result.is_change;
-    return result;
-  }
-  for (auto undone = undo_.rbegin(); undone != undo_.rend(); ++undone)
-    slots_[undone->first] = undone->second;
-  item_bytes_ = item_bytes_before;
-  return {Errc::too_large};
 }
 
 /// Answers how many elements were added or erased. A repeated name keeps its first position and gets its last value.
@@ -122,57 +116,50 @@ EditResult CollectionEditor::carry_out(ElementEdit kind, std::span<const Element
   if (kind == ElementEdit::add_to_field || kind == ElementEdit::add_float_to_field)
     return named.size() == 1 ? add_to_field(kind, named.front()) : EditResult{Errc::invalid_argument};
   const bool erases = kind == ElementEdit::erase_fields || kind == ElementEdit::erase_members;
-  const std::size_t last_old_rank = last_rank_;
   std::size_t count = 0;
   for (const Element& element : named) {
     const std::size_t number = slot_of(element.name);
     const Slot& slot = slots_[number];
     if (slot.value.has_value() == erases) ++count;
     if (erases && slot.value) set(number, std::nullopt);
-    if (!erases && (!slot.value || slot.rank > last_old_rank || kind == ElementEdit::put_fields))
+    if (!erases && (!slot.value || slot.rank > originals_.size() || kind == ElementEdit::put_fields))
       set(number, element.value);
   }
-  return {.is_change = !undo_.empty(), .answer = std::to_string(count)};
+  return {.is_change = is_changed_, .answer = std::to_string(count)};
 }
 
 EditResult CollectionEditor::add_to_field(ElementEdit kind, const Element& field) {
-  const std::size_t slot = slot_of(field.name);
   const auto add = kind == ElementEdit::add_to_field ? sum_of_integers : sum_of_floats;
-  EditResult result = add(slots_[slot].value.value_or("0"), field.value);
-  if (!sums_) sums_.emplace();
-  if (result.answer) set(slot, sums_->emplace_back(*result.answer));
+  EditResult result = add(slots_.front().value.value_or("0"), field.value);
+  if (result.answer) set(0, sum_ = *result.answer);
   return result;
-}
-
-EditResult CollectionEditor::find(std::span<const Element> named) const {
-  std::vector<std::size_t> slots;
-  for (const Element& element : named)
-    slots.push_back(slot_of(element.name));
-  CollectionWriter found(type_);
-  write(std::move(slots), found);
-  return {.answer = std::move(found).finish()};
 }
 
 void CollectionEditor::set(std::size_t slot, std::optional<std::string_view> value) {
   Slot& element = slots_[slot];
-  undo_.emplace_back(slot, element);
-  const std::size_t bytes =
-      value ? size_of_item(index_.names()[slot]) + (type_ == ValueType::hash ? size_of_item(*value) : 0) : 0;
-  item_bytes_ = item_bytes_ - element.bytes + bytes;
   const std::size_t new_rank = value && !element.value ? ++last_rank_ : element.rank;
-  element = {value, bytes, value ? new_rank : 0, true};
+  element = {value, value ? new_rank : 0, true};
+  is_changed_ = true;
 }
 
-void CollectionEditor::write(std::vector<std::size_t> slots, CollectionWriter& out) const {
-  std::ranges::sort(slots, {}, [this](std::size_t slot) { return slots_[slot].rank; });
-  slots.erase(std::unique(slots.begin(), slots.end()), slots.end());
-  for (const std::size_t slot : slots) {
-    if (const auto& value = slots_[slot].value) out.add(index_.names()[slot], *value);
+void CollectionEditor::write_above(std::size_t rank, CollectionWriter& out) const {
+  std::vector<std::size_t> slots;
+  for (std::size_t slot = 0; slot < slots_.size(); ++slot) {
+    if (slots_[slot].rank > rank) slots.push_back(slot);
   }
+  std::ranges::sort(slots, {}, [this](std::size_t slot) { return slots_[slot].rank; });
+  for (const std::size_t slot : slots)
+    out.add(index_.names()[slot], slots_[slot].value.value_or(""));
 }
 
-std::optional<std::string> CollectionEditor::value() const {
-  CollectionWriter out(type_, item_bytes_);
+std::optional<std::string> CollectionEditor::found() const {
+  CollectionWriter out(type_);
+  write_above(0, out);
+  return std::move(out).finish();
+}
+
+std::optional<std::string> CollectionEditor::value(std::size_t added_bytes) const {
+  CollectionWriter out(type_, items_.size() + added_bytes);
   std::string_view uncopied = items_;
   for (std::size_t i = 0; i < originals_.size(); ++i) {
     const auto& [items, number] = originals_[i];
@@ -184,12 +171,30 @@ std::optional<std::string> CollectionEditor::value() const {
     if (slot.value && slot.rank == i + 1) out.add(index_.names()[number], *slot.value);
   }
   out.add_items(uncopied);
-  std::vector<std::size_t> added;
-  for (std::size_t slot = 0; slot < slots_.size(); ++slot) {
-    if (slots_[slot].rank > originals_.size()) added.push_back(slot);
-  }
-  write(std::move(added), out);
+  write_above(originals_.size(), out);
   return std::move(out).finish();
+}
+
+}  // namespace
+
+bool takes_pairs(Edit::Kind kind) noexcept {
+  return kind == ElementEdit::put_fields || kind == ElementEdit::put_absent_fields ||
+         kind == ElementEdit::add_to_field || kind == ElementEdit::add_float_to_field;
+}
+
+EditResult edit_named_elements(std::string_view edit, ValueType type, std::optional<std::string_view> value,
+                               std::size_t max_value_bytes) {
+  std::vector<Element> named;
+  const bool is_whole = for_each_named(edit, [&named](const Element& element) { named.push_back(element); });
+  CollectionEditor editor(type, named);
+  if (value && !editor.read(*value)) return {Errc::wrong_type};
+  if (!is_whole || named.empty()) return {Errc::invalid_argument};
+  if (is_search(edit)) return {.answer = editor.found()};
+  EditResult result = editor.carry_out(kind_of_edit(edit), named);
+  if (result.is_change) result.value = editor.value(edit.size());
+  if (result.value && result.value->size() > std::max(max_value_bytes, value.value_or("").size()))
+    return {Errc::too_large};
+  return result;
 }
 
 }  // namespace dht::base

@@ -3,12 +3,13 @@
 #include <algorithm>
 #include <array>
 #include <bit>
-#include <random>
 #include <stdexcept>
 #include <utility>
 
+#include "base/crc32c.h"
 #include "base/glob_pattern.h"
 #include "base/varint.h"
+#include "model/tree/collection_tree.h"
 
 namespace dht::base {
 namespace {
@@ -44,60 +45,126 @@ std::optional<Excerpt> decode_excerpt(std::string_view bytes) {
   return Excerpt{static_cast<ValueType>(type), size, number, std::string(bytes)};
 }
 
-std::string select_elements(const Collection& all, auto is_selected) {
-  CollectionWriter selected(all.type());
-  for (const Element& element : all) {
-    if (is_selected(element)) selected.add_items(element.bytes);
-  }
-  return std::move(selected).finish().value_or("");
-}
-
-std::string select_names(const Collection& all) {
-  CollectionWriter names(ValueType::set);
-  for (const Element& element : all)
-    names.add(element.name);
-  return std::move(names).finish().value_or("");
-}
-
-std::string select_matching(const Collection& all, std::string_view text) try {
-  const GlobPattern pattern(text);
-  return select_elements(all, [&pattern](const Element& element) { return pattern.matches(element.name); });
+/// Nullopt if the pattern matches all names. The sender must refuse a malformed pattern.
+std::optional<GlobPattern> pattern_in(std::string_view text) try {
+  return text == "*" ? std::nullopt : std::optional<GlobPattern>(text);
 } catch (const std::invalid_argument&) {
-  return {};  // the sender must refuse such a pattern
+  return GlobPattern("");
 }
 
-std::string select_ranks(const Collection& all, RankRange ranks) {
-  CollectionWriter selected(all.type());
-  std::size_t rank = 0;
-  for (auto element = all.begin(); rank < ranks.end; ++element) {
-    if (rank++ >= ranks.begin) selected.add_items((*element).bytes);
-  }
-  return std::move(selected).finish().value_or("");
-}
-
-/// Selection sampling: Knuth, The Art of Computer Programming, 3.4.2, algorithm S. One element needs only one draw.
-std::string select_sample(const Collection& all, std::uint64_t missing, std::string_view seed) {
-  std::seed_seq seeds(seed.begin(), seed.end());
-  std::minstd_rand random(seeds);
-  std::size_t left = all.size();
-  if (missing == 1) {
-    const std::size_t rank = random() % left;
-    return select_ranks(all, {rank, rank + 1});
-  }
-  return select_elements(all, [&](const Element&) {
-    const bool is_selected = missing > 0 && random() % left-- < missing;
-    if (is_selected) --missing;
-    return is_selected;
+/// Returns the next cursor.
+std::uint64_t scan(const FlatView& all, const CollectionQuery& query, auto visitor) {
+  const auto cursor = static_cast<std::uint64_t>(query.first);
+  all.visit(RankRange{0, all.size()}, [&](std::string_view name, std::string_view value) {
+    return (cursor != 0 && crc32c(name) < cursor) || visitor(name, value);
   });
+  return 0;
 }
 
-std::size_t queried_rank(const Collection& set, const CollectionQuery& query) noexcept {
-  std::size_t rank = 0;
-  for (const Element& member : set) {
-    if (member.name == query.text) return query.is_reversed ? set.size() - 1 - rank : rank;
-    ++rank;
+/// The cursor is the CRC32C of the next name. So the names that share it must come together.
+std::uint64_t scan(CollectionTree& all, const CollectionQuery& query, auto visitor) {
+  constexpr std::size_t kMostScannedBytes = std::size_t{1} << 20U;
+  if (static_cast<std::uint64_t>(query.first) > UINT32_MAX) return 0;
+  const std::uint64_t wanted = std::clamp<std::uint64_t>(query.limit, 1, kMostScannedBytes);
+  std::optional<std::uint32_t> last;
+  std::uint32_t next = 0;
+  std::size_t count = 0;
+  std::size_t bytes = 0;
+  const auto take = [&](std::string_view name, std::string_view value) {
+    const std::uint32_t checksum = crc32c(name);
+    const bool is_full = (count >= wanted || bytes >= kMostScannedBytes) && checksum != last;
+    if (is_full) next = checksum;
+    last = checksum;
+    ++count;
+    bytes += name.size() + value.size() + 2;
+    return !is_full && visitor(name, value);
+  };
+  // A visit asks for all pages of its range, so the range grows only for names that share their checksum.
+  const std::size_t usual = std::min(wanted, 2 * kMostScannedBytes * all.size() / (all.flat_bytes() + 1) + 1);
+  RankRange ranks{0, all.rank_of_checksum(static_cast<std::uint32_t>(query.first))};
+  while (next == 0 && ranks.end < all.size() && !all.has_gap()) {
+    ranks = {ranks.end, std::min(all.size(), ranks.end + usual + 1)};
+    all.visit_by_checksum(ranks, take);
   }
-  return rank;
+  return next;
+}
+
+std::size_t queried_rank(auto& set, const CollectionQuery& query) {
+  const std::optional<std::string_view> score = set.find(query.text);
+  if (!score) return set.size();
+  const std::size_t rank = set.rank_of(decode_score(*score), query.text);
+  return query.is_reversed ? set.size() - 1 - rank : rank;
+}
+
+/// The ranks within the scores or the names of the query.
+RankRange queried_bounds(auto& set, const CollectionQuery& query) {
+  if (query.kind == QueryKind::count_scores || query.kind == QueryKind::by_score)
+    return ranks_within(set, query.scores);
+  std::string_view ends = query.text;
+  const std::string_view lowest = take_item(ends).value_or("+");
+  return ranks_within(set, NameRange{lowest, take_item(ends).value_or("-")});
+}
+
+RankRange queried_range(auto& set, const CollectionQuery& query) {
+  const auto mirrored = [&](RankRange ranks) {
+    return query.is_reversed ? RankRange{set.size() - ranks.end, set.size() - ranks.begin} : ranks;
+  };
+  if (query.kind == QueryKind::by_rank) return mirrored(ranks_between(set.size(), query.first, query.last));
+  RankRange ranks = mirrored(queried_bounds(set, query));
+  ranks.begin += std::min(static_cast<std::size_t>(query.first), ranks.size());
+  ranks.end = ranks.begin + std::min<std::size_t>(query.limit, ranks.size());
+  return mirrored(ranks);
+}
+
+/// Returns the excerpt's number.
+std::uint64_t select(auto& all, const CollectionQuery& query, Selection& selection) {
+  const RankRange everything{0, all.size()};
+  switch (query.kind) {
+    case QueryKind::summary:
+      if (all.flat_bytes() <= query.limit) selection.add_ranks(all, everything);
+      return all.flat_bytes();
+    case QueryKind::names:
+      selection.add_ranks(all, everything);
+      return 0;
+    case QueryKind::matching:
+    case QueryKind::scan: {
+      const std::optional<GlobPattern> pattern = pattern_in(query.text);
+      const auto add = [&](std::string_view name, std::string_view value) {
+        return (pattern && !pattern->matches(name)) || selection.add(name, value);
+      };
+      if (query.kind == QueryKind::scan) return scan(all, query, add);
+      all.visit(everything, add);
+      return 0;
+    }
+    case QueryKind::sample:
+      selection.add_ranks(all, random_ranks(all.size(), query.limit, query.text));
+      return 0;
+    case QueryKind::rank:
+      return queried_rank(all, query);
+    case QueryKind::count_scores:
+    case QueryKind::count_names:
+      return queried_bounds(all, query).size();
+    case QueryKind::by_rank:
+    case QueryKind::by_score:
+    case QueryKind::by_name:
+      selection.add_ranks(all, queried_range(all, query));
+      return 0;
+    case QueryKind::bytes:
+      break;
+  }
+  return 0;
+}
+
+/// Nullopt if the elements would exceed `most_bytes`.
+std::optional<Excerpt> excerpt_of(auto& all, const CollectionQuery& query, std::size_t most_bytes) {
+  Excerpt excerpt{all.type(), all.size()};
+  const bool needs_scores = query.kind >= QueryKind::rank && query.kind != QueryKind::scan;
+  if (needs_scores && all.type() != ValueType::sorted_set) return excerpt;
+  Selection selection(query.kind == QueryKind::names ? ValueType::set : all.type(), most_bytes);
+  excerpt.number = select(all, query, selection);
+  if (selection.is_too_large()) return std::nullopt;
+  excerpt.elements = std::move(selection).finish().value_or("");
+  return excerpt;
 }
 
 /// A negative index counts from the end.
@@ -115,51 +182,17 @@ Excerpt run_query(const CollectionQuery& query, std::string_view value) {
   if (!all && query.kind == QueryKind::bytes)
     return {.number = value.size(), .elements = std::string(bytes_between(value, query.first, query.last))};
   if (!all) return {};
-  Excerpt excerpt{all->type(), all->size()};
-  if (query.kind >= QueryKind::rank && all->type() != ValueType::sorted_set) return excerpt;
-  switch (query.kind) {
-    case QueryKind::summary:
-      excerpt.number = value.size();
-      if (value.size() <= query.limit) excerpt.elements = value;
-      break;
-    case QueryKind::names:
-      excerpt.elements = select_names(*all);
-      break;
-    case QueryKind::matching:
-      excerpt.elements = select_matching(*all, query.text);
-      break;
-    case QueryKind::sample:
-      excerpt.elements = select_sample(*all, query.limit, query.text);
-      break;
-    case QueryKind::rank:
-      excerpt.number = queried_rank(*all, query);
-      break;
-    case QueryKind::count_scores:
-      excerpt.number = ranks_within(*all, query.scores).size();
-      break;
-    case QueryKind::by_rank:
-      excerpt.elements = select_ranks(*all, queried_range(query, all->size(), {}));
-      break;
-    case QueryKind::by_score:
-      excerpt.elements = select_ranks(*all, queried_range(query, all->size(), ranks_within(*all, query.scores)));
-      break;
-    case QueryKind::bytes:
-      break;
-  }
-  return excerpt;
+  const FlatView view(*all);
+  return excerpt_of(view, query, SIZE_MAX).value_or(Excerpt());
 }
 
 }  // namespace
 
-RankRange queried_range(const CollectionQuery& query, std::size_t members, RankRange within_scores) noexcept {
-  const auto mirrored = [&](RankRange ranks) {
-    return query.is_reversed ? RankRange{members - ranks.end, members - ranks.begin} : ranks;
-  };
-  if (query.kind == QueryKind::by_rank) return mirrored(ranks_between(members, query.first, query.last));
-  RankRange ranks = mirrored(within_scores);
-  ranks.begin += std::min(static_cast<std::size_t>(query.first), ranks.size());
-  ranks.end = ranks.begin + std::min<std::size_t>(query.limit, ranks.size());
-  return mirrored(ranks);
+std::string encode_name_range(NameRange names) {
+  std::string ends;
+  append_item(ends, names.lowest);
+  append_item(ends, names.highest);
+  return ends;
 }
 
 std::string encode_query(const CollectionQuery& query) {
@@ -174,7 +207,7 @@ std::optional<CollectionQuery> decode_query(std::string_view bytes) {
   const auto numbers = take_numbers<7>(bytes);
   if (!numbers) return std::nullopt;
   const auto [kind, direction, first, last, limit, lowest, highest] = *numbers;
-  if (kind > static_cast<std::uint64_t>(QueryKind::bytes) || direction > 1) return std::nullopt;
+  if (kind > static_cast<std::uint64_t>(QueryKind::scan) || direction > 1) return std::nullopt;
   return CollectionQuery{.kind = static_cast<QueryKind>(kind),
                          .is_reversed = direction == 1,
                          .first = static_cast<std::int64_t>(first),
@@ -198,7 +231,21 @@ std::size_t answer_query(std::string_view encoded_query, std::string_view value,
   read.value = read.is_done ? Value(value) : Value(std::move(answer));
   if (!query) return 0;
   if (query->kind == QueryKind::bytes && excerpt.type == ValueType::string) return excerpt.elements.size();
-  return value.size() * (query->kind == QueryKind::matching ? kPatternCostFactor : 1);
+  const bool has_pattern = (query->kind == QueryKind::matching || query->kind == QueryKind::scan) && query->text != "*";
+  return value.size() * (has_pattern ? kPatternCostFactor : 1);
+}
+
+std::expected<std::size_t, Errc> answer_query(std::string_view encoded_query, CollectionTree& tree,
+                                              std::size_t most_bytes, StepResult& read) {
+  const std::optional<CollectionQuery> query = decode_query(encoded_query);
+  if (!query) return std::unexpected(Errc::invalid_argument);
+  const std::optional<Excerpt> excerpt = excerpt_of(tree, *query, most_bytes);
+  if (!excerpt) return std::unexpected(Errc::too_large);
+  read.is_done = false;
+  read.value = Value(encode_excerpt(*excerpt));
+  if (query->kind == QueryKind::matching) return tree.flat_bytes() * kPatternCostFactor;
+  const std::size_t scanned = query->kind == QueryKind::scan ? std::min<std::uint64_t>(query->limit, tree.size()) : 0;
+  return read.value->size() + scanned * kPatternCostFactor;
 }
 
 Excerpt excerpt_in(const StepResult& read, const CollectionQuery& query) {

@@ -13,6 +13,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <expected>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -24,6 +25,8 @@
 #include "model/step_flags.h"
 
 namespace dht::base {
+
+class CollectionTree;
 
 struct CollectionQuery {
   /// Each comment names the `number` or the `elements` of the Excerpt. The numbers of the kinds travel between nodes.
@@ -39,6 +42,12 @@ struct CollectionQuery {
     by_score,      ///< up to `limit` members within `scores`, after skipping `first`. A negative `first` skips all
     // This kind finds only the type in a collection.
     bytes,  ///< the bytes of a string from `first` to `last`, as for GETRANGE. `number` is the size of the string
+    // These two find nothing in a hash or set. `text` has the two ends of a NameRange, as items.
+    count_names,  ///< the number of members within the range
+    by_name,      ///< like `by_score`, for the range
+    /// About `limit` elements from the cursor `first` on, of which it keeps those that match the GlobPattern `text`.
+    /// `number` is the next cursor, or zero at the end. A flat form gives all that are left.
+    scan,
   };
 
   Kind kind = Kind::summary;
@@ -76,11 +85,22 @@ inline bool has_query(const TransactionStep& step) noexcept {
   return has_flag(step, kReadHasQuery) && step.action == TransactionStep::Action::read;
 }
 
-/// The ranks that a query by rank or by score selects in a set of this size. Only the latter needs `within_scores`.
-RankRange queried_range(const CollectionQuery& query, std::size_t members, RankRange within_scores) noexcept;
+/// The answer is the entry's head (model/tree/head.h) if it has one, and else its value.
+inline constexpr std::string_view kHeadQuery = "\x40";
+/// The numbers of pages follow as varints. The answer has the first of these pages, as items.
+inline constexpr std::string_view kPagesQuery = "\x41";
+
+/// A read for a caller that needs no elements of a tree, or that reads its pages.
+inline TransactionStep head_step(std::string_view key) noexcept { return query_step(key, kHeadQuery); }
+
+std::string encode_name_range(NameRange names);
+
 /// Gives `read` the answer to the query, or else all of `value`: if the query is malformed or not meant for a string.
 /// Returns the cost, as the bytes of values that an edit could walk in the same time.
 std::size_t answer_query(std::string_view encoded_query, std::string_view value, StepResult& read);
+/// The same for a tree. Fails with Errc::too_large if the answer would exceed `most_bytes`.
+std::expected<std::size_t, Errc> answer_query(std::string_view encoded_query, CollectionTree& tree,
+                                              std::size_t most_bytes, StepResult& read);
 /// `read` is the result of a `query_step` with this query, or of a plain read.
 Excerpt excerpt_in(const StepResult& read, const CollectionQuery& query);
 

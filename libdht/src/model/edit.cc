@@ -15,11 +15,12 @@ namespace {
 using EditKind = Edit::Kind;
 
 /// Selection sampling: Knuth, The Art of Computer Programming, 3.4.2, algorithm S. The last member needs only one draw.
+/// The draws must stay, because a member of release 0.8.0 expects those that it has made on its copy.
 EditResult pop_members(const Collection& set, std::string_view words) {
-  const std::int64_t wanted = parse_integer(take_item(words).value_or("")).value_or(-1);
-  const std::optional<std::string_view> seed = take_item(words);
-  if (wanted < 0 || !seed || !words.empty()) return {Errc::invalid_argument};
-  std::seed_seq seeds(seed->begin(), seed->end());
+  const std::optional<RandomPop> pop = random_pop_in(words);
+  if (!pop) return {Errc::invalid_argument};
+  const auto [wanted, seed] = *pop;
+  std::seed_seq seeds(seed.begin(), seed.end());
   std::minstd_rand random(seeds);
   CollectionWriter kept(ValueType::set, set.items().size());
   CollectionWriter popped(ValueType::set);
@@ -118,6 +119,27 @@ std::string encode_edit(Edit::Kind kind, std::span<const std::string_view> words
   return bytes;
 }
 
+std::optional<ValueType> type_edited_by(std::string_view edit) noexcept {
+  const EditKind kind = kind_of_edit(edit);
+  if (kind <= EditKind::add_float_to_field || kind == EditKind::find_fields) return ValueType::hash;
+  if (kind <= EditKind::pop_members || kind == EditKind::find_members) return ValueType::set;
+  return sorted_set_kind_of(edit) ? std::optional(ValueType::sorted_set) : std::nullopt;
+}
+
+std::optional<RandomPop> random_pop_in(std::string_view words) noexcept {
+  const std::int64_t count = parse_integer(take_item(words).value_or("")).value_or(-1);
+  const std::optional<std::string_view> seed = take_item(words);
+  if (count < 0 || !seed || !words.empty()) return std::nullopt;
+  return RandomPop{static_cast<std::uint64_t>(count), *seed};
+}
+
+std::optional<std::string> repeatable_edit(std::string_view edit, std::string_view answer) {
+  if (kind_of_edit(edit) != EditKind::pop_members) return std::nullopt;
+  const std::optional<Collection> popped = Collection::in(answer);
+  if (!popped) return std::nullopt;
+  return static_cast<char>(EditKind::erase_members) + std::string(popped->items());
+}
+
 bool is_search(std::string_view edit) noexcept {
   return kind_of_edit(edit) == EditKind::find_fields || kind_of_edit(edit) == EditKind::find_members ||
          sorted_set_kind_of(edit) == SortedSetEdit::find;
@@ -128,6 +150,13 @@ std::uint64_t most_growth(std::string_view edit) noexcept {
   if (kind == EditKind::erase_fields || kind == EditKind::erase_members || kind == EditKind::pop_members ||
       is_search(edit) || sorted_set_kind_of(edit) > SortedSetEdit::put)
     return 0;
+  if (kind == kEditList) {
+    std::uint64_t bytes = 0;
+    walk_items(edit.substr(1), ValueType::set, [&bytes](const Element& one) {
+      bytes += kind_of_edit(one.name) == kEditList ? 0 : most_growth(one.name);
+    });
+    return bytes;
+  }
   if (kind != EditKind::overwrite && kind != kSetBit) return edit.size();
   std::string_view words = edit.substr(1);
   const auto offset = static_cast<std::uint64_t>(take_offset(words)) / (kind == kSetBit ? 8 : 1);
@@ -148,11 +177,7 @@ EditResult apply_edit(std::string_view edit, std::optional<std::string_view> val
     const auto set = Collection::in(value, ValueType::set);
     return set ? pop_members(*set, words) : EditResult{Errc::wrong_type};
   }
-  CollectionEditor editor(value, {&edit, 1});
-  if (!editor.has_right_type()) return {Errc::wrong_type};
-  EditResult result = editor.apply(edit, max_value_bytes);
-  if (result.is_change) result.value = editor.value();
-  return result;
+  return edit_named_elements(edit, type_edited_by(edit).value_or(ValueType::set), value, max_value_bytes);
 }
 
 }  // namespace dht::base

@@ -27,6 +27,13 @@ inline constexpr auto kSetBit = static_cast<Edit::Kind>(32);
 /// because an older primary refuses an unknown edit, but would ignore a further field of an `add`.
 inline constexpr auto kAddWithin = static_cast<Edit::Kind>(33);
 
+/// The edits of one collection that a script has made on its copy. Its words are these edits, and it has no answer.
+inline constexpr auto kEditList = static_cast<Edit::Kind>(34);
+
+/// A part of a collection that an import stores. Its words are "1" for the last part or else "0", and the elements in
+/// their flat form. The key must be absent, or have the earlier parts.
+inline constexpr auto kSlice = static_cast<Edit::Kind>(35);
+
 struct EditResult {
   std::error_code error{};
   bool is_change = false;
@@ -41,6 +48,24 @@ inline Edit::Kind kind_of_edit(std::string_view edit) noexcept {
 /// An absent value counts as 0.
 std::expected<std::int64_t, Errc> sum_of(std::optional<std::string_view> value, std::int64_t amount) noexcept;
 std::string encode_edit(Edit::Kind kind, std::span<const std::string_view> words);
+/// Nullopt unless the edit is that of a hash, set or sorted set, which `apply_edit` takes.
+std::optional<ValueType> type_edited_by(std::string_view edit) noexcept;
+/// True for all edits that may meet, or make, a collection above the limit of a value.
+inline bool edits_collection(std::string_view edit) noexcept {
+  return type_edited_by(edit) || kind_of_edit(edit) == kEditList || kind_of_edit(edit) == kSlice;
+}
+
+/// The words of `Edit::Kind::pop_members`.
+struct RandomPop {
+  std::uint64_t count = 0;
+  std::string_view seed{};
+};
+std::optional<RandomPop> random_pop_in(std::string_view words) noexcept;
+
+/// A random pop depends on the form of the set. So if it has run on a copy, the primary must get the edit that this
+/// returns for its answer. Nullopt for any other edit, and if nothing was popped.
+std::optional<std::string> repeatable_edit(std::string_view edit, std::string_view answer);
+
 /// True for the kinds that change nothing.
 bool is_search(std::string_view edit) noexcept;
 /// About the most bytes that the edit adds. Zero if it only erases, which must work when memory is full.

@@ -61,6 +61,9 @@ class ErrorCategory final : public std::error_category {
                "changed";
       case Errc::message_gap:
         return "the subscription has ended, because it may have missed a message; subscribe again";
+      case Errc::incomplete:
+        return "an import has stored only a part of this collection; nothing was changed, wait for the import, repeat "
+               "it, or erase the key";
     }
     return "unknown error " + std::to_string(code);
   }

@@ -15,7 +15,7 @@ std::uint64_t HybridClock::version_at(std::uint64_t wall_ms) noexcept {
   return (wall_ms & kMillisecondsMask) << kCounterBits;
 }
 
-std::uint64_t HybridClock::next(std::uint64_t wall_ms) noexcept {
+std::uint64_t HybridClock::next(std::uint64_t wall_ms, bool is_for_head) noexcept {
   const std::uint64_t physical = version_at(wall_ms);
   DHT_ASSERT(physical < kLimit);
   if (last_ <= highest_plausible(wall_ms)) {
@@ -24,7 +24,7 @@ std::uint64_t HybridClock::next(std::uint64_t wall_ms) noexcept {
     last_before_ahead_ = last_;
   }
   // If the counter overflows, it increases the milliseconds. Versions are then ahead until the wall clock catches up.
-  last_ = std::max(last_ + 1, physical);
+  last_ = version_from(std::max(last_ + 1, physical), is_for_head);
   DHT_ASSERT(last_ != 0);  // no overflow: there are 2^63 versions above the limit
   return last_;
 }

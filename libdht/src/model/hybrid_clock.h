@@ -17,6 +17,15 @@ struct ImplausibleVersions {
   bool contains(std::uint64_t version) const noexcept { return version > above && version <= up_to; }
 };
 
+/// The lowest bits of the version of a head (model/tree/head.h). Earlier releases have also given them to other
+/// entries.
+inline constexpr std::uint64_t kHeadVersionBits = 15;
+constexpr bool may_be_head(std::uint64_t version) noexcept { return (version & kHeadVersionBits) == kHeadVersionBits; }
+/// The least version from `least` on that suits a head, or that suits any other entry.
+constexpr std::uint64_t version_from(std::uint64_t least, bool is_for_head) noexcept {
+  return is_for_head ? least | kHeadVersionBits : least + (may_be_head(least) ? 1 : 0);
+}
+
 class HybridClock {
  public:
   /// All versions are below this limit (the year 6429). Refuse any other version from outside, because this clock could
@@ -30,9 +39,9 @@ class HybridClock {
   /// The first version of the millisecond `wall_ms`.
   static std::uint64_t version_at(std::uint64_t wall_ms) noexcept;
   /// Returns a version greater than all that were given or observed before, and not behind the wall clock.
-  std::uint64_t next(std::uint64_t wall_ms) noexcept;
+  std::uint64_t next(std::uint64_t wall_ms, bool is_for_head = false) noexcept;
   /// Returns a version greater than all before, for a change that no client has made.
-  std::uint64_t next() noexcept { return ++last_; }
+  std::uint64_t next() noexcept { return last_ = version_from(last_ + 1, false); }
   /// Notes another clock's version, which must be below `kLimit`. All versions given later are greater.
   void observe(std::uint64_t version) noexcept;
   /// Makes all later versions greater than `floor`, which may be far ahead of the wall clock on purpose.

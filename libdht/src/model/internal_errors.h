@@ -17,6 +17,6 @@ inline constexpr Errc kKeyIsWatched = Errc::unchanged;
 /// See `TransactionExtras::fails_if_locked`. The result names the step.
 inline constexpr Errc kKeyIsLocked = Errc::would_deadlock;
 /// One of `TransactionExtras::records` is of another term, or its caller has been told that it is absent.
-inline constexpr Errc kRecordIsRefused = Errc::corrupt;
+inline constexpr Errc kRecordIsRefused = Errc::unreachable;
 
 }  // namespace dht::base

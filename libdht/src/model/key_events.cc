@@ -18,6 +18,8 @@ KeyEvent event_of_sorted_set(SortedSetEdit kind, std::string_view words) noexcep
       return KeyEvent::zremrangebyscore;
     case SortedSetEdit::erase_ranks:
       return KeyEvent::zremrangebyrank;
+    case SortedSetEdit::erase_names:
+      return KeyEvent::zremrangebylex;
     case SortedSetEdit::pop_ranks:
       return first.starts_with('-') ? KeyEvent::zpopmax : KeyEvent::zpopmin;
     default:
@@ -27,6 +29,7 @@ KeyEvent event_of_sorted_set(SortedSetEdit kind, std::string_view words) noexcep
 
 KeyEvent event_of_edit(std::string_view edit) noexcept {
   if (const auto kind = sorted_set_kind_of(edit)) return event_of_sorted_set(*kind, edit.substr(1));
+  if (kind_of_edit(edit) == kSlice) return KeyEvent::set;
   if (kind_of_edit(edit) == kSetBit) return KeyEvent::setbit;
   if (kind_of_edit(edit) == kAddWithin) return KeyEvent::incrby;
   switch (kind_of_edit(edit)) {

@@ -44,6 +44,11 @@ enum class KeyEvent : char {
   zremrangebyrank,
   zpopmin,
   zpopmax,
+  zremrangebylex,
+  zrangestore,
+  zinterstore,
+  zunionstore,
+  zdiffstore,
 };
 
 /// In the order of KeyEvent.
@@ -75,8 +80,13 @@ inline constexpr auto kKeyEventNames = std::to_array<std::string_view>({"set",
                                                                         "zremrangebyscore",
                                                                         "zremrangebyrank",
                                                                         "zpopmin",
-                                                                        "zpopmax"});
-static_assert(kKeyEventNames.size() == static_cast<std::size_t>(KeyEvent::zpopmax) + 1);
+                                                                        "zpopmax",
+                                                                        "zremrangebylex",
+                                                                        "zrangestore",
+                                                                        "zinterstore",
+                                                                        "zunionstore",
+                                                                        "zdiffstore"});
+static_assert(kKeyEventNames.size() == static_cast<std::size_t>(KeyEvent::zdiffstore) + 1);
 
 /// The list of these events.
 template <KeyEvent... kEvents>

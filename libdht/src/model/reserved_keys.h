@@ -1,4 +1,5 @@
-// Reserved keys: the entries in which a partition keeps its transactions (libdht/doc/internals/transactions.md).
+// Reserved keys: the entries in which a partition keeps its transactions (libdht/doc/internals/transactions.md),
+// and the pages of its large collections (collections.md).
 // Clients can neither read nor write them, and listings, counts and watches leave them out.
 //
 // Thread rule: pure functions.
@@ -11,6 +12,11 @@ namespace dht::base {
 inline constexpr std::string_view kReservedKeyPrefix =
     "\xFF"
     "dht-transaction-";
+
+/// See model/tree/head.h.
+inline constexpr std::string_view kPageKeyPrefix =
+    "\xFF"
+    "dht-transaction-p";
 
 /// The key must not be empty.
 constexpr bool is_reserved_key(std::string_view key) noexcept {

@@ -150,35 +150,18 @@ EditResult take_named(const Collection& set, SortedSetEdit kind, EditWords names
 EditResult take_range(const Collection& set, SortedSetEdit kind, std::string_view words) {
   const std::optional<MemberRange> range = range_of_edit(kind, words, set.size());
   if (!range) return {Errc::invalid_argument};
-  const auto* const scores = std::get_if<ScoreRange>(&*range);
-  const RankRange ranks = scores != nullptr ? ranks_within(set, *scores) : std::get<RankRange>(*range);
-  return take_members(set, kind, ranks, [](const Element&) { return true; });
+  const FlatView view(set);
+  return take_members(set, kind, ranks_in(view, *range), [](const Element&) { return true; });
 }
 
 }  // namespace
-
-RankRange ranks_between(std::size_t members, std::int64_t first, std::int64_t last) noexcept {
-  const auto size = static_cast<std::int64_t>(members);
-  first = std::max<std::int64_t>(first < 0 ? first + size : first, 0);
-  last = std::min(last < 0 ? last + size : last, size - 1);
-  return first > last ? RankRange{} : RankRange{static_cast<std::size_t>(first), static_cast<std::size_t>(last) + 1};
-}
-
-RankRange ranks_within(const Collection& set, ScoreRange scores) noexcept {
-  RankRange ranks;
-  for (const Element& member : set) {
-    const double score = decode_score(member.value);
-    if (score > scores.highest) break;
-    if (score < scores.lowest) ++ranks.begin;
-    ++ranks.end;
-  }
-  return ranks;
-}
 
 std::optional<MemberRange> range_of_edit(SortedSetEdit kind, std::string_view words, std::size_t members) noexcept {
   const std::optional<std::string_view> from = take_item(words);
   const std::optional<std::string_view> to = take_item(words);
   if (!from || !to || !words.empty()) return std::nullopt;
+  if (kind == SortedSetEdit::erase_names)
+    return is_name_bound(*from) && is_name_bound(*to) ? std::optional(NameRange{*from, *to}) : std::nullopt;
   if (kind == SortedSetEdit::erase_scores) {
     const std::optional<double> lowest = score_in(*from);
     const std::optional<double> highest = score_in(*to);

@@ -8,10 +8,10 @@
 #include <cstdint>
 #include <optional>
 #include <string_view>
-#include <variant>
 
 #include "model/collection.h"
 #include "model/edit.h"
+#include "model/ranks.h"
 
 namespace dht::base {
 
@@ -24,6 +24,7 @@ enum class SortedSetEdit : std::uint8_t {
   erase_scores,  ///< the two ends of a ScoreRange: the number of erased members
   erase_ranks,   ///< the arguments of `ranks_between`: the number of erased members
   pop_ranks,     ///< the same: the erased members as a sorted set, or nullopt
+  erase_names,   ///< the two ends of a NameRange: the number of erased members. Release 0.8.0 refuses it
 };
 
 /// The bits of a word of one byte. Without a bit, a put answers the number of new members.
@@ -42,33 +43,11 @@ struct ScoreOptions {
   bool has(Bit bit) const noexcept { return (bits & bit) != 0; }
 };
 
-/// Includes both ends.
-struct ScoreRange {
-  double lowest = 0;
-  double highest = 0;
-};
-
-/// Excludes `end`, which is never before `begin`.
-struct RankRange {
-  std::size_t begin = 0;
-  std::size_t end = 0;
-
-  std::size_t size() const noexcept { return end - begin; }
-};
-
-/// Includes both ends. A negative rank counts from the highest member.
-RankRange ranks_between(std::size_t members, std::int64_t first, std::int64_t last) noexcept;
-inline RankRange ranks_between(const Collection& set, std::int64_t first, std::int64_t last) noexcept {
-  return ranks_between(set.size(), first, last);
-}
-RankRange ranks_within(const Collection& set, ScoreRange scores) noexcept;
-
 inline std::optional<SortedSetEdit> sorted_set_kind_of(std::string_view edit) noexcept {
   const auto kind = static_cast<SortedSetEdit>(kind_of_edit(edit));
-  return kind >= SortedSetEdit::put && kind <= SortedSetEdit::pop_ranks ? std::optional(kind) : std::nullopt;
+  return kind >= SortedSetEdit::put && kind <= SortedSetEdit::erase_names ? std::optional(kind) : std::nullopt;
 }
 
-using MemberRange = std::variant<RankRange, ScoreRange>;
 /// The range that an edit erases or pops in a set of this size. Returns nullopt if `words` are malformed.
 std::optional<MemberRange> range_of_edit(SortedSetEdit kind, std::string_view words, std::size_t members) noexcept;
 

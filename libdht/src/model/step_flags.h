@@ -13,6 +13,8 @@ namespace dht::base {
 inline constexpr std::uint8_t kExpiryOfNextKey = 1;
 /// For a read: the step's `value` is an encoded query (model/collection_query.h).
 inline constexpr std::uint8_t kReadHasQuery = 2;
+/// For a put: the value is a collection, which may be stored as a tree, and so may exceed the limit of a value.
+inline constexpr std::uint8_t kIsLoad = kReadHasQuery;
 /// For a step that only reads: if the key is absent, `StepResult::version` is an absence mark.
 inline constexpr std::uint8_t kMarksAbsence = 4;
 /// For a read: `StepResult::ttl` is the entry's expiry in cluster time, but at most Ttl::kLongest. For a put: `ttl` is
@@ -31,6 +33,10 @@ inline constexpr std::uint8_t kTellsDoubt = 128;
 inline constexpr std::uint8_t kSharedKeysFlags = kFailsIfFull | kIsMerged | kTellsDoubt;
 
 constexpr bool has_flag(const TransactionStep& step, std::uint8_t flag) noexcept { return (step.flags & flag) != 0; }
+
+constexpr bool is_load(const TransactionStep& step) noexcept {
+  return has_flag(step, kIsLoad) && step.action == TransactionStep::Action::put;
+}
 
 /// True if the step has a field or a flag that needs kSharedKeysProtocol.
 constexpr bool has_extras(const TransactionStep& step) noexcept {

@@ -11,9 +11,6 @@
 #include "model/collection.h"
 #include "model/collection_query.h"
 #include "model/edit.h"
-#include "model/entry_index.h"
-#include "model/indexed_edit.h"
-#include "model/indexed_query.h"
 #include "model/key_events.h"
 #include "model/patch.h"
 
@@ -36,7 +33,9 @@ bool needs_value(const TransactionStep& step) noexcept {
 
 void note_step(const TransactionStep& step, TransactionRun::KeyState& state) noexcept {
   state.needs_value |= needs_value(step);
-  state.may_store |= step.action != Action::erase && step.may_write();
+  const bool may_write = step.may_write();
+  state.may_write |= may_write;
+  state.may_store |= step.action != Action::erase && may_write;
   state.has_large_put |= step.action == Action::put && step.value.size() >= kLeastPatchedBytes;
   state.has_version_condition |= step.condition.kind == Precondition::Kind::version;
 }
@@ -63,24 +62,16 @@ bool repeats_a_key(std::span<const TransactionStep> steps, std::span<const Trans
   return steps.size() > keys.size();
 }
 
-bool is_indexed(const TransactionRun::KeyState& state) noexcept { return state.index && state.index->is_open(); }
-
-/// The entry must exist, and no editor may borrow its value.
-void prepare_index(const TransactionStep& step, TransactionRun::KeyState& state) {
-  if (state.entry->value.size() < EntryIndex::kLeastValueBytes) return;
-  if (!state.index) state.index = std::make_shared<EntryIndex>();
-  state.index->prepare(step, state.entry->value);
+/// The limit for the `value` of a step.
+std::size_t most_bytes_of_step(const TransactionStep& step, std::size_t max_value_bytes) noexcept {
+  if (is_load(step)) return most_loaded_bytes(max_value_bytes);
+  if (has_query(step)) return most_collection_bytes(max_value_bytes);
+  if (step.action != Action::edit) return max_value_bytes;
+  return (edits_collection(step.value) ? most_collection_bytes(max_value_bytes) : max_value_bytes) + kEditOverheadBytes;
 }
 
 std::size_t size_of_change(const TransactionRun::KeyState& state) noexcept {
   return state.is_changed ? state.key.size() + (state.entry ? state.entry->value.size() : 0) : 0;
-}
-
-/// A copy of the entry, also while an editor or an index has its value.
-std::optional<StoredEntry> present_entry(const TransactionRun::KeyState& state) {
-  if (!state.entry || (!state.editor && !is_indexed(state))) return state.entry;
-  std::string value = state.editor ? state.editor->value().value_or("") : state.index->collection().encode();
-  return StoredEntry{Value(std::move(value)), state.entry->version, state.entry->copy_of, state.entry->expires_at_ms};
 }
 
 StorageChange change_to(std::string_view key, const std::optional<StoredEntry>& entry) noexcept {
@@ -118,9 +109,9 @@ std::error_code check_steps(std::span<const TransactionStep> steps, std::size_t 
   for (const TransactionStep& step : steps) {
     if (const std::error_code error = check_key(step.key, max_key_bytes)) return error;
     if (!step.ttl.is_valid()) return Errc::invalid_argument;
-    const std::size_t overhead = step.action == Action::edit ? kEditOverheadBytes : 0;
-    if (step.value.size() > max_value_bytes + overhead || step.condition.value.size() > kMaxValueBytes)
-      return Errc::too_large;
+    const bool is_value_too_large =
+        step.value.size() > max_value_bytes && step.value.size() > most_bytes_of_step(step, max_value_bytes);
+    if (is_value_too_large || step.condition.value.size() > kMaxValueBytes) return Errc::too_large;
     size.add(step);
   }
   return size.exceeds_total() ? Errc::too_large : std::error_code();
@@ -187,11 +178,48 @@ void TransactionRun::watch(std::size_t index) {
   if (!member_changes_) member_changes_ = std::make_unique<MemberChanges>(keys().size());
 }
 
-std::error_code TransactionRun::run(std::uint64_t now_ms, std::size_t max_value_bytes, Function<Version()> next_version,
-                                    const AbsenceMarks* marks) {
+void TransactionRun::reset() {
+  for (KeyState& state : keys()) {
+    state.entry.reset();
+    state.version_before = 0;
+    state.is_changed = state.has_new_ttl = state.is_watched = state.has_value_watch = false;
+    state.tree = nullptr;
+  }
+  member_changes_.reset();
+  trees_.reset();
+  read_ = changed_ = {};
+  edited_bytes_ = queried_bytes_ = 0;
+  result_ = {};
+}
+
+OpenTrees& TransactionRun::trees() {
+  if (!trees_) trees_ = std::make_unique<OpenTrees>(*paging_, max_value_bytes_);
+  return *trees_;
+}
+
+std::error_code TransactionRun::run(std::uint64_t now_ms, std::size_t max_value_bytes, NextVersion next_version,
+                                    const AbsenceMarks* marks, const Paging& paging) {
   max_value_bytes_ = max_value_bytes;
   marks_ = marks;
+  paging_ = &paging;
   if (has_read_too_much()) return Errc::too_large;
+  std::error_code error = run_steps(now_ms, next_version);
+  if (!error) error = finish();
+  if (!trees_) return error;
+  const bool lacks_page = !paging.is_copy && trees_->has_gap();
+  if (!lacks_page && !trees_->exceeds_limit()) return error;
+  result_ = {.failed_step = trees_->exceeds_limit() ? std::nullopt : step_with_gap()};
+  return trees_->exceeds_limit() ? Errc::too_large : Errc::corrupt;
+}
+
+std::optional<std::size_t> TransactionRun::step_with_gap() const noexcept {
+  for (std::size_t i = 0; i < steps_.size(); ++i) {
+    if (trees_->has_gap(steps_[i].key)) return i;
+  }
+  return std::nullopt;
+}
+
+inline std::error_code TransactionRun::run_steps(std::uint64_t now_ms, NextVersion& next_version) {
   result_.steps.resize(steps_.size());
   // The result travels in one message, and so do the changes.
   TransactionSize returned;
@@ -199,9 +227,10 @@ std::error_code TransactionRun::run(std::uint64_t now_ms, std::size_t max_value_
   const bool may_return_more = steps_.size() > 1 && only_reads(steps_);
   for (std::size_t i = 0; i < steps_.size(); ++i) {
     KeyState& state = state_of_step(i);
+    if (state.entry && may_be_head(state.entry->version) && state.tree == nullptr && head_in(*state.entry))
+      trees().open_head(state);
     std::error_code error = state.is_watched ? run_watched_step(i, now_ms, next_version)
                                              : run_step(steps_[i], state, result_.steps[i], now_ms, next_version);
-    if (state.editor && state.last_edit == i) close_editor(state);
     if (result_.steps[i].value) returned.add(result_.steps[i].value->size());
     if (may_return_more ? returned.exceeds_total() : returned.is_too_large()) error = Errc::too_large;
     if (!error) continue;
@@ -209,23 +238,28 @@ std::error_code TransactionRun::run(std::uint64_t now_ms, std::size_t max_value_
     result_ = {.failed_step = changed_.is_too_large() ? std::nullopt : std::optional(i)};
     return error;
   }
+  return {};
+}
+
+inline std::error_code TransactionRun::finish() {
   for (KeyState& state : keys()) {
-    if (is_indexed(state) && state.entry && state.is_changed && steps_.size() > 1)
-      state.entry->value = Value(state.index->collection().encode());
+    if (state.tree != nullptr && state.is_changed) trees_->finish(state);
     changed_.add(size_of_change(state));
   }
+  // All pages count as one entry, so that the changes fit into a frame.
+  if (trees_ && !paging_->is_copy) changed_.add(trees_->changed_bytes());
   if (!changed_.is_too_large()) return {};
   result_ = {};
   return Errc::too_large;
 }
 
-std::error_code TransactionRun::run_watched_step(std::size_t i, std::uint64_t now_ms,
-                                                 Function<Version()>& next_version) {
+std::error_code TransactionRun::run_watched_step(std::size_t i, std::uint64_t now_ms, NextVersion& next_version) {
   const TransactionStep& step = steps_[i];
   if (has_flag(step, kIsMerged)) return kKeyIsWatched;
   KeyState& state = state_of_step(i);
   if (step.may_write() && member_changes_->must_keep(key_of_step(i), step.member)) {
-    std::optional<StoredEntry> entry = present_entry(state);
+    std::optional<StoredEntry> entry = state.entry;
+    if (entry && state.tree != nullptr) entry->value = Value(trees_->stored_value(state));
     changed_.add(state.key.size() + (entry ? entry->value.size() : 0));
     if (changed_.is_too_large()) return Errc::too_large;
     member_changes_->keep(key_of_step(i), std::move(entry));
@@ -251,27 +285,64 @@ std::optional<Errc> TransactionRun::refusal_of_condition(const TransactionStep& 
   return tells_doubt ? kAbsenceUnknown : Errc::precondition_failed;
 }
 
+inline bool TransactionRun::holds(const Precondition& condition, KeyState& state) {
+  if (!state.entry) return condition.holds(0);
+  if (state.tree != nullptr) {
+    if (condition.kind == Precondition::Kind::value) return trees_->equals(state, condition.value);
+    // An import that was broken off can be repeated with the same condition.
+    if (condition.kind == Precondition::Kind::absent) return state.tree->is_incomplete();
+  }
+  return condition.holds(state.entry->version, state.entry->value.view());
+}
+
+/// The entry must exist.
+inline std::error_code TransactionRun::return_value(KeyState& state, StepResult& result) {
+  if (state.tree == nullptr) {
+    result.value = state.entry.value().value;
+    return {};
+  }
+  std::expected<std::string, Errc> flat = trees_->flat_form(state);
+  if (!flat) return flat.error();
+  result.value = Value(*std::move(flat));
+  return {};
+}
+
+inline std::error_code TransactionRun::return_value_after(const TransactionStep& step, KeyState& state,
+                                                          StepResult& result) {
+  if (!has_query(step)) return return_value(state, result);
+  if (state.tree == nullptr) {
+    if (!result.is_done || queried_bytes_ > kMaxEditedBytes || step.value == kHeadQuery)
+      return return_value(state, result);
+    queried_bytes_ += answer_query(step.value, state.entry.value().value.view(), result);
+    return {};
+  }
+  if (queried_bytes_ > kMaxEditedBytes) return Errc::too_large;
+  const std::expected<std::size_t, Errc> cost = result.is_done ? trees_->answer(step.value, state, result) : 0;
+  queried_bytes_ += cost.value_or(0);
+  return cost ? std::error_code() : cost.error();
+}
+
 std::error_code TransactionRun::run_step(const TransactionStep& step, KeyState& state, StepResult& result,
-                                         std::uint64_t now_ms, Function<Version()>& next_version) {
+                                         std::uint64_t now_ms, NextVersion& next_version) {
   std::optional<StoredEntry>& entry = state.entry;
   result.existed = entry.has_value();
-  // An index pays only if a key has several steps. An edit prepares it later, unless an editor takes the edit.
-  if (entry && repeats_a_key(steps_, keys())) {
-    if (state.index && EntryIndex::needs_stored_form(step)) state.index->close(entry->value);
-    if (has_query(step) && !state.editor) prepare_index(step, state);
-  }
+  // Opening a large flat collection costs as much as this many searches in it.
+  constexpr std::size_t kSearchesBeforeOpening = 16;
+  if (entry && state.tree == nullptr && entry->value.size() > paging_->flat_bytes && repeats_a_key(steps_, keys()) &&
+      edited_bytes_ + queried_bytes_ > kSearchesBeforeOpening * entry->value.size())
+    trees().open_flat(state);
   if (step.action == TransactionStep::Action::edit || step.returns == TransactionStep::Returns::string_before) {
     if (edited_bytes_ > kMaxEditedBytes) return Errc::too_large;
     const std::string_view value = entry ? entry->value.view() : "";
-    // An open editor has read the value already, and a further edit costs only its own size.
-    edited_bytes_ += state.editor ? step.value.size() : value.size();
-    if (state.index) edited_bytes_ += state.index->value_bytes();
-    if (step.returns == Returns::string_before && Collection::in(value)) result.error = Errc::wrong_type;
+    edited_bytes_ += state.tree != nullptr ? step.value.size() : value.size();
+    if (step.returns == Returns::string_before && (state.tree != nullptr || Collection::in(value)))
+      result.error = Errc::wrong_type;
   }
   const Returns returns = result.error || step.action == Action::edit ? Returns::nothing : step.returns;
-  if ((returns == Returns::value_before || returns == Returns::string_before) && entry) result.value = entry->value;
-  const bool holds = step.condition.holds(entry ? entry->version : 0, entry ? entry->value.view() : "");
-  const std::optional<Errc> refusal = holds ? std::nullopt : refusal_of_condition(step, state);
+  if ((returns == Returns::value_before || returns == Returns::string_before) && entry) {
+    if (const std::error_code error = return_value(state, result)) return error;
+  }
+  const std::optional<Errc> refusal = holds(step.condition, state) ? std::nullopt : refusal_of_condition(step, state);
   if (refusal && !step.skips) return *refusal;
   const std::uint64_t ends_at_ms = entry ? entry->expires_at_ms : 0;
   const std::uint64_t next_end_ms = expiry_after(step.ttl, now_ms, ends_at_ms);
@@ -281,26 +352,32 @@ std::error_code TransactionRun::run_step(const TransactionStep& step, KeyState& 
     bool is_change = true;
     switch (step.action) {
       case Action::put:
+        if (state.tree != nullptr) trees_->drop(state);
         entry = StoredEntry{.value = Value(step.value), .expires_at_ms = expiry_of_put(step, next_end_ms)};
+        if (const auto refused = is_load(step) ? trees().load(state) : std::nullopt) return *refused;
         break;
       case Action::erase:
+        if (state.tree != nullptr) trees_->drop(state);
         entry.reset();
         is_change = result.existed;
         break;
       case Action::add:
+        if (state.tree != nullptr) return Errc::not_an_integer;
         if (const std::error_code error = add(step, entry, now_ms)) return error;
         break;
       case Action::expire:
         entry->expires_at_ms = next_end_ms;
         break;
       case Action::edit:
-        is_change = edit(step, state, result, now_ms);
+        is_change = kind_of_edit(step.value) == kEditList ? edit_by_list(step, state, result, now_ms)
+                                                          : edit(step.value, step.ttl, state, result, now_ms);
+        if (is_change && result.error) return result.error;
         break;
       case Action::read:
         break;
     }
     // An erase takes a version, too: a later put must be newer than the erase.
-    const Version version = is_change ? next_version() : 0;
+    const Version version = is_change ? next_version(state.tree != nullptr && state.tree->replaces_value()) : 0;
     if (is_change && entry) {
       entry->version = version;
       entry->copy_of = {};
@@ -319,15 +396,7 @@ std::error_code TransactionRun::run_step(const TransactionStep& step, KeyState& 
   result.ttl = ttl_at(now_ms, entry->expires_at_ms);
   if (result.ttl && step.action == Action::read && has_flag(step, kAbsoluteExpiry))
     result.ttl = std::min(std::chrono::milliseconds(entry->expires_at_ms), Ttl::kLongest);
-  if (returns != Returns::value_after) return {};
-  if (is_indexed(state)) {
-    answer_indexed_query(step, state.index->collection(), result);  // any other read has closed the index
-  } else if (has_query(step) && result.is_done && queried_bytes_ <= kMaxEditedBytes) {
-    queried_bytes_ += answer_query(step.value, entry->value.view(), result);
-  } else {
-    result.value = entry->value;
-  }
-  return {};
+  return returns == Returns::value_after ? return_value_after(step, state, result) : std::error_code();
 }
 
 std::uint64_t TransactionRun::expiry_of_put(const TransactionStep& step, std::uint64_t by_ttl_ms) noexcept {
@@ -339,85 +408,44 @@ std::uint64_t TransactionRun::expiry_of_put(const TransactionStep& step, std::ui
   return source ? source->expires_at_ms : by_ttl_ms;
 }
 
-/// Returns the next step with the key of `step`, or else the number of steps.
-std::size_t TransactionRun::next_on_key(std::size_t step) {
-  if (next_on_key_.empty()) {
-    next_on_key_.resize(steps_.size());
-    std::vector<std::uint32_t> later(keys().size(), static_cast<std::uint32_t>(steps_.size()));
-    for (std::size_t i = steps_.size(); i-- > 0;)
-      next_on_key_[i] = std::exchange(later[key_of_step(i)], static_cast<std::uint32_t>(i));
-  }
-  return next_on_key_[step];
-}
-
-/// Lets one editor do the following edits of the key, too, up to a step that needs the value itself. The further edits
-/// are together no larger than the value, so that an editor that is closed early has cost little.
-void TransactionRun::open_editor(std::size_t first_step) {
-  KeyState& state = state_of_step(first_step);
-  const std::optional<ValueType> type = CollectionEditor::type_for(steps_[first_step].value);
-  if (!type || !state.entry || !repeats_a_key(steps_, keys())) return;
-  std::vector<std::string_view> edits;
-  std::size_t further_bytes = 0;
-  for (std::size_t i = first_step; i < steps_.size(); i = next_on_key(i)) {
-    const TransactionStep& step = steps_[i];
-    const bool is_edit = step.action == Action::edit && CollectionEditor::type_for(step.value) == type;
-    const bool keeps_value =
-        (step.action == Action::expire || step.action == Action::read) && step.returns == Returns::nothing;
-    const bool looks_at_value =
-        step.condition.kind == Precondition::Kind::value || step.returns == Returns::string_before;
-    if (i != first_step) further_bytes += step.value.size();
-    if (i != first_step && (looks_at_value || (!is_edit && !keeps_value) || further_bytes > state.entry->value.size()))
-      break;
-    if (!is_edit) continue;
-    edits.push_back(step.value);
-    state.last_edit = i;
-  }
-  if (edits.size() < 2) return;
-  state.editor = std::make_unique<CollectionEditor>(state.entry->value.view(), edits);
-  if (!state.editor->has_right_type()) state.editor.reset();
-}
-
-void TransactionRun::close_editor(KeyState& state) {
-  const std::unique_ptr<CollectionEditor> editor = std::move(state.editor);
-  if (editor->is_changed() && state.entry) state.entry->value = Value(editor->value().value_or(""));
-}
-
-/// An editor or index that stays open keeps the new value, so the result lacks it.
-EditResult TransactionRun::edit_value(const TransactionStep& step, KeyState& state) {
-  if (!state.entry) return apply_edit(step.value, std::nullopt, max_value_bytes_);
-  Value& value = state.entry->value;
-  const auto number = static_cast<std::size_t>(&step - steps_.data());
-  // After an editor that was closed early, its edits run one by one.
-  if (!state.editor && !is_indexed(state) && number + 1 < steps_.size() && number >= state.last_edit)
-    open_editor(number);
-  if (state.editor) return state.editor->apply(step.value, max_value_bytes_);
-  if (repeats_a_key(steps_, keys())) prepare_index(step, state);
-  return state.index ? state.index->apply(step.value, value, max_value_bytes_)
-                     : apply_edit(step.value, value.view(), max_value_bytes_);
-}
-
 /// Returns true if the entry has changed.
-bool TransactionRun::edit(const TransactionStep& step, KeyState& state, StepResult& result, std::uint64_t now_ms) {
+bool TransactionRun::edit(std::string_view edit, const Ttl& ttl, KeyState& state, StepResult& result,
+                          std::uint64_t now_ms) {
   std::optional<StoredEntry>& entry = state.entry;
-  const std::size_t saved_bytes = is_indexed(state) ? bytes_saved_by_index(step.value, state.index->collection()) : 0;
-  EditResult edited = edit_value(step, state);
-  if (is_indexed(state)) edited_bytes_ -= saved_bytes;
+  const std::optional<std::string_view> value = entry ? std::optional(entry->value.view()) : std::nullopt;
+  const std::size_t most_bytes = value.value_or("").size() + edit.size() + kEditOverheadBytes;
+  const bool may_be_large = most_bytes > std::min(paging_->flat_bytes, max_value_bytes_) && edits_collection(edit);
+  EditResult edited = state.tree != nullptr || may_be_large || kind_of_edit(edit) == kSlice
+                          ? trees().edit(edit, state, repeats_a_key(steps_, keys()))
+                          : apply_edit(edit, value, max_value_bytes_);
   result.error = edited.error;
   result.is_done = !edited.error;
   if (edited.answer) result.value = Value(*std::move(edited.answer));
   if (!edited.is_change) return false;
-  if (is_indexed(state) || (state.editor && state.editor->value_bytes() != 0)) return true;
-  state.editor.reset();
-  if (!edited.value) {
+  if (!edited.value && state.tree == nullptr) {
     entry.reset();
     return true;
   }
   if (!entry) {
-    entry = StoredEntry{.expires_at_ms = expiry_after(step.ttl, now_ms, 0)};
-    edited_bytes_ += edited.value->size();
+    entry = StoredEntry{.expires_at_ms = expiry_after(ttl, now_ms, 0)};
+    edited_bytes_ += edited.value ? edited.value->size() : edit.size();
   }
-  entry->value = Value(*std::move(edited.value));
+  if (edited.value) entry->value = Value(*std::move(edited.value));
   return true;
+}
+
+/// Ends at the first edit that fails.
+bool TransactionRun::edit_by_list(const TransactionStep& step, KeyState& state, StepResult& result,
+                                  std::uint64_t now_ms) {
+  bool is_change = false;
+  for (std::string_view edits = step.value.substr(1); !edits.empty() && !result.error;) {
+    const std::string_view next = take_item(edits).value_or("");
+    is_change |= edit(type_edited_by(next) ? next : "", step.ttl, state, result, now_ms);
+    edited_bytes_ += state.tree == nullptr && state.entry ? state.entry->value.size() : 0;
+    if (edited_bytes_ > kMaxEditedBytes) result.error = Errc::too_large;
+  }
+  result.value.reset();
+  return is_change;
 }
 
 std::error_code TransactionRun::add(const TransactionStep& step, std::optional<StoredEntry>& entry,
@@ -434,15 +462,16 @@ std::span<const StorageChange> TransactionRun::changes() {
   for (const KeyState& state : keys()) {
     if (!state.is_changed || state.is_watched) continue;
     only_change_ = change_to(state.key, state.entry);
-    if (keys_.empty()) return {&only_change_, 1};
+    if (keys_.empty() && !trees_) return {&only_change_, 1};
     changes_.push_back(only_change_);
   }
-  if (!member_changes_) return changes_;
-  for (const MemberChanges::Change& change : member_changes_->all()) {
+  for (const MemberChanges::Change& change :
+       member_changes_ ? member_changes_->all() : std::span<const MemberChanges::Change>()) {
     const KeyState& state = keys()[change.key];
     changes_.push_back(change_to(state.key, change.has_own_entry ? change.entry : state.entry));
     changes_.back().events = change.events;
   }
+  if (trees_) trees_->append_changes(changes_);
   return changes_;
 }
 

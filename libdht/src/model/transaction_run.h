@@ -21,13 +21,14 @@
 #include <dht/table.h>
 #include <dht/transaction.h>
 
-#include "model/collection_editor.h"
 #include "model/edit.h"
 #include "model/internal_errors.h"
+#include "model/key_state.h"
 #include "model/member_changes.h"
 #include "model/reserved_keys.h"
 #include "model/sorted_set.h"
 #include "model/step_flags.h"
+#include "model/tree/open_trees.h"
 
 namespace dht::base {
 
@@ -127,32 +128,11 @@ class AbsenceMarks {
   ~AbsenceMarks() = default;
 };
 
-class EntryIndex;
-
 class TransactionRun {
  public:
-  /// The entry of one key.
-  struct KeyState {
-    std::string_view key{};
-    std::optional<StoredEntry> entry{};  ///< see `set_entry`; `run` changes it
-    Version version_before = 0;          ///< the version of the entry that the caller has read
-    bool needs_value = false;            ///< false: `entry` may lack its value
-    // What the steps on the key are like.
-    bool may_store = false;      ///< a step may give the entry a new value or expiry
-    bool has_large_put = false;  ///< of kLeastPatchedBytes or more
-    bool has_version_condition = false;
-
-    bool is_changed = false;
-    bool has_new_ttl = false;       ///< a put or an expire step has set it
-    bool is_watched = false;        ///< see `watch`
-    std::string* events = nullptr;  ///< if set, each change appends its events (model/key_events.h)
-    /// While this is set, it has the entry's value. It covers the edits of this key up to step `last_edit`.
-    std::unique_ptr<CollectionEditor> editor{};
-    std::size_t last_edit = 0;
-    /// While this is open, it has the entry's value. A run of several steps makes its own, and in the end also gives a
-    /// changed entry its value. For a single key, the caller may pass an index that it has prepared for the steps.
-    std::shared_ptr<EntryIndex> index{};
-  };
+  using KeyState = base::KeyState;
+  /// Gets true if the version is for a head (model/tree/head.h).
+  using NextVersion = Function<Version(bool)>;
 
   /// The steps and their bytes must outlive this object, or stay valid until `own_bytes` is called.
   explicit TransactionRun(std::span<const TransactionStep> steps);
@@ -171,37 +151,48 @@ class TransactionRun {
   /// The index in `keys()` of the key of a step.
   std::size_t key_of_step(std::size_t step) const noexcept { return keys_.empty() ? 0 : key_of_step_[step]; }
 
+  /// Forgets the entries and all that `run` has done, so that the steps can run again.
+  void reset();
   /// Takes the present entry of `keys()[index]`. Call this for each key before `run`.
   void set_entry(std::size_t index, std::optional<StoredEntry> entry) noexcept;
   /// Call this before `run` for each key of which watchers must see the change of each member, with its events.
   void watch(std::size_t index);
   /// True if the values that were read exceed their limit. `run` then fails, so read no further entries.
   bool has_read_too_much() const noexcept { return read_.exceeds_total(); }
-  std::size_t read_bytes() const noexcept { return read_.bytes(); }
+  std::size_t read_bytes() const noexcept { return read_.bytes() + (trees_ ? trees_->read_bytes() : 0); }
 
   /// Carries out all steps at the cluster time `now_ms`. `next_version` gives the version of each change. After an
   /// error nothing may be stored, and `result()` names the step that failed, if any step ran. `max_value_bytes` limits
-  /// what edits make. Without `marks`, an absent key always has version zero.
-  std::error_code run(std::uint64_t now_ms, std::size_t max_value_bytes, Function<Version()> next_version,
-                      const AbsenceMarks* marks = nullptr);
+  /// what edits make. Without `marks`, an absent key always has version zero. If `paging.store` does not give a
+  /// page, all steps still run, so that they ask for further pages, and then the error is Errc::corrupt.
+  std::error_code run(std::uint64_t now_ms, std::size_t max_value_bytes, NextVersion next_version,
+                      const AbsenceMarks* marks = nullptr, const Paging& paging = {});
+  /// True after `run` if a page was missing or unsound. For a copy that is no error, but its results mean nothing.
+  bool has_gap() const noexcept { return trees_ && trees_->has_gap(); }
+  std::size_t changed_page_bytes() const noexcept { return trees_ ? trees_->changed_bytes() : 0; }
   TransactionResult& result() noexcept { return result_; }
   /// The changes to store: the last one of each key, or that of each member if the key is watched. A key that the steps
-  /// have created and erased has an erase, so that absence marks fail. The views refer to this object and the steps.
+  /// have created and erased has an erase, so that absence marks fail. Pages and their PageNote come last. The views
+  /// refer to this object and the steps.
   std::span<const StorageChange> changes();
   bool changes_a_key_twice() const noexcept { return member_changes_ && member_changes_->repeats_a_key(); }
 
  private:
   KeyState& state_of_step(std::size_t i) noexcept { return keys()[key_of_step(i)]; }
+  OpenTrees& trees();
+  std::error_code run_steps(std::uint64_t now_ms, NextVersion& next_version);
+  std::error_code finish();
+  std::optional<std::size_t> step_with_gap() const noexcept;
   std::error_code run_step(const TransactionStep& step, KeyState& state, StepResult& result, std::uint64_t now_ms,
-                           Function<Version()>& next_version);
-  std::error_code run_watched_step(std::size_t i, std::uint64_t now_ms, Function<Version()>& next_version);
+                           NextVersion& next_version);
+  std::error_code run_watched_step(std::size_t i, std::uint64_t now_ms, NextVersion& next_version);
+  bool holds(const Precondition& condition, KeyState& state);
   std::optional<Errc> refusal_of_condition(const TransactionStep& step, const KeyState& state) const noexcept;
+  std::error_code return_value(KeyState& state, StepResult& result);
+  std::error_code return_value_after(const TransactionStep& step, KeyState& state, StepResult& result);
   std::uint64_t expiry_of_put(const TransactionStep& step, std::uint64_t by_ttl_ms) noexcept;
-  bool edit(const TransactionStep& step, KeyState& state, StepResult& result, std::uint64_t now_ms);
-  EditResult edit_value(const TransactionStep& step, KeyState& state);
-  std::size_t next_on_key(std::size_t step);
-  void open_editor(std::size_t first_step);
-  static void close_editor(KeyState& state);
+  bool edit(std::string_view edit, const Ttl& ttl, KeyState& state, StepResult& result, std::uint64_t now_ms);
+  bool edit_by_list(const TransactionStep& step, KeyState& state, StepResult& result, std::uint64_t now_ms);
   static std::error_code add(const TransactionStep& step, std::optional<StoredEntry>& entry, std::uint64_t now_ms);
 
   std::span<const TransactionStep> steps_;
@@ -210,10 +201,11 @@ class TransactionRun {
   KeyState only_key_;
   std::vector<KeyState> keys_;              ///< empty if there is one step
   std::vector<std::uint32_t> key_of_step_;  ///< empty if there is one step
-  std::vector<std::uint32_t> next_on_key_;  ///< empty until the first `next_on_key`
   StorageChange only_change_;
   std::vector<StorageChange> changes_;
   std::unique_ptr<MemberChanges> member_changes_;  ///< null unless a key is watched
+  std::unique_ptr<OpenTrees> trees_;               ///< null until a step meets a large collection
+  const Paging* paging_ = nullptr;                 ///< during `run`
   TransactionSize read_;
   TransactionSize changed_;
   std::size_t max_value_bytes_ = 0;

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "model/tree/head.h"
+
 namespace dht::node {
 namespace {
 
@@ -37,7 +39,8 @@ std::optional<Listing> Listing::begin(const ClusterMap& map, TableCursor from, c
       .page_entries = std::max<std::uint32_t>(options.page_entries, 1),
       .with_values = options.with_values,
       .only_counts = options.only_counts,
-      .skips_damaged = options.skips_damaged && options.only_own};
+      .skips_damaged = options.skips_damaged && options.only_own,
+      .summarizes = options.summarizes};
   return listing;
 }
 
@@ -70,6 +73,8 @@ std::optional<Listing::Outcome> Listing::take_answers(bool is_late) {
     // Only the primary can tell where to cut an answer that is too long.
     if (!std::exchange(is_first_exact_, false) && !fits(answer->part)) continue;
     for (ListedEntry& listed : answer->part.entries) {
+      if (const auto head = whole_.summarizes ? std::nullopt : base::head_in(listed.entry))
+        return Outcome{base::error_of_head(*head, kMaxCollectionReadBytes), {.entries = {std::move(listed)}}};
       bytes_ += bytes_of(listed);
       page_.entries.push_back(std::move(listed));
     }

@@ -56,6 +56,7 @@ dht_node_sources = files(
   'session/sweeps/expiry_sweep.cc',
   'session/sweeps/index_sweep.cc',
   'session/sweeps/journal_sweep.cc',
+  'session/sweeps/tree_sweep.cc',
   'session/table/partition_dropper.cc',
   'session/table/partition_table.cc',
   'session/transactions/coordinator.cc',

@@ -37,7 +37,8 @@ void Node::Impl::run_housekeeping() {
   const Instant wake_at = session->tick(now);
   // Set the flag before looking for work. A thread that adds work later finds the flag set and wakes this function.
   housekeeping_sleeps_ = true;
-  const bool is_busy = operations_.size() > 0 || joining_ || former_ || session->has_put_off() || broker_->needs_run();
+  const bool is_busy = operations_.size() > 0 || outcome_questions_ > 0 || joining_ || former_ ||
+                       session->has_put_off() || broker_->needs_run();
   if (is_busy) housekeeping_sleeps_ = false;
   // The leader tells a new map at once only to members.
   if (is_busy && broker_->has_departed()) membership_->report_within(node::kHouseInterval);

@@ -229,6 +229,7 @@ class Node::Impl final : public detail::OutcomeFinder,
   detail::Inspection inspection_{{id_, strand_, data_lanes_}};
   node::Admission admission_{strand_, std::bind_front(&Impl::start_admitted, this)};
   std::atomic<std::size_t> list_calls_ = 0;
+  std::atomic<std::size_t> outcome_questions_ = 0;  ///< `operations_.size()` leaves them out
   node::OperationTable operations_;
   node::CopyThrottle copies_;
   std::optional<cluster::ProtocolFloor> protocol_floor_;  ///< for an injected membership

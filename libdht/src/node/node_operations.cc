@@ -55,8 +55,9 @@ std::error_code Node::Impl::check_key(std::string_view key) const {
 }
 
 OperationId Node::Impl::get(std::string_view key, const ReadOptions& options, GetHandler& handler, node::Scope scope) {
-  return current()->requests().submit(request::Get{key, options.changed_from}, options.deadline, handler,
-                                      check_node(check_key(key), scope));
+  const SessionPtr session = current();
+  const request::Get request{key, options.changed_from, options.summarizes && session->table().shares_keys()};
+  return session->requests().submit(request, options.deadline, handler, check_node(check_key(key), scope));
 }
 
 OperationId Node::Impl::write(const WriteRequest& request, const WriteOptions& options, WriteHandler& handler,
@@ -116,7 +117,13 @@ OperationId Node::Impl::find_outcome(const request::FindOutcome& question, std::
   const OperationId id = operations_.next_id();
   // No limit counts the questions of a client that has gone, so they must not wait for as long as it likes.
   const Instant end = strand_.now() + std::min<Duration>(deadline, 2 * replica::kRecordRetention);
-  session->requests().begin(node::make_operation(question, std::move(handler), id, end));
+  ++outcome_questions_;
+  auto answer = [this, handler = std::move(handler)](std::error_code error, request::Outcome outcome) mutable {
+    --outcome_questions_;
+    handler(error, std::move(outcome));
+  };
+  session->requests().begin(node::make_operation(question, std::move(answer), id, end));
+  wake_housekeeping();  // it keeps the deadline, and repeats the question
   return id;
 }
 

@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "base/no_destructor.h"
-#include "base/prefix_search.h"
 
 namespace dht::replica {
 namespace {
@@ -23,11 +22,15 @@ const FeedTable::Feed* FeedTable::find(std::string_view prefix, std::uint64_t id
 }
 
 bool FeedTable::covers(std::string_view key) const noexcept {
+  return base::any_feed_of(feeds_, key, [](const auto& /*feed*/) { return true; });
+}
+
+bool FeedTable::has_values_of(std::string_view key) const noexcept {
   return base::any_prefix_of(feeds_, key, [](const auto& /*feed*/) { return true; });
 }
 
 bool FeedTable::covers(std::string_view key, const Group& group) const noexcept {
-  return base::any_prefix_of(feeds_, key, [&group](const auto& feed) { return group.has(feed.second.id); });
+  return base::any_feed_of(feeds_, key, [&group](const auto& feed) { return group.has(feed.second.id); });
 }
 
 void FeedTable::note_added(const wire::JournalRecord& record) noexcept { raise(record, &Feed::newest, &Group::newest); }
@@ -39,7 +42,7 @@ void FeedTable::note_dropped(const wire::JournalRecord& record) noexcept {
 void FeedTable::raise(const wire::JournalRecord& record, ChangeStamp Feed::*of_feed,
                       ChangeStamp Group::*of_group) noexcept {
   for (const StorageChange& change : record.changes) {
-    base::for_each_prefix_of(feeds_, change.key, [&](Feeds::value_type& entry) {
+    base::for_each_feed_of(feeds_, change.key, [&](Feeds::value_type& entry) {
       Feed& feed = entry.second;
       feed.*of_feed = std::max(feed.*of_feed, record.mark.stamp);
       for (auto& [id, group] : groups_) {

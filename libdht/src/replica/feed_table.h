@@ -1,5 +1,5 @@
 // FeedTable: the feeds of one Journal and, at a primary, the groups that poll them. Pure logic. Nothing that a write or
-// an idle partition does takes time for each feed.
+// an idle partition does takes time for each feed. Wherever a prefix names a feed, it is a FeedName.
 //
 // A feed is *idle* when no node needs it any more. It stays open only so that a watch can resume.
 //
@@ -19,6 +19,7 @@
 #include <dht/changes.h>
 #include <dht/scheduler.h>
 
+#include "model/feed_name.h"
 #include "wire/journal.h"
 
 namespace dht::replica {
@@ -29,7 +30,7 @@ inline constexpr std::chrono::milliseconds kJournalRetention = std::chrono::minu
 inline constexpr std::size_t kMostFeedBytes = std::size_t{384} * 1024;
 
 /// A backup watches the empty prefix. No limit on prefixes refuses that one, so other watches cannot prevent a backup.
-constexpr bool has_reserved_place(std::string_view prefix) noexcept { return prefix.empty(); }
+inline bool has_reserved_place(std::string_view name) noexcept { return base::FeedName::of(name).prefix.empty(); }
 constexpr std::size_t bytes_of_feed(std::string_view prefix) noexcept { return 128 + prefix.size(); }
 
 class FeedTable {
@@ -68,6 +69,7 @@ class FeedTable {
   /// Null unless the prefix has a feed with this id.
   const Feed* find(std::string_view prefix, std::uint64_t id) const noexcept;
   bool covers(std::string_view key) const noexcept;
+  bool has_values_of(std::string_view key) const noexcept;
   bool covers(std::string_view key, const Group& group) const noexcept;
 
   void note_added(const wire::JournalRecord& record) noexcept;

@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "base/hash.h"
-#include "model/reserved_keys.h"
 #include "replica/changes.h"
 
 namespace dht::replica {
@@ -34,8 +33,9 @@ std::size_t bytes_of(const wire::JournalRecord& record) noexcept {
 }
 
 bool has_key_with(std::string_view prefix, const wire::Changes& changes) noexcept {
-  return std::any_of(changes.begin(), changes.end(),
-                     [prefix](const StorageChange& change) { return change.key.starts_with(prefix); });
+  return std::any_of(changes.begin(), changes.end(), [feed = base::FeedName::of(prefix)](const StorageChange& change) {
+    return feed.covers(change.key);
+  });
 }
 
 void Journal::begin_term(Version floor) noexcept {
@@ -69,9 +69,8 @@ void Journal::add_records(ChangeStamp after, std::size_t page_bytes, const auto&
   std::size_t at = records_.size();
   while (at > 0 && records_[at - 1].mark.stamp > after)
     --at;
-  const auto is_shown = [&](std::string_view key) { return !base::is_reserved_key(key) && is_wanted(key); };
   for (std::size_t bytes = 0; at < records_.size(); ++at) {
-    wire::JournalRecord record{records_[at].mark, select(records_[at].changes, is_shown)};
+    wire::JournalRecord record{records_[at].mark, select(records_[at].changes, is_wanted)};
     if (record.changes.empty()) continue;
     bytes += bytes_of(record);
     if (bytes > page_bytes && !answer.records.empty()) {
@@ -88,9 +87,8 @@ wire::PollAnswer Journal::read(const wire::PollRequest& request) const {
   if (is_gone(request, feed)) return {.status = PollStatus::gone};
   wire::PollAnswer answer{.feed = request.feed, .cursor = last_, .position = request.position};
   if (request.position == 0 || feed->newest <= request.after) return answer;
-  const auto is_wanted = [&](std::string_view key) {
-    return key.starts_with(request.prefix) &&
-           (request.position == kScanEnd || scan_position(scan_seed_, key) < request.position);
+  const auto is_wanted = [&, name = base::FeedName::of(request.prefix)](std::string_view key) {
+    return name.covers(key) && (request.position == kScanEnd || scan_position(scan_seed_, key) < request.position);
   };
   add_records(std::max(request.after, feed->opened), request.page_bytes, is_wanted, answer);
   return answer;
@@ -102,7 +100,9 @@ wire::PollAnswer Journal::read(const wire::GroupPoll& request) const {
 }
 
 bool Journal::covers(const wire::GroupPoll& request, std::string_view key) const noexcept {
-  const auto watches_key = [key](const wire::GroupPoll::Member& added) { return key.starts_with(added.prefix); };
+  const auto watches_key = [key](const wire::GroupPoll::Member& added) {
+    return base::FeedName::of(added.prefix).covers(key);
+  };
   return feeds_.covers(key, feeds_.group(request.group)) || std::ranges::any_of(request.added, watches_key);
 }
 
@@ -181,9 +181,7 @@ wire::Feed Journal::sent_form(const FeedTable::Feeds::value_type& feed, std::siz
 }
 
 bool Journal::covers(std::span<const StorageChange> changes) const noexcept {
-  return std::ranges::any_of(changes, [this](const StorageChange& change) {
-    return feeds_.covers(change.key) && !base::is_reserved_key(change.key);
-  });
+  return std::ranges::any_of(changes, [this](const StorageChange& change) { return feeds_.covers(change.key); });
 }
 
 wire::JournalMark Journal::record(const wire::Changes& changes, ChangeCause cause) {
@@ -218,6 +216,10 @@ void Journal::follow(const std::optional<wire::JournalState>& state) {
 void Journal::add(wire::JournalRecord record) {
   last_ = std::max(last_, record.mark.stamp);
   if (feeds_.empty()) return;
+  // One busy tree would use up the history of all watchers.
+  const auto is_page = [](const StorageChange& change) { return change.key.starts_with(base::kPageKeyPrefix); };
+  if (record.changes.size() > 1 && std::any_of(record.changes.begin(), record.changes.end(), is_page))
+    record.changes = select(record.changes, [this](std::string_view key) { return feeds_.covers(key); });
   // The changes share their memory with their write record, which would use up the history of all watchers.
   if (record.changes.record().value_or("").size() > kLargestSharedRecordBytes)
     record.changes = wire::Changes(ChangeViews(record.changes));

@@ -89,6 +89,8 @@ class Journal {
   wire::JournalMark record(const wire::Changes& changes, ChangeCause cause);
   bool covers(std::span<const StorageChange> changes) const noexcept;
   bool covers(std::string_view key) const noexcept { return feeds_.covers(key); }
+  /// True if a feed of values covers the key.
+  bool has_values_of(std::string_view key) const noexcept { return feeds_.has_values_of(key); }
   /// The feeds, and the newest records up to `record_bytes`, with horizons to match. Nullopt if there is no feed.
   /// Ignores the last `resent` records, which the follower gets with their changes.
   std::optional<wire::JournalState> state(std::size_t record_bytes, std::size_t resent = 0) const;

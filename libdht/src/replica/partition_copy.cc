@@ -1,19 +1,35 @@
 #include "replica/partition_copy.h"
 
 #include <algorithm>
+#include <bit>
 #include <utility>
 
-#include "model/collection.h"
+#include "model/tree/head.h"
 #include "replica/change_index.h"
 
 namespace dht::replica {
 
 void ReplicaOptions::note_large_value(std::string_view key, std::string_view value) const {
   large_values->note(key, value.size());
+  const bool may_page =
+      has_shared_keys() && key.size() <= base::kLongestPagedKeyBytes && value.size() <= kMaxCollectionLoadBytes;
+  if (may_page) return;
   // The mark is enough for a metric. The checksum would cost a pass over the value.
   if (value.starts_with(base::kHashMark) || value.starts_with(base::kSetMark) ||
       value.starts_with(base::kSortedSetMark))
     large_values->note_collection(value.size());
+}
+
+void ReplicaOptions::note_large_change(const StorageChange& change) const {
+  if (base::is_reserved_key(change.key)) return;
+  if (const std::optional<base::Head> head = base::head_in(change.version, change.value)) {
+    // A rounded size seldom changes, and so seldom needs the lock.
+    constexpr unsigned kKeptBits = 7;
+    const unsigned dropped =
+        std::max<unsigned>(static_cast<unsigned>(std::bit_width(head->flat_bytes)), kKeptBits) - kKeptBits;
+    return large_values->note(change.key, head->flat_bytes >> dropped << dropped);
+  }
+  note_value(change.key, change.value);
 }
 
 PartitionCopy::PartitionCopy(PartitionId id, std::unique_ptr<PartitionStorage> entries, ReplicaRunner& runner,

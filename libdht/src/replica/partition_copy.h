@@ -24,7 +24,7 @@
 
 #include "base/accounting/large_values.h"
 #include "model/hybrid_clock.h"
-#include "replica/collection_cache.h"
+#include "model/tree/paging.h"
 #include "replica/erase_history.h"
 #include "replica/given_grants.h"
 #include "replica/journal.h"
@@ -65,7 +65,7 @@ struct ReplicaOptions {
   ScanMeter* scan_meter = nullptr;
   base::LargeValues* large_values = nullptr;
   RecordBudget* record_budget = nullptr;
-  CollectionBudget* collection_budget = nullptr;
+  std::size_t flat_collection_bytes = kFlatCollectionBytes;  ///< see `base::Paging`
   RequestMemory* patched_memory = nullptr;          ///< see kMostPatchedBytesInFlight; null means that no patch is sent
   TransactionMemory* transaction_memory = nullptr;  ///< null means no limit
   EraseBudget* erase_budget = nullptr;
@@ -77,8 +77,15 @@ struct ReplicaOptions {
     if (value.size() >= base::LargeValues::kLeastBytes && large_values != nullptr) note_large_value(key, value);
   }
 
+  /// The same for a change. A tree counts with the size of its flat form.
+  void note_change(const StorageChange& change) const {
+    const bool may_count = change.value.size() >= base::LargeValues::kLeastBytes || base::may_be_head(change.version);
+    if (may_count && large_values != nullptr) note_large_change(change);
+  }
+
  private:
   void note_large_value(std::string_view key, std::string_view value) const;
+  void note_large_change(const StorageChange& change) const;
 };
 
 /// The upper bound of the cluster time. Expiries and remaining times count from it, so that no entry expires early.
@@ -164,7 +171,6 @@ struct PartitionCopy {
   // These outlast the terms of a primary.
   Journal journal{options.journal_budget, options.scan_seed};
   WriteRecords records{options.record_budget};
-  CollectionCache collections{options.collection_budget};  ///< valid only in the term in which it was filled
   Seq committed = 0;  ///< of the present term, because an accepted loss can bring an older history
   GivenGrants read_grants;
   EraseHistory erases{history, stream.term, options.erase_budget};

@@ -52,11 +52,10 @@ class Replica final : public CopyOwner {
   /// False while a copy or a comparison is in flight, and after a read has met damage.
   bool is_whole() const noexcept { return copy_.is_complete && !copy_.storage.has_hole(); }
   ReplicaPosition position() const noexcept { return copy_.history.position(); }
-  /// A primary does not count the entries of its ledger.
+  /// A primary does not count the entries of its ledger and the hidden entries of its trees, but their bytes.
   StorageStatistics statistics() const {
     StorageStatistics stored = copy_.storage.statistics();
-    if (copy_.ledger != LedgerState::absent && copy_.role == Role::primary)
-      stored.entries -= std::min(stored.entries, primary_->ledger().stored_entries());
+    if (copy_.role == Role::primary) stored.entries -= std::min(stored.entries, primary_->hidden_entries());
     return stored;
   }
   EraseHistory& erases() noexcept { return copy_.erases; }
@@ -65,7 +64,6 @@ class Replica final : public CopyOwner {
   bool fill_index(std::size_t max_bytes) { return copy_.storage.fill_index(max_bytes); }
   Journal& journal() noexcept { return copy_.journal; }
   WriteRecords& records() noexcept { return copy_.records; }
-  CollectionCache& collections() noexcept { return copy_.collections; }
   /// What this node tells the leader about the partition. The node repeats it with each heartbeat.
   PartitionReport report() const;
 

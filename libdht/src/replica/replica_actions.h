@@ -119,6 +119,8 @@ struct ReplicaActions {
   bool opened = false;
   bool unblocks = false;           ///< an intent or a transaction has ended: run the parked operations again
   bool has_ledger_work = false;    ///< the partition has an intent or a decision that `LedgerSweep` may not know
+  bool has_garbage = false;        ///< the partition has garbage that `TreeSweep` may not know
+  bool has_corrupt_tree = false;   ///< see `Transactions::corrupt_key`
   bool has_dropped_patch = false;  ///< an intent was applied without the change of an entry that had another version
 
   // Each `answer` takes the result of one of the replica's methods. It passes an outcome to the handler after the step.

@@ -13,6 +13,7 @@ struct Get {
 
   std::string_view key{};
   std::optional<Version> changed_from{};  ///< see ReadOptions
+  bool summarizes = false;                ///< needs kSharedKeysProtocol, so a Client does not send it
 
   Facts facts() const {
     return {Effect::reads, changed_from ? Label::wait : Label::get, key, changed_from.has_value()};
@@ -22,9 +23,11 @@ struct Get {
   void put(auto& out) const {
     out.put_bytes(key);
     if (changed_from) out.put(*changed_from);
+    if (summarizes) out.put(std::uint8_t{1});
   }
   static Get read(FixedReader& in) {
-    return {wire::get_key(in), in.left() > 0 ? std::optional(in.get<Version>()) : std::nullopt};
+    return {wire::get_key(in), in.left() > 1 ? std::optional(in.get<Version>()) : std::nullopt,
+            in.left() > 0 && in.get<std::uint8_t>() != 0};
   }
   static void put_result(auto& out, const Result& entry) {
     out.put(static_cast<std::uint8_t>(!entry ? 0 : entry->ttl ? is_found | has_ttl : is_found));
@@ -41,11 +44,11 @@ struct Get {
   }
   static std::size_t touched_bytes(const Result& entry) noexcept { return entry ? entry->value.size() : 0; }
 
-  auto run(auto& primary, Duration wait, GetHandler& handler) { return primary.get(key, changed_from, wait, handler); }
+  auto run(auto& primary, Duration wait, GetHandler& handler) { return primary.get(*this, wait, handler); }
   /// Only a primary can wait for a change.
   bool run_at_backup(const auto& backup, Result& entry) const { return !changed_from && backup.read(key, entry); }
   OperationId start(Table& table, std::chrono::milliseconds deadline, GetHandler handler) const {
-    return table.get(key, {deadline, changed_from}, std::move(handler));
+    return table.get(key, {deadline, changed_from, summarizes}, std::move(handler));
   }
 };
 

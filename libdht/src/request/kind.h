@@ -123,4 +123,14 @@ std::optional<Reply<Kind>> decode_reply(std::string_view bytes) {
   return wire::checked(Reply<Kind>{wire::get_reply_header(in), Kind::read_result(in)}, in);
 }
 
+/// Release 0.8.0 takes the byte for `with_values` alone. It has no trees, so it needs no summaries.
+constexpr std::uint8_t values_byte(bool with_values, bool summarizes) noexcept {
+  return with_values ? 1 + std::uint8_t{summarizes} : 0;
+}
+inline void read_values_byte(FixedReader& in, bool& with_values, bool& summarizes) noexcept {
+  const auto byte = in.get<std::uint8_t>();
+  with_values = byte != 0;
+  summarizes = byte == 2;
+}
+
 }  // namespace dht::request

@@ -32,6 +32,7 @@ struct List {
   bool only_counts = false;
   std::string_view prefix{};
   bool skips_damaged = false;  ///< is not sent to another node
+  bool summarizes = false;
 
   Facts facts() const { return {Effect::reads, Label::list}; }
   void for_each_view(auto visit) { visit(prefix); }
@@ -40,13 +41,16 @@ struct List {
     out.put(from);
     out.put(page_bytes);
     out.put(page_entries);
-    out.put(static_cast<std::uint8_t>(with_values));
+    out.put(values_byte(with_values, summarizes));
     out.put(static_cast<std::uint8_t>(only_counts));
     out.put_bytes(prefix);
   }
   static List read(FixedReader& in) {
-    return {in.get<std::uint64_t>(),     in.get<std::uint32_t>(),     in.get<std::uint32_t>(),
-            in.get<std::uint8_t>() != 0, in.get<std::uint8_t>() != 0, in.get_bytes()};
+    List request{in.get<std::uint64_t>(), in.get<std::uint32_t>(), in.get<std::uint32_t>()};
+    read_values_byte(in, request.with_values, request.summarizes);
+    request.only_counts = in.get<std::uint8_t>() != 0;
+    request.prefix = in.get_bytes();
+    return request;
   }
   static void put_result(auto& out, const Page& page) {
     out.put(page.next);
@@ -78,7 +82,8 @@ struct List {
                               .only_counts = only_counts,
                               .page_bytes = std::min(page_bytes, kLargestPageBytes),
                               .page_entries = page_entries,
-                              .deadline = deadline};
+                              .deadline = deadline,
+                              .summarizes = summarizes};
     return table.list(from, options, std::move(handler));
   }
 };

@@ -19,7 +19,8 @@ struct ReadChanges {
 
   void put(auto& out) const {
     constexpr bool kMayRaiseProtocol = true;  // a server of release 0.8.0 expects this byte
-    for (const bool flag : {query.with_values, query.catches_up, kMayRaiseProtocol})
+    out.put(values_byte(query.with_values, query.summarizes));
+    for (const bool flag : {query.catches_up, kMayRaiseProtocol})
       out.put(static_cast<std::uint8_t>(flag));
     out.put(to_wire_ms(query.wait));
     for (const SharedString* const text : {&query.prefix, &query.cursor, &query.token})
@@ -27,8 +28,8 @@ struct ReadChanges {
   }
   static ReadChanges read(FixedReader& in) {
     ChangeQuery query;
-    for (bool* const flag : {&query.with_values, &query.catches_up})
-      *flag = in.get<std::uint8_t>() != 0;
+    read_values_byte(in, query.with_values, query.summarizes);
+    query.catches_up = in.get<std::uint8_t>() != 0;
     in.get<std::uint8_t>();  // kMayRaiseProtocol
     query.wait = std::chrono::milliseconds(in.get<std::uint32_t>());
     for (SharedString* const text : {&query.prefix, &query.cursor, &query.token})

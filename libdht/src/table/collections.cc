@@ -8,6 +8,7 @@
 #include "model/collection.h"
 #include "model/edit.h"
 #include "model/sorted_set.h"
+#include "model/tree/head.h"
 
 namespace dht {
 namespace {
@@ -77,6 +78,12 @@ std::optional<double> edit_for_score(Table& table, const std::string& key, const
 ValueType type_of(std::string_view value) noexcept {
   const auto collection = base::Collection::in(value);
   return collection ? collection->type() : ValueType::string;
+}
+
+std::optional<CollectionSummary> summary_of(const Entry& entry) noexcept {
+  if (const auto head = base::head_in(entry)) return CollectionSummary{head->type, head->size, head->flat_bytes, false};
+  const auto flat = base::Collection::in(entry.value.view());
+  return flat ? std::optional(CollectionSummary{flat->type(), flat->size(), entry.value.size()}) : std::nullopt;
 }
 
 std::optional<std::map<std::string, std::string>> fields_of(std::string_view value) {

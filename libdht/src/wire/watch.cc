@@ -14,6 +14,8 @@ constexpr std::size_t kDigitsOfWord = 11;
 constexpr std::size_t kDigitsOfChecksum = 6;
 constexpr std::size_t kTokenBytes = 3 * kDigitsOfWord + kDigitsOfChecksum;
 constexpr unsigned kBitsOfDigit = 6;
+/// In the revision of a token.
+constexpr std::uint64_t kHasHeadsBit = std::uint64_t{1} << 63U;
 
 void append_digits(std::string& out, std::uint64_t number, std::size_t digits) {
   while (digits-- > 0)
@@ -51,7 +53,10 @@ Status read_token(std::string_view token, std::string_view prefix, WatchCursor& 
     words[i] = number_in(token.substr(i * kDigitsOfWord, kDigitsOfWord));
   if (token_of_words(words) != token) return refuse("the token is damaged");
   if ((words[0] & ~kLineageMask) != prefix_bits(prefix)) return refuse("the token belongs to another prefix");
-  cursor = {.lineage = words[0] & kLineageMask, .low_water = {words[1], words[2]}, .listed = kAllListed};
+  cursor = {.lineage = words[0] & kLineageMask,
+            .low_water = {words[1] & ~kHasHeadsBit, words[2]},
+            .listed = kAllListed,
+            .has_heads = (words[1] & kHasHeadsBit) != 0};
   return {};
 }
 
@@ -68,7 +73,9 @@ std::optional<WatchCursor> decode_cursor(std::string_view bytes) {
   cursor.followed = in.get<PartitionId>();
   cursor.catch_up_after = get_stamp(in);
   cursor.synced_at_item = in.get<std::uint64_t>();
-  cursor.is_synced = in.get<std::uint8_t>() != 0;
+  const auto bits = in.get<std::uint8_t>();
+  cursor.is_synced = (bits & 1U) != 0;
+  cursor.has_heads = (bits & 2U) != 0;
   if (cursor.followed > cursor.listed) in.fail();
   return checked(cursor, in);
 }
@@ -87,12 +94,13 @@ std::string encode(const WatchCursor& cursor) {
     out.put(cursor.followed);
     put(out, cursor.catch_up_after);
     out.put(cursor.synced_at_item);
-    out.put(static_cast<std::uint8_t>(cursor.is_synced));
+    out.put(static_cast<std::uint8_t>((cursor.is_synced ? 1U : 0U) | (cursor.has_heads ? 2U : 0U)));
   });
 }
 
 std::string token_of(const WatchCursor& cursor, std::string_view prefix) {
-  return token_of_words({cursor.lineage | prefix_bits(prefix), cursor.low_water.revision, cursor.low_water.tick});
+  const std::uint64_t revision = cursor.low_water.revision | (cursor.has_heads ? kHasHeadsBit : 0);
+  return token_of_words({cursor.lineage | prefix_bits(prefix), revision, cursor.low_water.tick});
 }
 
 Status read_position(const ChangeQuery& query, std::optional<WatchCursor>& cursor) {

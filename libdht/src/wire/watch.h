@@ -35,11 +35,12 @@ struct WatchCursor {
   std::uint64_t synced_at_item = 0;
 
   bool is_synced = false;
+  bool has_heads = false;  ///< its feeds are not those of values (model/feed_name.h)
 
   bool operator==(const WatchCursor&) const = default;
 };
 std::string encode(const WatchCursor& cursor);
-/// Has `lineage` and `low_water` of the cursor, in 39 characters that need no quoting in a URL or a shell.
+/// Has `lineage`, `low_water` and `has_heads` of the cursor, in 39 characters that need no quoting in a URL or a shell.
 std::string token_of(const WatchCursor& cursor, std::string_view prefix);
 
 /// The `listed` of a cursor that comes from a token.

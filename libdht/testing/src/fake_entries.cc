@@ -27,17 +27,33 @@ PartitionId default_partition_of(std::string_view key) noexcept {
 
 }  // namespace
 
-std::error_code FakeEntries::read(std::string_view key, std::optional<Version> changed_from,
-                                  std::optional<Entry>& result) const {
+std::error_code FakeEntries::read(std::string_view key, const ReadOptions& options, std::optional<Entry>& result) {
   const StoredEntry* const stored = find(key);
   const Version version = stored == nullptr ? 0 : stored->version;
-  if (changed_from == version) return Errc::unchanged;
-  if (stored != nullptr) result = entry_at(now_ms_, *stored);
+  if (options.changed_from == version) return Errc::unchanged;
+  if (stored == nullptr) return {};
+  Entry entry = entry_at(now_ms_, *stored);
+  const std::error_code error =
+      options.summarizes ? std::error_code() : flatten(key, entry, base::most_collection_bytes(max_value_bytes_));
+  if (!error) result = std::move(entry);
+  return error;
+}
+
+std::optional<std::string> FakeEntries::read(const base::PageName& page, Version /*head_version*/) {
+  const auto tree = pages_.find(page.tree);
+  if (tree == pages_.end() || !tree->second.contains(page.number)) return std::nullopt;
+  return tree->second.at(page.number);
+}
+
+std::error_code FakeEntries::flatten(std::string_view key, Entry& entry, std::size_t most_bytes) {
+  const std::optional<base::Head> head = base::head_in(entry);
+  if (!head) return {};
+  if (head->is_incomplete || head->flat_bytes > most_bytes) return base::error_of_head(*head, most_bytes);
+  entry.value = Value(base::read_flat_form(key, *head, entry.version, *this).value());
   return {};
 }
 
-std::error_code FakeEntries::transact(std::span<const TransactionStep> steps, std::size_t max_value_bytes,
-                                      TransactionResult& result) {
+std::error_code FakeEntries::transact(std::span<const TransactionStep> steps, TransactionResult& result) {
   const base::TransactionParts parts(steps, default_partition_of);
   if (!parts.are_within_limits(kMaxPartitionSteps)) return Errc::too_large;
   std::vector<base::TransactionRun> runs;
@@ -48,8 +64,15 @@ std::error_code FakeEntries::transact(std::span<const TransactionStep> steps, st
     for (std::size_t i = 0; i < run.keys().size(); ++i) {
       if (const StoredEntry* stored = find(run.keys()[i].key)) run.set_entry(i, *stored);
       if (is_watched_) run.watch(i);
+      run.keys()[i].has_value_watch =
+          std::ranges::any_of(prefixes_with_values_,
+                              [key = run.keys()[i].key](const std::string& prefix) { return key.starts_with(prefix); });
     }
-    if (const std::error_code error = run.run(now_ms_, max_value_bytes, [this] { return ++last_version_; })) {
+    const auto next_version = [this](bool is_for_head) {
+      return last_version_ = base::version_from(last_version_ + 1, is_for_head);
+    };
+    if (const std::error_code error =
+            run.run(now_ms_, max_value_bytes_, next_version, nullptr, {.is_allowed = true, .store = this})) {
       result = part.failure(run.result());
       return error;
     }
@@ -64,7 +87,7 @@ std::error_code FakeEntries::transact(std::span<const TransactionStep> steps, st
   ++last_stamp_.tick;
   for (base::TransactionRun& run : runs) {
     for (const StorageChange& change : run.changes()) {
-      record(change, ChangeCause::client);
+      if (!base::is_reserved_key(change.key)) record(change, ChangeCause::client);
       apply(change);
     }
   }
@@ -72,15 +95,14 @@ std::error_code FakeEntries::transact(std::span<const TransactionStep> steps, st
   return {};
 }
 
-TablePage FakeEntries::list(TableCursor from, const ListOptions& options) const {
-  TablePage page;
-  if (options.segment != 0) return page;
+std::error_code FakeEntries::list(TableCursor from, const ListOptions& options, TablePage& page) {
+  if (options.segment != 0) return {};
   std::size_t bytes = 0;
   for (auto at = entries_.lower_bound({from, {}}); at != entries_.end(); ++at) {
     const auto& [place, stored] = *at;
     const bool is_full = bytes >= options.page_bytes || page.entries.size() >= options.page_entries;
     // Entries with the same cursor share a page, because no cursor points between them.
-    if (!page.entries.empty() && is_full && place.cursor >= page.next) return page;
+    if (!page.entries.empty() && is_full && place.cursor >= page.next) return {};
     page.next = place.cursor + 1;
     if (!place.key.starts_with(options.prefix)) continue;
     if (options.only_counts) {
@@ -89,11 +111,17 @@ TablePage FakeEntries::list(TableCursor from, const ListOptions& options) const 
     }
     Entry entry = entry_at(now_ms_, stored);
     if (!options.with_values) entry.value = Value();
+    if (!options.summarizes) {
+      if (const std::error_code error = flatten(place.key, entry, base::most_collection_bytes(max_value_bytes_))) {
+        page = {.entries = {{place.key, std::move(entry)}}};
+        return error;
+      }
+    }
     bytes += place.key.size() + entry.value.size();
     page.entries.push_back({.key = place.key, .entry = std::move(entry)});
   }
   page.next = 0;
-  return page;
+  return {};
 }
 
 std::error_code FakeEntries::read_changes(const ChangeQuery& query, ChangePage& page) {
@@ -103,6 +131,8 @@ std::error_code FakeEntries::read_changes(const ChangeQuery& query, ChangePage& 
     return refusal.code;
   }
   is_watched_ = true;
+  const bool wants_values = query.with_values && !query.summarizes;
+  if (wants_values) prefixes_with_values_.emplace(query.prefix);
   if (cursor == wire::kCursorWithoutListing) cursor = {.lineage = lineage_, .low_water = last_stamp_};
   page.is_gone =
       cursor && (cursor->lineage != lineage_ || cursor->low_water < horizon_ || cursor->low_water > last_stamp_);
@@ -127,6 +157,17 @@ std::error_code FakeEntries::read_changes(const ChangeQuery& query, ChangePage& 
   } else {
     for (const auto& [place, stored] : entries_)
       add(put_of(place.key, stored), ChangeCause::listing, {});
+  }
+  for (WatchEvent& event : wants_values ? std::span(page.events) : std::span<WatchEvent>()) {
+    if (!base::head_in(event.entry)) continue;
+    if (cursor) {
+      page = {.is_gone = true};
+      return {};
+    }
+    if (flatten(event.key, event.entry, max_value_bytes_)) {
+      page = {.refusal = "The watch has ended: the collection \"" + event.key + "\" is larger than a value."};
+      return Errc::too_large;
+    }
   }
   const wire::WatchCursor next{.lineage = lineage_, .low_water = last_stamp_, .is_synced = true};
   page.cursor = wire::encode(next);
@@ -155,6 +196,7 @@ void FakeEntries::set_time(std::uint64_t now_ms) {
   for (; next_end_ms() <= now_ms; ends_.erase(ends_.begin())) {
     ++last_stamp_.tick;
     record({.kind = StorageChange::Kind::erase, .key = ends_.begin()->second.key}, ChangeCause::expiry);
+    if (const auto head = base::head_in(entries_.at(ends_.begin()->second))) pages_.erase(head->id);
     entries_.erase(ends_.begin()->second);
   }
 }
@@ -178,7 +220,22 @@ const StoredEntry* FakeEntries::find(std::string_view key) const {
   return found == entries_.end() ? nullptr : &found->second;
 }
 
+/// Garbage is dropped at once.
+void FakeEntries::apply_hidden(const StorageChange& change) {
+  const std::optional<base::PageName> page = base::page_of_key(change.key);
+  if (!page) {
+    const base::PageNote note = base::PageNote::decode(change.value);
+    for (const std::string& garbage : note.garbage())
+      pages_.erase(base::decode_garbage(garbage).value().tree);
+  } else if (change.kind == StorageChange::Kind::put) {
+    pages_[page->tree][page->number] = change.value;
+  } else {
+    pages_[page->tree].erase(page->number);
+  }
+}
+
 void FakeEntries::apply(const StorageChange& change) {
+  if (base::is_reserved_key(change.key)) return apply_hidden(change);
   const Place place = place_of(change.key);
   if (const auto replaced = entries_.extract(place)) ends_.erase({replaced.mapped().expires_at_ms, place});
   if (change.kind == StorageChange::Kind::erase) return;

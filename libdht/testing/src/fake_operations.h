@@ -42,8 +42,8 @@ class FakeOperations final : public std::enable_shared_from_this<FakeOperations>
   using Operation = Function<Answer(FakeEntries& entries, const OrderedFailure& failure, bool may_wait)>;
 
   /// `scheduler` is null if operations complete inline.
-  explicit FakeOperations(Scheduler* scheduler)
-      : scheduler_(scheduler), start_(scheduler == nullptr ? Instant{} : scheduler->now()) {}
+  FakeOperations(Scheduler* scheduler, std::size_t max_value_bytes)
+      : scheduler_(scheduler), start_(scheduler == nullptr ? Instant{} : scheduler->now()), entries_(max_value_bytes) {}
 
   OperationId begin(Operation operation, std::chrono::milliseconds deadline, bool may_write);
   /// Fails the operation with `error`. Does nothing if the operation is done.

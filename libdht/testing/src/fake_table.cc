@@ -17,16 +17,18 @@ namespace dht::testing {
 
 FakeTable::FakeTable(FakeTableLimits limits)
     : limits_(limits),
-      operations_(std::make_shared<FakeOperations>(nullptr)),
+      operations_(std::make_shared<FakeOperations>(nullptr, limits.max_value_bytes)),
       own_clock_(std::make_unique<SteppedClock>()),
       time_source_(own_clock_.get()) {}
 
 FakeTable::FakeTable(Scheduler& scheduler, FakeTableLimits limits)
-    : limits_(limits), operations_(std::make_shared<FakeOperations>(&scheduler)), time_source_(&scheduler) {}
+    : limits_(limits),
+      operations_(std::make_shared<FakeOperations>(&scheduler, limits.max_value_bytes)),
+      time_source_(&scheduler) {}
 
 FakeTable::FakeTable(ManualScheduler& scheduler, FakeTableLimits limits)
     : limits_(limits),
-      operations_(std::make_shared<FakeOperations>(&scheduler)),
+      operations_(std::make_shared<FakeOperations>(&scheduler, limits.max_value_bytes)),
       timeline_(&scheduler.timeline()),
       time_source_(&scheduler) {}
 
@@ -78,9 +80,9 @@ OperationId FakeTable::begin(Function<void(std::error_code, Result)> handler, st
 
 OperationId FakeTable::do_get(std::string_view key, const ReadOptions& options, GetHandler handler) {
   return begin(std::move(handler), options.deadline,
-               [refusal = base::check_key(key, limits_.max_key_bytes), key = std::string(key),
-                changed_from = options.changed_from](FakeEntries& entries, std::optional<Entry>& result) {
-                 return refusal ? refusal : entries.read(key, changed_from, result);
+               [refusal = base::check_key(key, limits_.max_key_bytes), key = std::string(key), options](
+                   FakeEntries& entries, std::optional<Entry>& result) {
+                 return refusal ? refusal : entries.read(key, options, result);
                });
 }
 
@@ -95,16 +97,15 @@ OperationId FakeTable::do_transact(std::span<const TransactionStep> steps, const
   }
   return begin(
       std::move(handler), options.deadline,
-      [owned = OwnedSteps(steps), limit = limits_.max_value_bytes](FakeEntries& entries, TransactionResult& result) {
-        return entries.transact(owned.get(), limit, result);
+      [owned = OwnedSteps(steps)](FakeEntries& entries, TransactionResult& result) {
+        return entries.transact(owned.get(), result);
       },
       std::ranges::any_of(steps, &TransactionStep::may_write));
 }
 
 OperationId FakeTable::do_list(TableCursor from, const ListOptions& options, TablePageHandler handler) {
   return begin(std::move(handler), options.deadline, [from, options](FakeEntries& entries, TablePage& result) {
-    result = entries.list(from, options);
-    return std::error_code();
+    return entries.list(from, options, result);
   });
 }
 

@@ -89,7 +89,8 @@ class PartitionPrefixExtractor final : public rocksdb::SliceTransform {
   const char* Name() const override { return "dht.PartitionRecords"; }
   rocksdb::Slice Transform(const rocksdb::Slice& key) const override {
     const bool is_entry = key.size() > kEntryPrefixBytes;
-    if (is_entry && base::is_reserved_key(key.ToStringView().substr(kEntryPrefixBytes))) return key;
+    const std::string_view name = is_entry ? key.ToStringView().substr(kEntryPrefixBytes) : "";
+    if (is_entry && base::is_reserved_key(name) && !name.starts_with(base::kPageKeyPrefix)) return key;
     return {key.data(), std::min(key.size(), kPartitionPrefixBytes)};
   }
   bool InDomain(const rocksdb::Slice& key) const override {

@@ -157,7 +157,6 @@ MemoryNeed memory_need(const dht::ServerOptions& options) {
                             {"results of recent writes",
                              base::write_record_budget(dht::kDefaultWriteRecordBytes, options.max_memory_bytes)},
                             {"recently erased keys", base::erase_history_budget(options.max_memory_bytes)},
-                            {"decoded collections", base::collection_cache_budget(options.max_memory_bytes)},
                             {"watch history", watches.journal_bytes + watches.buffer_bytes},
                             {"watched prefixes", watches.feed_bytes},
                             {"scripts", options.lua ? scripts : 0},

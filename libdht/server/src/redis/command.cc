@@ -182,7 +182,7 @@ Translation checked_translation(const KeyCall& call) {
   const bool is_oom = call.service.full_collection_is_oom;
   for (const Step& step : translation.steps) {
     const bool is_edit = step.action == Step::Action::edit;
-    check_entry(limits, step.key, is_edit ? "" : step.value);
+    check_entry(limits, step.key, step.action == Step::Action::put ? step.value : "");
     const std::error_code error = dht::base::check_steps({&step, 1}, limits.max_key_bytes, limits.max_value_bytes);
     if (error) throw RefusedEntry(is_edit ? full_collection_text(is_oom) : error_text(error));
   }
@@ -192,10 +192,9 @@ Translation checked_translation(const KeyCall& call) {
 
 void find_addition_error(dht::Table& table, std::string_view key, dht::Function<void(std::error_code)> handler) {
   constexpr std::chrono::seconds kDeadline{1};  // only the text of the error depends on it
-  table.get(key, {kDeadline},
+  table.get(key, {.deadline = kDeadline, .summarizes = true},
             [handler = std::move(handler)](std::error_code /*error*/, const std::optional<dht::Entry>& entry) mutable {
-              handler(entry && dht::base::Collection::in(entry->value.view()) ? dht::Errc::wrong_type
-                                                                              : dht::Errc::not_an_integer);
+              handler(entry && is_collection(*entry) ? dht::Errc::wrong_type : dht::Errc::not_an_integer);
             });
 }
 

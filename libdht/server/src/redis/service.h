@@ -24,6 +24,7 @@
 #include "redis/scripts/script.h"
 #include "redis/topology/sentinel.h"
 #include "redis/topology/slot_map.h"
+#include "redis/transactions/entry_copies.h"
 #include "redis/unsupported.h"
 #include "table/contended_keys.h"
 
@@ -79,6 +80,8 @@ struct RedisService : RedisParts {
   std::int64_t wall_ms() const { return wall_us() / 1000; }
   /// Takes a lock, so ask only for a command above kMaxTransactionSteps or another limit. A node without a cluster
   /// takes the higher number, so that its clients get TRYAGAIN from the table, and no final error.
+  bool has_trees() const { return admin.has_cluster() && admin.map()->least_protocol >= dht::kSharedKeysProtocol; }
+  CopyRules copy_rules() const { return {limits.max_value_bytes, has_trees(), full_collection_is_oom}; }
   std::size_t max_partition_steps() const {
     return admin.has_cluster() ? dht::base::max_partition_steps(*admin.map()) : dht::kMaxPartitionSteps;
   }

@@ -39,11 +39,6 @@ constexpr std::uint64_t erase_history_budget(std::uint64_t max_memory_bytes) noe
   return write_record_budget(std::uint64_t{16} << 20U, max_memory_bytes) / 4;
 }
 
-/// The decoded hashes, sets and sorted sets that clients read repeatedly.
-constexpr std::uint64_t collection_cache_budget(std::uint64_t max_memory_bytes) noexcept {
-  return write_record_budget(std::uint64_t{16} << 20U, max_memory_bytes);
-}
-
 /// The limits of `RocksdbOptions::write_buffer_bytes`. The log of three large buffers must be replayed within the
 /// patience of the other members.
 inline constexpr std::uint64_t kUsualWriteBufferBytes = std::uint64_t{32} << 20U;

@@ -79,9 +79,14 @@ OperationId AttemptTable::do_transact(std::span<const TransactionStep> steps, co
     answer(steps, {}, std::move(handler));
     return 0;
   }
-  const TransactionOptions read_options{.deadline = std::min(options.deadline, budget_.left()),
-                                        .extras = {.claim = claims_->claim(reads.get())}};
-  return inner().transact(reads.get(), read_options,
+  return read_for(steps, reads, options.deadline, std::move(handler));
+}
+
+OperationId AttemptTable::read_for(std::span<const TransactionStep> steps, const OwnedSteps& reads,
+                                   std::chrono::milliseconds deadline, TransactionHandler handler) {
+  const TransactionOptions options{.deadline = std::min(deadline, budget_.left()),
+                                   .extras = {.claim = claims_->claim(reads.get())}};
+  return inner().transact(reads.get(), options,
                           [self = shared_from_this(), reads, kept = OwnedSteps(steps), handler = std::move(handler)](
                               std::error_code error, TransactionResult result) mutable {
                             self->answer(kept.get(), self->take_reads(reads.get(), error, result), std::move(handler));
@@ -92,12 +97,12 @@ OwnedSteps AttemptTable::missing_reads(std::span<const TransactionStep> steps) {
   std::vector<TransactionStep> reads;
   const base::Lock lock(mutex_);
   for (const TransactionStep& step : steps) {
-    if (!is_finished_ && !outcome_.buffer.knows(step.key)) reads.push_back(borrowed::read(step.key));
+    if (!is_finished_ && !outcome_.buffer.knows(step.key)) reads.push_back(base::head_step(step.key));
   }
   if (reads.empty()) return OwnedSteps(reads);
   const std::vector<std::string> further = std::exchange(prefetched_, {});
   for (const std::string& key : further)
-    reads.push_back(borrowed::read(key));
+    reads.push_back(base::head_step(key));
   std::ranges::sort(reads, {}, &TransactionStep::key);
   reads.erase(std::ranges::unique(reads, {}, &TransactionStep::key).begin(), reads.end());
   return OwnedSteps(reads);
@@ -109,19 +114,31 @@ std::error_code AttemptTable::take_reads(std::span<const TransactionStep> reads,
   if (is_in_doubt || (error == Errc::invalid_argument && claims_->give_up())) error = Errc::not_applied;
   claims_->note_result(result);
   const base::Lock lock(mutex_);
-  if (!error) outcome_.buffer.add_reads(reads, result.steps);
   if (coordination::is_transient(error)) outcome_.transient_error = error;
+  if (error) return error;
+  if (!base::asks_for_pages(reads.front())) {
+    outcome_.buffer.add_reads(reads, result.steps);
+  } else if (const std::optional<std::size_t> changed = outcome_.buffer.add_pages(reads, result.steps)) {
+    claims_->note_conflict(reads[*changed].key);
+    error = outcome_.transient_error = Errc::conflict;
+  }
   return error;
 }
 
 void AttemptTable::answer(std::span<const TransactionStep> steps, std::error_code error, TransactionHandler handler) {
   TransactionResult result;
+  std::vector<TransactionStep> questions;
   {
     const base::Lock lock(mutex_);
     if (!error && is_finished_) error = Errc::cancelled;
-    if (!error) error = outcome_.buffer.run(steps, result);
-    if (error) outcome_.last_error = error;
+    if (!error) {
+      error = outcome_.buffer.run(steps, result);
+      if (error == Errc::corrupt) questions = outcome_.buffer.take_questions(steps);
+    }
+    if (error && questions.empty()) outcome_.last_error = error;
   }
+  if (!questions.empty())
+    return static_cast<void>(read_for(steps, OwnedSteps(questions), budget_.left(), std::move(handler)));
   base::HandlerScope::give([handler = std::move(handler), error, result = std::move(result)]() mutable {
     handler(error, std::move(result));
   });

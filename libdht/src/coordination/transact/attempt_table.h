@@ -52,6 +52,8 @@ class AttemptTable final : public TableDecorator, public std::enable_shared_from
   std::shared_ptr<pubsub::Broker> do_broker() override { return nullptr; }
   std::string do_explain(std::error_code error) const override;
 
+  OperationId read_for(std::span<const TransactionStep> steps, const OwnedSteps& reads,
+                       std::chrono::milliseconds deadline, TransactionHandler handler);
   OwnedSteps missing_reads(std::span<const TransactionStep> steps);
   std::error_code take_reads(std::span<const TransactionStep> reads, std::error_code error, TransactionResult& result);
   void answer(std::span<const TransactionStep> steps, std::error_code error, TransactionHandler handler);

@@ -136,7 +136,8 @@ class Attempts final : public TransactionLoop, public base::TableUser, public st
     if (error == Errc::invalid_argument && claims_->give_up()) error = Errc::not_applied;
     if (coordination::is_transient(error)) return repeat(error);
     const std::string_view key = result.failed_step ? sent->steps.at(*result.failed_step).key : std::string_view();
-    if (error == Errc::precondition_failed && (key.empty() || ended_->buffer.is_guarded(key))) {
+    if (error == Errc::precondition_failed &&
+        (!result.failed_step || ended_->buffer.is_guard(sent->steps.at(*result.failed_step)))) {
       claims_->note_conflict(key);
       return repeat(Errc::conflict);
     }

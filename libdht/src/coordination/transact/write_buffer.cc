@@ -50,27 +50,52 @@ void WriteBuffer::add_reads(std::span<const TransactionStep> reads, std::span<St
     key.read_version = results[i].version;
     key.read_bytes = results[i].value.transform(&Value::size).value_or(0);
     key.entry = base::copy_of_entry(std::move(results[i]));
+    if (key.entry) key.pages = base::TreeCopy(*key.entry);
   }
+}
+
+std::vector<TransactionStep> WriteBuffer::take_questions(std::span<const TransactionStep> steps) {
+  std::vector<TransactionStep> questions;
+  for (const TransactionStep& step : steps) {
+    base::TreeCopy& pages = state_of(step.key).pages;
+    if (pages.lacks_pages()) questions.push_back(pages.take_question(step.key));
+  }
+  return questions;
+}
+
+std::optional<std::size_t> WriteBuffer::add_pages(std::span<const TransactionStep> questions,
+                                                  std::span<const StepResult> answers) {
+  for (std::size_t i = 0; i < questions.size(); ++i) {
+    if (!state_of(questions[i].key).pages.take_pages(questions[i], answers[i])) return i;
+  }
+  return std::nullopt;
 }
 
 void WriteBuffer::defer(const TransactionStep& step) { state_of(step.key).steps.push_back(without_result(step)); }
 
-/// Runs the deferred steps of a known key.
-void WriteBuffer::catch_up(std::string_view name, Key& key) {
+/// Runs the deferred steps of a known key. Returns false, and leaves them undecided, if they lack pages.
+bool WriteBuffer::catch_up(std::string_view name, Key& key) {
   if (!key.is_current) key.is_guarded = key.steps.empty() || !overwrites(key.steps.front());
   key.is_current = true;
-  if (key.decided == key.steps.size()) return;
+  if (key.decided == key.steps.size()) return true;
   const auto first = key.steps.begin() + static_cast<std::ptrdiff_t>(key.decided);
   const std::vector<TransactionStep> deferred(first, key.steps.end());
   key.steps.erase(first, key.steps.end());
   TransactionResult unused;
   const std::error_code error = run_on_copies(deferred, unused);
+  if (error == Errc::corrupt) {
+    key.steps.append_range(deferred);
+    return false;
+  }
   if (error && !failure_.error) failure_ = {error, std::string(name)};
+  return true;
 }
 
 std::error_code WriteBuffer::run(std::span<const TransactionStep> steps, TransactionResult& result) {
+  bool has_pages = true;
   for (const TransactionStep& step : steps)
-    catch_up(step.key, state_of(step.key));
+    has_pages &= catch_up(step.key, state_of(step.key));
+  if (!has_pages) return Errc::corrupt;
   return failure_.error ? failure_.error : run_on_copies(steps, result);
 }
 
@@ -79,23 +104,34 @@ std::error_code WriteBuffer::run_on_copies(std::span<const TransactionStep> step
   base::TransactionRun copies(steps);
   for (std::size_t i = 0; i < copies.keys().size(); ++i)
     copies.set_entry(i, state_of(copies.keys()[i].key).entry);
-  const std::error_code error =
-      copies.run(base::kCopyTimeMs, kMaxValueBytes, [this] { return ++provisional_version_; });
+  base::CopiedPages pages([this](std::string_view key) { return &state_of(key).pages; });
+  const auto next_version = [this](bool is_for_head) {
+    return provisional_version_ = base::version_from(provisional_version_ + 1, is_for_head);
+  };
+  const std::error_code error = copies.run(base::kCopyTimeMs, kMaxValueBytes, next_version, nullptr,
+                                           {.is_allowed = true, .is_copy = true, .store = &pages});
+  if (copies.has_gap() && error != Errc::too_large) return Errc::corrupt;
   result = std::move(copies.result());
   if (error) return error;
+  if (copies.changed_page_bytes() != 0) pages.apply(copies.changes());
   for (base::TransactionRun::KeyState& copy : copies.keys()) {
     if (copy.is_changed) state_of(copy.key).entry = std::move(copy.entry);
   }
   for (std::size_t i = 0; i < steps.size(); ++i) {
     if (!result.steps[i].is_done || !steps[i].may_write()) continue;
     Key& key = state_of(steps[i].key);
-    key.steps.push_back(without_conditions(steps[i]));
+    TransactionStep step = steps[i];
+    const std::optional<Value>& answer = result.steps[i].value;
+    const bool has_answer = step.action == TransactionStep::Action::edit && answer;
+    const auto repeatable = has_answer ? base::repeatable_edit(step.value, answer->view()) : std::nullopt;
+    if (repeatable) step.value = *repeatable;
+    key.steps.push_back(without_conditions(std::move(step)));
     key.decided = key.steps.size();
   }
   return {};
 }
 
-/// Afterwards a failed condition on a guarded key can only be a conflict.
+/// The primary decides the steps that lack pages.
 void WriteBuffer::finish() {
   for (auto& [name, key] : keys_) {
     if (key.is_current) catch_up(name, key);
@@ -107,10 +143,9 @@ std::vector<TransactionStep> WriteBuffer::commit_steps() const {
   std::vector<TransactionStep> steps;
   for (const auto& [name, key] : keys_) {
     const std::size_t first = steps.size();
+    if (key.is_guarded && key.decided == 0) steps.push_back({.key = name});
     steps.append_range(key.steps);
-    if (!key.is_guarded) continue;
-    if (key.steps.empty()) steps.push_back({.key = name});
-    steps[first].condition = Precondition::matches(key.read_version.value_or(0));
+    if (key.is_guarded) steps[first].condition = Precondition::matches(key.read_version.value_or(0));
   }
   return steps;
 }
@@ -124,9 +159,10 @@ std::vector<TransactionStep> WriteBuffer::guard_steps() const {
   return steps;
 }
 
-bool WriteBuffer::is_guarded(std::string_view key) const {
-  const auto at = keys_.find(key);
-  return at != keys_.end() && at->second.is_guarded;
+bool WriteBuffer::is_guard(const TransactionStep& step) const {
+  const auto at = keys_.find(step.key);
+  return at != keys_.end() && at->second.is_guarded &&
+         step.condition == Precondition::matches(at->second.read_version.value_or(0));
 }
 
 std::vector<std::string> WriteBuffer::keys_to_prefetch() const {

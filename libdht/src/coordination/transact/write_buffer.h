@@ -20,6 +20,8 @@
 #include <dht/storage.h>
 #include <dht/transaction.h>
 
+#include "model/tree/tree_copy.h"
+
 namespace dht::coordination {
 
 class WriteBuffer {
@@ -34,8 +36,13 @@ class WriteBuffer {
   bool knows(std::string_view key) const;
   /// Takes the results of one snapshot. A key that is known already keeps its entry.
   void add_reads(std::span<const TransactionStep> reads, std::span<StepResult> results);
-  /// All keys must be known. After an error the steps have changed nothing.
+  /// All keys must be known. After an error the steps have changed nothing. After Errc::corrupt they may only have
+  /// lacked pages of large collections: see `take_questions`.
   std::error_code run(std::span<const TransactionStep> steps, TransactionResult& result);
+  /// The reads of the pages that these steps have lacked.
+  std::vector<TransactionStep> take_questions(std::span<const TransactionStep> steps);
+  /// Returns the index of a question whose collection has changed, if there is one.
+  std::optional<std::size_t> add_pages(std::span<const TransactionStep> questions, std::span<const StepResult> answers);
   void defer(const TransactionStep& step);
 
   /// Call this when the function has ended, before `failure` and `commit_steps`.
@@ -49,8 +56,8 @@ class WriteBuffer {
   std::vector<TransactionStep> validation_steps() const {
     return snapshots_ > 1 ? guard_steps() : std::vector<TransactionStep>();
   }
-  /// True if the commit requires the version that was read.
-  bool is_guarded(std::string_view key) const;
+  /// True if this step of the commit requires the version that was read.
+  bool is_guard(const TransactionStep& step) const;
   /// The guarded keys, if they and their values are few enough to be read together.
   std::vector<std::string> keys_to_prefetch() const;
 
@@ -61,13 +68,14 @@ class WriteBuffer {
     bool is_guarded = false;
     bool is_current = false;  ///< `entry` is the result of the first `decided` steps
     std::optional<StoredEntry> entry{};
+    base::TreeCopy pages{};
     std::vector<TransactionStep> steps{};
     std::size_t decided = 0;
   };
   using Keys = std::map<std::string, Key, std::less<>>;
 
   Key& state_of(std::string_view key);
-  void catch_up(std::string_view name, Key& key);
+  bool catch_up(std::string_view name, Key& key);
   std::error_code run_on_copies(std::span<const TransactionStep> steps, TransactionResult& result);
 
   Keys keys_;

@@ -9,7 +9,8 @@
 
 #include "base/assert.h"
 #include "base/random_id.h"
-#include "model/hybrid_clock.h"
+#include "model/tree/head.h"
+#include "model/tree/paging.h"
 
 namespace dht::node {
 namespace {
@@ -80,7 +81,7 @@ void JoinUpload::scan_on() {
   const PartitionId source = next_source_;
   if (cursor_ == 0) sources_[source].at_start = own_.join_source().last_version(source);
   scan_under_way_ = true;
-  own_.join_source().scan(source, cursor_, kChunkBytes,
+  own_.join_source().scan(source, cursor_, kChunkBytes, phase_ == Phase::verifying ? 0 : most_tree_bytes(),
                           [alive = std::weak_ptr(alive_), source](StorageScanResult scanned) {
                             if (const auto copy = alive.lock())
                               (*copy)->on_scanned(source, scanned.error, std::move(scanned.chunk));
@@ -106,6 +107,7 @@ void JoinUpload::on_scanned(PartitionId source, std::error_code error, ScanChunk
   for (ScannedEntry& scanned : chunk.entries) {
     if (target_.map()->is_or_was(scanned.entry.copy_of)) continue;
     if (own_.join_source().has_second_mark(scanned.key, scanned.entry.version, target_.cluster())) continue;
+    if (base::head_in(scanned.entry)) return refuse_tree(scanned.key);
     if (is_check && scanned.entry.copy_of) continue;  // a copy never conflicts
     if (!is_check && scanned.entry.version > sources_[source].at_beginning)
       sent_writes_[scanned.key] = scanned.entry.version;
@@ -210,6 +212,9 @@ void JoinUpload::read_written(const std::string& key, Version before) {
 void JoinUpload::copy_written(const std::string& key, Version before, std::error_code error,
                               std::optional<StoredEntry> entry) {
   --reads_under_way_;
+  const bool is_large = entry && entry->value.size() > std::max(most_tree_bytes(), own_.table().max_value_bytes());
+  if (error == Errc::too_large || error == Errc::incomplete || (is_large && base::Collection::in(entry->value.view())))
+    return refuse_tree(key);
   if (error) return fail(error);
   // The target may have the last version that was sent. If none is noted, it may have `before`, sent by the scan.
   const auto sent = sent_writes_.find(key);
@@ -374,7 +379,7 @@ void JoinUpload::mark_next(PartitionId source, ScanCursor from) {
   auto on_chunk = [alive = std::weak_ptr(alive_), source](const StorageScanResult& scanned) {
     if (const auto copy = alive.lock()) (*copy)->mark_scanned(source, scanned);
   };
-  own_.join_source().scan(source, from, kChunkBytes, std::move(on_chunk));
+  own_.join_source().scan(source, from, kChunkBytes, 0, std::move(on_chunk));
 }
 
 void JoinUpload::mark_scanned(PartitionId source, const StorageScanResult& scanned) {
@@ -400,6 +405,23 @@ void JoinUpload::refuse(const Batch& conflicting) {
                    "node empty. To keep the newer value of each key, repeat the request with force=true (dht: --force; "
                    "C++: JoinGoal::one_peer_by_force)",
                    keys, has_copied ? "A client wrote during the join, so other entries were copied already. " : "")});
+}
+
+/// Pages are never merged, because both sides may have edited a kept copy. So a tree goes in its flat form.
+std::size_t JoinUpload::most_tree_bytes() const noexcept {
+  return target_.table().shares_keys() ? base::most_loaded_bytes(own_.table().max_value_bytes()) : 0;
+}
+
+void JoinUpload::refuse_tree(const std::string& key) {
+  if (std::exchange(phase_, Phase::done) == Phase::done) return;
+  const std::string cause =
+      most_tree_bytes() == 0
+          ? "needs protocol version 7, which the cluster lacks. Raise it with 'dht raise-protocol', and join again"
+          : fmt::format(
+                "is incomplete, or larger than the {} MiB that a join takes. Save it with 'dht export', delete "
+                "it, join again, and then use 'dht import'",
+                most_tree_bytes() >> 20U);
+  end({Errc::conflict, fmt::format("this node's collection \"{}\" {}", escape_as_text(key, "\""), cause)});
 }
 
 void JoinUpload::fail(std::error_code error) {

@@ -114,6 +114,8 @@ class JoinUpload {
   void submit(Kind request, PartitionId target, std::function<void(std::error_code)> done);
   void mark_next(PartitionId source, ScanCursor from);
   void mark_scanned(PartitionId source, const StorageScanResult& scanned);
+  std::size_t most_tree_bytes() const noexcept;
+  void refuse_tree(const std::string& key);
   void fail(std::error_code error);
   void end(Status status);
 

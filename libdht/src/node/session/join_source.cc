@@ -6,14 +6,15 @@
 
 namespace dht::node {
 
-void JoinSource::scan(PartitionId partition, ScanCursor from, std::size_t max_bytes, StorageScanHandler handler) {
+void JoinSource::scan(PartitionId partition, ScanCursor from, std::size_t max_bytes, std::size_t most_flat_bytes,
+                      StorageScanHandler handler) {
   // Also an immediate result is posted: with many small partitions, direct calls would overflow the stack.
   StorageScanHandler post = [&strand = strand_, handler = std::move(handler)](StorageScanResult result) mutable {
     strand.post([handler = std::move(handler), result = std::move(result)]() mutable { handler(std::move(result)); });
   };
   std::optional<StorageScanResult> scanned = StorageScanResult{};
   table_.step_primary(partition, [&](PrimaryRole& primary, ReplicaActions& effects) {
-    scanned = primary.keys().scan(from, max_bytes, post, effects);
+    scanned = primary.keys().scan(from, max_bytes, post, effects, {}, {}, most_flat_bytes);
   });
   if (scanned) post(std::move(*scanned));
 }

@@ -22,7 +22,8 @@ class JoinSource {
 
   /// Like KeyOperations::scan. Returns no entries unless this node is primary. Calls `handler` in a later task
   /// on the strand, unless the replica is closed first.
-  void scan(PartitionId partition, ScanCursor from, std::size_t max_bytes, StorageScanHandler handler);
+  void scan(PartitionId partition, ScanCursor from, std::size_t max_bytes, std::size_t most_flat_bytes,
+            StorageScanHandler handler);
   /// Each entry that is written from now on has a greater version, even if its intent exists already.
   Version last_version(PartitionId partition) const;
   /// No version that the partition has given is greater, not even that of an entry that is erased.

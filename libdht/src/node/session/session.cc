@@ -81,6 +81,9 @@ void ClusterSession::before_unlock(PartitionSlot& slot, ReplicaActions& effects)
     if (slot.as_primary() != nullptr && slot.as_primary()->has_waiting_reads())
       expiry_.note_waiting_read(slot.replica->partition());
   }
+  if (effects.has_garbage) trees_.note_garbage(slot.replica->partition());
+  if (effects.has_corrupt_tree && slot.as_primary() != nullptr)
+    trees_.note_corrupt(slot.as_primary()->transactions().corrupt_key());
   if (effects.has_ledger_work) ledgers_.note_work(slot.replica->partition());
   if (effects.unblocks) effects.unblocks = !slot.parked.empty();
   if (effects.grown_bytes != 0) evictor_.note_write(slot.replica->partition(), effects.grown_bytes);
@@ -159,6 +162,7 @@ Instant ClusterSession::tick(Instant now) {
   journals_.run(now);
   indexes_.run();
   ledgers_.run(now);
+  const bool has_more_garbage = trees_.run(now);
   Duration until_expiry = kSweepInterval;
   if (now >= next_expiry_run_) {
     until_expiry = expiry_.run(now);
@@ -181,8 +185,9 @@ Instant ClusterSession::tick(Instant now) {
     next_parked_check_ = now + kIdleInterval;
   }
   const Instant end = table_.now();
-  return end + (until_expiry == Duration{0} ? std::clamp(end - now, kShortestPause, kHouseInterval)
-                                            : std::clamp(until_expiry, kSweepInterval, kIdleInterval));
+  return end + (until_expiry == Duration{0} || has_more_garbage
+                    ? std::clamp(end - now, kShortestPause, kHouseInterval)
+                    : std::clamp(until_expiry, kSweepInterval, kIdleInterval));
 }
 
 /// If this node's clock has stood still with its machine, only a jump of the cluster's time shows the pause.
@@ -200,7 +205,8 @@ void ClusterSession::retry() {
 
 bool ClusterSession::has_put_off() const {
   return peers_.has_parked_requests() || streams_.awaits_followers() || !retries_.is_empty() ||
-         follower_.has_beginnings() || forwarder_.has_former_members() || indexes_.has_work() || ledgers_.has_work();
+         follower_.has_beginnings() || forwarder_.has_former_members() || indexes_.has_work() || ledgers_.has_work() ||
+         trees_.has_work();
 }
 
 NodeReport ClusterSession::report() {

@@ -24,6 +24,7 @@
 #include "node/session/sweeps/expiry_sweep.h"
 #include "node/session/sweeps/index_sweep.h"
 #include "node/session/sweeps/journal_sweep.h"
+#include "node/session/sweeps/tree_sweep.h"
 #include "node/session/table/background_writes.h"
 #include "node/session/transactions/coordinator.h"
 #include "node/session/transactions/ledger_sweep.h"
@@ -64,18 +65,19 @@ struct SessionParts {
   std::uint64_t max_record_bytes = kDefaultWriteRecordBytes;
   std::atomic<Duration>* missed_time = nullptr;  ///< see Inspection
   bool reads_at_backups = true;
+  std::size_t flat_collection_bytes = kFlatCollectionBytes;
 };
 
 class ClusterSession final : public std::enable_shared_from_this<ClusterSession>, private EffectRunner {
  public:
   ClusterSession(const SessionParts& parts, ClusterMapPtr map)
       : parts_(parts),
-        table_({parts.self, parts.scheduler, parts.storage, parts.drops, parts.partitioner, parts.membership,
-                parts.watch_budgets, parts.max_value_bytes, parts.index_prefixes, parts.memory.index_bytes(),
-                parts.metrics.searched_write_records, parts.large_values, parts.max_record_bytes,
-                base::collection_cache_budget(parts.memory.max_bytes()), &transaction_memory_,
-                base::erase_history_budget(parts.memory.max_bytes())},
-               std::move(map), *this) {}
+        table_(
+            {parts.self, parts.scheduler, parts.storage, parts.drops, parts.partitioner, parts.membership,
+             parts.watch_budgets, parts.max_value_bytes, parts.index_prefixes, parts.memory.index_bytes(),
+             parts.metrics.searched_write_records, parts.large_values, parts.max_record_bytes,
+             parts.flat_collection_bytes, &transaction_memory_, base::erase_history_budget(parts.memory.max_bytes())},
+            std::move(map), *this) {}
   ~ClusterSession() { table_.close_replicas(); }
   ClusterSession(const ClusterSession&) = delete;
   ClusterSession& operator=(const ClusterSession&) = delete;
@@ -169,6 +171,7 @@ class ClusterSession final : public std::enable_shared_from_this<ClusterSession>
   ExpirySweep expiry_{table_, background_writes_, parts_.host};
   JournalSweep journals_{table_, background_writes_};
   IndexSweep indexes_{table_, log_};
+  TreeSweep trees_{table_, background_writes_, parts_.host, log_};
   PartitionHold hold_{table_, expiry_, parts_.scheduler};
   Evictor evictor_{table_, parts_.memory};
   RetainedCopies retained_{table_, parts_.drops};

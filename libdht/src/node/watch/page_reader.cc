@@ -4,6 +4,10 @@
 #include <chrono>
 #include <utility>
 
+#include <fmt/format.h>
+
+#include <dht/text.h>
+
 #include "model/transaction_run.h"
 
 namespace dht::node {
@@ -15,11 +19,23 @@ constexpr std::uint32_t kStepBytes = 64 * 1024;
 constexpr std::size_t kLeastStepBytes = std::size_t{16} * 1024;
 constexpr std::chrono::milliseconds kUnknownAge{UINT32_MAX};
 
+bool takes_heads(const ChangeQuery& query) noexcept {
+  return !query.with_values || query.summarizes || query.with_pages;
+}
+
+/// A watch stays with its first feeds, because only they have its history.
+base::FeedKind kind_of_feed(const ChangeQuery& query, const std::optional<wire::WatchCursor>& cursor, bool has_kinds) {
+  const bool is_new = !cursor || cursor == wire::kCursorWithoutListing;
+  if (is_new ? !has_kinds || !takes_heads(query) : !cursor->has_heads) return base::FeedKind::values;
+  return query.with_pages ? base::FeedKind::pages : base::FeedKind::summaries;
+}
+
 }  // namespace
 
-PageReader::PageReader(const ChangeQuery& query, std::optional<wire::WatchCursor> cursor)
-    : prefix_(query.prefix),
+PageReader::PageReader(const ChangeQuery& query, std::optional<wire::WatchCursor> cursor, bool has_feed_kinds)
+    : prefix_(base::FeedName{kind_of_feed(query, cursor, has_feed_kinds), query.prefix}.text()),
       with_values_(query.with_values),
+      takes_heads_(takes_heads(query)),
       skips_listing_(cursor == wire::kCursorWithoutListing),
       is_new_(!cursor || skips_listing_),
       cursor_(cursor.value_or(wire::WatchCursor{})),
@@ -49,6 +65,7 @@ PageReader::Need PageReader::advance(PrefixBuffer& buffer, std::uint64_t now_ms)
   }
   // Only before the polls: later the buffer may have changes that a poll has brought into this page, too.
   if (!window_) take_buffered(buffer, now_ms);
+  if (page_.is_gone) return Need::nothing;
   const bool is_whole = cursor_.followed == partitions_;
   if (!cursor_.is_synced && is_whole && cursor_.next_item >= cursor_.synced_at_item) {
     cursor_.is_synced = true;
@@ -73,7 +90,8 @@ bool PageReader::attach(PrefixBuffer& buffer) {
                .listed = skipped,
                .reader = buffer.id(),
                .next_item = has_waited ? std::max(cursor_.next_item, buffer.begin()) : buffer.end(),
-               .followed = skipped};
+               .followed = skipped,
+               .has_heads = base::FeedName::of(prefix_).kind != base::FeedKind::values};
   }
   if (cursor_.lineage != buffer.lineage()) return false;
   cursor_.listed = std::min(cursor_.listed, partitions_);
@@ -148,6 +166,7 @@ void PageReader::take_first(const wire::PollAnswer& answer, std::uint64_t now_ms
   const PartitionId partition = first_partition_ + cursor_.followed;
   for (const wire::JournalRecord& record : answer.records)
     add(partition, record, now_ms);
+  if (page_.is_gone) return;
   page_.reached.push_back({partition, answer.cursor});
   const bool is_done = answer.status == wire::PollAnswer::Status::complete && answer.position == kScanEnd;
   if (cursor_.followed == cursor_.listed) {
@@ -162,11 +181,16 @@ void PageReader::take_first(const wire::PollAnswer& answer, std::uint64_t now_ms
 
 void PageReader::add(PartitionId partition, const wire::JournalRecord& record, std::uint64_t now_ms) {
   for (const StorageChange& change : record.changes) {
+    const std::optional<base::PageName> page = base::page_of_key(change.key);
+    if (page && change.kind == StorageChange::Kind::erase) continue;
+    if (const auto head = takes_heads_ || page ? std::nullopt : base::head_in(change.version, change.value))
+      return refuse_head(change.key, *head, record.mark.cause);
     WatchEvent& event = page_.events.emplace_back(WatchEvent{.kind = WatchEvent::Kind::erase,
-                                                             .key = std::string(change.key),
+                                                             .key = std::string(page ? page->owner : change.key),
                                                              .cause = record.mark.cause,
                                                              .position = {partition, record.mark.stamp},
                                                              .events = std::string(change.events)});
+    if (page) event.page = fmt::format("{}.{}", page->tree, page->number);
     if (change.kind == StorageChange::Kind::put) {
       event.kind = WatchEvent::Kind::put;
       event.entry = {.value = with_values_ ? Value(change.value) : Value(),
@@ -177,10 +201,21 @@ void PageReader::add(PartitionId partition, const wire::JournalRecord& record, s
   }
 }
 
+/// A new listing has the flat form of the collection, unless that is too large, too.
+void PageReader::refuse_head(std::string_view key, const base::Head& head, ChangeCause cause) {
+  page_.is_gone = true;
+  if (cause != ChangeCause::listing || cursor_.has_heads) return;
+  refusal_ = {
+      Errc::too_large,
+      fmt::format("The watch has ended: the collection \"{}\" has {} bytes, and is larger than a value, incomplete "
+                  "or corrupt. Watch another prefix, or ask for summaries or for no values.",
+                  escape_as_text(key, "\""), head.flat_bytes)};
+}
+
 ChangePage PageReader::finish(Instant now) {
   if (page_.is_gone) return {.is_gone = true};
   page_.cursor = wire::encode(cursor_);
-  if (cursor_.listed == partitions_) page_.token = wire::token_of(cursor_, prefix_);
+  if (cursor_.listed == partitions_) page_.token = wire::token_of(cursor_, base::FeedName::of(prefix_).prefix);
   page_.is_synced = cursor_.is_synced;
   page_.age = kUnknownAge;
   if (confirmed_at_ && cursor_.followed == cursor_.listed)

@@ -18,6 +18,7 @@
 
 #include <dht/changes.h>
 
+#include "model/feed_name.h"
 #include "node/partition_window.h"
 #include "node/watch/prefix_buffer.h"
 #include "wire/watch.h"
@@ -33,9 +34,10 @@ class PageReader {
     changes,  ///< the same, but the page may also end empty
   };
 
-  /// `cursor` is nullopt for the first page of a listing.
-  PageReader(const ChangeQuery& query, std::optional<wire::WatchCursor> cursor);
+  /// `cursor` is nullopt for the first page of a listing. `has_feed_kinds`: the cluster has kSharedKeysProtocol.
+  PageReader(const ChangeQuery& query, std::optional<wire::WatchCursor> cursor, bool has_feed_kinds = false);
 
+  /// As a FeedName.
   const std::string& prefix() const noexcept { return prefix_; }
   /// Call this while the page waits for its buffer to open.
   void note_opening(const PrefixBuffer& buffer) noexcept;
@@ -54,6 +56,8 @@ class PageReader {
   bool has_advanced() const noexcept { return polls_ > 0 || bytes_ > 0; }
   /// Up to when the followed changes are complete; nullopt if that is not known.
   std::optional<Instant> confirmed_at() const noexcept { return confirmed_at_; }
+  /// If this is set, the page has failed.
+  const Status& refusal() const noexcept { return refusal_; }
   ChangePage finish(Instant now);
 
  private:
@@ -63,10 +67,12 @@ class PageReader {
   void take_buffered(PrefixBuffer& buffer, std::uint64_t now_ms);
   void add(PartitionId partition, const wire::JournalRecord& record, std::uint64_t now_ms);
   void take_first(const wire::PollAnswer& answer, std::uint64_t now_ms);
+  void refuse_head(std::string_view key, const base::Head& head, ChangeCause cause);
   bool is_full() const noexcept;
 
   const std::string prefix_;
   const bool with_values_;
+  const bool takes_heads_;
   const bool skips_listing_;
   bool is_new_;
   wire::WatchCursor cursor_;
@@ -76,6 +82,7 @@ class PageReader {
   std::uint64_t awaited_refresh_ = 0;
   std::optional<Instant> confirmed_at_;
   ChangePage page_;
+  Status refusal_;
   std::size_t bytes_ = 0;
   unsigned polls_ = 0;                                                      ///< whose answers are in the page
   std::optional<PartitionWindow<std::optional<wire::PollAnswer>>> window_;  ///< from the first poll on

@@ -4,7 +4,7 @@
 #include <chrono>
 #include <utility>
 
-#include "base/prefix_search.h"
+#include "model/feed_name.h"
 #include "node/watch/prefix_buffer.h"
 
 namespace dht::node {
@@ -224,13 +224,12 @@ void PollGroup::deliver(PartitionId at, const wire::JournalRecord& record) {
     if (member.feed_of(at) != 0) member.add(at, {record.mark, std::move(changes)}, progress_);
   };
   if (record.changes.size() == 1) {
-    return base::for_each_prefix_of(by_prefix_, record.changes.front().key,
-                                    [&](const auto& member) { give(*member.second, record.changes); });
+    return base::for_each_feed_of(by_prefix_, record.changes.front().key,
+                                  [&](const auto& member) { give(*member.second, record.changes); });
   }
   std::map<std::string_view, std::vector<StorageChange>> shares;
   for (const StorageChange& change : record.changes)
-    base::for_each_prefix_of(by_prefix_, change.key,
-                             [&](const auto& member) { shares[member.first].push_back(change); });
+    base::for_each_feed_of(by_prefix_, change.key, [&](const auto& member) { shares[member.first].push_back(change); });
   for (const auto& [prefix, changes] : shares)
     give(*by_prefix_.at(prefix), changes.size() == record.changes.size() ? record.changes : wire::Changes(changes));
 }

@@ -42,8 +42,9 @@ Status too_many(std::string_view what, std::size_t limit) {
                   limit, what)};
 }
 
-PollGroup::Range range_of(std::string_view prefix, ClusterSession& session) {
-  if (const auto only = session.table().only_partition_of(prefix)) return {session.cluster(), *only, 1};
+PollGroup::Range range_of(std::string_view feed_name, ClusterSession& session) {
+  if (const auto only = session.table().only_partition_of(base::FeedName::of(feed_name).prefix))
+    return {session.cluster(), *only, 1};
   return {session.cluster(), 0, session.table().size()};
 }
 
@@ -52,6 +53,8 @@ PollGroup::Range range_of(std::string_view prefix, ClusterSession& session) {
 OperationId WatchService::read(const ChangeQuery& query, ChangePageHandler handler, Status refusal) {
   std::optional<wire::WatchCursor> cursor;
   if (!refusal) refusal = wire::read_position(query, cursor);
+  if (!refusal && std::string_view(query.prefix).starts_with(base::kReservedKeyPrefix))
+    refusal = {Errc::invalid_argument, "The watch has not begun: its prefix is reserved, so no key has it."};
   if (refusal) {
     base::HandlerScope::give([handler = std::move(handler), refusal = std::move(refusal)]() mutable {
       handler(refusal.code, {.refusal = std::move(refusal.message)});
@@ -61,9 +64,10 @@ OperationId WatchService::read(const ChangeQuery& query, ChangePageHandler handl
   const Instant now = parts_.strand.now();
   const auto wait = std::clamp(query.wait, std::chrono::milliseconds(0), kLongestPageWait);
   const OperationId id = parts_.operations.next_id();
+  const auto session = parts_.current_session();
   auto call = std::make_unique<Call>(Call{.id = id,
-                                          .cluster = parts_.current_session()->cluster(),
-                                          .page = PageReader(query, cursor),
+                                          .cluster = session->cluster(),
+                                          .page = PageReader(query, cursor, session->table().shares_keys()),
                                           .wait_until = now + wait,
                                           .fail_at = now + std::clamp(query.deadline, wait, kLongestTime),
                                           .handler = std::make_shared<ChangePageHandler>(std::move(handler))});
@@ -166,7 +170,8 @@ void WatchService::wait(Call& call, Prefix& prefix, Instant until) {
 
 void WatchService::time_out(Call& call) { finish(call, call.page.has_advanced() ? Status{} : unanswered()); }
 
-void WatchService::finish(Call& call, const Status& status) {
+void WatchService::finish(Call& call, const Status& of_service) {
+  const Status status = call.page.refusal() ? call.page.refusal() : of_service;
   const std::shared_ptr<ChangePageHandler> handler = call.handler;
   const bool is_unanswered = parts_.operations.take(call.id) != nullptr;
   ChangePage page = status ? ChangePage{.refusal = status.message} : call.page.finish(parts_.strand.now());

@@ -4,6 +4,8 @@
 #include <cstddef>
 #include <utility>
 
+#include "model/tree/head.h"
+
 namespace dht::replica {
 namespace {
 
@@ -76,6 +78,8 @@ std::optional<ForwardCause> BackupReader::read(std::string_view key, Instant now
   if (!found) return ForwardCause::not_in_memory;
   entry = std::move(found->entry);
   if (!entry) return std::nullopt;
+  // Only the primary reads pages.
+  if (base::head_in(*entry)) return ForwardCause::not_in_memory;
   copy_.options.note_value(key, entry->value.view());
   if (is_partial && entry->value.size() > kLargestPartlyReadBytes) {
     large_keys_ |= bit_of(key);

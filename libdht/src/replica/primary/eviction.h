@@ -6,8 +6,8 @@
 
 #include <cstddef>
 
-#include "replica/primary/intents.h"
-#include "replica/primary/sequencer.h"
+#include "replica/primary/garbage_collector.h"
+#include "replica/primary/transactions.h"
 
 namespace dht::replica {
 
@@ -16,9 +16,16 @@ struct Eviction {
   bool ends_pass = false;    ///< the last entry was checked, or none can be checked now
 };
 
+struct EvictionParts {
+  PartitionCopy& copy;
+  Sequencer& sequencer;
+  const Intents& intents;
+  Transactions& transactions;
+  GarbageCollector& garbage;
+};
+
 /// Checks about `most_bytes` of the entries, and erases those that `PartitionStorage::scan_unread` finds. The next
-/// call goes on from there.
-Eviction evict(PartitionCopy& copy, Sequencer& sequencer, const Intents& intents, std::size_t most_bytes,
-               ReplicaActions& effects);
+/// call goes on from there. The end of a head frees almost nothing, so any garbage is swept first.
+Eviction evict(const EvictionParts& parts, std::size_t most_bytes, ReplicaActions& effects);
 
 }  // namespace dht::replica

@@ -39,35 +39,41 @@ std::uint64_t Expiry::next_expiry_ms(const ClusterTime& time) const noexcept {
   return std::min(grace_end_ms, next_ms + static_cast<std::uint64_t>(copy_.options.overdue_after.count()));
 }
 
-void Expiry::erase_expired(StorageScanResult& scanned, const ClusterTime& time, ReplicaActions& effects) {
-  if (scanned.error) return;
+std::vector<std::string> Expiry::erase_expired(StorageScanResult& scanned, const ClusterTime& time,
+                                               ReplicaActions& effects) {
+  if (scanned.error) return {};
   ScanChunk& chunk = scanned.chunk;
   std::vector<StorageChange> erases;
+  std::vector<std::string> unread;
   std::size_t erased_bytes = 0;
   for (const ScannedEntry& found : chunk.entries) {
     if (!may_end(found.key, found.entry, time)) continue;
-    if (erased_bytes >= kMostErasedBytesOfScan) {
-      chunk.next = std::min(chunk.next, found.at);
-      continue;
-    }
+    const bool is_full = erased_bytes >= kMostErasedBytesOfScan;
+    if (is_full || base::may_be_head(found.entry.version)) chunk.next = std::min(chunk.next, found.at);
+    if (is_full) continue;
     erased_bytes += sizeof(StorageChange) + found.key.size();
-    erases.push_back(sequencer_.end_of(found.key, found.entry, effects));
+    if (base::may_be_head(found.entry.version)) {
+      unread.push_back(found.key);
+    } else {
+      erases.push_back(sequencer_.end_of(found.key, found.entry, effects));
+    }
   }
-  if (erases.empty()) return;
-  if (sequencer_.may_answer()) {
+  if (erased_bytes == 0) return {};
+  if (sequencer_.may_answer() && !erases.empty()) {
     effects.expired += erases.size();
     copy_.clock.next();  // a later put must be newer than the erases
     const auto written = sequencer_.make_change(erases, ChangeCause::expiry, effects);
     if (written) scanned.error = written->error;
     if (!written) sequencer_.await_change(kWholePartition);
   }
-  if (scanned.error || !sequencer_.may_answer()) {
+  if (scanned.error || !sequencer_.may_answer() || (!unread.empty() && !sequencer_.tally())) {
     scanned = {.error = Errc::not_applied};
-    return;
+    return {};
   }
   std::erase_if(chunk.entries, [&](const ScannedEntry& found) {
     return found.at >= chunk.next || may_end(found.key, found.entry, time);
   });
+  return unread;
 }
 
 }  // namespace dht::replica

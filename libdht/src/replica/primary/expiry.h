@@ -8,6 +8,8 @@
 #pragma once
 
 #include <cstdint>
+#include <string>
+#include <vector>
 
 #include "replica/primary/intents.h"
 #include "replica/primary/sequencer.h"
@@ -34,8 +36,9 @@ class Expiry {
   void postpone(const ClusterTime& time) noexcept { postponed_to_ms_ = time.now_ms + kPostponementMs; }
   /// Entries whose expiry is at or before this cluster time are overdue.
   std::uint64_t overdue_up_to_ms(const ClusterTime& time) const noexcept;
-  /// Erases the entries of `scanned` that may expire, and removes them from it.
-  void erase_expired(StorageScanResult& scanned, const ClusterTime& time, ReplicaActions& effects);
+  /// Erases the entries of `scanned` that may expire, and removes them from it. A head must be read before it is
+  /// erased. So the chunk ends before the first entry that may be one, and the result has the keys of such entries.
+  std::vector<std::string> erase_expired(StorageScanResult& scanned, const ClusterTime& time, ReplicaActions& effects);
   /// Before this cluster time no entry must be ended.
   std::uint64_t next_expiry_ms(const ClusterTime& time) const noexcept;
   /// False if no stored entry is overdue.

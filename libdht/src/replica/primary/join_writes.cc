@@ -1,5 +1,6 @@
 #include "replica/primary/join_writes.h"
 
+#include <map>
 #include <string>
 #include <utility>
 #include <vector>
@@ -15,6 +16,7 @@ struct JoinWrites::MergeJob {
   MergeResolver decision;
   OperationTime time;
   DoneHandler handler;
+  std::map<std::string, StoredEntry, std::less<>> heads{};  ///< the stored ones, also if they have expired
 };
 
 void JoinWrites::merge(wire::MergeBatch batch, const OperationTime& time, DoneHandler handler,
@@ -67,6 +69,7 @@ void JoinWrites::decide_merge(MergeJob job, ReplicaActions& effects) {
 /// an erase it does not: the entry is still stored, and a later primary could show it again.
 void JoinWrites::decide_entry(MergeJob& job, std::optional<StoredEntry> entry, ReplicaActions& effects) {
   if (entry) sequencer_.note_written(*job.decision.next_key(), entry->version, effects);
+  if (entry && base::head_in(*entry)) job.heads.emplace(*job.decision.next_key(), *entry);
   if (entry && job.decision.is_next_put() && expiry_.may_end(*job.decision.next_key(), *entry, job.time.cluster))
     entry.reset();
   job.decision.decide(std::move(entry), copy_.clock.wrong_versions(job.time.wall_ms));
@@ -81,10 +84,15 @@ void JoinWrites::apply_merge(MergeJob job, ReplicaActions& effects) {
     if (!is_wrong_clock) copy_.clock.observe(change.version);
   }
   std::vector<StorageChange> changes = job.decision.effective();
+  base::PageNote note;
   for (StorageChange& change : changes) {
     const bool is_renewed = change.kind == StorageChange::Kind::put && change.version == 0;
-    if (is_renewed) change.version = copy_.clock.next(job.time.wall_ms);
+    const auto head = job.heads.find(change.key);
+    const bool keeps_head = head != job.heads.end() && is_renewed && head->second.value == change.value;
+    if (head != job.heads.end() && !keeps_head) note.end_entry(change.key, head->second);
+    if (is_renewed) change.version = copy_.clock.next(job.time.wall_ms, keeps_head);
   }
+  note.append_to(changes);
   const wire::LastMergedBatch mark{batch.joiner, batch.number, batch.by};
   sequencer_.set_time(job.time.cluster);
   const auto written = sequencer_.make_change(changes, ChangeCause::join, effects, {mark});
@@ -160,11 +168,14 @@ void JoinWrites::erase_copies(DropJob job, const StorageScanResult& scanned, Rep
     return effects.done.push_back({std::move(job.handler), Errc::not_applied});
   job.cursor = scanned.chunk.next;
   std::vector<StorageChange> erases;
+  base::PageNote note;
   for (const ScannedEntry& entry : scanned.chunk.entries) {
     if (entry.entry.copy_of != job.cluster) continue;
     erases.push_back({.kind = StorageChange::Kind::erase, .key = entry.key});
     sequencer_.note_written(entry.key, entry.entry.version, effects);
+    note.end_entry(entry.key, entry.entry);
   }
+  note.append_to(erases);
   const auto written =
       erases.empty() ? StorageWriteResult{} : sequencer_.make_change(erases, ChangeCause::join, effects);
   if (written && written->error) return effects.done.push_back({std::move(job.handler), Errc::not_applied});

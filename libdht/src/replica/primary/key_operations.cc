@@ -7,8 +7,10 @@
 
 #include "base/assert.h"
 #include "base/borrowed_steps.h"
+#include "model/collection_query.h"
 #include "model/key_events.h"
 #include "model/patch.h"
+#include "replica/primary/flat_forms.h"
 #include "request/write.h"
 
 namespace dht::replica {
@@ -63,7 +65,7 @@ std::optional<ReadOutcome> KeyOperations::finish_get(const ReadRequest& request,
     effects.touched_bytes += read.entry->value.size();
     copy_.options.note_value(request.key, read.entry->value.view());
     if (read.entry->expires_at_ms != 0 && expiry_.may_end(request.key, *read.entry, time)) {
-      get_after_expiry(request, time, std::move(handler), effects);
+      get_as_transaction(request, time, std::move(handler), effects);
       return std::nullopt;
     }
   }
@@ -74,15 +76,19 @@ std::optional<ReadOutcome> KeyOperations::finish_get(const ReadRequest& request,
     effects.is_due_earlier = true;
     return std::nullopt;
   }
+  if (read.entry && base::may_be_head(read.entry->version) && !request.takes_head && base::head_in(*read.entry)) {
+    get_as_transaction(request, time, std::move(handler), effects);
+    return std::nullopt;
+  }
   const Seq seen = sequencer_.pending().last_of(request.key);
   if (seen == 0) return outcome_of_read(read.entry, time);
   sequencer_.pending().hold(seen, ReplicaActions::Read{std::move(handler), *outcome_of_read(read.entry, time)});
   return std::nullopt;
 }
 
-/// Ends the entry, which has expired, and then reads the key again.
-void KeyOperations::get_after_expiry(const ReadRequest& request, const ClusterTime& time, GetHandler handler,
-                                     ReplicaActions& effects) {
+/// Reads the key by the general way, which ends an expired entry first, and makes the flat form of a tree.
+void KeyOperations::get_as_transaction(const ReadRequest& request, const ClusterTime& time, GetHandler handler,
+                                       ReplicaActions& effects) {
   TransactionHandler then = [handler = std::move(handler), changed_from = request.changed_from](
                                 std::error_code error, TransactionResult result) mutable {
     // A client that knows that the key is absent waits for the next change: it must ask again.
@@ -91,7 +97,7 @@ void KeyOperations::get_after_expiry(const ReadRequest& request, const ClusterTi
     StepResult& read = result.steps.front();
     handler({}, Entry{.value = *std::move(read.value), .version = read.version, .ttl = read.ttl});
   };
-  const TransactionStep step = borrowed::read(request.key);
+  const TransactionStep step = request.takes_head ? base::head_step(request.key) : borrowed::read(request.key);
   transactions_.run_in_turn({&step, 1}, {.cluster = time}, std::move(then), effects);
 }
 
@@ -172,7 +178,8 @@ std::optional<WriteOutcome> KeyOperations::apply_write(WriteJob& job, const Stor
   if (const auto refusal = sequencer_.refusal_of(job.attempt)) return WriteOutcome{*refusal, {}};
   job.existed = read.entry.has_value();
   const std::uint64_t ends_at_ms = job.existed ? read.entry->expires_at_ms : 0;
-  if (ends_at_ms != 0 && expiry_.may_end(job.key(), *read.entry, job.time.cluster)) {
+  const bool may_end_tree = job.existed && base::may_be_head(read.entry->version);
+  if (may_end_tree || (ends_at_ms != 0 && expiry_.may_end(job.key(), *read.entry, job.time.cluster))) {
     write_as_transaction(job, std::move(handler), effects);
     return std::nullopt;
   }
@@ -245,30 +252,49 @@ void KeyOperations::write_as_transaction(const WriteJob& job, WriteHandler handl
 
 // Scanning.
 
+struct KeyOperations::ScanJob {
+  ScanCursor from = 0;
+  FlatLimits limits;
+  bool with_values = true;
+  ClusterTime time;
+};
+
 std::optional<StorageScanResult> KeyOperations::scan(ScanCursor from, std::size_t max_bytes,
                                                      StorageScanHandler& handler, ReplicaActions& effects,
-                                                     const ClusterTime& time, const ScanFilter& filter) {
+                                                     const ClusterTime& time, const ScanFilter& filter,
+                                                     std::size_t most_flat_bytes) {
   if (sequencer_.status().is_drained) return StorageScanResult{};
-  if (sequencer_.turns().is_idle()) return start_scan(filter, from, max_bytes, time, handler, effects);
+  ScanJob job{from, {std::string(filter.prefix), most_flat_bytes, max_bytes}, filter.with_values, time};
+  if (sequencer_.turns().is_idle()) return start_scan(job, handler, effects);
   sequencer_.turns().wait(
       kWholePartition,
-      [this, prefix = std::string(filter.prefix), with_values = filter.with_values, from, max_bytes, time,
-       handler = std::move(handler)](ReplicaActions& later) mutable {
-        later.answer(handler, start_scan({prefix, with_values}, from, max_bytes, time, handler, later));
+      [this, job = std::move(job), handler = std::move(handler)](ReplicaActions& later) mutable {
+        later.answer(handler, start_scan(job, handler, later));
       },
       effects);
   return std::nullopt;
 }
 
-std::optional<StorageScanResult> KeyOperations::start_scan(const ScanFilter& filter, ScanCursor from,
-                                                           std::size_t max_bytes, const ClusterTime& time,
-                                                           StorageScanHandler& handler, ReplicaActions& effects) {
-  if (auto scanned = copy_.storage.scan_filtered(filter, from, max_bytes))
-    return finish_scan(std::move(*scanned), time, handler, effects);
+std::optional<StorageScanResult> KeyOperations::start_scan(const ScanJob& job, StorageScanHandler& handler,
+                                                           ReplicaActions& effects) {
+  if (auto scanned =
+          copy_.storage.scan_filtered({job.limits.prefix, job.with_values}, job.from, job.limits.chunk_bytes))
+    return flatten_scan(std::move(*scanned), job, handler, effects);
   sequencer_.await<StorageScanResult>(
-      {}, [this, time, handler = std::move(handler)](StorageScanResult scanned, ReplicaActions& later) mutable {
-        later.answer(handler, finish_scan(std::move(scanned), time, handler, later));
+      {}, [this, job, handler = std::move(handler)](StorageScanResult scanned, ReplicaActions& later) mutable {
+        later.answer(handler, flatten_scan(std::move(scanned), job, handler, later));
       });
+  return std::nullopt;
+}
+
+std::optional<StorageScanResult> KeyOperations::flatten_scan(StorageScanResult scanned, const ScanJob& job,
+                                                             StorageScanHandler& handler, ReplicaActions& effects) {
+  if (!has_head_to_flatten(scanned, job.limits)) return finish_scan(std::move(scanned), job.time, handler, effects);
+  auto finish = [this, time = job.time, handler = std::move(handler)](StorageScanResult flat,
+                                                                      ReplicaActions& later) mutable {
+    later.answer(handler, finish_scan(std::move(flat), time, handler, later));
+  };
+  flatten_heads(copy_.storage, sequencer_.turns(), std::move(scanned), job.limits, std::move(finish), effects);
   return std::nullopt;
 }
 
@@ -276,7 +302,7 @@ std::optional<StorageScanResult> KeyOperations::start_scan(const ScanFilter& fil
 /// waits for the erases of expired entries, so that no later primary shows an entry that the scan has left out.
 std::optional<StorageScanResult> KeyOperations::finish_scan(StorageScanResult scanned, const ClusterTime& time,
                                                             StorageScanHandler& handler, ReplicaActions& effects) {
-  expiry_.erase_expired(scanned, time, effects);
+  transactions_.erase_expired(scanned, time, effects);
   drop_reserved_keys(scanned.chunk);
   if (sequencer_.pending().empty()) return scanned;
   sequencer_.pending().hold(copy_.history.seq(), ReplicaActions::Scan{std::move(handler), std::move(scanned)});

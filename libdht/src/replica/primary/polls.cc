@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/assert.h"
+#include "replica/primary/flat_forms.h"
 #include "replica/scan_meter.h"
 
 namespace dht::replica {
@@ -20,8 +21,9 @@ constexpr std::uint32_t kLargestPollBytes = 1024 * 1024;
 
 wire::JournalRecord record_of(const ScanChunk& chunk, const wire::PollRequest& request) {
   std::vector<StorageChange> puts;
+  const base::FeedName feed = base::FeedName::of(request.prefix);
   for (const ScannedEntry& found : chunk.entries) {
-    if (!found.key.starts_with(request.prefix)) continue;
+    if (!feed.covers(found.key)) continue;
     StorageChange& put = puts.emplace_back(put_of(found.key, found.entry));
     if (!request.with_values) put.value = {};
   }
@@ -109,21 +111,34 @@ void Polls::announce_feeds(Poll poll, wire::PollAnswer answer, ReplicaActions& e
 }
 
 void Polls::list_for(Poll poll, const ClusterTime& time, ReplicaActions& effects) {
-  auto result = copy_.storage.scan_filtered({.prefix = poll.prefix}, poll.fields.position, poll.fields.page_bytes);
+  const auto [kind, prefix] = base::FeedName::of(poll.prefix);
+  auto result = copy_.storage.scan_filtered({.prefix = kind == base::FeedKind::pages ? "" : prefix},
+                                            poll.fields.position, poll.fields.page_bytes);
   sequencer_.when_done(std::move(result), effects,
                        [this, time, poll = std::move(poll)](StorageScanResult scanned, ReplicaActions& later) mutable {
-                         finish_listing(std::move(poll), std::move(scanned), time, later);
+                         flatten_listing(std::move(poll), std::move(scanned), time, later);
                        });
+}
+
+void Polls::flatten_listing(Poll poll, StorageScanResult scanned, const ClusterTime& time, ReplicaActions& effects) {
+  const bool wants_values = poll.fields.with_values && base::FeedName::of(poll.prefix).kind == base::FeedKind::values;
+  FlatLimits limits{poll.prefix, wants_values ? copy_.options.max_value_bytes : 0, poll.fields.page_bytes};
+  if (!has_head_to_flatten(scanned, limits)) return finish_listing(std::move(poll), std::move(scanned), time, effects);
+  auto finish = [this, time, poll = std::move(poll)](StorageScanResult flat, ReplicaActions& later) mutable {
+    finish_listing(std::move(poll), std::move(flat), time, later);
+  };
+  flatten_heads(copy_.storage, sequencer_.turns(), std::move(scanned), std::move(limits), std::move(finish), effects);
 }
 
 /// No change comes between the scan and the answer's cursor. The answer has the changes of the keys that were listed
 /// before, and then the entries. So the watcher has all keys before the new position as they are at the cursor.
 void Polls::finish_listing(Poll poll, StorageScanResult scanned, const ClusterTime& time, ReplicaActions& effects) {
-  expiry_.erase_expired(scanned, time, effects);
-  drop_reserved_keys(scanned.chunk);
+  transactions_.erase_expired(scanned, time, effects);
+  const auto [kind, prefix] = base::FeedName::of(poll.prefix);
+  if (kind != base::FeedKind::pages) drop_reserved_keys(scanned.chunk);
   if (scanned.error) return refuse_poll(std::move(poll), effects);
-  if (ScanMeter* const meter = copy_.options.scan_meter)
-    meter->note(poll.prefix, copy_.partition, poll.fields.position, scanned.chunk);
+  if (ScanMeter* const meter = copy_.options.scan_meter; meter != nullptr && kind != base::FeedKind::pages)
+    meter->note(prefix, copy_.partition, poll.fields.position, scanned.chunk);
   wire::PollAnswer answer = copy_.journal.read(poll.request());
   // Both a change and an entry may have the largest value, and two of those do not fit into a frame.
   const bool is_full = !answer.records.empty() && bytes_of(answer.records.front()) > poll.fields.page_bytes;

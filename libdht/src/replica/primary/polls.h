@@ -9,7 +9,7 @@
 #include <string>
 #include <vector>
 
-#include "replica/primary/expiry.h"
+#include "replica/primary/transactions.h"
 
 namespace dht::replica {
 
@@ -18,8 +18,8 @@ using PollHandler = Function<void(std::error_code, std::optional<wire::PollAnswe
 
 class Polls {
  public:
-  Polls(PartitionCopy& copy, Sequencer& sequencer, Expiry& expiry) noexcept
-      : copy_(copy), sequencer_(sequencer), expiry_(expiry) {}
+  Polls(PartitionCopy& copy, Sequencer& sequencer, Transactions& transactions) noexcept
+      : copy_(copy), sequencer_(sequencer), transactions_(transactions) {}
 
   /// A feed that the poll opens gets `new_feed_id`. Call it only while the primary serves.
   void poll(const wire::PollRequest& request, Revision revision, const ClusterTime& time, std::uint64_t new_feed_id,
@@ -55,6 +55,7 @@ class Polls {
   void change_group(Poll poll, std::uint64_t random, Instant now, ReplicaActions& effects);
   void announce_feeds(Poll poll, wire::PollAnswer answer, ReplicaActions& effects);
   void list_for(Poll poll, const ClusterTime& time, ReplicaActions& effects);
+  void flatten_listing(Poll poll, StorageScanResult scanned, const ClusterTime& time, ReplicaActions& effects);
   void finish_listing(Poll poll, StorageScanResult scanned, const ClusterTime& time, ReplicaActions& effects);
   void answer_poll(Poll poll, wire::PollAnswer answer, ReplicaActions& effects);
   static void refuse_poll(Poll poll, ReplicaActions& effects);
@@ -63,7 +64,7 @@ class Polls {
 
   PartitionCopy& copy_;
   Sequencer& sequencer_;
-  Expiry& expiry_;
+  Transactions& transactions_;
   std::vector<Poll> waiting_polls_;
 };
 

@@ -34,12 +34,12 @@ void PrimaryRole::activate(ReplicaActions& effects) {
   copy_.committed = 0;
   copy_.journal.begin_term(record.floor);
   sequencer_.begin_term();
-  copy_.collections.clear();
   if (!copy_.is_complete) copy_.erases.begin_at(copy_.history.seq());
   copy_.is_complete = true;
   copy_.patched_from.reset();
   copy_.clock.raise_floor(record.floor);
   followers_.begin(record, effects);
+  garbage_.load([this](ReplicaActions& later) { open_when_level(later); }, effects);
   load_ledger(effects);
   configure(record, effects);
   // Store the new term before serving. Otherwise this node could use the same change numbers again after a restart.
@@ -61,7 +61,7 @@ void PrimaryRole::load_ledger(ReplicaActions& effects) {
 void PrimaryRole::open_when_level(ReplicaActions& effects) {
   if (status_.is_open || to_activate_ || !status_.is_begun || !followers_.are_backups_level()) return;
   if (copy_.pending_check != PendingCheck::none || copy_.read_grants.is_recalling()) return;
-  if (!ledger_.is_loaded()) return;
+  if (!ledger_.is_loaded() || !garbage_.is_loaded()) return;
   status_.is_open = true;
   effects.opened = true;
 }

@@ -19,6 +19,7 @@
 #include "replica/primary/chunk_reader.h"
 #include "replica/primary/comparison.h"
 #include "replica/primary/eviction.h"
+#include "replica/primary/garbage_collector.h"
 #include "replica/primary/join_writes.h"
 #include "replica/primary/key_operations.h"
 #include "replica/primary/ledger.h"
@@ -56,6 +57,11 @@ class PrimaryRole {
   Transactions& transactions() noexcept { return transactions_; }
   Ledger& ledger() noexcept { return ledger_; }
   const Ledger& ledger() const noexcept { return ledger_; }
+  GarbageCollector& garbage() noexcept { return garbage_; }
+  /// The number of entries with a reserved key.
+  std::uint64_t hidden_entries() const noexcept {
+    return ledger_.stored_entries() + sequencer_.tally().value_or(Tally()).hidden_entries();
+  }
   Polls& polls() noexcept { return polls_; }
   JoinWrites& joins() noexcept { return joins_; }
   Expiry& expiry() noexcept { return expiry_; }
@@ -63,7 +69,7 @@ class PrimaryRole {
   ChunkReader& chunks() noexcept { return chunks_; }
   Comparison& comparison() noexcept { return comparison_; }
   Eviction evict(std::size_t most_bytes, ReplicaActions& effects) {
-    return replica::evict(copy_, sequencer_, ledger_.intents(), most_bytes, effects);
+    return replica::evict({copy_, sequencer_, ledger_.intents(), transactions_, garbage_}, most_bytes, effects);
   }
 
   /// Enters the term of `record`. Call `activate` when the copy has applied all pieces of its former primary.
@@ -109,10 +115,11 @@ class PrimaryRole {
   Followers followers_{copy_};
   Sequencer sequencer_{copy_, status_, followers_, std::bind_front(&Polls::on_record, &polls_)};
   Ledger ledger_{copy_, sequencer_};
+  GarbageCollector garbage_{copy_, sequencer_};
   Expiry expiry_{copy_, sequencer_, ledger_.intents()};
   Transactions transactions_{copy_, sequencer_, expiry_, ledger_};
   KeyOperations keys_{copy_, sequencer_, expiry_, transactions_};
-  Polls polls_{copy_, sequencer_, expiry_};
+  Polls polls_{copy_, sequencer_, transactions_};
   JoinWrites joins_{copy_, sequencer_, expiry_, ledger_.intents()};
   ChunkReader chunks_{copy_, followers_, sequencer_};
   Comparison comparison_{copy_, followers_, sequencer_};

@@ -11,6 +11,7 @@ std::optional<StorageWriteResult> Sequencer::make_change(std::span<const Storage
                                                          std::vector<wire::LastMergedBatch> merges,
                                                          std::string_view record, const wire::Changes* patched) {
   if (status_.is_deposed) return StorageWriteResult{.error = Errc::not_applied};
+  if (has_page_note(changes)) return make_tallied_change(changes, cause, effects, std::move(merges), record);
   const bool is_nothing = changes.empty() && !copy_.is_durable;
   const auto written = is_nothing ? StorageWriteResult{} : copy_.apply(changes, merges);
   if (written && written->error) return written;
@@ -29,6 +30,18 @@ std::optional<StorageWriteResult> Sequencer::make_change(std::span<const Storage
   } else if (synced->error) {
     copy_.owner.on_storage_failure(effects);
   }
+  return written;
+}
+
+[[gnu::noinline]] std::optional<StorageWriteResult> Sequencer::make_tallied_change(
+    std::span<const StorageChange> changes, std::optional<ChangeCause> cause, ReplicaActions& effects,
+    std::vector<wire::LastMergedBatch> merges, std::string_view record) {
+  if (!tally_) return StorageWriteResult{.error = Errc::not_applied};
+  const TalliedChanges tallied(changes, *tally_, copy_.clock.next());
+  const auto written = make_change(tallied.get(), cause, effects, std::move(merges), record);
+  if (written && written->error) return written;
+  tally_ = tallied.tally();
+  effects.has_garbage |= tally_->has_garbage();
   return written;
 }
 
@@ -61,7 +74,6 @@ UnsyncedChanges::Ticket Sequencer::number_and_send(std::span<const StorageChange
                                                    ReplicaActions& effects) {
   copy_.history.extend(copy_.history.seq() + 1, changes);
   copy_.records.add(record);
-  copy_.collections.forget(changes);
   UnsyncedChanges::Ticket ticket;
   if (!is_stored || !stored_.is_idle()) ticket = stored_.begin(copy_.history.seq());
   if (is_stored && ticket.seq != 0) stored_.end(ticket);
@@ -162,8 +174,9 @@ void Sequencer::wake_readers(std::span<const StorageChange> changes, ReplicaActi
         continue;
       }
       ReadOutcome outcome;
-      if (is_put && change.expires_at_ms != 0 && change.expires_at_ms <= now_ms_) {
-        // A joining node may bring an expired entry. The read is repeated, and `may_end` then decides.
+      const bool has_expired = change.expires_at_ms != 0 && change.expires_at_ms <= now_ms_;
+      if (is_put && (has_expired || base::head_in(change.version, change.value))) {
+        // The read is repeated. A joining node may bring an expired entry, and `may_end` then decides.
         outcome.error = Errc::not_applied;
       } else if (is_put) {
         outcome.entry = Entry{.value = is_shared ? Value() : Value(change.value),

@@ -26,6 +26,7 @@
 #include "replica/primary/pending_writes.h"
 #include "replica/primary/unsynced_changes.h"
 #include "replica/primary/waiting_reads.h"
+#include "replica/tally.h"
 
 namespace dht::replica {
 
@@ -60,6 +61,10 @@ class Sequencer {
   OperationQueue& turns() noexcept { return turns_; }
   const OperationQueue& turns() const noexcept { return turns_; }
   PendingWrites& pending() noexcept { return pending_; }
+  const PendingWrites& pending() const noexcept { return pending_; }
+  /// As the changes that are numbered so far leave it. Nullopt until it is read.
+  std::optional<Tally> tally() const noexcept { return tally_; }
+  void set_tally(std::optional<Tally> tally) noexcept { tally_ = tally; }
   WaitingReads& waiting_reads() noexcept { return waiting_reads_; }
   void fetch_ahead() const noexcept { pending_.fetch_ahead(); }
 
@@ -80,7 +85,8 @@ class Sequencer {
 
   /// Stores `changes`, gives them the next number of the history, and sends them to the followers. After an error
   /// nothing was done. Nullopt means that the storage completes later: call `await_change`. Watchers do not see a
-  /// change without a `cause`. `patched` is null, or has the same changes and record as patches.
+  /// change without a `cause`. `patched` is null, or has the same changes and record as patches. A list
+  /// with a PageNote has no patches.
   std::optional<StorageWriteResult> make_change(std::span<const StorageChange> changes,
                                                 std::optional<ChangeCause> cause, ReplicaActions& effects,
                                                 std::vector<wire::LastMergedBatch> merges = {},
@@ -92,7 +98,7 @@ class Sequencer {
   void note_written(std::string_view key, Version version_before, ReplicaActions& effects) const {
     if (copy_.notes_written_keys) effects.written_keys.push_back({std::string(key), version_before});
   }
-  /// Returns the erase of an entry that has expired or is evicted, and notes its key.
+  /// Returns the erase of an entry that has expired or is evicted, and notes its key. A head also needs a PageNote.
   StorageChange end_of(std::string_view key, const StoredEntry& entry, ReplicaActions& effects) const;
 
   /// Why a write must not get a number. Call it in the same step as `make_change`.
@@ -120,6 +126,10 @@ class Sequencer {
   void release_frozen(ReplicaActions& effects);
 
  private:
+  std::optional<StorageWriteResult> make_tallied_change(std::span<const StorageChange> changes,
+                                                        std::optional<ChangeCause> cause, ReplicaActions& effects,
+                                                        std::vector<wire::LastMergedBatch> merges,
+                                                        std::string_view record);
   /// `is_stored`: this node's storage has the changes, and has synced them if it is durable. Otherwise the result is
   /// their ticket in `stored_`.
   UnsyncedChanges::Ticket number_and_send(std::span<const StorageChange> changes, std::optional<ChangeCause> cause,
@@ -141,6 +151,7 @@ class Sequencer {
   UnsyncedChanges stored_;
   WaitingReads waiting_reads_;
   std::vector<std::uint64_t> fenced_ids_;  ///< sorted; attempts of this term that were reported as absent
+  std::optional<Tally> tally_;
   std::uint64_t now_ms_ = 0;
   Seq awaited_by_join_ = 0;
   bool is_frozen_ = false;

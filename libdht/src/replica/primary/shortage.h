@@ -45,7 +45,7 @@ class ShortageCheck {
   /// Call this when the entries of `run` are read, with their values.
   ShortageCheck(const Shortage& shortage, const base::TransactionRun& run) : disk_(shortage.disk) {
     for (const base::TransactionRun::KeyState& state : run.keys()) {
-      before_.push_back(state.entry ? Before{true, state.entry->value.size(), state.entry->expires_at_ms} : Before{});
+      before_.push_back(state.entry ? Before{true, bytes_of(*state.entry), state.entry->expires_at_ms} : Before{});
     }
   }
 
@@ -57,13 +57,14 @@ class ShortageCheck {
       const base::TransactionRun::KeyState& state = run.keys()[i];
       const Before& before = before_[i];
       if (!state.is_changed || !state.entry) continue;
-      const std::size_t value_bytes = state.entry->value.size();
+      const std::size_t value_bytes = bytes_of(*state.entry);
       if (!before.exists || value_bytes > before.value_bytes) return false;
       if (disk_ == nullptr) continue;
       const std::uint64_t expiry_ms = state.entry->expires_at_ms;
       if (before.expires_at_ms == 0 || expiry_ms == 0 || !state.has_new_ttl) return false;
-      if (state.key.size() + value_bytes > kMostRenewedBytes) return false;
-      bytes += 3 * state.key.size() + value_bytes + kOverheadBytes;
+      const std::size_t written_bytes = state.entry->value.size() + run.changed_page_bytes();
+      if (state.key.size() + written_bytes > kMostRenewedBytes) return false;
+      bytes += 3 * state.key.size() + written_bytes + kOverheadBytes;
       const std::uint64_t gained_ms = expiry_ms - std::min(expiry_ms, before.expires_at_ms);
       is_urgent = is_urgent && now_ms + kUrgentPart * gained_ms >= expiry_ms && gained_ms > 0;
     }
@@ -76,6 +77,11 @@ class ShortageCheck {
     std::size_t value_bytes = 0;
     std::uint64_t expires_at_ms = 0;
   };
+
+  static std::size_t bytes_of(const StoredEntry& entry) noexcept {
+    const std::optional<base::Head> head = base::head_in(entry);
+    return head ? head->flat_bytes : entry.value.size();
+  }
 
   /// Of key and value together.
   static constexpr std::size_t kMostRenewedBytes = 1024;

@@ -30,7 +30,7 @@ std::optional<TransactionOutcome> Transactions::transact(std::span<const Transac
                                                          ReplicaActions& effects, Shortage shortage,
                                                          wire::WriteAttempt attempt, std::string_view caller_records) {
   DHT_ASSERT(sequencer_.status().is_serving());
-  TransactionJob job(steps, time, shortage);
+  TransactionJob job(steps, time, shortage, copy_.storage);
   job.attempt = attempt;
   if (!caller_records.empty()) job.caller_records = caller_records;
   return start(job, handler, effects);
@@ -44,7 +44,7 @@ std::optional<TransactionOutcome> Transactions::prepare(const request::Prepare& 
   if (ledger_.intents().find(id) != nullptr) return TransactionOutcome{.error = Errc::invalid_argument};
   ledger_.claims().erase(id);
   ledger_.intents().add(request.transaction, request.steps(), time.cluster.at);
-  TransactionJob job(request.steps(), time, shortage);
+  TransactionJob job(request.steps(), time, shortage, copy_.storage);
   job.attempt = request.attempt;
   job.prepares = id;
   std::optional<TransactionOutcome> outcome = start(job, handler, effects);
@@ -57,7 +57,7 @@ std::optional<TransactionOutcome> Transactions::commit(Commit commit, const Oper
                                                        Shortage shortage, wire::WriteAttempt attempt) {
   DHT_ASSERT(sequencer_.status().is_serving());
   effects.unblocks |= ledger_.claims().erase(commit.decision.stored.id);
-  TransactionJob job(commit.part.steps, time, shortage);
+  TransactionJob job(commit.part.steps, time, shortage, copy_.storage);
   job.attempt = attempt;
   job.caller_records = std::exchange(commit.caller_records, {});
   job.commit = std::make_unique<Commit>(std::move(commit));
@@ -81,7 +81,7 @@ inline std::optional<TransactionOutcome> Transactions::start(TransactionJob& job
 void Transactions::run_in_turn(std::span<const TransactionStep> steps, const OperationTime& time,
                                TransactionHandler handler, ReplicaActions& effects, Shortage shortage,
                                wire::WriteAttempt attempt) {
-  TransactionJob job(steps, time, shortage);
+  TransactionJob job(steps, time, shortage, copy_.storage);
   job.attempt = attempt;
   job.is_write = true;
   effects.answer(handler, read_entries(job, handler, effects));
@@ -90,7 +90,7 @@ void Transactions::run_in_turn(std::span<const TransactionStep> steps, const Ope
 /// The value that a large put replaces is read for a patch if the sender has read it, too, as a script has.
 inline bool Transactions::needs_value(TransactionJob& job) const {
   const base::TransactionRun::KeyState& state = job.run.keys()[job.next];
-  if (state.needs_value) return true;
+  if (state.needs_value || job.reads_head) return true;
   return state.has_large_put && state.has_version_condition && job.base_bytes < kMaxTransactionBytes &&
          makes_patches(job);
 }
@@ -101,6 +101,7 @@ std::vector<PatchBase> Transactions::take_bases(TransactionJob& job) const {
   if (!makes_patches(job)) return bases;
   for (base::TransactionRun::KeyState& state : job.run.keys()) {
     if (!state.may_store || !state.entry || state.entry->value.size() < base::kLeastPatchedBytes) continue;
+    if (base::head_in(*state.entry)) continue;
     Value& value = state.entry->value;
     bases.push_back({state.key, state.version_before, state.needs_value ? value : std::exchange(value, {})});
   }
@@ -116,7 +117,6 @@ std::expected<TransactionMemory::Reservation, Errc> Transactions::reserve(const 
 
 std::optional<TransactionOutcome> Transactions::read_entries(TransactionJob& job, TransactionHandler& handler,
                                                              ReplicaActions& effects) {
-  if (job.next == 0 && copy_.collections.fill(job.run)) job.next = 1;
   while (!job.is_read()) {
     const base::TransactionRun::KeyState& state = job.run.keys()[job.next];
     auto read = needs_value(job) ? copy_.storage.get(state.key) : copy_.storage.get_version(state.key);
@@ -152,17 +152,26 @@ std::optional<TransactionOutcome> Transactions::read_entries(TransactionJob& job
 std::optional<TransactionOutcome> Transactions::end_entries(TransactionJob& job, TransactionHandler& handler,
                                                             ReplicaActions& effects) {
   if (!sequencer_.may_answer()) return TransactionOutcome{.error = Errc::not_applied};
+  const auto ends = [&](const base::KeyState& state) {
+    if (!state.entry) return false;
+    return job.evicts ? !ledger_.intents().is_promised(state.key)
+                      : expiry_.may_end(state.key, *state.entry, job.time.cluster);
+  };
+  if (std::ranges::none_of(job.run.keys(), ends)) return run_steps(job, handler, effects);
   std::vector<StorageChange> erases;
+  base::PageNote note;
   for (base::TransactionRun::KeyState& state : job.run.keys()) {
-    if (!state.entry || !expiry_.may_end(state.key, *state.entry, job.time.cluster)) continue;
+    if (!state.entry || !ends(state)) continue;
     erases.push_back(sequencer_.end_of(state.key, *state.entry, effects));
+    note.end_entry(state.key, *state.entry);
     state.entry.reset();
     state.version_before = 0;
   }
-  if (erases.empty()) return run_steps(job, handler, effects);
-  effects.expired += erases.size();
+  (job.evicts ? effects.evicted : effects.expired) += erases.size();
+  note.append_to(erases);
   copy_.clock.next();  // a later put must be newer than the erases
-  const auto written = sequencer_.make_change(erases, ChangeCause::expiry, effects);
+  const auto written =
+      sequencer_.make_change(erases, job.evicts ? ChangeCause::eviction : ChangeCause::expiry, effects);
   if (written && written->error) return TransactionOutcome{.error = Errc::not_applied};
   if (written) return run_steps(job, handler, effects);
   job.run.own_bytes();
@@ -178,7 +187,6 @@ std::optional<TransactionOutcome> Transactions::end_entries(TransactionJob& job,
 struct Transactions::Computed {
   std::optional<ShortageCheck> check;
   std::vector<PatchBase> bases;
-  CollectionCache::Loan loan;
   TransactionOutcome outcome;
   std::span<const StorageChange> changes;
   std::size_t changed_bytes = 0;
@@ -190,11 +198,36 @@ std::optional<TransactionOutcome> Transactions::run_steps(TransactionJob& job, T
   if (const Refusal refusal = begin_run(job)) return TransactionOutcome{.error = *refusal};
   Computed computed;
   compute(job, computed);
+  if (job.pages.must_wait()) return await_pages(job, handler);
+  if (job.pages.has_failed()) return TransactionOutcome{.error = Errc::not_applied};
+  if (computed.outcome.error && computed.outcome.error == Errc::corrupt) {
+    corrupt_key_ = job.run.steps()[computed.outcome.result.failed_step.value_or(0)].key;
+    effects.has_corrupt_tree = true;
+  }
   count_bytes(job, computed, effects);
   if (const Refusal refusal = check_limits(job, computed)) return TransactionOutcome{.error = *refusal};
   if (computed.changes.empty() && (computed.outcome.error || !job.uses_ledger()))
     return answer_unchanged(job, std::move(computed.outcome), handler);
   return store_and_answer(job, computed, handler, effects);
+}
+
+/// The job keeps its turn, so it reads the same entries again. They are usually in the storage's cache by now.
+[[gnu::noinline]] std::optional<TransactionOutcome> Transactions::await_pages(TransactionJob& job,
+                                                                              TransactionHandler& handler) {
+  job.run.reset();
+  job.run.own_bytes();
+  job.next = job.base_bytes = 0;
+  std::string scope(job.scope());
+  const PageReads pages = job.pages;
+  auto memory = reserve(job, pages.kept_bytes());
+  auto go_on = [this, job = std::move(job), handler = std::move(handler),
+                memory = std::move(memory)](ReplicaActions& later) mutable {
+    if (!memory) return later.answer(handler, TransactionOutcome{.error = memory.error()});
+    *memory = {};
+    later.answer(handler, read_entries(job, handler, later));
+  };
+  pages.wait(sequencer_.turns(), std::move(scope), std::move(go_on));
+  return std::nullopt;
 }
 
 /// The job may have waited, so this checks again what held at its start.
@@ -223,42 +256,42 @@ bool Transactions::refuses_callers(const TransactionJob& job) const {
 /// Runs the steps on the entries that were read. Nothing is stored yet.
 inline void Transactions::compute(TransactionJob& job, Computed& computed) {
   if (job.shortage.exists) computed.check.emplace(job.shortage, job.run);
-  if (job.run.read_bytes() + job.base_bytes >= base::kLeastPatchedBytes) {
-    computed.bases = take_bases(job);
-    computed.loan = copy_.collections.note_read(job.run);
-  }
+  if (job.run.read_bytes() + job.base_bytes >= base::kLeastPatchedBytes) computed.bases = take_bases(job);
   for (std::size_t i = 0; copy_.journal.has_feeds() && i < job.run.keys().size(); ++i) {
-    if (copy_.is_watched(job.run.keys()[i].key)) job.run.watch(i);
+    base::KeyState& state = job.run.keys()[i];
+    if (!copy_.is_watched(state.key)) continue;
+    job.run.watch(i);
+    state.has_value_watch = copy_.journal.has_values_of(state.key);
   }
+  const base::Paging paging{.flat_bytes = copy_.options.flat_collection_bytes,
+                            .is_allowed = copy_.options.has_shared_keys(),
+                            .store = &job.pages};
   computed.outcome.error = job.run.run(
       upper_bound_ms(job.time.cluster), copy_.options.max_value_bytes,
-      [&] { return copy_.clock.next(job.time.wall_ms); }, &copy_.erases);
-  if (computed.loan) CollectionCache::store_value(job.run);
-  // The index is as good as before if nothing has changed.
-  if (computed.loan && !job.run.keys().front().is_changed)
-    copy_.collections.take_back(std::exchange(computed.loan, nullptr), job.run);
+      [&](bool is_for_head) { return copy_.clock.next(job.time.wall_ms, is_for_head); }, &copy_.erases, paging);
   computed.outcome.result = std::move(job.run.result());
   if (!computed.outcome.error) computed.changes = job.run.changes();
-  // A patch needs the stored entry as its base.
-  if (job.run.changes_a_key_twice()) computed.bases.clear();
+  if (computed.bases.empty() || computed.changes.empty()) return;
+  // A patch needs the stored entry as its base. Trees travel whole, so that no edit of one can be dropped in part.
+  if (job.run.changes_a_key_twice() || base::is_reserved_key(computed.changes.back().key)) computed.bases.clear();
 }
 
 inline void Transactions::count_bytes(const TransactionJob& job, Computed& computed, ReplicaActions& effects) const {
   for (const StorageChange& change : computed.changes) {
     computed.changed_bytes += change.value.size();
-    copy_.options.note_value(change.key, change.value);
+    copy_.options.note_change(change);
   }
   TransactionResult& result = computed.outcome.result;
   result.touched_bytes = job.run.read_bytes() + computed.changed_bytes;
-  // A cached collection gives its answer without a read.
-  if (result.touched_bytes == 0) result.touched_bytes = base::value_bytes_in(result);
   effects.touched_bytes += result.touched_bytes;
 }
 
 inline Transactions::Refusal Transactions::check_limits(TransactionJob& job, Computed& computed) const {
   if (copy_.storage.must_refuse(computed.changed_bytes)) return Errc::overloaded;
-  // A change of one key is not counted, because it keeps one value.
-  if (computed.outcome.error || (!job.uses_ledger() && computed.changes.size() <= 1)) return std::nullopt;
+  // A change of one key is not counted, because it keeps one value, or a few pages.
+  const bool is_one_value =
+      computed.changes.size() <= 1 || (job.run.keys().size() == 1 && computed.changed_bytes <= kSmallRequestBytes);
+  if (computed.outcome.error || (!job.uses_ledger() && is_one_value)) return std::nullopt;
   return reserve_for_changes(job, computed);
 }
 
@@ -314,7 +347,6 @@ inline void Transactions::note_stored(const TransactionJob& job, Computed& compu
     if (Intent* const intent = ledger_.intents().find(*job.prepares)) intent->memory = std::move(computed.memory);
     return;
   }
-  if (computed.loan) copy_.collections.take_back(std::exchange(computed.loan, nullptr), job.run);
   for (const base::TransactionRun::KeyState& state : job.run.keys()) {
     if (state.is_changed) sequencer_.note_written(state.key, state.version_before, effects);
   }
@@ -382,6 +414,25 @@ bool Transactions::end_expired(const OperationTime& time, std::size_t most, Repl
   const bool may_have_more = scanned && scanned->chunk.entries.size() == most;
   sequencer_.when_done(std::move(scanned), effects, end_scanned);
   return may_have_more && expiry_.next_expiry_ms(time.cluster) <= time.cluster.now_ms;
+}
+
+void Transactions::erase_expired(StorageScanResult& scanned, const ClusterTime& time, ReplicaActions& effects) {
+  std::vector<std::string> keys = expiry_.erase_expired(scanned, time, effects);
+  if (keys.empty()) return;
+  sequencer_.turns().wait(
+      kWholePartition,
+      [this, time, keys = std::move(keys)](ReplicaActions& later) { end_keys(keys, {.cluster = time}, later); },
+      effects);
+}
+
+void Transactions::evict(std::span<const ScannedEntry> entries, ReplicaActions& effects) {
+  std::vector<TransactionStep> steps;
+  for (const ScannedEntry& unread : entries)
+    steps.push_back({.key = unread.key});
+  TransactionJob job(steps, {}, {}, copy_.storage);
+  job.evicts = true;
+  TransactionHandler ignore = [](std::error_code, const TransactionResult&) {};
+  effects.answer(ignore, read_entries(job, ignore, effects));
 }
 
 /// Erases the expired entries among `keys`. A transaction that only reads the keys does this: see `end_entries`.

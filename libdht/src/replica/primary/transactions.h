@@ -24,6 +24,7 @@
 #include "replica/patched_changes.h"
 #include "replica/primary/expiry.h"
 #include "replica/primary/ledger.h"
+#include "replica/primary/page_reads.h"
 #include "replica/primary/shortage.h"
 
 namespace dht::replica {
@@ -43,8 +44,8 @@ struct Commit {
 };
 
 struct TransactionJob {
-  TransactionJob(std::span<const TransactionStep> steps, const OperationTime& at, Shortage lack)
-      : run(steps), time(at), shortage(lack) {
+  TransactionJob(std::span<const TransactionStep> steps, const OperationTime& at, Shortage lack, StorageCalls& storage)
+      : run(steps), time(at), shortage(lack), pages(storage) {
     if (!shortage.exists) return;
     for (base::TransactionRun::KeyState& state : run.keys())
       state.needs_value = true;  // for its size
@@ -53,9 +54,12 @@ struct TransactionJob {
   base::TransactionRun run;
   OperationTime time;
   Shortage shortage;
+  PageReads pages;
   wire::WriteAttempt attempt{};
   std::string caller_records{};  ///< see `TransactionExtras::records`
   bool is_write = false;         ///< the sender of the attempt expects a WriteResult
+  bool evicts = false;           ///< it ends all its entries
+  bool reads_head = false;       ///< the next entry is read again, with its value
   std::optional<wire::TransactionId> prepares{};
   std::unique_ptr<Commit> commit{};
   std::size_t next = 0;        ///< index of the key whose entry is read next
@@ -68,8 +72,19 @@ struct TransactionJob {
     return run.keys().size() == 1 && !uses_ledger() ? run.keys().front().key : kWholePartition;
   }
   bool is_read() const noexcept { return next == run.keys().size() || run.has_read_too_much(); }
+  /// Whatever ends or replaces a head needs its root. That read counts for no limit, or a flush could fail.
   void take(StorageReadResult read) noexcept {
-    if (read.entry && !run.keys()[next].needs_value) base_bytes += read.entry->value.size();
+    const base::KeyState& state = run.keys()[next];
+    if (read.entry && !state.needs_value) {
+      if (std::exchange(reads_head, false)) {
+        if (!base::head_in(*read.entry)) read.entry->value = {};
+      } else if (base::may_be_head(read.entry->version) &&
+                 (state.may_write || evicts || read.entry->expires_at_ms != 0)) {
+        reads_head = true;
+        return;
+      }
+      base_bytes += read.entry->value.size();
+    }
     run.set_entry(next++, std::move(read.entry));
   }
 };
@@ -99,6 +114,13 @@ class Transactions {
   /// true if more entries may have expired.
   bool end_expired(const OperationTime& time, std::size_t most, ReplicaActions& effects);
 
+  /// For a scan that has the turn of the whole partition. See `Expiry::erase_expired`; this also ends the heads.
+  void erase_expired(StorageScanResult& scanned, const ClusterTime& time, ReplicaActions& effects);
+  /// Erases these entries, some of which may be heads. Call it in the turn of the whole partition.
+  void evict(std::span<const ScannedEntry> entries, ReplicaActions& effects);
+  /// The last key whose tree has lacked a page.
+  const std::string& corrupt_key() const noexcept { return corrupt_key_; }
+
  private:
   struct Computed;
   using Refusal = std::optional<std::error_code>;
@@ -111,6 +133,7 @@ class Transactions {
   std::optional<TransactionOutcome> run_steps(TransactionJob& job, TransactionHandler& handler,
                                               ReplicaActions& effects);
   std::expected<TransactionMemory::Reservation, Errc> reserve(const TransactionJob& job, std::size_t bytes) const;
+  std::optional<TransactionOutcome> await_pages(TransactionJob& job, TransactionHandler& handler);
   Refusal begin_run(const TransactionJob& job);
   bool refuses_callers(const TransactionJob& job) const;
   void compute(TransactionJob& job, Computed& computed);
@@ -134,6 +157,7 @@ class Transactions {
   Sequencer& sequencer_;
   Expiry& expiry_;
   Ledger& ledger_;
+  std::string corrupt_key_;
 };
 
 }  // namespace dht::replica

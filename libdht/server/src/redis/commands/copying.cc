@@ -18,6 +18,11 @@ using dht::base::KeyEvent;
 
 constexpr const char* kNoSuchKey = "ERR no such key";
 
+struct Source {
+  const dht::StepResult& read;
+  std::size_t max_value_bytes;
+};
+
 /// `decide` gets the results for the source and for the destination.
 Translation read_both(const KeyCall& call, std::function<Translation(StepResults)> decide) {
   return {.steps = {borrowed::read(call[1]), read_without_value(call[2])},
@@ -27,17 +32,21 @@ Translation read_both(const KeyCall& call, std::function<Translation(StepResults
 
 /// Stores the value and the expiry of `source`, and then does `on_source` with its key. The TTL that was read would be
 /// too long by a round trip, so a CommandTransaction replaces it by the absolute expiry.
-Translation put_copy(std::string_view key, const dht::StepResult& source, const Step& on_source, ReplyFunction reply) {
-  Translation translation = replace_value(key, std::string(value_of(source)), std::move(reply));
+Translation put_copy(std::string_view key, const Source& source, const Step& on_source, ReplyFunction reply) {
+  std::string value(value_of(source.read));
+  Translation translation = is_collection(source.read)
+                                ? load_collection(key, std::move(value), source.max_value_bytes, std::move(reply))
+                                : replace_value(key, std::move(value), std::move(reply));
   translation.steps.front().ttl =
-      source.ttl ? dht::Ttl(std::clamp(*source.ttl, std::chrono::milliseconds(1), dht::Ttl::kLongest)) : dht::Ttl();
-  translation.steps.front().flags = dht::base::kExpiryOfNextKey;
+      source.read.ttl ? dht::Ttl(std::clamp(*source.read.ttl, std::chrono::milliseconds(1), dht::Ttl::kLongest))
+                      : dht::Ttl();
+  translation.steps.front().flags |= dht::base::kExpiryOfNextKey;
   translation.steps.front().events = event_list<KeyEvent::copy_to>();
   translation.steps.push_back(on_source);
   return translation;
 }
 
-Translation move_entry(std::string_view from, std::string_view to, const dht::StepResult& source, ReplyFunction reply) {
+Translation move_entry(std::string_view from, std::string_view to, const Source& source, ReplyFunction reply) {
   Translation translation = put_copy(to, source, borrowed::erase(from), std::move(reply));
   translation.steps.front().events = event_list<KeyEvent::rename_to>();
   translation.steps.back().events = event_list<KeyEvent::rename_from>();
@@ -45,16 +54,16 @@ Translation move_entry(std::string_view from, std::string_view to, const dht::St
 }
 
 Translation rename_key(const KeyCall& call) {
-  return read_both(call, [from = call[1], to = call[2]](StepResults read) {
+  return read_both(call, [from = call[1], to = call[2], limit = call.service.limits.max_value_bytes](StepResults read) {
     if (!read[0].existed) throw CommandError(kNoSuchKey);
-    return from == to ? fixed_reply("+OK\r\n") : move_entry(from, to, read[0], reply_ok);
+    return from == to ? fixed_reply("+OK\r\n") : move_entry(from, to, {read[0], limit}, reply_ok);
   });
 }
 
 Translation rename_if_absent(const KeyCall& call) {
-  return read_both(call, [from = call[1], to = call[2]](StepResults read) {
+  return read_both(call, [from = call[1], to = call[2], limit = call.service.limits.max_value_bytes](StepResults read) {
     if (!read[0].existed) throw CommandError(kNoSuchKey);
-    return read[1].existed ? integer_reply(0) : move_entry(from, to, read[0], integer_reply(1).reply);
+    return read[1].existed ? integer_reply(0) : move_entry(from, to, {read[0], limit}, integer_reply(1).reply);
   });
 }
 
@@ -78,9 +87,10 @@ bool parse_copy_options(const KeyCall& call) {
 }
 
 Translation copy_key(const KeyCall& call) {
-  return read_both(call, [from = call[1], to = call[2], replaces = parse_copy_options(call)](StepResults read) {
+  return read_both(call, [from = call[1], to = call[2], limit = call.service.limits.max_value_bytes,
+                          replaces = parse_copy_options(call)](StepResults read) {
     if (!read[0].existed || (read[1].existed && !replaces)) return integer_reply(0);
-    return put_copy(to, read[0], read_without_value(from), integer_reply(1).reply);
+    return put_copy(to, {read[0], limit}, read_without_value(from), integer_reply(1).reply);
   });
 }
 

@@ -29,19 +29,37 @@ bool has_remote_primary(const KeyCall& call) {
   return partition < map->partitions.size() && map->partitions[partition].primary != admin.id();
 }
 
+/// `hash` has at least this field, if it exists. It is null for an absent key.
+void send_field(std::error_code error, const dht::Value* hash, std::string_view name, Replier& replier) {
+  const auto fields = Collection::in(hash != nullptr ? std::optional(hash->view()) : std::nullopt, ValueType::hash);
+  if (error || !fields) return replier.send_error(error ? error : dht::Errc::wrong_type);
+  replier.send([&](ReplyWriter& out) { write_field(out, fields->find(name)); });
+}
+
+void find_field(dht::Table& table, std::string_view key, std::string name, std::chrono::milliseconds deadline,
+                Replier replier) {
+  const Step find = dht::Edit(EditKind::find_fields, {name}).on(key);
+  table.transact({&find, 1}, {deadline},
+                 [name = std::move(name), replier = std::move(replier)](std::error_code error,
+                                                                        const dht::TransactionResult& result) mutable {
+                   const bool is_found = !error && result.steps.front().value;
+                   send_field(error, is_found ? &*result.steps.front().value : nullptr, name, replier);
+                 });
+}
+
 /// A get is cheaper than a transaction, unless the whole hash would come from another node, or is large.
 bool run_hget(const CommandCall& call, Replier& replier) {
   constexpr std::size_t kLargeHashBytes = 4096;
   if (call.service.has_large_hashes || has_remote_primary(call)) return false;
   check_entry(call.service.limits, call.key());
   call.table().get(
-      call.key(), {call.service.deadline()},
-      [&has_large = call.service.has_large_hashes, name = std::string(call[2]), replier = std::move(replier)](
-          std::error_code error, const std::optional<dht::Entry>& entry) mutable {
-        const auto hash = Collection::in(entry ? std::optional(entry->value.view()) : std::nullopt, ValueType::hash);
-        if (error || !hash) return replier.send_error(error ? error : dht::Errc::wrong_type);
-        if (hash->items().size() >= kLargeHashBytes) has_large = true;
-        replier.send([&](ReplyWriter& out) { write_field(out, hash->find(name)); });
+      call.key(), {.deadline = call.service.deadline(), .summarizes = true},
+      [&service = call.service, &table = call.table(), key = std::string(call.key()), name = std::string(call[2]),
+       replier = std::move(replier)](std::error_code error, const std::optional<dht::Entry>& entry) mutable {
+        const bool is_tree = entry && dht::base::head_in(*entry);
+        if (is_tree || (entry && entry->value.size() >= kLargeHashBytes)) service.has_large_hashes = true;
+        if (is_tree) return find_field(table, key, std::move(name), service.deadline(), std::move(replier));
+        send_field(error, entry ? &entry->value : nullptr, name, replier);
       });
   return true;
 }

@@ -35,7 +35,7 @@ Translation touch(const KeyCall& call) {
 }
 
 Translation type(const KeyCall& call) {
-  return read_with_query(call, call.key(), {}, [](ReplyWriter& out, StepResults results) {
+  return read_with_query(call.key(), {}, [](ReplyWriter& out, StepResults results) {
     out.status(results[0].existed ? type_name_of(dht::base::excerpt_in(results[0], {}).type) : "none");
   });
 }
@@ -45,7 +45,7 @@ Translation memory_usage(const KeyCall& call) {
     if (!is_word(call[i], "samples") || i + 1 == call.size() || to_integer(call[i + 1]) < 0)
       throw CommandError(kSyntaxError);
   }
-  return read_with_query(call, call[2], {}, [key_bytes = call[2].size()](ReplyWriter& out, StepResults results) {
+  return read_with_query(call[2], {}, [key_bytes = call[2].size()](ReplyWriter& out, StepResults results) {
     const Excerpt summary = dht::base::excerpt_in(results[0], {});
     const std::size_t value_bytes = summary.type == ValueType::string ? value_of(results[0]).size() : summary.number;
     results[0].existed ? out.integer(key_bytes + value_bytes + kEntryOverheadBytes) : out.null();
@@ -66,7 +66,7 @@ std::string_view encoding_of(const dht::StepResult& read) {
 }
 
 Translation object_encoding(const KeyCall& call) {
-  return read_with_query(call, call[2], {.limit = kMostCompactBytes}, [](ReplyWriter& out, StepResults results) {
+  return read_with_query(call[2], {.limit = kMostCompactBytes}, [](ReplyWriter& out, StepResults results) {
     results[0].existed ? out.bulk(encoding_of(results[0])) : out.null();
   });
 }

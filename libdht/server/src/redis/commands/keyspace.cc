@@ -80,7 +80,7 @@ class ScanWalk final : public KeySearch {
   void take(dht::TablePage page) override {
     missing_ -= static_cast<std::uint32_t>(std::min<std::size_t>(missing_, page.entries.size()));
     std::erase_if(page.entries, [this](const dht::ListedEntry& listed) {
-      return type_ && type_name_of(listed.entry.value.view()) != *type_;
+      return type_ && type_name_of(dht::base::type_in(listed.entry.version, listed.entry.value.view())) != *type_;
     });
     collect(page);
     if (page.next != 0 && missing_ > 0 && ++pages_ < kMostPages) return read_page();

@@ -15,8 +15,8 @@ namespace dhtd::redis {
 namespace {
 
 /// MGET answers null for a hash or set.
-void write_string_or_null(ReplyWriter& out, const dht::Value* value) {
-  value == nullptr || dht::base::Collection::in(value->view()) ? out.null() : out.bulk(value->view());
+void write_string_or_null(ReplyWriter& out, const dht::Value* value, dht::Version version) {
+  value == nullptr || dht::base::is_collection(version, value->view()) ? out.null() : out.bulk(value->view());
 }
 
 class MultiGetReply : public std::enable_shared_from_this<MultiGetReply> {
@@ -35,7 +35,7 @@ class MultiGetReply : public std::enable_shared_from_this<MultiGetReply> {
     missing_ = 1;
     for (std::size_t i = 0; i < group_.size() && !window_.is_full(); ++i) {
       ++missing_;
-      context_.table.get(left[i], {timeout},
+      context_.table.get(left[i], {.deadline = timeout, .summarizes = true},
                          [self = shared_from_this(), i](std::error_code error, std::optional<dht::Entry> entry) {
                            if (self->window_.keep(entry ? entry->value.size() : 0, i == 0))
                              self->group_[i] = KeyRead{error, std::move(entry)};
@@ -74,7 +74,7 @@ class MultiGetReply : public std::enable_shared_from_this<MultiGetReply> {
     for (const std::optional<KeyRead>& read : std::exchange(group_, {})) {
       if (!read) break;
       if (read->error) return fail(read->error);
-      write_string_or_null(out, read->entry ? &read->entry->value : nullptr);
+      write_string_or_null(out, read->entry ? &read->entry->value : nullptr, dht::version_of(read->entry));
       ++next_;
     }
     if (next_ == keys_.get().size()) return replier_.send_raw(unsent_);
@@ -103,13 +103,13 @@ class MultiGetReply : public std::enable_shared_from_this<MultiGetReply> {
 void reply_values(ReplyWriter& out, StepResults results) {
   out.array(results.size());
   for (const dht::StepResult& result : results)
-    write_string_or_null(out, result.value ? &*result.value : nullptr);
+    write_string_or_null(out, result.value ? &*result.value : nullptr, result.version);
 }
 
 Translation mget(const KeyCall& call) {
   Translation translation{.reply = reply_values};
   for (const std::string_view key : call.arguments.subspan(1))
-    translation.steps.push_back(borrowed::read(key));
+    translation.steps.push_back(read_unless_large(key));
   return translation;
 }
 

@@ -25,7 +25,7 @@ Translation decrby(const KeyCall& call) {
 }
 
 Translation incrbyfloat(const KeyCall& call) {
-  return {.steps = {borrowed::read(call.key())}, .decide = [key = call.key(), amount = call[2]](StepResults read) {
+  return {.steps = {read_unless_large(call.key())}, .decide = [key = call.key(), amount = call[2]](StepResults read) {
             long double sum = read[0].existed ? to_float(string_in(read[0])) : 0;
             sum += to_float(amount);
             if (!std::isfinite(sum)) throw CommandError("ERR increment would produce NaN or Infinity");

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <functional>
 #include <iterator>
 #include <string>
 
@@ -165,13 +166,14 @@ std::string_view events_of_store(SetOperation operation) noexcept {
 template <SetOperation kOperation>
 Translation store_combined(const KeyCall& call) {
   return {.steps = read_each(call.arguments.subspan(2)),
-          .decide = [key = call.key(), limit = call.service.limits.max_value_bytes](StepResults reads) {
+          .decide = [key = call.key(), limit = call.service.limits.max_value_bytes,
+                     has_trees = call.service.has_trees()](StepResults reads) {
             const Names names = combine(kOperation, reads);
             std::optional<std::string> set = set_of(names);
             if (!set) return Translation{{borrowed::erase(key)}, integer_reply(0).reply};
-            if (set->size() > limit) throw RefusedEntry(kCollectionTooLarge);
-            Translation translation = replace_value(key, *std::move(set), integer_reply(std::ssize(names)).reply);
-            translation.steps.front().ttl = {};
+            if (set->size() > limit && !has_trees) throw RefusedEntry(kCollectionTooLarge);
+            Translation translation =
+                load_collection(key, *std::move(set), limit, integer_reply(std::ssize(names)).reply);
             translation.steps.front().events = events_of_store(kOperation);
             return translation;
           }};
@@ -194,15 +196,15 @@ Translation sintercard(const KeyCall& call) {
   });
 }
 
-Translation move_member(Arguments words, StepResults reads, std::size_t max_value_bytes) {
-  if (!reads[0].existed) return integer_reply(0);
-  const std::optional<Collection> source = collection_in(reads[0], ValueType::set);
-  if (!source || !collection_in(reads[1], ValueType::set)) throw CommandError(kWrongType);
-  if (!source->find(words[2])) return integer_reply(0);
+/// `found` has the searches for the member in the source and in the target.
+Translation move_member(Arguments words, StepResults found) {
+  if (!found[0].existed) return integer_reply(0);
+  for (const dht::StepResult& search : found) {
+    if (search.error) throw CommandError(error_text(search.error));
+  }
+  if (!found[0].value) return integer_reply(0);
   if (words[0] == words[1]) return integer_reply(1);
   const std::string addition = dht::base::encode_edit(EditKind::add_members, words.last(1));
-  const auto target = reads[1].existed ? std::optional(value_of(reads[1])) : std::nullopt;
-  if (dht::base::apply_edit(addition, target, max_value_bytes).error) throw RefusedEntry(kCollectionTooLarge);
   Translation translation{.reply = integer_reply(1).reply,
                           .value = std::make_unique<const std::string>(
                               addition + dht::base::encode_edit(EditKind::erase_members, words.last(1)))};
@@ -213,9 +215,10 @@ Translation move_member(Arguments words, StepResults reads, std::size_t max_valu
 }
 
 Translation smove(const KeyCall& call) {
-  return {.steps = read_each(call.arguments.subspan(1, 2)),
-          .decide = [words = call.arguments.subspan(1), limit = call.service.limits.max_value_bytes](
-                        StepResults reads) { return move_member(words, reads, limit); }};
+  Translation translation = edit_value(call[1], EditKind::find_members, call.arguments.last(1), nullptr);
+  translation.steps.emplace_back(translation.steps.front()).key = call[2];
+  translation.decide = std::bind_front(move_member, call.arguments.subspan(1));
+  return translation;
 }
 
 constexpr Command kSetCommands[] = {

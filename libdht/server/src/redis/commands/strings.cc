@@ -63,11 +63,11 @@ Translation get(const KeyCall& call) {
 bool run_get(const CommandCall& call, Replier& replier) {
   check_entry(call.service.limits, call.key());
   call.table().get(
-      call.key(), {call.service.deadline()},
+      call.key(), {.deadline = call.service.deadline(), .summarizes = true},
       [replier = std::move(replier)](std::error_code error, const std::optional<dht::Entry>& entry) mutable {
         if (error) return replier.send_error(error);
         replier.send([&](ReplyWriter& out) {
-          entry&& dht::base::Collection::in(entry->value.view()) ? out.error(kWrongType) : out.value_or_null(entry);
+          entry&& is_collection(*entry) ? out.error(kWrongType) : out.value_or_null(entry);
         });
       });
   return true;

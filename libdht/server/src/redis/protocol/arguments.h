@@ -59,6 +59,12 @@ struct RefusedEntry : CommandError {
   using CommandError::CommandError;
 };
 
+/// A command needs more of a collection than a transaction may read or change. That also stops a script that only
+/// reads.
+struct LimitExceeded : RefusedEntry {
+  using RefusedEntry::RefusedEntry;
+};
+
 // Clients compare these texts, so they are the same as in Redis.
 inline constexpr const char* kSyntaxError = "ERR syntax error";
 inline constexpr const char* kNotAnInteger = "ERR value is not an integer or out of range";
@@ -66,8 +72,12 @@ inline constexpr const char* kCrossSlot = "CROSSSLOT Keys in request don't hash 
 inline constexpr const char* kStringTooLong = "ERR string exceeds maximum allowed size (option --max-value-bytes)";
 inline constexpr const char* kWrongType = "WRONGTYPE Operation against a key holding the wrong kind of value";
 inline constexpr const char* kCollectionTooLarge =
-    "ERR this command has changed nothing: a hash, set or sorted set is one value, and would be larger than "
-    "--max-value-bytes. Spread the elements over several keys, or raise the limit.";
+    "ERR this command has changed nothing: an element would be larger than --max-value-bytes, or its name than 1 MiB. "
+    "Below protocol version 7 (dht raise-protocol), and under a key of over 1,024 bytes, a whole hash, set or sorted "
+    "set has the limit of a value.";
+inline constexpr const char* kLoadTooLarge =
+    "ERR this command has changed nothing: it stores a whole collection of at most 8 MiB, or --max-value-bytes if that "
+    "is more. Copy the elements in parts, with HSCAN, SSCAN or ZSCAN.";
 inline constexpr const char* kForgedValue =
     "ERR nothing was changed, because this string would look like a hash or set of dhtd. Use HSET or SADD, or copy "
     "the entry with COPY or over HTTP.";

@@ -15,6 +15,12 @@ using dht::Errc;
 constexpr std::string_view kDoneInPart =
     "OUTCOMEUNKNOWN the write was done at least in part, so read the keys. Then the command failed: ";
 
+constexpr std::string_view kCollectionLimits =
+    "a command reads at most 32 MiB of a collection, and stores one of at most 8 MiB; a transaction reads 64 MiB of "
+    "their pages, and changes 32 MiB";
+constexpr std::string_view kPartsAdvice =
+    " Take a large collection in parts: by HSCAN, SSCAN or ZSCAN, or by ranges of a few thousand members.";
+
 std::string over(std::string_view limit) { return "it is over a limit: " + std::string(limit) + "."; }
 
 std::string cause_of(std::error_code error) {
@@ -28,7 +34,11 @@ std::string cause_of(std::error_code error) {
     return "a member has a full disk, or is at its limit of memory (option --max-memory).";
   if (error == Errc::invalid_argument)
     return "a key must not be empty, nor begin with the byte 0xFF and 'dht-transaction-'.";
-  if (error == Errc::too_large) return over(fmt::format("{}; {}", kTransactionBytesLimit, kStepsLimit));
+  if (error == Errc::too_large)
+    return over(fmt::format("{}; {}; {}", kTransactionBytesLimit, kStepsLimit, kCollectionLimits)) +
+           std::string(kPartsAdvice);
+  if (error == Errc::corrupt)
+    return "a page of the collection is damaged. See the log of its primary. DEL still works.";
   return error.message() + ".";
 }
 
@@ -46,7 +56,8 @@ std::string error_text(std::error_code error) {
     return "OUTCOMEUNKNOWN the write was done or was not: no answer came from the primary. It may still be applied, so "
            "a retry may apply it twice.";
   }
-  const bool is_final = error == Errc::invalid_argument || error == Errc::too_large;
+  const bool is_final = error == Errc::invalid_argument || error == Errc::too_large || error == Errc::corrupt ||
+                        error == Errc::incomplete;
   return (is_final ? "ERR" : "TRYAGAIN") + (" the command was not carried out: " + cause_of(error));
 }
 

@@ -126,7 +126,7 @@ class Renewal : public std::enable_shared_from_this<Renewal> {
     if (error) return stop(error);
     if (service_.now() >= deadline_ && (!used || run_.outcome().was_stopped))
       return has_conflicted_ ? stop(dht::Errc::conflict) : refuse(error_reply(kLateScript));
-    if (!used) return add_keys();
+    if (!used) return run_.lacks_pages() ? refuse_as_no_renewal() : add_keys();
     if (run_.outcome().was_stopped) return refuse(std::move(run_.outcome().reply));
     if (!run_.messages().empty()) return refuse_as_no_renewal();
     // A primary adds the uncertainty of its clock to an expiry, which is at most a lease.
@@ -205,8 +205,8 @@ class Renewal : public std::enable_shared_from_this<Renewal> {
 
   std::map<KeyGroup, RenewalSlot> slots_;
   std::set<KeyGroup> unread_;
-  EntryCopies entries_;             ///< of all slots, as they were last read
-  std::size_t keys_in_flight_ = 0;  ///< of reads
+  EntryCopies entries_{service_.copy_rules()};  ///< of all slots, as they were last read
+  std::size_t keys_in_flight_ = 0;              ///< of reads
   std::size_t commits_in_flight_ = 0;
   std::atomic<std::size_t> arrived_bytes_ = 0;  ///< not yet counted in the MemoryShare
   std::size_t collected_bytes_ = 0;

@@ -10,7 +10,7 @@ using std::chrono::milliseconds;
 bool RenewalSlot::begin_read(dht::Instant now) {
   if (state_ != State::ready) {
     if (state_ == State::committed) work_ = {.deadline = work_.deadline, .error = dht::Errc::conflict};
-    attempt_ = OptimisticTransaction(0);
+    attempt_ = OptimisticTransaction(CopyRules());
     if (!attempt_.join(work_, now)) {
       state_ = State::failed;
       return false;

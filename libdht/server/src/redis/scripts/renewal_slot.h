@@ -58,7 +58,7 @@ class RenewalSlot {
   };
 
   ClientWork work_;
-  OptimisticTransaction attempt_{0};  ///< no command runs on its entries, so they need no limit
+  OptimisticTransaction attempt_{CopyRules()};  ///< no command runs on its entries, so they need no limit
   std::map<std::string_view, KeyTtls> keys_;
   State state_ = State::stale;
   bool writes_ = false;

@@ -132,8 +132,8 @@ class ScriptQueues::Round : public std::enable_shared_from_this<Round> {
                            [self = shared_from_this()](Interpreter* interpreter) { self->compute(interpreter); });
   }
 
-  /// Runs the scripts from `next_` on. A script that finds further keys runs again on the same copies when these keys
-  /// are read. Otherwise all later scripts that depend on its writes would find the wrong keys.
+  /// Runs the scripts from `next_` on. A script that finds further keys or pages runs again on the same copies when
+  /// these are read. Otherwise all later scripts that depend on its writes would find the wrong keys.
   void compute(Interpreter* interpreter) {
     dht::Instant now = service_.now();
     const dht::Instant end_of_task = now + kScriptTaskTime;
@@ -152,7 +152,8 @@ class ScriptQueues::Round : public std::enable_shared_from_this<Round> {
       } else if (job.has_time(now)) {
         attempt(*interpreter, job, now);
       }
-      is_paused_ = job.run.request().found_keys.size() > found_before && may_pause_for(job, now);
+      const bool has_found = job.run.request().found_keys.size() > found_before || job.run.lacks_pages();
+      is_paused_ = has_found && job.state == State::open && may_pause_for(job, now);
       if (!is_paused_) {
         ++next_;
         continue;
@@ -303,7 +304,7 @@ class ScriptQueues::Round : public std::enable_shared_from_this<Round> {
   const unsigned database_ = jobs_.front()->run.request().database.number();
   dht::Table& table_ = database_ != 0 ? queues_.databases_[database_ - 1] : service_.unchecked_table;
   const std::shared_ptr<dht::base::Flow> flow_ = std::make_shared<dht::base::Flow>();
-  OptimisticTransaction transaction_{service_.limits.max_value_bytes};
+  OptimisticTransaction transaction_{service_.copy_rules()};
   std::atomic<bool> is_other_side_ready_ = false;  ///< of the task and the read's handler, the later one goes on
   dht::Instant sent_at_{};
   std::size_t held_bytes_ = 0;

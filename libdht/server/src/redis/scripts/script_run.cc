@@ -22,7 +22,6 @@ using std::chrono::milliseconds;
 
 /// After such a run the next call of the script begins as a slow one.
 constexpr milliseconds kLongRun{200};
-/// A connection plans its memory for replies of about the size of a value.
 constexpr std::size_t kReplyBytesBesideValue = std::size_t{1} << 20U;
 constexpr unsigned kMostRestarts = 100;
 /// An attempt goes on until it has found this many keys, or as many as were known before.
@@ -42,7 +41,7 @@ std::string_view limit_of(ScriptEnd end) noexcept {
     case ScriptEnd::out_of_memory:
       return "a script takes at most 64 MiB of memory, or four times --max-value-bytes";
     case ScriptEnd::reply_too_large:
-      return "the reply of a script has at most 1 MiB more than --max-value-bytes";
+      return "the reply of a script has at most 33 MiB, or 1 MiB more than --max-value-bytes";
     default:
       return "its calls, a pattern or its reply are nested too deeply";
   }
@@ -64,7 +63,7 @@ const Command& find_script_command(RedisService& service, Arguments words) try {
 class ScriptRun::Attempt final : public ScriptHost {
  public:
   Attempt(ScriptRun& run, RedisService& service, const EntryCopies& entries)
-      : used(service.limits.max_value_bytes),
+      : used(entries.rules(), EntryCopies::Gaps::go_on),
         seed(service.scripts_begun++ * 0x9E3779B97F4A7C15U + static_cast<std::uint64_t>(service.wall_us())),
         run_(run),
         request_(run.request_),
@@ -93,9 +92,10 @@ class ScriptRun::Attempt final : public ScriptHost {
   bool has_found_keys() const noexcept { return request_.found_keys.size() > found_before_; }
 
  private:
-  /// An unread key counts as absent, so that one attempt can find many keys. Its result is discarded.
+  /// An unread key or page counts as absent, so that one attempt can find many of them. Its result is discarded.
   bool may_go_on() const noexcept {
     const std::size_t found = request_.found_keys.size() - found_before_;
+    if (used.guesses() >= std::max(kFoundAtOnce, run_.guesses_)) return false;
     return abort_text.empty() && (found == 0 || (had_slot_ && found < std::max(kFoundAtOnce, found_before_)));
   }
 
@@ -137,7 +137,7 @@ class ScriptRun::Attempt final : public ScriptHost {
     translation.reply(out, results);
     if (used.is_too_large()) abort_text = aborted_text(kScriptBytesLimit);
   } catch (const RefusedEntry& refusal) {
-    if (call.command.access != Access::writes) throw;
+    if (call.command.access != Access::writes && dynamic_cast<const LimitExceeded*>(&refusal) == nullptr) throw;
     abort_text = std::string(refusal.what()) + " The script was stopped, and none of its changes was made.";
   }
 
@@ -224,7 +224,7 @@ ScriptLimits ScriptRun::limits_of(const RedisService& service, dht::Duration tim
           .time_left = time_left,
           .memory_bytes =
               pace_ == ScriptPace::slow ? dht::base::slow_script_bytes(value_bytes) : dht::base::kQuickScriptBytes,
-          .reply_bytes = kReplyBytesBesideValue + value_bytes};
+          .reply_bytes = kReplyBytesBesideValue + dht::base::most_collection_bytes(value_bytes)};
 }
 
 void ScriptRun::note_pace(ScriptEnd end, bool was_long) const noexcept {
@@ -242,7 +242,7 @@ std::optional<EntryCopies> ScriptRun::attempt(Interpreter& interpreter, RedisSer
                                               const EntryCopies& entries, dht::Instant deadline, dht::Instant& now) {
   outcome_ = {.run_time = outcome_.run_time};
   messages_.clear();
-  yields_at_conflict_ = false;
+  yields_at_conflict_ = lacks_pages_ = false;
   if (is_waiting()) return std::nullopt;
   Attempt attempt(*this, service, entries);
   const Arguments words = request_.words.get();
@@ -256,7 +256,9 @@ std::optional<EntryCopies> ScriptRun::attempt(Interpreter& interpreter, RedisSer
   outcome_.is_malformed = end == ScriptEnd::malformed;
   if (outcome_.is_malformed) service.scripts.erase(request_.script->sha1);
   if (!request_.only_compiles) note_pace(end, pace_ == ScriptPace::slow && now - began > kLongRun);
-  if (end == ScriptEnd::replied && !attempt.has_found_keys()) {
+  guesses_ += attempt.used.guesses();
+  lacks_pages_ = attempt.used.guesses() > 0;
+  if (end == ScriptEnd::replied && !attempt.has_found_keys() && !lacks_pages_) {
     if (receivers_ && receivers_->ask_members(dht::pubsub::broker_of(service.unchecked_table))) {
       messages_.clear();
       outcome_.reply = std::string();
@@ -272,6 +274,8 @@ std::optional<EntryCopies> ScriptRun::attempt(Interpreter& interpreter, RedisSer
   messages_.clear();
   if (outcome_.is_malformed) return EntryCopies();
   outcome_.reply = std::string();
+  // Each such attempt reads further pages, so the limit of these and the deadline end the repetitions.
+  if (lacks_pages_) return std::nullopt;
   if (attempt.has_found_keys()) {
     if (++restarts_ < kMostRestarts) return std::nullopt;
     outcome_.reply = error_reply(aborted_text("it has started over 100 times for keys that KEYS does not name"));

@@ -101,16 +101,18 @@ class ScriptRun {
   void post(ScriptExecutor& executor, ScriptExecutor::Task task) const;
   void add_keys_to(OptimisticTransaction& transaction) const {
     request_.for_each_key([&transaction](std::string_view key) { transaction.need(key); });
+    if (lacks_pages_) transaction.need_pages();
   }
 
   /// Returns the entries that the script has used, as it has left them. They are none if it was aborted. Returns
-  /// nullopt if it needs another attempt, because it has found new keys or channels, or is slow. Advances `now`.
+  /// nullopt if it needs another attempt, because it has found new keys, pages or channels, or is slow. Advances `now`.
   std::optional<EntryCopies> attempt(Interpreter& interpreter, RedisService& service, const EntryCopies& entries,
                                      dht::Instant deadline, dht::Instant& now);
 
   // The results of the last attempt.
   ScriptOutcome& outcome() noexcept { return outcome_; }
   std::vector<dht::pubsub::Message>& messages() noexcept { return messages_; }
+  bool lacks_pages() const noexcept { return lacks_pages_; }
   /// True if the last attempt was a renewal that must not be repeated: see `ScriptRequest::yields_renewal`.
   bool yields_at_conflict() const noexcept { return yields_at_conflict_; }
   void move_found_keys_to_outcome() noexcept { outcome_.found_keys.swap(request_.found_keys); }
@@ -124,7 +126,9 @@ class ScriptRun {
   ScriptRequest request_;
   std::optional<std::uint32_t> slot_ = request_.slot();
   ScriptPace pace_ = request_.script->pace;
-  unsigned restarts_ = 0;  ///< for further keys
+  unsigned restarts_ = 0;    ///< for further keys
+  std::size_t guesses_ = 0;  ///< the commands of all attempts that have lacked pages
+  bool lacks_pages_ = false;
   bool yields_at_conflict_ = false;
   ScriptOutcome outcome_;
   std::vector<dht::pubsub::Message> messages_;

@@ -6,6 +6,7 @@
 #include <string_view>
 #include <utility>
 
+#include "model/key_events.h"
 #include "model/transaction_cost.h"
 #include "model/transaction_parts.h"
 #include "model/transaction_run.h"
@@ -18,12 +19,28 @@
 namespace dhtd::redis {
 namespace {
 
+/// If the command has popped random members from its copy, the primary must erase just these.
+std::optional<Translation> repeatable_pop(Translation& translation, std::vector<dht::StepResult> results) {
+  if (results.size() != 1 || translation.steps.size() != 1 || translation.steps[0].action != Step::Action::edit)
+    return std::nullopt;
+  std::optional<std::string> erase = dht::base::repeatable_edit(translation.steps[0].value, value_of(results[0]));
+  if (!erase) return std::nullopt;
+  using enum dht::base::KeyEvent;
+  Translation pop{.steps = translation.steps, .value = std::make_unique<const std::string>(*std::move(erase))};
+  pop.steps[0].value = *pop.value;
+  pop.steps[0].events = results[0].version != 0 ? dht::base::event_list<spop>() : dht::base::event_list<spop, del>();
+  pop.reply = [&reply = translation.reply, results = std::move(results)](ReplyWriter& out, StepResults) {
+    reply(out, results);
+  };
+  return pop;
+}
+
 /// Runs a command on the copies. Returns the translation that replaces the command's own, if there is one. Passes a
 /// RefusedEntry on if `refuses_as_whole` is set.
 std::optional<Translation> try_command(Translation& translation, std::span<const Step> steps, EntryCopies& copies,
                                        bool refuses_as_whole) try {
-  const std::vector<dht::StepResult> results = copies.run(steps);
-  if (!translation.decide) return std::nullopt;
+  std::vector<dht::StepResult> results = copies.run(steps);
+  if (!translation.decide) return repeatable_pop(translation, std::move(results));
   Translation decided = translation.decide(results);
   copies.run(decided.steps);
   return decided;
@@ -44,9 +61,9 @@ std::string refusal_of_all(const Step& full_edit, bool is_oom) {
 /// Makes a put with kExpiryOfNextKey independent of the next key, which may be in another partition. Without an
 /// absolute expiry the put keeps its TTL, which is exact if the same transaction has set it.
 void detach_expiry(Step& put, std::optional<std::chrono::milliseconds> absolute_expiry, EntryCopies& copies) {
-  put.flags = 0;
+  put.flags &= dht::base::kIsLoad;
   if (!absolute_expiry || put.ttl.kind() != dht::Ttl::Kind::after) return;
-  put.flags = dht::base::kAbsoluteExpiry;
+  put.flags |= dht::base::kAbsoluteExpiry;
   put.ttl = *absolute_expiry;
   copies.set_absolute_expiry(put.key, absolute_expiry);
 }
@@ -142,8 +159,7 @@ bool CommandTransaction::note_failed_addition(const dht::TransactionResult& resu
 CommandTransaction::Progress CommandTransaction::begin_attempt() {
   steps_.clear();
   returned_bytes_ = 0;
-  computation_ =
-      std::make_unique<Computation>(Computation{OptimisticTransaction(service_.limits.max_value_bytes, limits_)});
+  computation_ = std::make_unique<Computation>(Computation{OptimisticTransaction(service_.copy_rules(), limits_)});
   OptimisticTransaction& attempt = computation_->attempt;
   const dht::Instant now = service_.now();
   if (!attempt.join(work_, now)) return fail(error() ? error() : dht::Errc::not_applied);
@@ -213,6 +229,10 @@ CommandTransaction::Progress CommandTransaction::decide_next() {
     decide(command, own_steps);
   } catch (const RefusedEntry& refusal) {
     return stop(error_reply(refusal.what()));
+  } catch (const MissingPages&) {
+    computation.next = first;
+    computation.attempt.need_pages();
+    return follow(computation.attempt.read());
   }
   for (std::size_t i = 0; i < (command.decided ? command.decided->steps : own_steps).size(); ++i) {
     computation.chosen.push_back({&command, command.decided ? i : added_[first + i].index});

@@ -4,48 +4,66 @@
 #include <optional>
 #include <utility>
 
-#include "model/entry_index.h"
-#include "model/transaction_run.h"
+#include "model/tree/tree_copy.h"
 #include "redis/protocol/error_texts.h"
+#include "redis/transactions/full_collection.h"
 
 namespace dhtd::redis {
 
-/// Opening or closing the index keeps the contents, so any object that shares the entry may do it.
 struct EntryCopies::Entry {
   dht::StoredEntry stored;
-  dht::base::EntryIndex index{};
+  dht::base::TreeCopy pages{};
+  std::string flat{};  ///< empty until `whole_value` is called for a tree
 
-  explicit Entry(dht::StoredEntry&& entry) noexcept : stored(std::move(entry)) {}
-  static SharedEntry share(std::optional<dht::StoredEntry>&& entry) {
-    return entry ? std::make_shared<Entry>(*std::move(entry)) : nullptr;
-  }
-
-  std::size_t value_bytes() const noexcept { return stored.value.size() + index.value_bytes(); }
-  const dht::StoredEntry& encoded() {
-    index.close(stored.value);
-    return stored;
+  std::size_t value_bytes() const noexcept { return stored.value.size() + pages.changed_bytes(); }
+  bool is_stored_tree() const noexcept { return pages.is_stored_tree(stored); }
+  /// Not for a stored tree, so all pages are here.
+  std::string_view whole_value(std::string_view key) {
+    const std::optional<dht::base::Head> head = dht::base::head_in(stored);
+    if (!head) return stored.value.view();
+    dht::base::CopiedPages store([this](std::string_view) { return &pages; });
+    if (flat.empty()) flat = dht::base::read_flat_form(key, *head, stored.version, store).value();
+    return flat;
   }
 };
 
 /// An expiry that no command has set is kept, because the TTL that was read would lengthen it.
+dht::Ttl EntryCopies::Copy::ttl() const {
+  const auto left = dht::base::ttl_at(dht::base::kCopyTimeMs, entry->stored.expires_at_ms);
+  if (!left) return {};
+  const bool is_kept = !has_new_ttl && entry->stored.expires_at_ms == first_expiry_ms;
+  return is_kept ? dht::Ttl::keep() : std::clamp(*left, std::chrono::milliseconds(1), dht::Ttl::kLongest);
+}
+
 Step EntryCopies::Copy::storing_step(std::string_view key) const {
   if (!is_changed) return read_without_value(key);
   if (!entry) return borrowed::erase(key);
-  dht::Ttl ttl;
-  if (const auto left = dht::base::ttl_at(dht::base::kCopyTimeMs, entry->stored.expires_at_ms)) {
-    const bool is_kept = !has_new_ttl && entry->stored.expires_at_ms == first_expiry_ms;
-    ttl = is_kept ? dht::Ttl::keep() : std::clamp(*left, std::chrono::milliseconds(1), dht::Ttl::kLongest);
-  }
-  return has_new_value ? borrowed::put(key, entry->encoded().value.view(), {}, ttl) : borrowed::expire(key, ttl);
+  if (entry->is_stored_tree() && !edits.empty()) return {.action = Step::Action::edit, .key = key, .value = edits};
+  if (!has_new_value || entry->is_stored_tree()) return borrowed::expire(key, ttl());
+  const bool is_tree = dht::base::may_be_head(entry->stored.version);
+  Step put = borrowed::put(key, entry->whole_value(key), {}, ttl());
+  if (is_tree) put.flags = dht::base::kIsLoad;
+  return put;
 }
 
 void EntryCopies::Copy::append_steps(std::string_view key, std::vector<Step>& steps) const {
-  std::string_view unsent = events;
-  if (is_changed && !entry && first_version == 0) {
-    steps.emplace_back(borrowed::put(key, "")).events = unsent.substr(0, unsent.size() - 1);
-    unsent.remove_prefix(unsent.size() - 1);
+  Step last = storing_step(key);
+  std::optional<Step> first;
+  if (is_changed && !entry && first_version == 0) first = borrowed::put(key, "");
+  if (last.action == Step::Action::edit && (has_new_ttl || entry->stored.expires_at_ms != first_expiry_ms))
+    first = std::exchange(last, borrowed::expire(key, ttl()));
+  last.events = events;
+  if (first) {
+    first->events = last.events.substr(0, events.size() - 1);
+    last.events.remove_prefix(events.size() - 1);
+    steps.push_back(*first);
   }
-  steps.emplace_back(storing_step(key)).events = unsent;
+  steps.push_back(last);
+}
+
+void EntryCopies::Copy::add_edit(std::string_view edit) {
+  if (edits.empty()) edits += static_cast<char>(dht::base::kEditList);
+  dht::base::append_item(edits, edit);
 }
 
 EntryCopies::Copy& EntryCopies::copy_of(std::string_view key) {
@@ -69,7 +87,10 @@ void EntryCopies::begin_with(std::string_view key, SharedEntry entry) {
 }
 
 void EntryCopies::add(std::string_view key, dht::StepResult&& read) {
-  begin_with(key, Entry::share(dht::base::copy_of_entry(std::move(read))));
+  std::optional<dht::StoredEntry> stored = dht::base::copy_of_entry(std::move(read));
+  SharedEntry entry = stored ? std::make_shared<Entry>(*std::move(stored)) : nullptr;
+  if (entry) entry->pages = dht::base::TreeCopy(entry->stored);
+  begin_with(key, std::move(entry));
 }
 
 bool EntryCopies::add_from(const EntryCopies& other, std::string_view key) {
@@ -78,51 +99,122 @@ bool EntryCopies::add_from(const EntryCopies& other, std::string_view key) {
   return found != other.copies_.end();
 }
 
-std::vector<dht::StepResult> EntryCopies::run(std::span<const Step> steps) {
-  if (steps.empty()) return {};
-  dht::base::TransactionRun transaction(steps);
-  // A single step that fails changes nothing, so it needs a copy only to change a shared entry.
-  Copy& first = copy_of(steps.front().key);
-  const bool is_in_place = steps.size() == 1 && first.entry;
-  SharedEntry unshared;
-  if (is_in_place) {
-    first.entry->index.prepare(steps.front(), first.entry->stored.value);
-    if (first.entry.use_count() > 1 && steps.front().may_write()) unshared = std::make_shared<Entry>(*first.entry);
-  }
-  SharedEntry& target = unshared ? unshared : first.entry;
-  if (is_in_place) transaction.set_entry(0, std::move(target->stored));
-  if (is_in_place && target->index.is_open()) transaction.keys()[0].index = {target, &target->index};
+std::error_code EntryCopies::run_steps(dht::base::TransactionRun& transaction) {
+  dht::base::CopiedPages pages([this](std::string_view key) {
+    const SharedEntry& entry = copy_of(key).entry;
+    return entry ? &entry->pages : nullptr;
+  });
+  // No command looks at versions, so any version will do.
+  const auto version = [](bool is_for_head) { return dht::base::version_from(1, is_for_head); };
+  const std::error_code error = transaction.run(dht::base::kCopyTimeMs, rules_.max_value_bytes, version, nullptr,
+                                                {.is_allowed = rules_.has_trees, .is_copy = true, .store = &pages});
+  if (error != dht::Errc::not_an_integer) return error;
+  const dht::base::KeyState& state =
+      transaction.keys()[transaction.key_of_step(transaction.result().failed_step.value_or(0))];
+  const bool is_collection =
+      state.tree != nullptr || (state.entry && dht::base::Collection::in(state.entry->value.view()));
+  return is_collection ? dht::Errc::wrong_type : error;
+}
+
+/// A single step that fails changes nothing, so it needs a copy only to change a shared entry.
+std::error_code EntryCopies::run_in_place(dht::base::TransactionRun& transaction, Copy& copy, SharedEntry& target) {
+  const bool must_copy = copy.entry.use_count() > 1 && transaction.steps().front().may_write();
+  target = must_copy ? std::make_shared<Entry>(copy.entry->stored) : copy.entry;
+  transaction.set_entry(0, std::move(target->stored));
   // Other scripts may commit this entry, so it must return even if an allocation fails.
   const auto give_back = [&transaction](dht::StoredEntry* entry) {
     if (auto& lent = transaction.keys()[0].entry) *entry = *std::move(lent);
   };
-  std::unique_ptr<dht::StoredEntry, decltype(give_back)> loan(is_in_place ? &target->stored : nullptr, give_back);
-  for (std::size_t i = 0; !is_in_place && i < transaction.keys().size(); ++i) {
-    if (const auto& entry = (i == 0 ? first : copy_of(transaction.keys()[i].key)).entry)
-      transaction.set_entry(i, entry->encoded());
+  const std::unique_ptr<dht::StoredEntry, decltype(give_back)> loan(&target->stored, give_back);
+  return run_steps(transaction);
+}
+
+std::vector<dht::StepResult> EntryCopies::run(std::span<const Step> steps) {
+  if (steps.empty()) return {};
+  dht::base::TransactionRun transaction(steps);
+  const std::span<dht::base::KeyState> keys = transaction.keys();
+  Copy& first = copy_of(steps.front().key);
+  const bool is_in_place = steps.size() == 1 && first.entry && !dht::base::may_be_head(first.entry->stored.version) &&
+                           !dht::base::is_load(steps.front());
+  std::vector<std::string> events(is_in_place ? 0 : keys.size());
+  for (std::size_t i = 0; i < keys.size(); ++i) {
+    keys[i].events = is_in_place ? &first.events : &events[i];
+    if (is_in_place) continue;
+    if (const SharedEntry& entry = (i == 0 ? first : copy_of(keys[i].key)).entry)
+      transaction.set_entry(i, entry->stored);
   }
-  std::vector<std::string> events(steps.size() > 1 ? transaction.keys().size() : 0);
-  for (std::size_t i = 0; i < transaction.keys().size(); ++i)
-    transaction.keys()[i].events = events.empty() ? &first.events : &events[i];
-  // No command looks at versions, so any version will do.
-  std::error_code error = transaction.run(dht::base::kCopyTimeMs, max_value_bytes_, [] { return dht::Version{1}; });
-  if (error == dht::Errc::not_an_integer) {
-    const auto& entry = transaction.keys()[transaction.key_of_step(transaction.result().failed_step.value_or(0))].entry;
-    if (entry && dht::base::Collection::in(entry->value.view())) error = dht::Errc::wrong_type;
-  }
-  loan.reset();
+  SharedEntry target;
+  const std::error_code error = is_in_place ? run_in_place(transaction, first, target) : run_steps(transaction);
+  if (error && error == dht::Errc::too_large) refuse(transaction);
+  if (transaction.has_gap()) note_gap();
   if (error) throw CommandError(error_text(error));
-  for (auto& state : transaction.keys()) {
+  const std::span<const dht::StorageChange> changes =
+      transaction.changed_page_bytes() != 0 ? transaction.changes() : std::span<const dht::StorageChange>();
+  for (dht::base::KeyState& state : keys) {
     if (!state.is_changed) continue;
     Copy& copy = steps.size() == 1 ? first : copy_of(state.key);
-    set_entry(state.key, copy, is_in_place && state.entry ? std::move(target) : Entry::share(std::move(state.entry)));
-    has_changes_ = copy.is_changed = true;
-    if (!events.empty()) copy.events += *state.events;
+    if (!is_in_place) copy.events += *state.events;
     copy.has_new_value |= steps.size() > 1 || steps.front().action != Step::Action::expire;
-    copy.has_new_ttl |= state.has_new_ttl;
-    if (state.has_new_ttl || !copy.entry) copy.absolute_expiry.reset();
+    take_change(state, copy, std::move(target), changes);
   }
+  note_edits(steps, transaction.result().steps);
   return std::move(transaction.result().steps);
+}
+
+void EntryCopies::refuse(dht::base::TransactionRun& transaction) {
+  const std::optional<std::size_t> failed = transaction.result().failed_step;
+  if (failed && transaction.steps()[*failed].may_write()) throw RefusedEntry(full_collection_text(rules_.is_full_oom));
+  throw LimitExceeded(error_text(dht::Errc::too_large));
+}
+
+/// A gap for which no page can be fetched is a fault of the stored tree.
+void EntryCopies::note_gap() {
+  const auto lacks_pages = [](const auto& item) { return item.second.entry && item.second.entry->pages.lacks_pages(); };
+  if (guesses_ == 0 && std::ranges::none_of(copies_, lacks_pages)) throw CommandError(error_text(dht::Errc::corrupt));
+  if (gaps_ == Gaps::stop) throw MissingPages();
+  ++guesses_;
+}
+
+/// `entry` is null unless it has got the change already.
+void EntryCopies::take_change(dht::base::KeyState& state, Copy& copy, SharedEntry entry,
+                              std::span<const dht::StorageChange> changes) {
+  if (!state.entry) {
+    entry.reset();
+  } else if (!entry) {
+    entry = std::make_shared<Entry>(*std::move(state.entry));
+    if (copy.entry && dht::base::may_be_head(entry->stored.version))
+      entry->pages = copy.entry.use_count() == 1 ? std::move(copy.entry->pages) : copy.entry->pages;
+  }
+  if (entry && !changes.empty())
+    dht::base::CopiedPages([&](std::string_view owner) {
+      return owner == state.key ? &entry->pages : nullptr;
+    }).apply(changes);
+  set_entry(state.key, copy, std::move(entry));
+  has_changes_ = copy.is_changed = true;
+  copy.has_new_ttl |= state.has_new_ttl;
+  if (state.has_new_ttl || !copy.entry) copy.absolute_expiry.reset();
+}
+
+void EntryCopies::note_edits(std::span<const Step> steps, StepResults results) {
+  for (std::size_t i = 0; i < steps.size(); ++i) {
+    const Step& step = steps[i];
+    // The version of a copy that an edit has changed is the least one for a head.
+    if (step.action != Step::Action::edit || !results[i].is_done || results[i].version != dht::base::kHeadVersionBits)
+      continue;
+    Copy& copy = copy_of(step.key);
+    if (step.may_write() && copy.entry && copy.entry->is_stored_tree())
+      copy.add_edit(dht::base::repeatable_edit(step.value, value_of(results[i])).value_or(std::string(step.value)));
+  }
+}
+
+void EntryCopies::take_questions(std::vector<Step>& steps) {
+  for (const auto& [key, copy] : copies_) {
+    if (copy.entry && copy.entry->pages.lacks_pages()) steps.push_back(copy.entry->pages.take_question(key));
+  }
+}
+
+bool EntryCopies::add_pages(const Step& question, const dht::StepResult& answer) {
+  return copy_of(question.key).entry->pages.take_pages(question, answer);
 }
 
 std::size_t EntryCopies::merge(const EntryCopies& later) {
@@ -131,10 +223,11 @@ std::size_t EntryCopies::merge(const EntryCopies& later) {
     const auto [at, is_new] = copies_.try_emplace(key, its);
     if (is_new) bytes_ += its.counted_bytes;
     if (!its.is_changed) continue;
-    changed_bytes += its.counted_bytes + (its.entry ? its.entry->index.overhead_bytes() : 0);
+    changed_bytes += its.counted_bytes + its.edits.size();
     if (!is_new) {
       at->second.is_merged = at->second.is_changed;
       at->second.events += its.events;
+      at->second.edits += std::string_view(its.edits).substr(at->second.edits.empty() || its.edits.empty() ? 0 : 1);
     }
     set_entry(key, at->second, its.entry);
     has_changes_ = at->second.is_changed = true;
@@ -185,7 +278,7 @@ std::vector<Step> EntryCopies::guarded_steps() const {
     const std::size_t first = steps.size();
     copy.append_steps(key, steps);
     steps[first].condition = dht::Precondition::matches(copy.first_version);
-    if (copy.is_merged) steps[first].flags = dht::base::kIsMerged;
+    if (copy.is_merged) steps[first].flags |= dht::base::kIsMerged;
   }
   return steps;
 }

@@ -7,6 +7,7 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <exception>
 #include <functional>
 #include <map>
 #include <memory>
@@ -16,15 +17,32 @@
 #include <string_view>
 #include <vector>
 
+#include "model/transaction_run.h"
 #include "redis/transactions/translation.h"
 
 namespace dhtd::redis {
 
+struct CopyRules {
+  std::size_t max_value_bytes = 0;
+  bool has_trees = false;    ///< the cluster stores collections above the limit of a value
+  bool is_full_oom = false;  ///< see full_collection.h
+};
+
+/// Steps have met pages of a large collection that are not read yet.
+struct MissingPages : std::exception {};
+
 class EntryCopies {
  public:
-  EntryCopies() = default;  ///< only for merging
-  explicit EntryCopies(std::size_t max_value_bytes) noexcept : max_value_bytes_(max_value_bytes) {}
+  /// What `run` does about missing pages.
+  enum class Gaps : std::uint8_t {
+    stop,   ///< it throws MissingPages, and changes nothing
+    go_on,  ///< it guesses, so that later steps find further pages. Discard the object if it has `guesses`
+  };
 
+  EntryCopies() = default;  ///< only for merging
+  explicit EntryCopies(CopyRules rules, Gaps gaps = Gaps::stop) noexcept : rules_(rules), gaps_(gaps) {}
+
+  const CopyRules& rules() const noexcept { return rules_; }
   void add(std::string_view key, dht::StepResult&& read);
   /// Begins with the present entry of `other`. Returns false, and takes the key for absent, if `other` lacks it.
   bool add_from(const EntryCopies& other, std::string_view key);
@@ -38,6 +56,12 @@ class EntryCopies {
 
   /// A key that was not added is absent. Throws CommandError, and changes nothing, if a step fails.
   std::vector<dht::StepResult> run(std::span<const Step> steps);
+  /// How many calls of `run` have lacked pages.
+  std::size_t guesses() const noexcept { return guesses_; }
+  /// Appends the reads of the missing pages, also of those that an object with shared entries has met.
+  void take_questions(std::vector<Step>& steps);
+  /// Returns false if the collection has changed since it was read.
+  bool add_pages(const Step& question, const dht::StepResult& answer);
   /// Takes the entries of `later`, which began where those of this object have ended. Returns the memory of the
   /// changed entries, in bytes.
   std::size_t merge(const EntryCopies& later);
@@ -54,7 +78,8 @@ class EntryCopies {
   /// True if one transaction cannot store the entries.
   bool is_too_large() const noexcept;
   /// One step for each changed entry, with its events. A key that has come and gone gets a put and an erase, so that a
-  /// WATCH notices it. The steps refer to the entries, until the next `run` on one of them.
+  /// WATCH notices it. A stored tree gets its edits, which the primary repeats. The steps refer to the entries, until
+  /// the next `run` on one of them.
   std::vector<Step> changing_steps() const;
   /// Also has a step for each entry that was only read. The first step of each key requires the version that was read.
   /// A step with the changes of several merged objects has dht::base::kIsMerged.
@@ -74,13 +99,16 @@ class EntryCopies {
     std::optional<std::chrono::milliseconds> absolute_expiry{};
     std::size_t counted_bytes = 0;
     std::string events{};  ///< see model/key_events.h
+    std::string edits{};   ///< of a stored tree, as a kEditList
     bool is_added = false;
     bool is_merged = false;  ///< several objects have changed it
     bool is_changed = false;
     bool has_new_value = false;
     bool has_new_ttl = false;
 
+    dht::Ttl ttl() const;
     Step storing_step(std::string_view key) const;
+    void add_edit(std::string_view edit);
     void append_steps(std::string_view key, std::vector<Step>& steps) const;
   };
 
@@ -88,7 +116,17 @@ class EntryCopies {
   void set_entry(std::string_view key, Copy& copy, SharedEntry entry) noexcept;
   void begin_with(std::string_view key, SharedEntry entry);
 
-  std::size_t max_value_bytes_ = 0;
+  std::error_code run_in_place(dht::base::TransactionRun& transaction, Copy& copy, SharedEntry& target);
+  std::error_code run_steps(dht::base::TransactionRun& transaction);
+  [[noreturn]] void refuse(dht::base::TransactionRun& transaction);
+  void note_gap();
+  void take_change(dht::base::KeyState& state, Copy& copy, SharedEntry entry,
+                   std::span<const dht::StorageChange> changes);
+  void note_edits(std::span<const Step> steps, StepResults results);
+
+  CopyRules rules_;
+  Gaps gaps_ = Gaps::stop;
+  std::size_t guesses_ = 0;
   std::size_t bytes_ = 0;
   bool has_changes_ = false;
   std::map<std::string, Copy, std::less<>> copies_;

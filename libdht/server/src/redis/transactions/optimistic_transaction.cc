@@ -4,6 +4,7 @@
 #include <set>
 #include <utility>
 
+#include "model/tree/tree_copy.h"
 #include "table/contended_keys.h"
 
 namespace dhtd::redis {
@@ -21,7 +22,7 @@ bool OptimisticTransaction::join(ClientWork& work, dht::Instant now) {
 void OptimisticTransaction::need(std::string_view key) {
   if (entries_.has(key)) return;
   entries_.add(key, {});
-  steps_.push_back(borrowed::read(key));
+  steps_.push_back(dht::base::head_step(key));
   if (claim_.priority != 0) claim_.keys.emplace_back(key);
 }
 
@@ -89,17 +90,30 @@ milliseconds OptimisticTransaction::timeout(dht::Instant now) const noexcept {
 OptimisticTransaction::Next OptimisticTransaction::take(std::error_code error, dht::TransactionResult& result,
                                                         dht::Instant now) {
   if (error == dht::Errc::precondition_failed) {
-    const std::size_t lost_key_hash = dht::base::ContendedKeys::hash_of(steps_.at(result.failed_step.value_or(0)).key);
-    for (const Part& part : waiting_)
-      part.work->lost_key_hash = lost_key_hash;
+    note_lost(steps_.at(result.failed_step.value_or(0)).key);
     const bool may_spare_others = waiting_.size() > 1 && result.failed_step;
     return may_spare_others ? commit_without(steps_.at(*result.failed_step).key, now) : end_in_conflict(now);
   }
   if (error == dht::base::kKeyIsWatched && !has_watched_key_) return commit_by_member();
   if (!error && commits_ > 0) std::erase_if(claim_.keys, [this](const std::string& key) { return entries_.has(key); });
-  if (error || commits_ > 0) return end(error);
+  return error || commits_ > 0 ? end(error) : take_reads(result, now);
+}
+
+void OptimisticTransaction::note_lost(std::string_view key) {
+  const std::size_t hash = dht::base::ContendedKeys::hash_of(key);
+  for (const Part& part : waiting_)
+    part.work->lost_key_hash = hash;
+}
+
+OptimisticTransaction::Next OptimisticTransaction::take_reads(dht::TransactionResult& result, dht::Instant now) {
   for (std::size_t i = 0; i < result.steps.size(); ++i) {
     dht::StepResult& read = result.steps[i];
+    if (dht::base::asks_for_pages(steps_[i])) {
+      page_bytes_ += value_of(read).size();
+      if (entries_.add_pages(steps_[i], read)) continue;
+      note_lost(steps_[i].key);
+      return end_in_conflict(now);
+    }
     if (!dht::base::has_flag(steps_[i], dht::base::kAbsoluteExpiry)) {
       read_size_.add(value_of(read).size());
       entries_.add(steps_[i].key, std::move(read));
@@ -107,9 +121,11 @@ OptimisticTransaction::Next OptimisticTransaction::take(std::error_code error, d
       entries_.set_absolute_expiry(steps_[i].key, read.ttl);
     }
   }
+  // Pages are those of the version that was read, so they keep a snapshot.
+  if (!std::ranges::all_of(steps_, dht::base::asks_for_pages)) ++reads_;
   steps_.clear();
-  ++reads_;
-  const bool fits = limits_.allow(read_size_) && entries_.size() <= limits_.steps();
+  const bool fits =
+      page_bytes_ <= dht::base::kMostReadPageBytes && limits_.allow(read_size_) && entries_.size() <= limits_.steps();
   return fits ? Next::compute : end(dht::Errc::too_large);
 }
 

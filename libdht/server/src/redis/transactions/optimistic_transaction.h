@@ -77,8 +77,8 @@ class OptimisticTransaction {
   static constexpr unsigned kMostCommits = 4;
   static constexpr std::chrono::milliseconds kLeastTime{500};  ///< a shorter timeout proves no fault of the cluster
 
-  explicit OptimisticTransaction(std::size_t max_value_bytes, TransactionLimits limits = {}) noexcept
-      : limits_(limits), entries_(max_value_bytes) {}
+  explicit OptimisticTransaction(CopyRules rules, TransactionLimits limits = {}) noexcept
+      : limits_(limits), entries_(rules) {}
 
   /// Returns false if it is too late. Otherwise the work must live until `commit`, and then while it is open.
   bool join(ClientWork& work, dht::Instant now);
@@ -88,6 +88,8 @@ class OptimisticTransaction {
   Claim& open_claim() noexcept { return claim_; }
   /// Adds a key to the next read, unless it is known. The key must stay valid until `take`.
   void need(std::string_view key);
+  /// Adds the pages that a computation has lacked.
+  void need_pages() { entries_.take_questions(steps_); }
   /// Adds the key's `EntryCopies::absolute_expiry` to the read that has its entry.
   void need_absolute_expiry(std::string_view key) {
     steps_.push_back({.key = key, .flags = dht::base::kAbsoluteExpiry});
@@ -132,6 +134,8 @@ class OptimisticTransaction {
   };
 
   dht::Instant first_deadline() const noexcept;
+  Next take_reads(dht::TransactionResult& result, dht::Instant now);
+  void note_lost(std::string_view key);
   Next commit_by_member();
   Next commit_without(std::string_view changed_key, dht::Instant now);
   Next end_in_conflict(dht::Instant now);
@@ -143,6 +147,7 @@ class OptimisticTransaction {
   std::vector<Part> waiting_;  ///< for the answer to `steps_`
   std::vector<Part> results_;  ///< for the next commit
   dht::base::TransactionSize read_size_;
+  std::size_t page_bytes_ = 0;
   Claim claim_;
   bool has_watched_key_ = false;
   unsigned reads_ = 0;

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "model/edit.h"
+#include "model/tree/paging.h"
 
 namespace dhtd::redis {
 
@@ -35,6 +36,14 @@ Translation replace_value(std::string_view key, std::string value, ReplyFunction
   return translation;
 }
 
+Translation load_collection(std::string_view key, std::string flat, std::size_t max_value_bytes, ReplyFunction reply) {
+  if (flat.size() > dht::base::most_loaded_bytes(max_value_bytes)) throw RefusedEntry(kLoadTooLarge);
+  Translation translation = replace_value(key, std::move(flat), std::move(reply));
+  translation.steps.front().ttl = {};
+  translation.steps.front().flags = dht::base::kIsLoad;
+  return translation;
+}
+
 Translation edit_value(std::string_view key, dht::Edit::Kind kind, Arguments words, ReplyFunction reply) {
   Translation translation{.reply = std::move(reply),
                           .value = std::make_unique<const std::string>(dht::base::encode_edit(kind, words))};
@@ -47,16 +56,16 @@ void refuse_forgery(std::string_view value) {
 }
 
 std::string_view string_in(const dht::StepResult& result) {
-  if (dht::base::Collection::in(value_of(result))) throw CommandError(kWrongType);
+  if (is_collection(result)) throw CommandError(kWrongType);
   return value_of(result);
 }
 
 Translation refuse_if_present(std::string_view key, const CommandError& error, ReplyFunction if_absent) {
-  return {{borrowed::read(key)},
+  return {{read_unless_large(key)},
           [text = std::string(error.what()), if_absent = std::move(if_absent)](ReplyWriter& out,
                                                                                StepResults results) mutable {
             if (!results[0].existed) return if_absent(out, results);
-            out.error(dht::base::Collection::in(value_of(results[0])) ? kWrongType : text);
+            out.error(is_collection(results[0]) ? kWrongType : text);
           }};
 }
 

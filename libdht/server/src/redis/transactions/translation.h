@@ -19,7 +19,8 @@
 #include <dht/transaction.h>
 
 #include "base/borrowed_steps.h"
-#include "model/collection.h"
+#include "model/collection_query.h"
+#include "model/tree/head.h"
 #include "redis/protocol/arguments.h"
 #include "redis/protocol/reply_writer.h"
 
@@ -54,6 +55,8 @@ Translation integer_reply(std::int64_t number);
 Translation all_or_none(const dht::Precondition& condition, std::vector<Step> steps, std::int64_t success);
 /// Stores a computed value. The entry keeps its end.
 Translation replace_value(std::string_view key, std::string value, ReplyFunction reply);
+/// Stores a whole collection without an expiry. It may be larger than a value. Throws RefusedEntry above its limit.
+Translation load_collection(std::string_view key, std::string flat, std::size_t max_value_bytes, ReplyFunction reply);
 
 /// One edit, which the primary applies. If it fails, `reply` finds the cause in `StepResult::error`.
 Translation edit_value(std::string_view key, dht::Edit::Kind kind, Arguments words, ReplyFunction reply);
@@ -64,13 +67,21 @@ void refuse_forgery(std::string_view value);
 inline std::string_view value_of(const dht::StepResult& result) noexcept {
   return result.value ? result.value->view() : "";
 }
+inline bool is_collection(const dht::StepResult& read) noexcept {
+  return dht::base::is_collection(read.version, value_of(read));
+}
+inline bool is_collection(const dht::Entry& entry) noexcept {
+  return dht::base::is_collection(entry.version, entry.value.view());
+}
+/// Reads a string, and of a large collection only enough for `is_collection`.
+inline Step read_unless_large(std::string_view key) noexcept { return dht::base::head_step(key); }
 /// Like `value_of`, but throws CommandError for a hash or set.
 std::string_view string_in(const dht::StepResult& result);
 /// Reads a string, and calls `reply` with the ReplyWriter and the StepResult unless the value has another type.
 template <typename Reply>
 Translation read_string(std::string_view key, Reply reply) {
-  return {{borrowed::read(key)}, [reply = std::move(reply)](ReplyWriter& out, StepResults results) {
-            if (dht::base::Collection::in(value_of(results[0]))) {
+  return {{read_unless_large(key)}, [reply = std::move(reply)](ReplyWriter& out, StepResults results) {
+            if (is_collection(results[0])) {
               out.error(kWrongType);
             } else {
               reply(out, results[0]);

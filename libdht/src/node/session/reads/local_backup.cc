@@ -10,7 +10,7 @@ namespace dht::node {
 bool LocalBackup::run(std::span<const TransactionStep> steps, TransactionResult& result) const {
   const auto returns_value = [](const TransactionStep& step) {
     return step.action == TransactionStep::Action::read && step.returns != TransactionStep::Returns::nothing &&
-           !base::has_query(step);
+           (!base::has_query(step) || step.value == base::kHeadQuery);
   };
   const auto asks_primary = [](const TransactionStep& step) { return base::has_flag(step, base::kAsksPrimary); };
   if (std::ranges::any_of(steps, asks_primary)) return false;

@@ -34,12 +34,13 @@ auto Primary::measure_growth(std::uint64_t added_bytes, Write write) {
   return outcome;
 }
 
-std::optional<replica::ReadOutcome> Primary::get(std::string_view key, std::optional<Version> changed_from,
-                                                 Duration wait, GetHandler& handler) {
+std::optional<replica::ReadOutcome> Primary::get(const request::Get& asked, Duration wait, GetHandler& handler) {
+  const auto& [key, changed_from, summarizes] = asked;
   ++slot_.operations;
   if (role_.waits_for_storage() && !reserve_for_wait(key.size(), handler))
     return replica::ReadOutcome{.error = Errc::overloaded};
-  replica::ReadRequest request{.key = key, .changed_from = changed_from, .operation = operation_};
+  replica::ReadRequest request{
+      .key = key, .changed_from = changed_from, .operation = operation_, .takes_head = summarizes};
   if (changed_from) {
     request.until_ms = static_cast<std::uint64_t>(now_.since_start / std::chrono::milliseconds(1)) +
                        static_cast<std::uint64_t>(std::max(wait, Duration{0}) / std::chrono::milliseconds(1));

@@ -70,8 +70,7 @@ class Primary {
   bool open(replica::OpenTransaction transaction);
 
   // These return the outcome, and leave `handler` untouched. Or they return nullopt, and call `handler` later.
-  std::optional<replica::ReadOutcome> get(std::string_view key, std::optional<Version> changed_from, Duration wait,
-                                          GetHandler& handler);
+  std::optional<replica::ReadOutcome> get(const request::Get& asked, Duration wait, GetHandler& handler);
   std::optional<replica::WriteOutcome> write(const WriteRequest& request, const WriteOptions& options,
                                              WriteHandler& handler);
   std::optional<replica::TransactionOutcome> transact(const request::Transact& request, Duration wait,

@@ -14,6 +14,7 @@ namespace {
 constexpr std::size_t kPrefixScanBytes = 16 * 1024;
 /// A guess at the size of an entry, so that a page of a few entries needs only a short scan.
 constexpr std::size_t kUsualEntryBytes = 256;
+constexpr std::size_t kUsualPageFactor = kFlatCollectionBytes / 4 / kUsualEntryBytes;
 constexpr std::uint32_t kLeastScannedKeys = 16;
 constexpr std::uint64_t kMostKeyScanBytes = std::uint64_t{1} << 20U;
 
@@ -70,6 +71,11 @@ void Primary::list(const request::ListPartition& request, PageHandler handler) {
   }
   const std::size_t page_bytes = std::min<std::size_t>(request.page_bytes, request.page_entries * kUsualEntryBytes);
   std::size_t scan_bytes = std::max(page_bytes, request.prefix.empty() ? kUsualEntryBytes : kPrefixScanBytes);
+  // A scan passes the pages of trees, too. A page of the listing should still have some entries.
+  if (const std::uint64_t pages = role_.sequencer().tally().value_or(replica::Tally()).pages; pages != 0) {
+    const std::uint64_t factor = 1 + pages * kUsualPageFactor / (slot_.replica->statistics().entries + 1);
+    scan_bytes = std::max<std::size_t>(scan_bytes, std::min(scan_bytes * factor, kMostKeyScanBytes));
+  }
   // Each scan of a disk first reads an entry from every level. With one large entry a scan, a flush would be slow.
   if (table_.is_durable() && !request.with_values && request.prefix.empty()) {
     const StorageStatistics all = slot_.replica->statistics();
@@ -139,7 +145,9 @@ void Primary::scan_for_page(const request::ListPartition& request, ScanChunk rea
   // A scan that uses the index of prefixes ends at the first damage.
   const ScanFilter filter{.prefix = request.skips_damaged ? std::string_view() : request.prefix,
                           .with_values = request.with_values && !request.only_counts};
-  effects_.answer(on_scanned, role_.keys().scan(from, scan_bytes, on_scanned, effects_, time, filter));
+  const std::size_t most_flat_bytes =
+      filter.with_values && !request.summarizes ? base::most_collection_bytes(table_.max_value_bytes()) : 0;
+  effects_.answer(on_scanned, role_.keys().scan(from, scan_bytes, on_scanned, effects_, time, filter, most_flat_bytes));
 }
 
 }  // namespace dht::node

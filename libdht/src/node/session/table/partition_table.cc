@@ -187,7 +187,7 @@ std::unique_ptr<Replica> PartitionTable::make_replica(PartitionId partition,
   options.max_value_bytes = parts_.max_value_bytes;
   options.journal_budget = &journal_budget_;
   options.record_budget = &record_budget_;
-  options.collection_budget = &collection_budget_;
+  options.flat_collection_bytes = parts_.flat_collection_bytes;
   options.erase_budget = &erase_budget_;
   options.shares_keys = &shares_keys_;
   options.patched_memory = &patched_memory_;
@@ -205,12 +205,11 @@ std::unique_ptr<Replica> PartitionTable::make_replica(PartitionId partition,
 }
 
 void PartitionTable::sweep_caches() {
-  if (record_budget_.used_bytes == 0 && collection_budget_.used_bytes == 0 && !erase_budget_.is_tight()) return;
+  if (record_budget_.used_bytes == 0 && !erase_budget_.is_tight()) return;
   for_each_slot([sweeps_erases = erase_budget_.is_tight()](PartitionId, PartitionSlot& slot) {
     if (!slot.replica) return;
     if (sweeps_erases) slot.replica->erases().sweep();
     slot.replica->records().sweep();
-    slot.replica->collections().sweep();
   });
 }
 

@@ -113,7 +113,7 @@ class PartitionTable final : public replica::ReplicaRunner {
     std::atomic<std::uint64_t>& searched_records;
     base::LargeValues* large_values = nullptr;
     std::uint64_t max_record_bytes = 0;
-    std::uint64_t max_collection_bytes = 0;
+    std::size_t flat_collection_bytes = kFlatCollectionBytes;
     replica::TransactionMemory* transaction_memory = nullptr;
     std::uint64_t max_erase_bytes = 0;
   };
@@ -123,6 +123,7 @@ class PartitionTable final : public replica::ReplicaRunner {
   PartitionTable(const Parts& parts, ClusterMapPtr map, EffectRunner& runner);
 
   NodeId self() const noexcept { return parts_.self; }
+  std::size_t max_value_bytes() const noexcept { return parts_.max_value_bytes; }
   Instant now() const { return parts_.scheduler.now(); }
   ClusterTime cluster_time(Instant now) const { return parts_.membership.cluster_time(now); }
   bool holds_lease(Instant now) const { return parts_.membership.may_serve(now); }
@@ -252,7 +253,7 @@ class PartitionTable final : public replica::ReplicaRunner {
   const replica::IndexContext& indexes() const noexcept { return indexes_; }
   replica::ScanMeter& scan_meter() noexcept { return scan_meter_; }
   const replica::JournalBudget& journal_budget() const noexcept { return journal_budget_; }
-  /// See `sweep` of WriteRecords, CollectionCache and EraseHistory.
+  /// See `sweep` of WriteRecords and EraseHistory.
   void sweep_caches();
 
   /// See Table::expect.
@@ -315,7 +316,6 @@ class PartitionTable final : public replica::ReplicaRunner {
                                          .feed_limit_bytes = parts_.watch_budgets.feed_bytes,
                                          .feed_share_bytes = parts_.watch_budgets.feed_bytes / size_};
   replica::RecordBudget record_budget_{parts_.scheduler, parts_.max_record_bytes, size_, parts_.searched_records};
-  replica::CollectionBudget collection_budget_{parts_.max_collection_bytes};
   replica::EraseBudget erase_budget_{parts_.scheduler, parts_.max_erase_bytes,
                                      (replica::kEraseBuckets * limit_factor_)};
   RequestMemory patched_memory_{replica::kMostPatchedBytesInFlight};

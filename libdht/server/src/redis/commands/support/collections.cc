@@ -21,9 +21,10 @@ constexpr std::size_t kFewNames = 2;
 /// Added to the size of each random element. Larger than its framing, so that it also limits the number of draws.
 constexpr std::size_t kPickOverheadBytes = 48;
 
-void write_scan_reply(ReplyWriter& out, const Collection& collection) {
+void write_scan_reply(ReplyWriter& out, const Excerpt& page) {
+  const Collection collection = page.collection();
   const std::vector<Element> elements = elements_of(collection);
-  out.array(2).bulk("0").array(elements.size() * (collection.type() == ValueType::set ? 1 : 2));
+  out.array(2).bulk(std::to_string(page.number)).array(elements.size() * (collection.type() == ValueType::set ? 1 : 2));
   for (const Element& element : elements) {
     out.bulk(element.name);
     if (collection.type() == ValueType::hash) out.bulk(element.value);
@@ -187,11 +188,9 @@ void reply_edit_number(ReplyWriter& out, StepResults results) {
   if (!reply_if_failed(out, results[0])) out.decimal(value_of(results[0]));
 }
 
-Translation read_with_query(const KeyCall& call, std::string_view key, const CollectionQuery& query,
-                            ReplyFunction reply) {
+Translation read_with_query(std::string_view key, const CollectionQuery& query, ReplyFunction reply) {
   auto encoded = std::make_unique<const std::string>(dht::base::encode_query(query));
-  const bool fits = encoded->size() <= call.service.limits.max_value_bytes;
-  const Step step = fits ? dht::base::query_step(key, *encoded) : borrowed::read(key);
+  const Step step = dht::base::query_step(key, *encoded);
   return {.steps = {step}, .reply = std::move(reply), .value = std::move(encoded)};
 }
 
@@ -208,11 +207,13 @@ Translation has_element(const KeyCall& call, ValueType type) {
 Translation scan_elements(const KeyCall& call, ValueType type) {
   parse_scan_options(call.arguments.subspan(2, 1), /*takes_type=*/false);
   try {
-    const std::string_view pattern = parse_scan_options(call.arguments.subspan(2), /*takes_type=*/false).pattern;
-    if (pattern == "*") return read_collection(call.key(), type, write_scan_reply);
-    to_pattern(pattern);
-    return read_excerpt(call, type, {.kind = CollectionQuery::Kind::matching, .text = std::string(pattern)},
-                        [](ReplyWriter& out, const Excerpt& found) { write_scan_reply(out, found.collection()); });
+    const ScanOptions options = parse_scan_options(call.arguments.subspan(2), /*takes_type=*/false);
+    to_pattern(options.pattern);
+    const CollectionQuery scan{.kind = CollectionQuery::Kind::scan,
+                               .first = static_cast<std::int64_t>(options.from),
+                               .limit = options.count,
+                               .text = std::string(options.pattern)};
+    return read_excerpt(call, type, scan, write_scan_reply);
   } catch (const CommandError& error) {
     // Redis looks at the options only if the key exists.
     return read_excerpt(call, type, {}, [text = std::string(error.what())](ReplyWriter& out, const Excerpt& summary) {

@@ -27,7 +27,6 @@ using EditKind = dht::Edit::Kind;
 
 /// As TYPE tells it.
 std::string_view type_name_of(ValueType type) noexcept;
-inline std::string_view type_name_of(std::string_view value) noexcept { return type_name_of(dht::type_of(value)); }
 // True if Redis, with its default settings, has the compact encoding. A sorted set has the limits of a hash.
 bool is_integer_set(const Collection& set) noexcept;
 bool is_small_hash(const Collection& hash) noexcept;
@@ -59,13 +58,12 @@ Translation read_collection(std::string_view key, ValueType type, Reply reply) {
 }
 
 /// A read of `key` with the query. `reply` gets the result from `dht::base::excerpt_in`.
-Translation read_with_query(const KeyCall& call, std::string_view key, const CollectionQuery& query,
-                            ReplyFunction reply);
+Translation read_with_query(std::string_view key, const CollectionQuery& query, ReplyFunction reply);
 
 /// Calls `reply` with the ReplyWriter and the Excerpt, unless the value has another type.
 template <typename Reply>
 Translation read_excerpt(const KeyCall& call, ValueType type, const CollectionQuery& query, Reply reply) {
-  return read_with_query(call, call.key(), query,
+  return read_with_query(call.key(), query,
                          [type, query, reply = std::move(reply)](ReplyWriter& out, StepResults results) {
                            const Excerpt excerpt = dht::base::excerpt_in(results[0], query);
                            if (results[0].value && excerpt.type != type) {
@@ -89,10 +87,7 @@ Translation read_named(const KeyCall& call, ValueType type, Reply reply) {
   const EditKind kind = type == ValueType::hash  ? EditKind::find_fields
                         : type == ValueType::set ? EditKind::find_members
                                                  : static_cast<EditKind>(dht::base::SortedSetEdit::find);
-  Translation translation =
-      edit_value(call.key(), kind, call.arguments.subspan(2), reply_with_collection(type, std::move(reply)));
-  if (translation.value->size() > call.service.limits.max_value_bytes) translation.steps = {borrowed::read(call.key())};
-  return translation;
+  return edit_value(call.key(), kind, call.arguments.subspan(2), reply_with_collection(type, std::move(reply)));
 }
 
 /// The elements in the order of Redis, which sorts a small set of integers.
@@ -112,7 +107,7 @@ inline Translation edit_collection(const KeyCall& call, EditKind kind, ReplyFunc
 Translation count_elements(const KeyCall& call, ValueType type);
 /// HEXISTS and SISMEMBER.
 Translation has_element(const KeyCall& call, ValueType type);
-/// HSCAN, SSCAN and ZSCAN. The first call gives all elements.
+/// HSCAN, SSCAN and ZSCAN. A collection that is stored flat comes in one reply.
 Translation scan_elements(const KeyCall& call, ValueType type);
 /// HRANDFIELD and SRANDMEMBER.
 Translation pick_elements(const KeyCall& call, ValueType type);

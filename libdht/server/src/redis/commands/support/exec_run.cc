@@ -87,7 +87,7 @@ class ExecRun : public std::enable_shared_from_this<ExecRun> {
     if (!has_key && !request.may_span_slots) return add_script_without_keys(std::move(request));
     const auto script = std::make_shared<ScriptRun>(std::move(request));
     Translation reads;
-    script->request().for_each_key([&reads](std::string_view key) { reads.steps.push_back(borrowed::read(key)); });
+    script->request().for_each_key([&reads](std::string_view key) { reads.steps.push_back(read_unless_large(key)); });
     scripts_.push_back(script);
     add(std::move(reads), script);
   }

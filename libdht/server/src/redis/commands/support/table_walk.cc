@@ -6,6 +6,7 @@ void TableWalk::read_page() {
   dht::ListOptions wanted = options();
   wanted.deadline = context_.service.deadline();
   wanted.with_values = takes_values();
+  wanted.summarizes = true;
   wanted.only_own = view_ == View::cluster;
   context_.table.list(
       cursor_, wanted,
