@@ -5,6 +5,7 @@
 #include <bit>
 #include <stdexcept>
 #include <utility>
+#include <vector>
 
 #include "base/crc32c.h"
 #include "base/glob_pattern.h"
@@ -68,16 +69,19 @@ std::uint64_t scan(CollectionTree& all, const CollectionQuery& query, auto visit
   const std::uint64_t wanted = std::clamp<std::uint64_t>(query.limit, 1, kMostScannedBytes);
   std::optional<std::uint32_t> last;
   std::uint32_t next = 0;
-  std::size_t count = 0;
+  std::vector<Element> elements;
   std::size_t bytes = 0;
   const auto take = [&](std::string_view name, std::string_view value) {
     const std::uint32_t checksum = crc32c(name);
-    const bool is_full = (count >= wanted || bytes >= kMostScannedBytes) && checksum != last;
-    if (is_full) next = checksum;
+    const bool is_full = (elements.size() >= wanted || bytes >= kMostScannedBytes) && checksum != last;
+    if (is_full) {
+      next = checksum;
+      return false;
+    }
     last = checksum;
-    ++count;
     bytes += name.size() + value.size() + 2;
-    return !is_full && visitor(name, value);
+    elements.push_back({name, value});
+    return true;
   };
   // A visit asks for all pages of its range, so the range grows only for names that share their checksum.
   const std::size_t usual = std::min(wanted, 2 * kMostScannedBytes * all.size() / (all.flat_bytes() + 1) + 1);
@@ -85,6 +89,10 @@ std::uint64_t scan(CollectionTree& all, const CollectionQuery& query, auto visit
   while (next == 0 && ranks.end < all.size() && !all.has_gap()) {
     ranks = {ranks.end, std::min(all.size(), ranks.end + usual + 1)};
     all.visit_by_checksum(ranks, take);
+  }
+  if (all.type() == ValueType::sorted_set) sort_by_score(elements);
+  for (const Element& element : elements) {
+    if (!visitor(element.name, element.value)) break;
   }
   return next;
 }

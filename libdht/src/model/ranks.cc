@@ -14,6 +14,10 @@ RankRange ranks_between(std::size_t members, std::int64_t first, std::int64_t la
   return first > last ? RankRange{} : RankRange{static_cast<std::size_t>(first), static_cast<std::size_t>(last) + 1};
 }
 
+void sort_by_score(std::span<Element> members) {
+  std::ranges::sort(members, {}, [](const Element& one) { return std::pair(decode_score(one.value), one.name); });
+}
+
 std::vector<std::size_t> random_ranks(std::size_t size, std::uint64_t count, std::string_view seed) {
   constexpr std::size_t kSparseFactor = 16;
   std::uint64_t state = crc32c(seed);

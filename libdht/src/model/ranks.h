@@ -52,6 +52,9 @@ RankRange ranks_between(std::size_t members, std::int64_t first, std::int64_t la
 /// Draws `count` different ranks below `size`, or all of them, and sorts them. Equal arguments give equal ranks.
 std::vector<std::size_t> random_ranks(std::size_t size, std::uint64_t count, std::string_view seed);
 
+/// The order of the flat form of a sorted set.
+void sort_by_score(std::span<Element> members);
+
 /// A flat collection with the calls of a CollectionTree.
 class FlatView {
  public:

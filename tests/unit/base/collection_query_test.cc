@@ -26,7 +26,7 @@ TEST_CASE("any query, even a damaged one, gives the same excerpt at the primary 
   for (int round = 0; round < 3000; ++round) {
     const auto type = static_cast<ValueType>(1 + round % 3);
     const StepResult whole = read_of_collection(type, 1 + random() % 10);
-    std::string bytes = encode_query({static_cast<CollectionQuery::Kind>(random() % 10),
+    std::string bytes = encode_query({static_cast<CollectionQuery::Kind>(random() % 13),
                                       random() % 2 == 0,
                                       number(),
                                       number(),
@@ -57,7 +57,7 @@ TEST_CASE("the queries of a transaction have a limit of work, beyond which they 
   const std::vector steps(10, query_step("set", query));
   TransactionRun run(steps);
   run.set_entry(0, copy_of_entry(read_of_collection(ValueType::set, 1, 1'000'000)));
-  REQUIRE_FALSE(run.run(kCopyTimeMs, kDefaultMaxValueBytes, [] { return Version{1}; }));
+  REQUIRE_FALSE(run.run(kCopyTimeMs, kDefaultMaxValueBytes, [](bool) { return Version{1}; }));
   CHECK(run.result().steps[8].value->size() < 10);
   CHECK(run.result().steps[9].value->size() > 1'000'000);
 }

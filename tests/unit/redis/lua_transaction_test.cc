@@ -196,7 +196,7 @@ TEST_CASE_FIXTURE(Counted, "after repeated conflicts no attempt begins whose com
 TEST_CASE("a read that had hardly any time does not hide the conflict before it") {
   for (const auto left : {1ms, 3000ms}) {
     redis::ClientWork loser{.deadline = dht::Instant{left}, .error = dht::Errc::conflict};
-    redis::OptimisticTransaction attempt(100);
+    redis::OptimisticTransaction attempt({.max_value_bytes = 100});
     dht::TransactionResult none;
     REQUIRE(attempt.join(loser, {}));
     attempt.take(dht::Errc::not_applied, none, loser.deadline);

@@ -32,6 +32,13 @@ std::string names_of(std::string_view events) {
 }
 
 /// Runs transactions, and keeps their entries and changes.
+std::string hash_of(const std::map<std::string, std::string>& fields) {
+  CollectionWriter hash(ValueType::hash);
+  for (const auto& [name, value] : fields)
+    hash.add(name, value);
+  return std::move(hash).finish().value();
+}
+
 struct Store {
   std::error_code run(std::span<const Step> steps) {
     TransactionRun transaction(steps);
@@ -41,7 +48,7 @@ struct Store {
       if (is_watched) transaction.watch(i);
     }
     const std::error_code error = transaction.run(
-        1000, max_value_bytes, [this] { return ++version; }, marks);
+        1000, max_value_bytes, [this](bool) { return ++version; }, marks);
     failed_step = transaction.result().failed_step;
     if (error) return error;
     for (const StorageChange& change : transaction.changes())
@@ -50,10 +57,13 @@ struct Store {
   }
   void apply(const StorageChange& change) {
     entries.erase(std::string(change.key));
-    if (change.kind == StorageChange::Kind::put) entries.emplace(change.key, entry_of(change));
+    // A group may leave a large hash in another order.
+    const std::string value = fields_of(change.value).transform(hash_of).value_or(std::string(change.value));
+    if (change.kind == StorageChange::Kind::put)
+      entries.emplace(change.key, entry_of(change)).first->second.value = Value(value);
     events = names_of(change.events);
     changes.push_back(
-        fmt::format("{}={} v{} until {}: {}", change.key, change.value, change.version, change.expires_at_ms, events));
+        fmt::format("{}={} v{} until {}: {}", change.key, value, change.version, change.expires_at_ms, events));
   }
 
   bool is_watched = true;
@@ -87,7 +97,7 @@ TEST_CASE("members: watched keys get the changes that the members would make one
     CAPTURE(seed);
     std::mt19937 random(seed);
     Store singly;
-    // Large collections are edited through an index.
+    // Large collections are edited as trees.
     const std::string padding(seed % 3 * 100, 'p');
     for (unsigned i = 0; i < seed % 3 * 50; ++i) {
       REQUIRE_FALSE(singly.run(Steps{Edit(Edit::Kind::put_fields, {std::to_string(i), padding}).on("hash"),

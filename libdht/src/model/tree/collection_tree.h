@@ -48,6 +48,7 @@ class CollectionTree {
   void visit(std::span<const std::size_t> ranks, Visitor visitor);
   /// The number of elements whose names have a lower CRC32C.
   std::size_t rank_of_checksum(std::uint32_t checksum);
+  /// These views are valid until the next change.
   void visit_by_checksum(RankRange ranks, Visitor visitor);
   /// Empty if there is no element.
   std::string flat_form();

@@ -39,8 +39,7 @@ class NamedElements {
     for (std::size_t i = 0; i < values_.size(); ++i) {
       if (const auto& value = values_[i]) present.push_back({index_.names()[i], *value});
     }
-    if (type_ == ValueType::sorted_set)
-      std::ranges::sort(present, {}, [](const Element& one) { return std::pair(decode_score(one.value), one.name); });
+    if (type_ == ValueType::sorted_set) sort_by_score(present);
     CollectionWriter out(type_);
     for (const Element& element : present)
       out.add(element.name, element.value);
