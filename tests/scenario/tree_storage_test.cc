@@ -45,6 +45,8 @@ dht::StorageStatistics stored_in(Cluster& cluster) {
   return sum;
 }
 
+std::uint64_t count_in(dht::Table& table) { return table.list(0, {.only_counts = true}).count; }
+
 std::size_t primary_of(Cluster& cluster, std::string_view key) {
   std::size_t node = 0;
   while (!cluster.is_running(node) || !cluster.node(node).placement().owns_key(key))
@@ -62,7 +64,7 @@ TEST_CASE("whatever ends a tree frees its pages, and no count includes them") {
   for (const std::string& key : keys)
     REQUIRE(fill(table, key, 3000) == dht::Hash(table, key).fields());
   CHECK(stored_in(cluster).entries == keys.size());
-  CHECK(table.count() == keys.size());
+  CHECK(count_in(table) == keys.size());
 
   table.erase("erased");
   table.put("replaced", "x");
@@ -150,7 +152,7 @@ TEST_CASE("a node that leaves keeps the pages of its copies") {
   const std::size_t leaver = primary_of(cluster, "key");
   REQUIRE_FALSE(cluster.leave_and_wait(leaver));
   CHECK(dht::Hash(cluster.table(leaver), "key").fields() == fields);
-  CHECK(cluster.table(leaver).count() == 1);
+  CHECK(count_in(cluster.table(leaver)) == 1);
 }
 
 TEST_CASE("a cache evicts whole trees, and no more of them than it must") {

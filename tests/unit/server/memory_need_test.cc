@@ -40,22 +40,22 @@ TEST_CASE("the manual's table has every memory budget with its size") {
 
 TEST_CASE("the warning begins below the sum of the budgets, and advises a size that fits") {
   dht::ServerOptions options = completed({.threads = 4, .max_memory_bytes = 400 * kMiB, .lua = true});
-  CHECK(warning_for_memory_limit(options, {.memory_bytes = 1328 * kMiB}).empty());
-  CHECK(warning_for_memory_limit(options, {.memory_bytes = 1327 * kMiB}) ==
-        "the control group of this process has 1327 MiB of memory. The node may need 1328 MiB (entries 800, requests "
-        "in flight 40, results of recent writes 8, recently erased keys 2, decoded collections 8, watch history 50, "
+  CHECK(warning_for_memory_limit(options, {.memory_bytes = 1320 * kMiB}).empty());
+  CHECK(warning_for_memory_limit(options, {.memory_bytes = 1319 * kMiB}) ==
+        "the control group of this process has 1319 MiB of memory. The node may need 1320 MiB (entries 800, requests "
+        "in flight 40, results of recent writes 8, recently erased keys 2, watch history 50, "
         "watched prefixes 100, scripts 256, program 64), and would then be killed. "
         "Raise the limit, or set --max-memory to at most 399M");
   options.max_memory_bytes = 399 * kMiB;
-  CHECK(warning_for_memory_limit(options, {.memory_bytes = 1327 * kMiB}).empty());
+  CHECK(warning_for_memory_limit(options, {.memory_bytes = 1319 * kMiB}).empty());
   options.max_memory_bytes = std::uint64_t{1} << 63U;
-  CHECK_FALSE(warning_for_memory_limit(options, {.memory_bytes = 1327 * kMiB}).empty());
+  CHECK_FALSE(warning_for_memory_limit(options, {.memory_bytes = 1319 * kMiB}).empty());
 }
 
 TEST_CASE("larger write buffers count for the memory, and have limits") {
   const auto with = [](std::uint64_t mib) { return completed({.data_dir = "data", .write_buffer_bytes = mib * kMiB}); };
-  CHECK(warning_for_memory_limit(with(128), {.memory_bytes = 1732 * kMiB}).empty());
-  CHECK_FALSE(warning_for_memory_limit(with(128), {.memory_bytes = 1731 * kMiB}).empty());
+  CHECK(warning_for_memory_limit(with(128), {.memory_bytes = 1716 * kMiB}).empty());
+  CHECK_FALSE(warning_for_memory_limit(with(128), {.memory_bytes = 1715 * kMiB}).empty());
   CHECK_THROWS_WITH(with(31), "--write-buffer must be from 32M to 256M, not 32505856 bytes");
   CHECK_THROWS_WITH(with(257), "--write-buffer must be from 32M to 256M, not 269484032 bytes");
 }
@@ -81,7 +81,7 @@ TEST_CASE("the stacks of threads count against ulimit, but not against a control
   CHECK(fitting_mib({.threads = 32}, 512, 100'000) == 171);
   CHECK(fitting_mib({.threads = 1}, 100'000, 512 + 76) == 171);
   CHECK(fitting_mib({.threads = 32}, 100'000, 512 + 448) == 171);
-  CHECK(fitting_mib({.threads = 4, .lua = true}, 100'000, 1327 + 172) == 399);
+  CHECK(fitting_mib({.threads = 4, .lua = true}, 100'000, 1319 + 172) == 399);
   CHECK(fitting_mib({.threads = 32}, 100'000, 100) == 1);
 }
 

@@ -26,8 +26,8 @@ std::uint64_t chosen_mib(const MemoryLimits& memory, const DiskRoom& disk, dht::
 }
 
 TEST_CASE("large write buffers must fit into the memory limits") {
-  CHECK(chosen_mib({.resident_bytes = 1732 * kMiB}, kAmpleDisk) == 128);
-  CHECK(chosen_mib({.resident_bytes = 1731 * kMiB}, kAmpleDisk) == 32);
+  CHECK(chosen_mib({.resident_bytes = 1716 * kMiB}, kAmpleDisk) == 128);
+  CHECK(chosen_mib({.resident_bytes = 1715 * kMiB}, kAmpleDisk) == 32);
   CHECK(chosen_mib({.resident_bytes = 2 * kGiB}, kAmpleDisk, {.cache_bytes = kGiB}) == 32);
   // The stacks of the storage's threads count against ulimit.
   CHECK(chosen_mib({.resident_bytes = 64 * kGiB, .mapped_bytes = 2 * kGiB, .stack_bytes = 8 * kMiB}, kAmpleDisk) == 32);

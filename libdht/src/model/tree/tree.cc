@@ -6,10 +6,20 @@
 namespace dht::base {
 namespace {
 
+/// Most keys differ within a few bytes, which a call of memcmp would take longer to find.
+bool is_lower(std::string_view one, std::string_view other) noexcept {
+  constexpr std::size_t kInlineBytes = 6;
+  const std::size_t common = std::min({one.size(), other.size(), kInlineBytes});
+  for (std::size_t i = 0; i < common; ++i) {
+    if (one[i] != other[i]) return static_cast<std::uint8_t>(one[i]) < static_cast<std::uint8_t>(other[i]);
+  }
+  return one < other;
+}
+
 /// The first item of a leaf whose key is not lower than `key`. At the end, an item without bytes.
 Element lower_bound(std::string_view leaf, std::string_view key, std::uint64_t& rank) noexcept {
   for (const Element& item : NodeItems(leaf)) {
-    if (item.name >= key) return item;
+    if (!is_lower(item.name, key)) return item;
     ++rank;
   }
   return {.bytes = leaf.substr(leaf.size())};
@@ -21,7 +31,7 @@ bool has_key(const Element& item, std::string_view key) noexcept { return !item.
 Element route(std::string_view node, std::string_view key) noexcept {
   auto at = NodeItems(node).begin();
   Element found = *at;
-  for (++at; at != NodeItems::end() && (*at).name <= key; ++at)
+  for (++at; at != NodeItems::end() && !is_lower(key, (*at).name); ++at)
     found = *at;
   return found;
 }
