@@ -92,7 +92,8 @@ ALLOWED = {
 
 # Public headers that are not contracts. allowed_for() says what they may include.
 ASIO_HEADERS = tuple(f"libdht/include/dht/{name}.h"
-                     for name in ("asio", "async", "detail/posted_handler", "detail/token_operation"))
+                     for name in ("asio", "async", "async_collections", "detail/posted_handler",
+                                  "detail/token_operation"))
 FACADE_HEADERS = ("libdht/include/dht/node.h", "libdht/include/dht/cluster_membership.h",
                   "libdht/include/dht/detail/node_hooks.h")
 

@@ -3,7 +3,8 @@
 //
 //   dht::Lock lock = co_await dht::async_lock(table, "lock:report", asio::use_awaitable);
 //
-// Each of them can be cancelled. A Hash, Set, SortedSet or TypedTable needs to be valid only during the call.
+// Each of them can be cancelled. A TypedTable needs to be valid only during the call. The calls for Hash, Set and
+// SortedSet are in dht/async_collections.h, which this header includes.
 //
 // Thread rule: as in dht/asio.h.
 #pragma once
@@ -33,7 +34,9 @@
 #include <asio/use_awaitable.hpp>
 
 #include <dht/asio.h>
+#include <dht/async_collections.h>
 #include <dht/collections.h>
+#include <dht/detail/converting.h>
 #include <dht/detail/transaction_loop.h>
 #include <dht/lock.h>
 #include <dht/mirror.h>
@@ -41,15 +44,6 @@
 
 namespace dht {
 namespace detail {
-
-/// Returns a handler that gives `done` the result of `convert(error, result)`. `convert` may change the error.
-template <typename Done, typename Convert>
-auto converting(Done done, Convert convert) {
-  return [done = std::move(done), convert = std::move(convert)](std::error_code error, auto result) mutable {
-    auto converted = convert(error, std::move(result));
-    done(error, std::move(converted));
-  };
-}
 
 template <typename Token, typename Result, typename Convert>
 auto async_converted_update(Table& table, std::string key, auto function, const UpdateOptions& options,
@@ -68,36 +62,6 @@ auto async_converted_update(Table& table, std::string key, auto function, const 
             converting([shared](std::error_code error, Result result) { (*shared)(error, std::move(result)); },
                        convert));
       });
-}
-
-/// `convert` gets the edit's answer, which is empty if there is none.
-template <typename Token, typename Result, typename Convert>
-auto async_edit(Table& table, const std::string& key, const Edit& edit, std::remove_reference_t<Token>& token,
-                Convert convert) {
-  const TransactionStep step = edit.on(key);
-  const auto obeyed = step.may_write() ? kWriteCancellation : asio::cancellation_type::all;
-  return async_operation<Token, Result>(table, obeyed, token, [&table, step, convert](auto done) {
-    return table.transact({&step, 1}, {}, converting(std::move(done), [convert](auto& error, const auto& result) {
-                            const std::optional<Value> answer = error ? std::nullopt : result.steps.at(0).value;
-                            return convert(answer ? answer->view() : std::string_view());
-                          }));
-  });
-}
-
-inline std::int64_t number_in(std::string_view answer) { return Codec<std::int64_t>::decode(answer).value_or(0); }
-inline bool is_not_zero(std::string_view answer) { return number_in(answer) != 0; }
-
-/// `parse` is `fields_of`, `members_of` or `scores_of`.
-template <typename Token, typename Result>
-auto async_collection(Table& table, const std::string& key, std::remove_reference_t<Token>& token,
-                      std::optional<Result> (*parse)(std::string_view)) {
-  return async_operation<Token, Result>(table, asio::cancellation_type::all, token, [&table, key, parse](auto done) {
-    return table.get(key, {}, converting(std::move(done), [parse](auto& error, const std::optional<Entry>& entry) {
-                       std::optional<Result> parsed = entry ? parse(entry->value.view()) : Result();
-                       if (!parsed) error = Errc::wrong_type;
-                       return std::move(parsed).value_or(Result());
-                     }));
-  });
 }
 
 template <typename Token, typename Result, typename Convert>
@@ -398,97 +362,5 @@ template <typename T, typename ValueCodec, typename Token>
 auto async_increment(const TypedTable<T, ValueCodec>& view, std::string_view key, std::int64_t amount, Token&& token) {
   return async_increment(view, key, amount, IncrementOptions{}, std::forward<Token>(token));
 }
-
-// Hash, Set and SortedSet. The handlers get a std::error_code, and the result of the blocking call.
-
-template <typename Token>
-auto async_get(const Hash& hash, std::string_view name, Token&& token) {
-  return detail::async_edit<Token, std::optional<std::string>>(
-      hash.table(), hash.key(), {Edit::Kind::find_fields, {name}}, token, [](std::string_view answer) {
-        const auto found = fields_of(answer);
-        return found && !found->empty() ? std::optional(found->begin()->second) : std::nullopt;
-      });
-}
-template <typename Token>
-auto async_fields(const Hash& hash, Token&& token) {
-  return detail::async_collection<Token>(hash.table(), hash.key(), token, fields_of);
-}
-template <typename Token>
-auto async_put(const Hash& hash, std::string_view name, std::string_view value, Token&& token) {
-  return detail::async_edit<Token, bool>(hash.table(), hash.key(), {Edit::Kind::put_fields, {name, value}}, token,
-                                         detail::is_not_zero);
-}
-template <typename Token>
-auto async_erase(const Hash& hash, std::string_view name, Token&& token) {
-  return detail::async_edit<Token, bool>(hash.table(), hash.key(), {Edit::Kind::erase_fields, {name}}, token,
-                                         detail::is_not_zero);
-}
-template <typename Token>
-auto async_increment(const Hash& hash, std::string_view name, std::int64_t amount, Token&& token) {
-  return detail::async_edit<Token, std::int64_t>(
-      hash.table(), hash.key(), {Edit::Kind::add_to_field, {name, std::to_string(amount)}}, token, detail::number_in);
-}
-
-template <typename Token>
-auto async_contains(const Set& set, std::string_view member, Token&& token) {
-  return detail::async_edit<Token, bool>(set.table(), set.key(), {Edit::Kind::find_members, {member}}, token,
-                                         [](std::string_view answer) { return !answer.empty(); });
-}
-template <typename Token>
-auto async_members(const Set& set, Token&& token) {
-  return detail::async_collection<Token>(set.table(), set.key(), token, members_of);
-}
-template <typename Token>
-auto async_add(const Set& set, std::string_view member, Token&& token) {
-  return detail::async_edit<Token, bool>(set.table(), set.key(), {Edit::Kind::add_members, {member}}, token,
-                                         detail::is_not_zero);
-}
-template <typename Token>
-auto async_erase(const Set& set, std::string_view member, Token&& token) {
-  return detail::async_edit<Token, bool>(set.table(), set.key(), {Edit::Kind::erase_members, {member}}, token,
-                                         detail::is_not_zero);
-}
-
-template <typename Token>
-auto async_score(const SortedSet& set, std::string_view member, Token&& token) {
-  return detail::async_edit<Token, std::optional<double>>(set.table(), set.key(), Edit::find_score(member), token,
-                                                          Edit::score_in);
-}
-/// The type is deduced here and in `async_increment`, so that the argument `{table, key}` still means a Set or Hash.
-template <typename Token>
-auto async_members(const std::derived_from<SortedSet> auto& set, Token&& token) {
-  return detail::async_collection<Token>(set.table(), set.key(), token, scores_of);
-}
-template <typename Token>
-auto async_add(const SortedSet& set, std::string_view member, double score, Token&& token) {
-  return detail::async_edit<Token, bool>(set.table(), set.key(), Edit::put_score(member, score), token,
-                                         detail::is_not_zero);
-}
-template <typename Token>
-auto async_increment(const std::derived_from<SortedSet> auto& set, std::string_view member, double amount,
-                     Token&& token) {
-  return detail::async_edit<Token, double>(set.table(), set.key(), Edit::add_to_score(member, amount), token,
-                                           [](std::string_view answer) { return Edit::score_in(answer).value_or(0); });
-}
-template <typename Token>
-auto async_erase(const SortedSet& set, std::string_view member, Token&& token) {
-  return detail::async_edit<Token, bool>(set.table(), set.key(), Edit::erase_score(member), token, detail::is_not_zero);
-}
-template <typename Token>
-auto async_erase_between(const SortedSet& set, double lowest, double highest, Token&& token) {
-  return detail::async_edit<Token, std::size_t>(
-      set.table(), set.key(), Edit::erase_scores_between(lowest, highest), token,
-      [](std::string_view answer) { return static_cast<std::size_t>(detail::number_in(answer)); });
-}
-
-// Values are strings: see NotAString.
-void async_put(const Hash& hash, std::string_view name, NotAString auto value, auto&& token) = delete;
-void async_contains(const Set& set, NotAString auto member, auto&& token) = delete;
-void async_add(const Set& set, NotAString auto member, auto&& token) = delete;
-void async_erase(const Set& set, NotAString auto member, auto&& token) = delete;
-void async_score(const SortedSet& set, NotAString auto member, auto&& token) = delete;
-void async_add(const SortedSet& set, NotAString auto member, double score, auto&& token) = delete;
-void async_increment(const SortedSet& set, NotAString auto member, double amount, auto&& token) = delete;
-void async_erase(const SortedSet& set, NotAString auto member, auto&& token) = delete;
 
 }  // namespace dht

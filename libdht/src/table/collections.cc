@@ -1,61 +1,49 @@
 #include <system_error>
 #include <utility>
+#include <variant>
 
 #include <dht/collections.h>
+#include <dht/detail/collection_calls.h>
 
-#include "base/borrowed_steps.h"
-#include "base/integer_text.h"
 #include "model/collection.h"
 #include "model/edit.h"
 #include "model/sorted_set.h"
 #include "model/tree/head.h"
+#include "table/collection_elements.h"
 
 namespace dht {
 namespace {
 
-/// Calls `read` with the collection under `key`.
-template <typename Read>
-auto read_collection(Table& table, const std::string& key, ValueType type, Read read) {
-  const std::optional<Entry> entry = table.get(key);
-  const auto collection = base::Collection::in(entry ? std::optional(entry->value.view()) : std::nullopt, type);
-  if (!collection) throw_table_error(table, Errc::wrong_type, "get", key);
-  return read(*collection);
+namespace calls = detail::collection_calls;
+using detail::SetEnd;
+using FieldMap = std::map<std::string, std::string>;
+using MemberSet = std::set<std::string>;
+
+/// Returns nullopt if the value has another type.
+template <typename View, typename Container>
+std::optional<Container> parse_collection(std::string_view value) {
+  const auto collection = base::Collection::in(value, View::kType);
+  return collection ? std::optional(base::elements_of<View, Container>(collection->items())) : std::nullopt;
 }
 
-std::int64_t edit_for_number(Table& table, const std::string& key, const Edit& edit) {
-  const TransactionResult result = table.transact({borrowed::edit(key, edit)});
-  const std::optional<Value>& answer = result.steps.at(0).value;
-  const std::optional<std::int64_t> number = answer ? base::parse_integer(answer->view()) : std::nullopt;
-  if (!number) throw_table_error(table, std::make_error_code(std::errc::operation_not_supported), "edit", key);
-  return *number;
+template <typename Container>
+Container read_collection(const auto& view, std::optional<Container> (*parse)(std::string_view)) {
+  const std::optional<Entry> entry = view.table().get(view.key());
+  std::optional<Container> elements = entry ? parse(entry->value.view()) : Container();
+  if (!elements) throw_table_error(view.table(), Errc::wrong_type, "get", view.key());
+  return *std::move(elements);
 }
 
-std::optional<std::string> find_element(Table& table, const std::string& key, Edit::Kind kind, std::string_view name) {
-  const TransactionResult result = table.transact({borrowed::edit(key, Edit(kind, {name}))});
-  const std::optional<Value>& answer = result.steps.at(0).value;
-  const auto found = answer ? base::Collection::in(answer->view()) : std::nullopt;
-  return found ? std::optional<std::string>(found->find(name)) : std::nullopt;
-}
-
-std::map<std::string, std::string> copy_fields(const base::Collection& hash) {
-  std::map<std::string, std::string> fields;
-  for (const base::Element& field : hash)
-    fields.emplace(field.name, field.value);
-  return fields;
-}
-
-std::set<std::string> copy_members(const base::Collection& set) {
-  std::set<std::string> members;
-  for (const base::Element& member : set)
-    members.emplace(member.name);
-  return members;
-}
-
-std::vector<std::pair<std::string, double>> copy_scores(const base::Collection& set) {
-  std::vector<std::pair<std::string, double>> scores;
-  for (const base::Element& member : set)
-    scores.emplace_back(member.name, base::decode_score(member.value));
-  return scores;
+template <typename Result>
+Result run_call(const auto& view, const detail::CollectionCall<Result>& call) {
+  Table& table = view.table();
+  const std::string_view operation = std::holds_alternative<Edit>(call.request) ? "edit" : "get";
+  std::error_code error = call.refusal();
+  if (error) throw_table_error(table, error, operation, view.key());
+  const TransactionResult answer = table.transact({detail::step_for(view.key(), call.request)});
+  Result result = call.read(call.request, answer.steps.at(0), error);
+  if (error) throw_table_error(table, error, operation, view.key());
+  return result;
 }
 
 Edit sorted_set_edit(base::SortedSetEdit kind, std::initializer_list<std::string_view> words) {
@@ -65,12 +53,6 @@ Edit sorted_set_edit(base::SortedSetEdit kind, std::initializer_list<std::string
 Edit put_with_options(base::ScoreOptions options, std::string_view member, double score) {
   const std::string bits(1, static_cast<char>(options.bits));
   return sorted_set_edit(base::SortedSetEdit::put, {bits, base::encode_score(score), member});
-}
-
-std::optional<double> edit_for_score(Table& table, const std::string& key, const Edit& edit) {
-  const TransactionResult result = table.transact({borrowed::edit(key, edit)});
-  const std::optional<Value>& answer = result.steps.at(0).value;
-  return answer ? Edit::score_in(answer->view()) : std::nullopt;
 }
 
 }  // namespace
@@ -86,19 +68,12 @@ std::optional<CollectionSummary> summary_of(const Entry& entry) noexcept {
   return flat ? std::optional(CollectionSummary{flat->type(), flat->size(), entry.value.size()}) : std::nullopt;
 }
 
-std::optional<std::map<std::string, std::string>> fields_of(std::string_view value) {
-  const auto hash = base::Collection::in(value, ValueType::hash);
-  return hash ? std::optional(copy_fields(*hash)) : std::nullopt;
-}
+std::optional<FieldMap> fields_of(std::string_view value) { return parse_collection<Hash, FieldMap>(value); }
 
-std::optional<std::set<std::string>> members_of(std::string_view value) {
-  const auto set = base::Collection::in(value, ValueType::set);
-  return set ? std::optional(copy_members(*set)) : std::nullopt;
-}
+std::optional<MemberSet> members_of(std::string_view value) { return parse_collection<Set, MemberSet>(value); }
 
-std::optional<std::vector<std::pair<std::string, double>>> scores_of(std::string_view value) {
-  const auto set = base::Collection::in(value, ValueType::sorted_set);
-  return set ? std::optional(copy_scores(*set)) : std::nullopt;
+std::optional<std::vector<ScoredMember>> scores_of(std::string_view value) {
+  return parse_collection<SortedSet, std::vector<ScoredMember>>(value);
 }
 
 Edit::Edit(Kind kind, std::span<const std::string_view> words) : bytes_(base::encode_edit(kind, words)) {}
@@ -122,64 +97,128 @@ std::optional<double> Edit::score_in(std::string_view answer) noexcept {
   return answer.size() == base::kScoreBytes ? std::optional(base::decode_score(answer)) : std::nullopt;
 }
 
-std::optional<std::string> Hash::get(std::string_view name) const {
-  return find_element(*table_, key_, Edit::Kind::find_fields, name);
+NameBounds NameBounds::with_prefix(std::string_view prefix) {
+  const std::size_t last = prefix.find_last_not_of('\377');
+  if (last == std::string_view::npos) return {.from = std::string(prefix)};
+  std::string below(prefix.substr(0, last + 1));
+  below.back() = static_cast<char>(static_cast<unsigned char>(below.back()) + 1);
+  return {.from = std::string(prefix), .below = std::move(below)};
 }
 
-std::map<std::string, std::string> Hash::fields() const {
-  return read_collection(*table_, key_, ValueType::hash, copy_fields);
+// Hash.
+
+std::size_t Hash::size() const { return run_call(*this, calls::size(kType)); }
+
+ElementRange<Hash> Hash::scan() const { return ElementRange(*this); }
+
+ElementPage<Hash::Element> Hash::scan_page(std::uint64_t cursor, std::size_t count) const {
+  return run_call(*this, calls::scan_page(*this, cursor, count));
 }
+
+std::optional<std::string> Hash::get(std::string_view name) const { return run_call(*this, calls::get_field(name)); }
+
+FieldMap Hash::fields() const { return read_collection(*this, fields_of); }
 
 bool Hash::put(std::string_view name, std::string_view value) const {
-  return edit_for_number(*table_, key_, {Edit::Kind::put_fields, {name, value}}) != 0;
+  return run_call(*this, calls::put_field(name, value));
 }
 
-bool Hash::erase(std::string_view name) const {
-  return edit_for_number(*table_, key_, {Edit::Kind::erase_fields, {name}}) != 0;
-}
+bool Hash::erase(std::string_view name) const { return run_call(*this, calls::erase_field(name)); }
 
 std::int64_t Hash::increment(std::string_view name, std::int64_t amount) const {
-  return edit_for_number(*table_, key_, {Edit::Kind::add_to_field, {name, std::to_string(amount)}});
+  return run_call(*this, calls::increment_field(name, amount));
 }
 
-bool Set::contains(std::string_view member) const {
-  return find_element(*table_, key_, Edit::Kind::find_members, member).has_value();
+// Set.
+
+std::size_t Set::size() const { return run_call(*this, calls::size(kType)); }
+
+ElementRange<Set> Set::scan() const { return ElementRange(*this); }
+
+ElementPage<Set::Element> Set::scan_page(std::uint64_t cursor, std::size_t count) const {
+  return run_call(*this, calls::scan_page(*this, cursor, count));
 }
 
-std::set<std::string> Set::members() const { return read_collection(*table_, key_, ValueType::set, copy_members); }
+bool Set::contains(std::string_view member) const { return run_call(*this, calls::contains_member(member)); }
 
-bool Set::add(std::string_view member) const {
-  return edit_for_number(*table_, key_, {Edit::Kind::add_members, {member}}) != 0;
-}
+MemberSet Set::members() const { return read_collection(*this, members_of); }
 
-bool Set::erase(std::string_view member) const {
-  return edit_for_number(*table_, key_, {Edit::Kind::erase_members, {member}}) != 0;
+bool Set::add(std::string_view member) const { return run_call(*this, calls::add_member(member)); }
+
+bool Set::erase(std::string_view member) const { return run_call(*this, calls::erase_member(member)); }
+
+std::optional<std::string> Set::pop() const { return run_call(*this, calls::pop_member(*table_)); }
+
+MemberSet Set::pop(std::size_t count) const { return run_call(*this, calls::pop_members(*table_, count)); }
+
+// SortedSet.
+
+std::size_t SortedSet::size() const { return run_call(*this, calls::size(kType)); }
+
+ElementRange<SortedSet> SortedSet::scan() const { return ElementRange(*this); }
+
+ElementPage<SortedSet::Element> SortedSet::scan_page(std::uint64_t cursor, std::size_t count) const {
+  return run_call(*this, calls::scan_page(*this, cursor, count));
 }
 
 std::optional<double> SortedSet::score(std::string_view member) const {
-  return edit_for_score(*table_, key_, Edit::find_score(member));
+  return run_call(*this, calls::get_score(member));
 }
 
-std::vector<std::pair<std::string, double>> SortedSet::members() const {
-  return read_collection(*table_, key_, ValueType::sorted_set, copy_scores);
-}
+std::vector<ScoredMember> SortedSet::members() const { return read_collection(*this, scores_of); }
 
 bool SortedSet::add(std::string_view member, double score) const {
-  return edit_for_number(*table_, key_, Edit::put_score(member, score)) != 0;
+  return run_call(*this, calls::put_score(member, score));
 }
 
 double SortedSet::increment(std::string_view member, double amount) const {
-  const std::optional<double> sum = edit_for_score(*table_, key_, Edit::add_to_score(member, amount));
-  if (!sum) throw_table_error(*table_, std::make_error_code(std::errc::operation_not_supported), "edit", key_);
-  return *sum;
+  return run_call(*this, calls::increment_score(member, amount));
 }
 
-bool SortedSet::erase(std::string_view member) const {
-  return edit_for_number(*table_, key_, Edit::erase_score(member)) != 0;
-}
+bool SortedSet::erase(std::string_view member) const { return run_call(*this, calls::erase_score(member)); }
 
 std::size_t SortedSet::erase_between(double lowest, double highest) const {
-  return static_cast<std::size_t>(edit_for_number(*table_, key_, Edit::erase_scores_between(lowest, highest)));
+  return run_call(*this, calls::erase_between(lowest, highest));
+}
+
+std::optional<ScoredMember> SortedSet::pop_lowest() const { return run_call(*this, calls::pop_one(SetEnd::lowest)); }
+
+std::optional<ScoredMember> SortedSet::pop_highest() const { return run_call(*this, calls::pop_one(SetEnd::highest)); }
+
+std::vector<ScoredMember> SortedSet::pop_lowest(std::size_t count) const {
+  return run_call(*this, calls::pop_several(SetEnd::lowest, count));
+}
+
+std::vector<ScoredMember> SortedSet::pop_highest(std::size_t count) const {
+  return run_call(*this, calls::pop_several(SetEnd::highest, count));
+}
+
+std::optional<std::size_t> SortedSet::rank(std::string_view member) const {
+  return run_call(*this, calls::rank(SetEnd::lowest, member));
+}
+
+std::optional<std::size_t> SortedSet::reverse_rank(std::string_view member) const {
+  return run_call(*this, calls::rank(SetEnd::highest, member));
+}
+
+std::vector<ScoredMember> SortedSet::range_by_rank(const RangeOptions& options) const {
+  return run_call(*this, calls::range_by_rank(options));
+}
+
+std::vector<ScoredMember> SortedSet::range_by_score(double lowest, double highest, const RangeOptions& options) const {
+  return run_call(*this, calls::range_by_score(lowest, highest, options));
+}
+
+std::size_t SortedSet::count_by_score(double lowest, double highest) const {
+  return run_call(*this, calls::count_by_score(lowest, highest));
+}
+
+std::vector<ScoredMember> SortedSet::range_by_name(const NameBounds& names, const RangeOptions& options) const {
+  return run_call(*this, calls::range_by_name(names, options));
+}
+
+std::size_t SortedSet::count_by_name(const NameBounds& names) const {
+  return run_call(*this, calls::count_by_name(names));
 }
 
 }  // namespace dht

@@ -1,4 +1,5 @@
 dht_table_sources = files(
+  'collection_calls.cc',
   'collections.cc',
   'multi_get.cc',
   'step_factories.cc',

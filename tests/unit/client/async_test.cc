@@ -1,6 +1,7 @@
 // The operations of dht/async.h.
 #include <array>
 #include <chrono>
+#include <cmath>
 #include <map>
 #include <optional>
 #include <set>
@@ -16,6 +17,8 @@
 #include <dht/async.h>
 #include <dht/prefixed_table.h>
 #include <dht/testing/fake_table.h>
+
+#include "large_collections.h"
 
 namespace dht::async_forms {
 namespace {
@@ -195,6 +198,76 @@ TEST_CASE("each call of a SortedSet has a form that does not block") {
   CHECK_FALSE(score.take().has_value());
   async_erase_between(ranks, 0, 1, count.handler());
   CHECK(count.take() == 1);
+}
+
+TEST_CASE("the ranks, ranges and pops of a SortedSet have forms that do not block") {
+  using Members = std::vector<ScoredMember>;
+  testing::FakeTable table;
+  const SortedSet set{table, "set"};
+  for (const char* const name : {"a", "b", "c", "d", "e", "f"})
+    set.add(name, 1);
+  Outcome<std::size_t> count;
+  Outcome<std::optional<std::size_t>> rank;
+  Outcome<Members> members;
+  Outcome<std::optional<ScoredMember>> member;
+  async_rank(set, "b", rank.handler());
+  CHECK(rank.take() == 1);
+  async_reverse_rank(set, "b", rank.handler());
+  CHECK(rank.take() == 4);
+  async_count_by_score(set, 0, 1, count.handler());
+  CHECK(count.take() == 6);
+  async_count_by_name(set, {.from = "b", .below = "d"}, count.handler());
+  CHECK(count.take() == 2);
+  async_lowest(set, 1, members.handler());
+  CHECK(members.take() == Members{{"a", 1}});
+  async_highest(set, 2, members.handler());
+  CHECK(members.take() == Members{{"f", 1}, {"e", 1}});
+  async_range_by_rank(set, {.offset = 5}, members.handler());
+  CHECK(members.take() == Members{{"f", 1}});
+  async_range_by_score(set, 1, 2, members.handler());
+  CHECK(members.take() == set.members());
+  async_range_by_name(set, NameBounds::with_prefix("c"), members.handler());
+  CHECK(members.take() == Members{{"c", 1}});
+  async_range_by_score(set, std::nan(""), 2, {.limit = 1}, members.handler());
+  CHECK(members.poll() == Errc::invalid_argument);
+
+  async_pop_lowest(set, member.handler());
+  CHECK(member.take() == ScoredMember{"a", 1});
+  async_pop_highest(set, member.handler());
+  CHECK(member.take() == ScoredMember{"f", 1});
+  async_pop_highest(set, 2, members.handler());
+  CHECK(members.take() == Members{{"e", 1}, {"d", 1}});
+  async_pop_lowest(set, 3, members.handler());
+  CHECK(members.take() == Members{{"b", 1}, {"c", 1}});
+}
+
+TEST_CASE("the size, the pages and the pops of a large set have forms that do not block") {
+  testing::FakeTable table;
+  const Set set{table, "set"};
+  std::set<std::string> left = large_collections::fill_set(set, large_collections::kOverLimit);
+  Outcome<std::optional<std::string>> member;
+  Outcome<std::set<std::string>> members;
+  Outcome<std::size_t> size;
+  async_pop(set, member.handler());
+  CHECK(left.erase(member.take().value()) == 1);
+  async_pop(set, 3, members.handler());
+  for (const std::string& popped : members.take())
+    left.erase(popped);
+  async_size(set, size.handler());
+  CHECK(size.take() == large_collections::kOverLimit - 4);
+  async_size(Hash{table, "set"}, size.handler());
+  CHECK(size.poll() == Errc::wrong_type);
+
+  Outcome<ElementPage<std::string>> outcome;
+  ElementPage<std::string> page;
+  do {
+    async_scan_page(set, page.next, outcome.handler());
+    page = outcome.take();
+    CHECK(page.elements.size() <= kScanPageElements);
+    for (const std::string& scanned : page.elements)
+      CHECK(left.erase(scanned) == 1);
+  } while (page.next != 0);
+  CHECK(left.empty());
 }
 
 TEST_CASE("the wait for a lock ends with its release, its time, a cancellation or a stop token") {

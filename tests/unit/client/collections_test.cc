@@ -16,6 +16,7 @@
 #include "model/collection.h"
 #include "model/edit.h"
 #include "model/sorted_set.h"
+#include "model/tree/paging.h"
 #include "sorted_set_checks.h"
 
 namespace dht::collections_test {
@@ -218,13 +219,15 @@ TEST_CASE("no edit turns a string into a hash") {
   CHECK(error_of(table, {Kind::overwrite, {"0", value}}) == Errc::invalid_argument);
 }
 
-TEST_CASE("a result has the limit of a value, but a larger value may shrink") {
+TEST_CASE("a string or a collection that cannot be paged has the limit of a value, but a larger value may shrink") {
   testing::FakeTable table{{.max_value_bytes = 30}};
   CHECK_FALSE(error_of(table, {Kind::append, {std::string(30, 'x')}}, "text"));
   CHECK(error_of(table, {Kind::append, {"x"}}, "text") == Errc::too_large);
   CHECK(error_of(table, {Kind::overwrite, {"9223372036854775807", "x"}}, "text") == Errc::too_large);
-  CHECK_FALSE(error_of(table, {Kind::add_members, {"abcd", "efgh"}}));
-  CHECK(error_of(table, {Kind::add_members, {""}}) == Errc::too_large);
+  const std::string long_key(base::kLongestPagedKeyBytes + 1, 'k');
+  CHECK_FALSE(error_of(table, {Kind::add_members, {"abcd", "efgh"}}, long_key));
+  CHECK(error_of(table, {Kind::add_members, {""}}, long_key) == Errc::too_large);
+  CHECK_FALSE(error_of(table, {Kind::add_members, {"abcd", "efgh", ""}}));
   const std::string_view member = "abcd";
   CHECK(base::apply_edit(base::encode_edit(Kind::erase_members, {&member, 1}), std::string(table.get("k")->value), 1)
             .is_change);
