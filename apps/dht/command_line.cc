@@ -199,11 +199,18 @@ void ToolParser::add_common_options() {
 
 void ToolParser::add_entry_commands() {
   command("get", run_get, "Print the value of an entry",
-          "On a terminal a newline follows the value, and a hash or (sorted) set is a table. A pipe gets the stored "
-          "bytes.");
+          "On a terminal a newline follows the value, and a hash or (sorted) set is a table; one above 8 KiB comes "
+          "by pages. A pipe gets the stored bytes, up to 32 MiB.");
   key();
   json("Print key, version, TTL and value as JSON");
-  flag("--table", call_.as_table, "Print a hash, set or sorted set as a table, also into a pipe")->excludes("--json");
+  flag("--table", call_.as_table, "Print a whole hash, set or sorted set as a table, also into a pipe")
+      ->excludes("--json");
+  option("--limit", call_.count, "N", "Print a page of about N elements (default on a terminal: 100)")
+      ->check(up_to(1'000'000))
+      ->excludes("--json");
+  option("--cursor", call_.from, "NUMBER", "Begin where an earlier page has ended")
+      ->check(check_not_empty)
+      ->excludes("--json");
 
   command("put", run_put, "Store a value");
   key();
@@ -268,13 +275,15 @@ void ToolParser::add_lookup_commands() {
   option("PREFIX", call_.prefix, "", "Only keys that begin with this text");
   database("The database: 0 to 15 (default: 0; with --json all entries, with the\nkeys that they have in an export)");
   flag("--values", call_.with_values, "Print a tab and the value after each key");
+  flag("--whole", call_.whole_values, "Print the elements of a collection above 8 KiB, and not its summary")
+      ->needs("--values");
   flag("--sort", call_.sorts, "Sort the keys by their bytes. Refused for more than 50,000 keys or 4 MiB");
   option("--limit", call_.limit, "N", "Stop after N entries");
   json("Print a line of JSON for each entry");
 
   command("du", run_du, "Show the entries and bytes of each prefix or hash tag, the largest first",
           "A prefix ends at the first separator after PREFIX. The bytes are those of keys and values, in one copy. The "
-          "command reads all these entries, as an export does.");
+          "command reads all these entries, but only the size of a large collection.");
   option("PREFIX", call_.prefix, "", "Only keys that begin with this text");
   database("Only this database (default: all; 0 with PREFIX, or if the token has a prefix)");
   option("--separators", call_.separators, "TEXT", "Each of these characters ends a prefix (default: /:)")
@@ -297,6 +306,8 @@ void ToolParser::add_lookup_commands() {
   option("--from", call_.from, "TOKEN", "Resume an earlier watch, and do not print the present entries")
       ->check(check_not_empty)
       ->needs("--prefix");
+  flag("--whole", call_.whole_values,
+       "Print the elements of a collection above 8 KiB, and not its summary.\nWith --prefix this slows its edits");
   option("--count", call_.count, "N", "Stop after N lines (default: never)")->check(up_to(1'000'000'000));
   json("Print lines of JSON: those of GET /watch, or the entry, which has the\nversion \"0\" if it is absent");
 

@@ -47,6 +47,7 @@ void take_header_field(std::string_view line, NodeAnswer& answer) {
   std::erase(value, '"');
   if (curl_strequal(name.c_str(), "ETag")) answer.version = value;
   if (curl_strequal(name.c_str(), "DHT-TTL")) answer.ttl = value;
+  if (curl_strequal(name.c_str(), "Content-Type")) answer.is_json = value.starts_with("application/json");
   if (curl_strequal(name.c_str(), "Date")) {
     if (const auto date = curl_getdate(value.c_str(), nullptr); date > 0) answer.time_s = date;
   }

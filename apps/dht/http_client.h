@@ -48,6 +48,7 @@ struct NodeAnswer {
   std::string ttl{};      ///< from DHT-TTL; empty if the entry does not end
   std::string body{};
   std::optional<std::int64_t> time_s{};  ///< from Date, since 1970
+  bool is_json = false;                  ///< from Content-Type; a value never has this type
 };
 
 class HttpClient {

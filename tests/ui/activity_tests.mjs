@@ -57,7 +57,7 @@ export function activityTests() {
     await put(node, 'user?field=name', '<b>Anna</b>');
     await put(node, 'user?field=note', 'x'.repeat(200));
     await put(node, 'tags?db=3&member=a%0Ab');
-    await put(node, 'large?db=3&field=first', 'x'.repeat(20_000));
+    await put(node, 'large?db=3&field=first', 'x'.repeat(5000));
     await put(node, 'large?db=3&field=second', TEXT);
     await put(node, 'large?db=3&field=third', Uint8Array.of(0, 255));
     await visit(node, async (page) => {
@@ -71,11 +71,11 @@ export function activityTests() {
       await shows(page, '[role=option]', 'large|tags');
       await selectKey(page, 'large');
       await shows(page, '#entry-elements tbody th', 'first|second|third');
-      await shows(page, '#entry-elements td', `${'x'.repeat(80)} … 19.5 KiB|${TEXT}|00 ff (hexadecimal)`);
+      await shows(page, '#entry-elements td', `${'x'.repeat(80)} … 4.88 KiB|${TEXT}|00 ff (hexadecimal)`);
       await shows(page, '#entry-size', /hash of 3 fields$/);
       await screenshot(page, 'large-hash');
       await page.getByRole('button', { name: 'Show all' }).click();
-      await shows(page, '#entry-elements tr:first-child td', 'x'.repeat(20_000));
+      await shows(page, '#entry-elements tr:first-child td', 'x'.repeat(5000));
       await selectKey(page, 'tags');
       await page.reload();
       await shows(page, '#entry-elements tr > *', 'Member|a\nb');
@@ -95,22 +95,46 @@ export function activityTests() {
       await checkFitsScreen(page);
       await selectKey(page, 'large');
       await shows(page, '#entry-size', /sorted set of 2,000 members$/);
-      await shows(page, '#entry-notice', 'Only the first 500 members are shown.');
-      await shows(page, '#entry-elements tbody tr:last-child > *', 'member 499|499');
-      await page.getByRole('button', { name: 'Show all' }).click();
-      await shows(page, '#entry-elements tbody tr:last-child > *', 'member 1999|1999');
+      await shows(page, '#entry-elements tbody tr:last-child > *', 'member 99|99');
+      await page.getByRole('button', { name: 'Next' }).click();
+      await shows(page, '#entry-page', 'Page 2');
+      await shows(page, '#entry-elements tbody tr:last-child > *', 'member 199|199');
+      await addScores(node, 'large', [[-1, 'first']]);
+      await shows(page, '#entry-size', /sorted set of 2,001 members$/);
+      await shows(page, '#entry-elements tbody tr:last-child > *', 'member 198|198');
+      await checkFitsScreen(page);
+      await screenshot(page, 'pages');
+      await page.getByRole('button', { name: 'Previous' }).click();
+      await shows(page, '#entry-elements tbody tr:first-child > *', 'first|-1');
+      await checkFitsTelephone(page);
     });
   });
 
-  it('shows the beginning of a hash that is too large to read', async (test) => {
+  it('shows each field of a large hash on one of its pages', async (test) => {
+    const node = await startNode(test);
+    await node.write({ key: 'ready', value: '' });
+    const names = Array.from({ length: 150 }, (_, number) => `field ${number}`);
+    for (const name of names) await put(node, `large?field=${encodeURIComponent(name)}`, 'x'.repeat(100));
+    await visit(node, async (page) => {
+      const shownNames = () => page.locator('#entry-elements tbody th').allTextContents();
+      await selectKey(page, 'large');
+      await shows(page, '#entry-page', 'Page 1');
+      const first = await shownNames();
+      await page.getByRole('button', { name: 'Next' }).click();
+      await shows(page, '#entry-page', 'Page 2');
+      await shows(page, '#entry-pages [aria-disabled=true]', 'Next');
+      assert.deepEqual([...first, ...(await shownNames())].sort(), names.sort());
+    });
+  });
+
+  it('shows the beginning of a huge field', async (test) => {
     const node = await startNode(test, { 'max-value-bytes': '16M' });
     await node.write({ key: 'ready', value: '' });
     await put(node, 'huge?field=first', 'x'.repeat(9 << 20));
     await visit(node, async (page) => {
       await selectKey(page, 'huge');
       await shows(page, '#entry-elements tbody tr > *', `first|${'x'.repeat(80)} … 9 MiB`);
-      await shows(page, '#entry-size', '9 MiB, hash of at least 1 field');
-      await shows(page, '#entry-notice', 'Only the first 8 MiB are shown.');
+      await shows(page, '#entry-size', '9 MiB, hash of 1 field');
     });
   });
 }

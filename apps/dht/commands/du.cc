@@ -14,6 +14,7 @@
 #include <dht/units.h>
 
 #include "commands/commands.h"
+#include "large_collection.h"
 #include "listing.h"
 #include "output.h"
 #include "prefix_usage.h"
@@ -31,7 +32,7 @@ PrefixUsage measure_usage(const Invocation& call) {
   add_parameter(target, "prefix", call.prefix);
   add_database(target, call);
   PrefixUsage usage(kUsageMemoryBytes);
-  const auto count = [&](const JsonLine& entry, std::string_view /*line*/) {
+  const auto count = [&](const JsonLine& entry, std::string_view line) {
     std::string_view key = entry.key;
     dht::RedisDatabase database(call.database.value_or(0));
     if (!call.database && dht::RedisDatabase::is_reserved(key)) {
@@ -39,14 +40,15 @@ PrefixUsage measure_usage(const Invocation& call) {
       if (!database.has_prefix() || !call.prefix.empty()) return;
       key.remove_prefix(database.prefix_bytes());
     }
-    const std::size_t bytes = key.size() + (entry.value ? entry.value->size() : 0);
+    const std::uint64_t bytes = key.size() + content_bytes(entry, line);
     if (call.by_tags) return usage.add(database.number(), dht::hash_tag(key), bytes, key);
     const std::size_t separator = key.find_first_of(call.separators, call.prefix.size());
     usage.add(database.number(), key.substr(0, separator == key.npos ? call.prefix.size() : separator + 1), bytes);
   };
   ProgressBar progress("Counting", "entries", call.quiet);
   HttpClient client(call.server);
-  read_listing(client, call.server, target, count, [&] { progress.show(usage.total().entries, 0); });
+  read_listing(client, call.server, target, /*summarizes=*/true, count,
+               [&] { progress.show(usage.total().entries, 0); });
   return usage;
 }
 

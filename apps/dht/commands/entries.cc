@@ -17,6 +17,7 @@
 #include "file.h"
 #include "interrupt_notice.h"
 #include "json_line.h"
+#include "large_collection.h"
 #include "listing.h"
 #include "output.h"
 #include "stopwatch.h"
@@ -27,12 +28,14 @@ namespace {
 
 /// Short, because only the end of a wait shows that the node is still there.
 constexpr int kWatchSeconds = 5;
+constexpr std::uint32_t kElementsOnTerminal = 100;
 
 std::string entry_to_json(const std::string& key, const NodeAnswer& answer, bool with_value) {
   std::string json = "{";
   dht::append_bytes_field(json, "key", key);
   dht::append_text_field(json.append(","), "version", answer.version);
   if (!answer.ttl.empty()) json += ",\"ttl\":" + answer.ttl;
+  if (with_value && answer.is_json) return json + ",\"summary\":" + parse_json(answer.body).dump() + "}";
   if (with_value) dht::append_bytes_field(json.append(","), "value", answer.body);
   return json + "}";
 }
@@ -54,7 +57,8 @@ NodeAnswer wait_for_change(HttpClient& client, const Invocation& call, const std
     NodeAnswer answer;
     std::string answering_cluster;
     try {
-      answer = ask_for_entry_or_absence(client, call, request);
+      const auto ask = [&](const NodeRequest& asked) { return ask_for_entry_or_absence(client, call, asked); };
+      answer = call.whole_values ? ask(request) : send_with_flag(request, "summary", ask);
       answering_cluster = fetch_cluster_id(client);
     } catch (const CommandError& error) {
       if (!std::exchange(has_failed, true)) unavailable = {};
@@ -94,9 +98,18 @@ void delete_prefix(const Invocation& call) {
 
 void run_get(const Invocation& call) {
   HttpClient client(call.server);
-  const NodeAnswer answer = ask_for_entry(client, call, entry_request("GET", call));
+  const bool wants_table =
+      !call.json && (call.as_table || call.count || !call.from.empty() || ::isatty(STDOUT_FILENO) == 1);
+  const auto ask = [&](const NodeRequest& asked) { return ask_for_entry(client, call, asked); };
+  const NodeRequest request = entry_request("GET", call);
+  const NodeAnswer answer = wants_table ? send_with_flag(request, "summary", ask) : ask(request);
   if (call.json) return print_line(entry_to_json(call.key, answer, /*with_value=*/true));
-  if ((call.as_table || ::isatty(STDOUT_FILENO) == 1) && print_as_table(answer.body)) return;
+  if (wants_table && answer.is_json) {
+    Invocation paged = call;
+    if (!call.as_table && !call.count) paged.count = kElementsOnTerminal;
+    return print_by_pages(client, paged, parse_json(answer.body));
+  }
+  if (wants_table && print_as_table(answer.body)) return;
   write_standard_output(answer.body);
   if (::isatty(STDOUT_FILENO) == 1 && !answer.body.ends_with('\n')) print_line("");
 }
@@ -149,7 +162,7 @@ void run_ls(const Invocation& call) {
     if (call.json) {
       text += dht::escape_controls_as_json(line);
     } else {
-      text += bytes_as_line(entry.key) + (entry.value ? "\t" + value_as_line(*entry.value) : "") + "\n";
+      text += bytes_as_line(entry.key) + (call.with_values ? "\t" + content_as_line(entry, line) : "") + "\n";
     }
   };
   bool has_listed = false;
@@ -159,7 +172,7 @@ void run_ls(const Invocation& call) {
   };
   HttpClient client(call.server);
   if (call.database || !call.json) add_parameter(target, "db", std::to_string(call.database.value_or(0)));
-  read_listing(client, call.server, target, take, print);
+  read_listing(client, call.server, target, call.with_values && !call.whole_values, take, print);
   if (!has_listed && !call.database && !call.json && !call.quiet && ::isatty(STDOUT_FILENO) == 1)
     print_notice("Database 0 has no such key. --db N lists another database.");
 }
@@ -174,8 +187,11 @@ void run_watch(const Invocation& call) {
     last = wait_for_change(client, call, cluster, last.version);
     if (lines == 0 && last.version == "0" && call.key.ends_with('/') && !call.quiet)
       print_notice("No entry has exactly this key. To watch all keys that begin with it, use --prefix.");
-    print_line(call.json ? entry_to_json(call.key, last, /*with_value=*/last.version != "0")
-                         : value_as_line(last.body));
+    if (call.json) {
+      print_line(entry_to_json(call.key, last, /*with_value=*/last.version != "0"));
+    } else {
+      print_line(last.is_json ? summary_as_line(parse_json(last.body)) : value_as_line(last.body));
+    }
   }
 }
 

@@ -17,7 +17,9 @@
 #include "file.h"
 #include "http_client.h"
 #include "json_line.h"
+#include "large_collection.h"
 #include "line_splitter.h"
+#include "listing.h"
 #include "output.h"
 #include "stopwatch.h"
 #include "value_text.h"
@@ -70,7 +72,12 @@ class PrefixWatch {
     std::string target =
         fmt::format("/watch?prefix={}&values&from={}", percent_encode(*call_.watched_prefix), percent_encode(from_));
     add_database(target, call_);
-    client_.send({.target = std::move(target), .wait_s = kSecondsBetweenEvents, .take_body = take_body});
+    const NodeRequest request{.target = std::move(target), .wait_s = kSecondsBetweenEvents, .take_body = take_body};
+    if (call_.whole_values) {
+      client_.send(request);
+    } else {
+      send_with_flag(request, "summaries", [this](const NodeRequest& asked) { return client_.send(asked); });
+    }
     throw to_command_error(200, "");
   }
 
@@ -80,7 +87,7 @@ class PrefixWatch {
     if (event.event == "error") {
       const std::string code = parse_json(line).value("error", "");
       if (code == "overloaded") since_event_.reset();  // another attempt would fall behind again
-      throw to_command_error(code == "unauthorized" ? 401 : 503, line);
+      throw code == "unauthorized" ? to_command_error(401, line) : error_in_line(line);
     }
     since_event_.emplace();
     is_resuming_ = false;
@@ -93,16 +100,16 @@ class PrefixWatch {
     if (call_.json) {
       text += dht::escape_controls_as_json(line);
     } else if (!is_progress) {
-      text += to_text(event);
+      text += to_text(event, line);
     }
     if (!is_progress && ++lines_ == call_.count) throw CountReached();
   }
 
-  static std::string to_text(const JsonLine& event) {
+  static std::string to_text(const JsonLine& event, std::string_view line) {
     if (event.key.empty())
       return printable(event.event) + (event.token.empty() ? "" : "\t" + printable(event.token)) + "\n";
     return fmt::format("{}\t{}\t{}\n", printable(event.event), bytes_as_line(event.key),
-                       value_as_line(event.value.value_or(event.cause)));
+                       event.event == "put" ? content_as_line(event, line) : bytes_as_line(event.cause));
   }
 
   static constexpr double kSecondsBetweenEvents = 5;

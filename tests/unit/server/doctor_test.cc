@@ -13,6 +13,7 @@
 #include "access/authority_expiry.h"
 #include "doctor/cluster_health.h"
 #include "doctor/fault_tolerance.h"
+#include "doctor/heavy_collections.h"
 #include "support/fake_admin.h"
 
 namespace dhtd::doctor {
@@ -55,6 +56,22 @@ struct SafeCluster {
   std::shared_ptr<dht::ClusterMap> map = std::make_shared<dht::ClusterMap>();
   dht::NodeStatus status{.name = "a", .id = dht::NodeId{1}, .map = map, .ready = true, .holds_lease = true};
 };
+
+TEST_CASE("a partition is too heavy if it clearly outweighs the even share of a member") {
+  constexpr std::uint64_t kMib = 1 << 20;
+  SafeCluster cluster;
+  const auto count_heavy = [&](std::uint32_t replicas, std::uint64_t partition_bytes) {
+    cluster.map->copies.replicas = replicas;
+    const dht::ClusterStatistics statistics{.members = {{.statistics = {.bytes = 90 * kMib}}},
+                                            .largest = {{.partition = 0, .bytes = partition_bytes}}};
+    return find_imbalance(*cluster.map, statistics).heavy.size();
+  };
+  CHECK(count_heavy(1, 33 * kMib) == 0);
+  CHECK(count_heavy(1, 35 * kMib) == 1);
+  CHECK(count_heavy(2, 63 * kMib) == 0);
+  CHECK(count_heavy(2, 65 * kMib) == 1);
+  CHECK(count_heavy(3, 95 * kMib) == 0);
+}
 
 void check_finding(const std::string& kind, const std::string& words, void (*change)(SafeCluster&)) {
   CAPTURE(kind);

@@ -1,4 +1,5 @@
 // The fields of a hash and the members of a set over HTTP.
+#include <limits>
 #include <string>
 
 #include <doctest/doctest.h>
@@ -97,6 +98,47 @@ TEST_CASE_FIXTURE(ServerWithFields, "a wrong request for an element changes noth
   CHECK(status("PUT /kv/new?member=a", "body") == "400");
   CHECK(table.size() == 2);
   CHECK(dht::Hash(table, "hash").get("name") == "Anna");
+}
+
+TEST_CASE_FIXTURE(ServerWithFields, "a sorted set gives its size, ranks, ranges and pops") {
+  const dht::SortedSet set(table, "z");
+  set.add("a", -std::numeric_limits<double>::infinity());
+  set.add("b", 1.5);
+  set.add("c", 2);
+  const std::string a = "{\"member\":\"a\",\"score\":\"-inf\"}\n";
+  const std::string b = "{\"member\":\"b\",\"score\":1.5}\n";
+  const std::string c = "{\"member\":\"c\",\"score\":2}\n";
+  CHECK(body("GET /kv/z?size") == "{\"type\":\"sorted_set\",\"elements\":3,\"bytes\":53}\n");
+  CHECK(body("GET /kv/z?scores") == a + b + c);
+  CHECK(body("GET /kv/z?scores&reverse&offset=1") == b + a);
+  CHECK(body("GET /kv/z?scores&offset=3").empty());
+  CHECK(body("GET /kv/z?scores&by=score&above=-inf&max=2") == b + c);
+  CHECK(body("GET /kv/z?scores&by=score&below=2&reverse&limit=1") == b);
+  CHECK(body("GET /kv/z?scores&by=score&below=-inf").empty());
+  CHECK(body("GET /kv/z?scores&cursor=0") == a + b + c + "{\"next\":null}\n");
+  CHECK(body("GET /kv/z?rank=c") == "2");
+  CHECK(body("GET /kv/z?rank=c&reverse") == "0");
+  CHECK(contains(body("GET /kv/z?rank=d"), "no_such_element"));
+  CHECK(body("POST /kv/z?scores&pop=1") == a);
+  CHECK(body("POST /kv/z?scores&pop=5&reverse") == c + b);
+  CHECK(status("POST /kv/z?scores&pop=1") == "200");
+  CHECK(table.size() == 0);
+}
+
+TEST_CASE_FIXTURE(ServerWithFields, "a wrong range or pop changes nothing") {
+  table.put("text", "v");
+  dht::SortedSet(table, "z").add("a", 1);
+  for (const char* line : {"GET /kv/text?size", "GET /kv/text?scores", "GET /kv/text?rank=a", "GET /kv/z?members",
+                           "POST /kv/z?members&pop=1"})
+    CHECK(status(line) == "409");
+  for (const char* line :
+       {"GET /kv/z?scores&size", "GET /kv/z?scores&pop=1", "POST /kv/z?scores", "POST /kv/z?scores&pop=0",
+        "DELETE /kv/z?scores", "DELETE /kv/z?rank=a", "PUT /kv/z?size", "GET /kv/z?scores&min=1",
+        "GET /kv/z?scores&by=x", "GET /kv/z?scores&by=score&min=nan", "GET /kv/z?scores&by=score&min=1&above=1",
+        "GET /kv/z?scores&by=score&max=", "GET /kv/z?scores&cursor=0&reverse", "GET /kv/z?scores&limit=0",
+        "GET /kv/z?members&offset=1"})
+    CHECK(status(line) == "400");
+  CHECK(dht::SortedSet(table, "z").score("a") == 1);
 }
 
 }  // namespace

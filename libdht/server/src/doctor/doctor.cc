@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "doctor/fault_tolerance.h"
+#include "doctor/heavy_collections.h"
 
 namespace dhtd::doctor {
 namespace {
@@ -25,8 +26,13 @@ void Doctor::make_report(dht::Function<void(Report)> handler) {
   ++in_flight_;
   auto on_answers = [this, handler = std::move(handler)](std::vector<dht::base::MemberAnswer> answers) mutable {
     parts_.scheduler.post([this, handler = std::move(handler), answers = std::move(answers)]() mutable {
-      --in_flight_;
-      handler(examine(parts_.admin.status(), answers, parts_.wall_clock()));
+      Report report = examine(parts_.admin.status(), answers, parts_.wall_clock());
+      auto finish = [this, handler = std::move(handler)](Report whole) mutable {
+        --in_flight_;
+        handler(std::move(whole));
+      };
+      if (parts_.table == nullptr) return finish(std::move(report));
+      add_heavy_collections(parts_.admin, *parts_.table, parts_.scheduler, std::move(report), std::move(finish));
     });
   };
   parts_.members.ask(parts_.admin.map(), encode_message({}), std::nullopt, std::move(on_answers));

@@ -15,6 +15,7 @@
 #include <utility>
 
 #include <dht/scheduler.h>
+#include <dht/table.h>
 
 #include "admin/cluster_admin.h"
 #include "base/mutex.h"
@@ -36,7 +37,7 @@ class Doctor {
 
   /// The referenced objects must outlive the doctor, which must outlive the tasks of `scheduler`.
   struct Parts {
-    const ClusterAdmin& admin;
+    ClusterAdmin& admin;
     dht::base::MemberCalls& members;
     dht::Scheduler& scheduler;
     std::function<MemberFacts()> own_facts;  ///< called on the scheduler
@@ -44,6 +45,7 @@ class Doctor {
     dht::LogSink log;
     PeerTls tls{};
     KnownIntents* intents = nullptr;  ///< gets the old intents of all members; may be null
+    dht::Table* table = nullptr;      ///< is searched for heavy collections; may be null
   };
 
   explicit Doctor(Parts parts) : parts_(std::move(parts)) {}

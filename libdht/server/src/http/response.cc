@@ -123,7 +123,9 @@ void append_response(std::string& out, const Response& response, RequestTag tag,
   // Answers with status 204 and 304 have no body, and no Content-Length. With status 304 it would be the length of the
   // answer with status 200 (RFC 9110, 8.6).
   const bool has_body = response.status != 204 && response.status != 304;
-  if (has_body) at = put_text(write_decimal(put_text(at, "Content-Length: "sv), response.body.size()), "\r\n"sv);
+  const std::uint64_t length = response.body.size() + response.omitted_bytes;
+  if (has_body && length != kUnknownBodyBytes)
+    at = put_text(write_decimal(put_text(at, "Content-Length: "sv), length), "\r\n"sv);
   if (response.extra_headers.empty()) at = put_text(at, "\r\n"sv);
 
   const auto head_bytes = static_cast<std::size_t>(at - head);

@@ -16,12 +16,16 @@ namespace dhtd::http {
 
 enum class ContentType : std::uint8_t { none, bytes, text, json, json_lines, metrics, event_stream };
 
+inline constexpr std::uint64_t kUnknownBodyBytes = UINT64_MAX;
+
 struct Response {
   unsigned status = 200;
   ContentType type = ContentType::none;
   dht::Version etag = 0;           ///< the version of the entry; 0: no ETag field
   std::string_view extra_headers;  ///< complete lines, each with CR LF at its end
   std::string_view body;
+  /// Only for a HEAD: the size of a body that is not at hand, or kUnknownBodyBytes.
+  std::uint64_t omitted_bytes = 0;
 };
 
 /// Identifies the request that an answer belongs to, and says how the answer must be written.

@@ -311,7 +311,8 @@ void Service::open_reports() {
       .wall_clock = [] { return std::chrono::floor<std::chrono::seconds>(std::chrono::system_clock::now()); },
       .log = log_,
       .tls = {credentials_.peer_security().tls, options_.join, options_.expect},
-      .intents = &admin_->intents()});
+      .intents = &admin_->intents(),
+      .table = table_.get()});
   inspection().queries.set_answerer(std::bind_front(&Service::answer_member, this));
 }
 

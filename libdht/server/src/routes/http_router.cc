@@ -129,7 +129,8 @@ void HttpRouter::handle_with_key_in_query(http::Request request, http::Responder
 
 /// A read of `/db` ignores unknown parameters, such as those against caches, but none that would select other data.
 void HttpRouter::serve_simple(const Route& route, const http::Request& request, http::Responder&& responder) {
-  constexpr std::string_view kSelectors[] = {"db", "field", "fields", "member", "members", "prefix", "key"};
+  constexpr std::string_view kSelectors[] = {"db",     "field", "fields", "member", "members",
+                                             "prefix", "key",   "scores", "rank"};
   for (std::string_view rest = request.query; !rest.empty();) {
     const std::string_view name = http::take_query_item(rest).name;
     if (std::ranges::count(kSelectors, name) == 0) continue;

@@ -40,7 +40,7 @@ class ParameterReader {
   const std::optional<http::HttpFailure>& failure() const noexcept { return failure_; }
 
  private:
-  static constexpr std::size_t kMostNames = 12;
+  static constexpr std::size_t kMostNames = 16;
 
   std::span<const std::string_view> names() const noexcept { return std::span(names_).first(count_); }
 

@@ -3,6 +3,11 @@
 #include <string>
 #include <utility>
 
+#include <fmt/format.h>
+
+#include <dht/collections.h>
+
+#include "access/shown_text.h"
 #include "routes/readiness.h"
 
 namespace dhtd {
@@ -15,6 +20,32 @@ std::string describe_no_cluster(const ClusterAdmin& admin) {
   // The recent status may be older than the refusal.
   return "The request was not carried out: this node has left its cluster, or is joining another one. Send the request "
          "to a member.";
+}
+
+std::string collection_called(std::string_view key) {
+  return key.empty() ? "the collection" : "the collection " + access::quoted_for_log(key);
+}
+
+http::HttpFailure incomplete_collection(std::string_view key) {
+  return {409, "incomplete",
+          fmt::format("Nothing was read or changed: an import has stored only a part of {}. Wait for the import. If it "
+                      "has ended, repeat it, or delete the key.",
+                      collection_called(key))};
+}
+
+http::HttpFailure corrupt_data(std::string_view key) {
+  return {500, "internal",
+          fmt::format("Nothing was read or changed: {} is damaged. Run 'dht verify'. 'dht export' saves what can be "
+                      "read, and a put or an import replaces a damaged collection.",
+                      key.empty() ? "stored data" : "the entry " + access::quoted_for_log(key))};
+}
+
+http::HttpFailure too_large_to_read(std::string_view key) {
+  return {413, "too_large",
+          fmt::format("Nothing was read or changed: the response would have too much of {}. The limit is {} MiB, or "
+                      "--max-value-bytes if that is more. Read it by pages, with GET /kv/KEY?fields, ?members or "
+                      "?scores and limit=N, or with 'dht get --table'. 'dht export' saves all of it.",
+                      collection_called(key), dht::kMaxCollectionReadBytes >> 20U)};
 }
 
 }  // namespace
@@ -60,7 +91,9 @@ http::HttpFailure describe_table_error(std::error_code error, const ClusterAdmin
   if (error == dht::Errc::too_large)
     return {413, "too_large",
             "The key or the value is over its limit (options --max-key-bytes and --max-value-bytes); nothing was "
-            "changed. A whole hash or set is one value."};
+            "changed. Below protocol version 7, or with a key of over 1,024 bytes, a whole collection is one value."};
+  if (error == dht::Errc::incomplete) return incomplete_collection({});
+  if (error == dht::Errc::corrupt) return corrupt_data({});
   if (error == dht::Errc::not_an_integer) {
     return {
         409, "not_an_integer",
@@ -69,8 +102,8 @@ http::HttpFailure describe_table_error(std::error_code error, const ClusterAdmin
   }
   if (error == dht::Errc::wrong_type) {
     return {409, "wrong_type",
-            "Nothing was changed: only a hash has fields, and only a set has members, but this entry is of another "
-            "type. Use another key. To replace the entry, delete it first."};
+            "Nothing was changed: only a hash has fields, only a set has members, and only a sorted set has scores and "
+            "ranks, but this entry is of another type. Use another key. To replace the entry, delete it first."};
   }
   if (error == dht::Errc::out_of_range) {
     return {409, "out_of_range", "Nothing was changed: the sum does not fit into an integer of 64 bits."};
@@ -93,11 +126,30 @@ http::HttpFailure describe_table_error(std::error_code error, const ClusterAdmin
   return describe_table_error(error, admin);
 }
 
+http::HttpFailure describe_collection_error(std::error_code error, std::string_view key, const ClusterAdmin& admin,
+                                            KeyGroup group) {
+  if (error == dht::Errc::too_large) return too_large_to_read(key);
+  if (error == dht::Errc::incomplete) return incomplete_collection(key);
+  if (error == dht::Errc::corrupt) return corrupt_data(key);
+  return describe_table_error(error, admin, group);
+}
+
+http::HttpFailure describe_listing_error(std::error_code error, const dht::TablePage& page, const ClusterAdmin& admin) {
+  const bool has_key = page.entries.size() == 1;
+  const bool is_of_collection =
+      error == dht::Errc::too_large || error == dht::Errc::incomplete || (error == dht::Errc::corrupt && has_key);
+  if (!is_of_collection) return describe_table_error(error, admin);
+  http::HttpFailure failure = describe_collection_error(error, has_key ? page.entries.front().key : "", admin, {});
+  failure.message += " To list the other entries, use 'summaries' in place of 'values'.";
+  return failure;
+}
+
 http::HttpFailure describe_watch_error(const dht::Status& status, const ClusterAdmin& admin) {
   if (status.message.empty()) return describe_table_error(status.code, admin);
   // A missing lease or a faulty copy is a better cause than a partition that does not answer.
   if (status.code == dht::Errc::not_applied && (!admin.is_ready() || !why_copy_fails(admin).empty()))
     return describe_table_error(status.code, admin);
+  if (status.code == dht::Errc::too_large) return {413, "too_large", status.message};
   return describe_cluster_error(status);
 }
 

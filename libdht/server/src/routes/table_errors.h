@@ -4,9 +4,11 @@
 // Thread rule: may be called from any thread.
 #pragma once
 
+#include <string_view>
 #include <system_error>
 
 #include <dht/error.h>
+#include <dht/operations.h>
 
 #include "admin/cluster_admin.h"
 #include "admin/key_locator.h"
@@ -18,6 +20,12 @@ namespace dhtd {
 http::HttpFailure describe_table_error(std::error_code error, const ClusterAdmin& admin);
 /// The same for a request whose keys are in `group`. If no primary took the request, the message tells why.
 http::HttpFailure describe_table_error(std::error_code error, const ClusterAdmin& admin, KeyGroup group);
+/// The same for a request that reads or edits a collection. The message names `key`, unless that is empty.
+/// Errc::too_large means that the request reads too much of the collection.
+http::HttpFailure describe_collection_error(std::error_code error, std::string_view key, const ClusterAdmin& admin,
+                                            KeyGroup group);
+/// For an error of `Table::list`, with the page that came with it.
+http::HttpFailure describe_listing_error(std::error_code error, const dht::TablePage& page, const ClusterAdmin& admin);
 
 http::HttpFailure no_such_key();
 http::HttpFailure precondition_failed();

@@ -70,10 +70,42 @@ export async function listKeys(db, prefix, cursor, signal) {
   const text = await response.text().catch(() => {
     throw new Refusal(503, { message: 'The listing broke off. It needs all partitions to be served.' });
   });
-  const lines = text.trimEnd().split('\n').map((line) => JSON.parse(line));
+  const lines = jsonLines(text);
   const last = lines.pop();
   if (last.error) throw new Refusal(503, last);
   return { keys: lines.map((line) => bytesField(line, 'key')), next: last.next };
+}
+
+function entryTarget(db, key) {
+  const segment = percentEncode(key);
+  // Browsers and proxies normalize a path, even if it is percent-encoded.
+  const isFragile = /(^|%2F)\.{0,2}($|%2F)|%(5C|3B|25|3F|23)/.test(segment);
+  return isFragile ? `kv/?key=${segment}&db=${db}` : `kv/${segment}?db=${db}`;
+}
+
+const jsonLines = (text) => text.split('\n').filter(Boolean).map((line) => JSON.parse(line));
+
+function itemOf(line, name) {
+  const bytes = bytesField(line, name);
+  return { bytes, size: bytes.length };
+}
+
+/**
+ * Returns {rows, next}: a page of a large collection, and the cursor of the following page or null. The rows are those
+ * of parseCollection. The cursor of a sorted set is a rank, so that its members come in their order.
+ */
+export async function readElements(db, key, type, cursor, limit, signal) {
+  const read = async (query) => jsonLines(await (await request(`${entryTarget(db, key)}&${query}`, { signal })).text());
+  if (type === 'sorted_set') {
+    // One more member shows whether a page follows.
+    const lines = await read(`scores&offset=${cursor}&limit=${limit + 1}`);
+    const row = (line) => [itemOf(line, 'member'), { score: Number(String(line.score).replace('inf', 'Infinity')) }];
+    return { rows: lines.slice(0, limit).map(row), next: lines.length > limit ? cursor + limit : null };
+  }
+  const lines = await read(`${type === 'hash' ? 'fields' : 'members'}&cursor=${cursor}&limit=${limit}`);
+  const { next } = lines.pop();
+  const columns = type === 'hash' ? ['field', 'value'] : ['member'];
+  return { rows: lines.map((line) => columns.map((name) => itemOf(line, name))), next };
 }
 
 /** Stands for the entry of a key that does not exist. */
@@ -81,14 +113,12 @@ export const ABSENT = { version: '0' };
 
 /**
  * Returns ABSENT or {version, end, size, value}. `end` is on the clock of Date.now(), or null. `value` is only the
- * beginning of a large value. If an entry is `known`, the request may wait for a change.
+ * beginning of a large value. A large collection has {version, end, summary}. If an entry is `known`, the request may
+ * wait for a change.
  */
 export async function readEntry(db, key, known, signal) {
-  const segment = percentEncode(key);
   try {
-    // Browsers and proxies normalize a path, even if it is percent-encoded.
-    const isFragile = /(^|%2F)\.{0,2}($|%2F)|%(5C|3B|25|3F|23)/.test(segment);
-    return await readAt(isFragile ? `kv/?key=${segment}&db=${db}` : `kv/${segment}?db=${db}`, known, signal);
+    return await readAt(`${entryTarget(db, key)}&summary`, known, signal);
   } catch (error) {
     if (error.code === 'no_such_key') return ABSENT;
     throw error;
@@ -98,16 +128,20 @@ export async function readEntry(db, key, known, signal) {
 const endAfter = (ttl) => (ttl === null ? null : Date.now() + Number(ttl) * 1000);
 
 async function readAt(target, known, signal) {
-  const { status, headers, body } = await request(`${target}${known ? `&wait=${WAIT_SECONDS}` : ''}`, {
+  const response = await request(`${target}${known ? `&wait=${WAIT_SECONDS}` : ''}`, {
     headers: known && { 'If-None-Match': `"${known.version}"` },
     seconds: WAIT_SECONDS + ANSWER_SECONDS,
     signal,
   });
+  const { status, headers, body } = response;
   if (status === 304) return known;
+  const version = headers.get('ETag').match(/\d+/)[0];
   const end = endAfter(headers.get('DHT-TTL'));
+  const isSummary = headers.get('Content-Type')?.startsWith('application/json');
+  if (isSummary) return { version, end, summary: await response.json() };
   const value = await readBeginning(body);
   const size = Number(headers.get('Content-Length') ?? value.length);
-  return { version: headers.get('ETag').match(/\d+/)[0], end, size, value };
+  return { version, end, size, value };
 }
 
 async function readBeginning(body) {

@@ -26,6 +26,9 @@ function splitItems(bytes) {
   return { items, isWhole: at === bytes.length };
 }
 
+/** The kind of collection that a summary names as its type. */
+export const kindOfType = (name) => KINDS.find(({ type }) => type === name.replace('_', ' '));
+
 /** The kind of collection whose mark begins `value`, or undefined. */
 export const collectionKind = (value) =>
   KINDS.find(({ mark }) => String.fromCharCode(...value.subarray(0, MARK_BYTES)) === mark);
@@ -46,8 +49,9 @@ export function parseCollection(value, size) {
   return { ...kind, rows };
 }
 
-/** The number in the item of a score, or null if the item is incomplete. */
-export function scoreOf({ bytes }) {
+/** The number in the item of a score, or null if the item is incomplete. An item of a page has the number already. */
+export function scoreOf({ bytes, score }) {
+  if (score !== undefined) return score;
   if (bytes.length < SCORE_BYTES) return null;
   return new DataView(bytes.buffer, bytes.byteOffset, SCORE_BYTES).getFloat64(0, true);
 }

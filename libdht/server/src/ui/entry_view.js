@@ -2,8 +2,9 @@
 import { ABSENT, MOST_STRING_BYTES, explain, locateKey, readEntry } from './api.js';
 import { keyLink, keyText, valueText } from './bytes.js';
 import { PREVIEW, UNLIMITED, collectionTable, exceedsPreview } from './collection_table.js';
-import { parseCollection } from './collections.js';
+import { kindOfType, parseCollection } from './collections.js';
 import { byId, element, fill } from './dom.js';
+import { ElementPages } from './element_pages.js';
 import { UNKNOWN, counted, formatBytes, formatTimeLeft } from './format.js';
 import { formatJson } from './json_text.js';
 import { memberLabel } from './member_colours.js';
@@ -16,14 +17,16 @@ const describeCut = (shown, size) => shown.length < size && `Only the first ${fo
 const showNotices = (...notices) => showFact('notice', notices.filter(Boolean).join(' '));
 
 /** Shows one of the boxes "value" and "elements", or neither. */
-function showBox(name) {
+function showBox(name, hasPages = false) {
   for (const box of ['value', 'elements']) byId(`entry-${box}`).hidden = box !== name;
   if (name !== 'elements') byId('entry-all').hidden = true;
+  byId('entry-pages').hidden = !hasPages;
 }
 
 export class EntryView {
   #db;
   #key;
+  #pages;
   #entry = null;
   #hasExisted = false;
   #showsAll = false;
@@ -33,6 +36,7 @@ export class EntryView {
   constructor(db, key) {
     this.#db = db;
     this.#key = key;
+    this.#pages = new ElementPages(db, key);
     const link = element('a', { href: keyLink(db, key), title: 'Link to this key' }, keyText(key));
     showFact('key', link, ...(db ? [element('span', { class: 'note' }, ` db ${db}`)] : []));
     byId('entry-facts').hidden = false;
@@ -40,6 +44,8 @@ export class EntryView {
     this.#showNoEntry('');
     const { signal } = this.#running;
     byId('entry-all').addEventListener('click', () => this.#toggleAll(), { signal });
+    byId('entry-previous').addEventListener('click', () => this.#turnPage(-1), { signal });
+    byId('entry-next').addEventListener('click', () => this.#turnPage(1), { signal });
     repeat(signal, () => this.#read());
     repeat(signal, () => this.#locate(signal));
     repeat(signal, () => this.#showTimeLeft());
@@ -73,7 +79,7 @@ export class EntryView {
     }
     if (this.#entry !== ABSENT) {
       this.#hasExisted = true;
-      this.#showEntry(this.#entry);
+      await this.#showEntry(this.#entry);
     } else if (this.#hasExisted) {
       this.#showNoEntry('No entry any more: it was deleted or evicted, or has expired.');
     } else {
@@ -98,9 +104,11 @@ export class EntryView {
     showBox(null);
   }
 
-  #showEntry({ version, size, value }) {
+  async #showEntry(entry) {
+    const { version, size, value, summary } = entry;
     showFact('version', version);
     this.#showTimeLeft();
+    if (summary) return this.#showPage(entry);
     const collection = parseCollection(value, size);
     if (collection) this.#showCollection(collection, value, size);
     else this.#showString(value.subarray(0, MOST_STRING_BYTES), size);
@@ -123,10 +131,44 @@ export class EntryView {
     const omission = rows.length > limits.rows && `Only the first ${counted(limits.rows, noun)} are shown.`;
     showNotices(omission || describeCut(value, size));
     showFact('size', `${formatBytes(size)}, ${type} of ${count}`);
-    showFact('elements', collectionTable(collection, limits));
+    this.#showTable(collection, false);
+  }
+
+  async #showPage(entry) {
+    const { type, elements, bytes } = entry.summary;
+    const kind = kindOfType(type);
+    const { signal } = this.#running;
+    const isCurrent = () => !signal.aborted && entry === this.#entry;
+    showFact('size', `${formatBytes(bytes)}, ${kind.type} of ${counted(elements, kind.noun)}`);
+    try {
+      const rows = await this.#pages.read(type, signal);
+      if (rows === null || !isCurrent()) return;
+      showNotices();
+      showFact('page', `Page ${this.#pages.number}`);
+      // A disabled button would lose the focus.
+      byId('entry-previous').setAttribute('aria-disabled', this.#pages.number === 1);
+      byId('entry-next').setAttribute('aria-disabled', !this.#pages.hasNext);
+      this.#showTable({ ...kind, rows }, true);
+    } catch (error) {
+      if (!isCurrent()) return;
+      showNotices(explain(error));
+      showBox(null);
+      this.readAgain();
+    }
+  }
+
+  #showTable(collection, hasPages) {
+    showFact('elements', collectionTable(collection, this.#showsAll ? UNLIMITED : PREVIEW));
     showFact('all', this.#showsAll ? 'Show less' : 'Show all');
     byId('entry-all').hidden = !exceedsPreview(collection);
-    showBox('elements');
+    showBox('elements', hasPages);
+  }
+
+  async #turnPage(step) {
+    if (!this.#entry?.summary) return;
+    this.#pages.turn(step);
+    await this.#showPage(this.#entry);
+    byId('entry-elements').scrollTop = 0;
   }
 
   #toggleAll() {

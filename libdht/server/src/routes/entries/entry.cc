@@ -11,6 +11,9 @@
 #include "http/target.h"
 #include "http/text.h"
 #include "http/write_queue.h"
+#include "model/tree/head.h"
+#include "routes/entries/element_request.h"
+#include "routes/entries/entry_json.h"
 #include "routes/entries/etag.h"
 #include "routes/entries/fields.h"
 #include "routes/parameter_reader.h"
@@ -39,6 +42,7 @@ struct EntryParameters {
   std::optional<std::int64_t> add{};
   dht::Bounds bounds{};
   std::optional<std::chrono::milliseconds> wait{};
+  bool wants_summary = false;
 };
 
 bool has_conditions(const http::Request& request) noexcept {
@@ -65,6 +69,7 @@ std::optional<http::HttpFailure> read_parameters(const http::Request& request, b
   using Integer = std::numeric_limits<std::int64_t>;
   ParameterReader reader(request.query);
   if (http::is_read(request.method)) parameters.wait = reader.seconds("wait", kLongestWait);
+  if (http::is_read(request.method) && is_strict) parameters.wants_summary = reader.flag("summary");
   if (request.method == Method::put || request.method == Method::post) {
     const auto ttl = reader.seconds("ttl", dht::Ttl::kLongest);
     const bool keeps_ttl = reader.flag("keep-ttl");
@@ -82,7 +87,7 @@ std::optional<http::HttpFailure> read_parameters(const http::Request& request, b
   }
   if (!is_strict && http::is_read(request.method)) return reader.failure();
   // A request with one of these comes here only as fields=false, but the message for a misspelt one names them.
-  for (const std::string_view name : {"field", "member", "fields", "members"}) {
+  for (const std::string_view name : kElementSelectors) {
     if (is_strict) reader.text(name);
   }
   reader.refuse_others();
@@ -160,8 +165,13 @@ void EntryHandler::handle(const http::Request& request, Responder&& responder) {
   if (http::is_read(request.method)) {
     if (request.field(Field::if_match) && !EntityConditions(request).is_well_formed())
       return responder.fail({400, "bad_request", kMalformedCondition});
-    if (parameters.wait) return wait(*key, *parameters.wait, request, context, std::move(responder));
-    return get(*key, request, context, std::move(responder));
+    const bool is_head = request.method == Method::head;
+    if (!parameters.wait && !parameters.wants_summary && !is_head && !has_conditions(request))
+      return get(request.account->table(), *key, context, std::move(responder));
+    Read read{request.account->table(), std::string(*key), EntityConditions(request), context, is_head,
+              parameters.wants_summary};
+    if (parameters.wait) return wait(std::move(read), *parameters.wait, std::move(responder));
+    return get(std::move(read), /*summarizes=*/true, std::move(responder));
   }
   if (request.method != Method::del && request.field(Field::content_range)) {
     return responder.fail({400, "bad_request",
@@ -189,47 +199,70 @@ bool EntryHandler::reads_before_write(const http::Request& request) {
   return has_conditions(request) && !EntityConditions(request).as_precondition();
 }
 
-void EntryHandler::get(std::string_view key, const http::Request& request, AnswerContext context,
-                       Responder&& responder) {
-  dht::Table& table = request.account->table();
-  if (!has_conditions(request)) {
-    table.get(key, {admin_.deadline()},
-              [this, context, responder = std::move(responder)](std::error_code error,
-                                                                std::optional<dht::Entry> entry) mutable {
-                send_entry(responder, error, entry, context);
-              });
-    return;
-  }
+/// Keeps no copy of the key, because that would cost each read an allocation.
+void EntryHandler::get(dht::Table& table, std::string_view key, AnswerContext context, Responder&& responder) {
   table.get(key, {admin_.deadline()},
-            [this, context, responder = std::move(responder), conditions = EntityConditions(request)](
-                std::error_code error, std::optional<dht::Entry> entry) mutable {
-              send_entry_if(conditions, responder, error, entry, context);
+            [this, context, responder = std::move(responder)](std::error_code error,
+                                                              std::optional<dht::Entry> entry) mutable {
+              if (error) return send_failure(responder, describe_collection_error(error, {}, admin_, context.group));
+              send_entry(responder, entry, context);
             });
 }
 
-void EntryHandler::wait(std::string_view key, std::chrono::milliseconds time, const http::Request& request,
-                        AnswerContext context, Responder&& responder) {
-  const auto known = parse_known_version(request.field(Field::if_none_match).value_or(""));
+void EntryHandler::get(Read read, bool summarizes, Responder&& responder) {
+  dht::Table& table = read.table;
+  const std::string key = read.key;
+  table.get(key, {.deadline = admin_.deadline(), .summarizes = summarizes},
+            [this, read = std::move(read), responder = std::move(responder)](
+                std::error_code error, const std::optional<dht::Entry>& entry) mutable {
+              finish_read(std::move(read), error, entry, std::move(responder));
+            });
+}
+
+void EntryHandler::wait(Read read, std::chrono::milliseconds time, Responder&& responder) {
+  const auto known = parse_known_version(read.conditions.if_none_match);
   if (!known) {
     return responder.fail({400, "bad_request",
                            "A request with 'wait' needs the version that you know: If-None-Match: \"VERSION\", as an "
                            "ETag field gave it. If you know that the key does not exist, send \"0\"."});
   }
-  dht::Table& table = request.account->table();
+  dht::Table& table = read.table;
+  const std::string key = read.key;
   // A client that has gone must not occupy the table until the time is over.
   const auto operation = std::make_shared<dht::OperationId>(0);
   responder.when_unwanted([&table, operation] { table.cancel(*operation); });
-  *operation = table.wait_for_change(
-      key, *known, time,
-      [this, &table, context, version = *known, kept = std::string(key), conditions = EntityConditions(request),
-       responder = std::move(responder)](std::error_code error, const std::optional<dht::Entry>& entry) mutable {
-        if (error == dht::Errc::unchanged && version != 0)
-          return send_unchanged(table, kept, version, std::move(responder));
-        // A node that stops cancels the wait. The client then asks another member, and misses no change.
-        const bool is_over = error == dht::Errc::unchanged || error == dht::Errc::cancelled;
-        if (is_over) return responder.send({304, ContentType::none, version, http::kNoCache, {}});
-        send_entry_if(conditions, responder, error, entry, context);
-      });
+  const dht::ReadOptions options{
+      .deadline = time, .changed_from = *known, .summarizes = read.is_head || read.wants_summary};
+  *operation = table.get(key, options,
+                         [this, version = *known, read = std::move(read), responder = std::move(responder)](
+                             std::error_code error, const std::optional<dht::Entry>& entry) mutable {
+                           if (error == dht::Errc::unchanged && version != 0)
+                             return send_unchanged(read.table, read.key, version, std::move(responder));
+                           // A node that stops cancels the wait. The client then asks another member, and misses no
+                           // change.
+                           const bool is_over = error == dht::Errc::unchanged || error == dht::Errc::cancelled;
+                           if (is_over) return responder.send({304, ContentType::none, version, http::kNoCache, {}});
+                           finish_read(std::move(read), error, entry, std::move(responder));
+                         });
+}
+
+/// A 404 ignores the conditions (RFC 9110, 13.2.1).
+void EntryHandler::finish_read(Read read, std::error_code error, const std::optional<dht::Entry>& entry,
+                               Responder&& responder) {
+  if (error) return send_failure(responder, describe_collection_error(error, read.key, admin_, read.context.group));
+  const dht::Version version = entry ? entry->version : 0;
+  if ((entry || !read.context.is_strict) && !read.conditions.does_match(version))
+    return responder.fail(read.conditions.failure());
+  if (!entry) return send_entry(responder, entry, read.context);
+  if (read.conditions.is_known(version))
+    return responder.send({304, ContentType::none, version, ttl_header(entry->ttl).append(http::kNoCache), {}});
+  const std::optional<dht::base::Head> head = dht::base::head_in(*entry);
+  if (!head) return send_entry(responder, entry, read.context);
+  if (read.wants_summary)
+    return responder.send({200, ContentType::json, version, ttl_header(entry->ttl), summary_to_json(*head) + '\n'});
+  if (read.is_head && !head->is_incomplete)
+    return responder.send({200, ContentType::bytes, version, ttl_header(entry->ttl), {}, head->flat_bytes});
+  get(std::move(read), /*summarizes=*/false, std::move(responder));
 }
 
 void EntryHandler::read_then_write(dht::Table& table, const dht::TransactionStep& step, EntityConditions conditions,
@@ -283,9 +316,9 @@ void EntryHandler::queue(http::WriteQueue& writes, dht::Table& table, const dht:
   writes.add({table, admin_, context.group, dht::OwnedSteps({&step, 1}), std::move(responder), std::move(answer)});
 }
 
-void EntryHandler::send_updated(Responder& responder, dht::StepResult updated, AnswerContext context) const {
+void EntryHandler::send_updated(Responder& responder, dht::StepResult updated, AnswerContext context) {
   if (updated.version == 0) return responder.fail(no_such_key());
-  send_entry(responder, {}, dht::Entry{std::move(updated.value).value_or(dht::Value()), updated.version, updated.ttl},
+  send_entry(responder, dht::Entry{std::move(updated.value).value_or(dht::Value()), updated.version, updated.ttl},
              context);
 }
 
@@ -293,20 +326,7 @@ void EntryHandler::send_error(Responder& responder, std::error_code error, Answe
   send_failure(responder, describe_table_error(error, admin_, context.group));
 }
 
-/// A 404 ignores the conditions (RFC 9110, 13.2.1).
-void EntryHandler::send_entry_if(const EntityConditions& conditions, Responder& responder, std::error_code error,
-                                 const std::optional<dht::Entry>& entry, AnswerContext context) const {
-  const dht::Version version = entry ? entry->version : 0;
-  if (!error && (entry || !context.is_strict) && !conditions.does_match(version))
-    return responder.fail(conditions.failure());
-  if (!error && entry && conditions.is_known(version))
-    return responder.send({304, ContentType::none, version, ttl_header(entry->ttl).append(http::kNoCache), {}});
-  send_entry(responder, error, entry, context);
-}
-
-void EntryHandler::send_entry(Responder& responder, std::error_code error, const std::optional<dht::Entry>& entry,
-                              AnswerContext context) const {
-  if (error) return send_error(responder, error, context);
+void EntryHandler::send_entry(Responder& responder, const std::optional<dht::Entry>& entry, AnswerContext context) {
   if (!entry) {
     if (context.is_strict) return responder.fail(no_such_key());
     return responder.send({200, ContentType::bytes, 0, {}, {}});

@@ -9,6 +9,7 @@
 #include <chrono>
 #include <cstddef>
 #include <optional>
+#include <string>
 #include <string_view>
 #include <system_error>
 
@@ -45,9 +46,21 @@ class EntryHandler {
     bool is_strict;  ///< the route is `/kv`, and not `/db`
   };
 
-  void get(std::string_view key, const http::Request& request, AnswerContext context, http::Responder&& responder);
-  void wait(std::string_view key, std::chrono::milliseconds time, const http::Request& request, AnswerContext context,
-            http::Responder&& responder);
+  /// A read that the summary of a large collection may answer.
+  struct Read {
+    dht::Table& table;
+    std::string key;
+    EntityConditions conditions;
+    AnswerContext context;
+    bool is_head;        ///< the method is HEAD
+    bool wants_summary;  ///< the request has `summary`
+  };
+
+  void get(dht::Table& table, std::string_view key, AnswerContext context, http::Responder&& responder);
+  void get(Read read, bool summarizes, http::Responder&& responder);
+  void wait(Read read, std::chrono::milliseconds time, http::Responder&& responder);
+  void finish_read(Read read, std::error_code error, const std::optional<dht::Entry>& entry,
+                   http::Responder&& responder);
   /// `step` is a put, an erase, an addition or a new TTL.
   void write(dht::Table& table, const dht::TransactionStep& step, AnswerContext context, http::Responder&& responder);
   void read_then_write(dht::Table& table, const dht::TransactionStep& step, EntityConditions conditions,
@@ -58,13 +71,9 @@ class EntryHandler {
   void queue(http::WriteQueue& writes, dht::Table& table, const dht::TransactionStep& step, AnswerContext context,
              http::Responder&& responder);
 
-  void send_updated(http::Responder& responder, dht::StepResult updated, AnswerContext context) const;
+  static void send_updated(http::Responder& responder, dht::StepResult updated, AnswerContext context);
   void send_error(http::Responder& responder, std::error_code error, AnswerContext context) const;
-  void send_entry(http::Responder& responder, std::error_code error, const std::optional<dht::Entry>& entry,
-                  AnswerContext context) const;
-
-  void send_entry_if(const EntityConditions& conditions, http::Responder& responder, std::error_code error,
-                     const std::optional<dht::Entry>& entry, AnswerContext context) const;
+  static void send_entry(http::Responder& responder, const std::optional<dht::Entry>& entry, AnswerContext context);
 
   const ClusterAdmin& admin_;
   const http::Limits& limits_;

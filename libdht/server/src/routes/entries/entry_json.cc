@@ -26,6 +26,24 @@ void append_entry_fields(std::string& out, const dht::ListedEntry& listed, bool 
   dht::append_bytes_field(out, "value", listed.entry.value.view());
 }
 
+void append_listed_fields(std::string& out, const dht::ListedEntry& listed, bool with_value) {
+  const std::optional<dht::base::Head> head = with_value ? dht::base::head_in(listed.entry) : std::nullopt;
+  append_entry_fields(out, listed, with_value && !head);
+  if (head) out.append(",\"summary\":").append(summary_to_json(*head));
+}
+
+std::string summary_to_json(const dht::CollectionSummary& summary, bool is_incomplete) {
+  const char* const type = summary.type == dht::ValueType::hash  ? "hash"
+                           : summary.type == dht::ValueType::set ? "set"
+                                                                 : "sorted_set";
+  return fmt::format(R"({{"type":"{}","elements":{},"bytes":{}{}}})", type, summary.size, summary.bytes,
+                     is_incomplete ? R"(,"incomplete":true)" : "");
+}
+
+std::string summary_to_json(const dht::base::Head& head) {
+  return summary_to_json(dht::CollectionSummary{head.type, head.size, head.flat_bytes}, head.is_incomplete);
+}
+
 void append_exported_fields(std::string& out, const dht::ListedEntry& listed, std::int64_t now_ms) {
   append_entry_fields(out, listed, /*with_value=*/true);
   if (listed.entry.ttl) fmt::format_to(std::back_inserter(out), ",\"end_ms\":{}", now_ms + listed.entry.ttl->count());

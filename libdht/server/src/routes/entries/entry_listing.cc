@@ -30,9 +30,12 @@ class SortedListSource final : public http::BodySource {
 
   void next(http::BodyPieceHandler handler) override {
     table_.list(selection_.from,
-                {.prefix = selection_.prefix, .with_values = selection_.with_values, .deadline = admin_.deadline()},
+                {.prefix = selection_.prefix,
+                 .with_values = selection_.with_values,
+                 .deadline = admin_.deadline(),
+                 .summarizes = selection_.summarizes},
                 [this, handler = std::move(handler)](std::error_code error, const dht::TablePage& page) mutable {
-                  if (error) return handler({.failure = describe_table_error(error, admin_)});
+                  if (error) return handler({.failure = describe_listing_error(error, page, admin_)});
                   if (!take(page)) return handler({.failure = too_large()});
                   page.next != 0 ? next(std::move(handler)) : handler(finish());  // may destroy this object
                 });
@@ -54,7 +57,7 @@ class SortedListSource final : public http::BodySource {
       is_truncated_ |= is_full;
       if (is_full && listed.key > lines_.rbegin()->first) continue;
       std::string line = "{";
-      append_entry_fields(line, listed, selection_.with_values);
+      append_listed_fields(line, listed, selection_.with_values);
       bytes_ += line.size();
       lines_.emplace(listed.key, std::move(line));
       if (lines_.size() > selection_.limit) bytes_ -= lines_.extract(std::prev(lines_.end())).mapped().size();
@@ -86,9 +89,10 @@ void EntryListSource::next(http::BodyPieceHandler handler) {
       .with_values = selection_.with_values,
       .page_entries = static_cast<std::uint32_t>(std::min<std::uint64_t>(selection_.limit, UINT32_MAX))};
   options.deadline = admin_.deadline();
+  options.summarizes = selection_.summarizes;
   table_.list(selection_.from, options,
               [this, handler = std::move(handler)](std::error_code error, const dht::TablePage& page) mutable {
-                handler(error ? end_with(error) : take(page));  // may destroy this object
+                handler(error ? end_with(error, page) : take(page));  // may destroy this object
               });
 }
 
@@ -98,7 +102,7 @@ http::BodyPiece EntryListSource::take(const dht::TablePage& page) {
     if (!selection_.shows(listed.key)) continue;
     selection_.limit -= std::min<std::uint64_t>(selection_.limit, 1);
     piece.bytes.push_back('{');
-    append_entry_fields(piece.bytes, listed, selection_.with_values);
+    append_listed_fields(piece.bytes, listed, selection_.with_values);
     piece.bytes.append("}\n");
   }
   selection_.from = page.next;
@@ -113,8 +117,8 @@ http::BodyPiece EntryListSource::take(const dht::TablePage& page) {
 }
 
 /// If a part of the list is sent already, the last line tells the client why the list is incomplete, and how to go on.
-http::BodyPiece EntryListSource::end_with(std::error_code error) const {
-  http::BodyPiece piece{.failure = describe_table_error(error, admin_)};
+http::BodyPiece EntryListSource::end_with(std::error_code error, const dht::TablePage& page) const {
+  http::BodyPiece piece{.failure = describe_listing_error(error, page, admin_)};
   if (error == dht::Errc::invalid_argument) {
     piece.failure->message =
         "The request was not carried out: 'cursor' must be the 'next' of an earlier answer to GET /kv.";
@@ -139,6 +143,8 @@ void send_entry_listing(dht::Table& table, const ClusterAdmin& admin, const http
   selection.limit = static_cast<std::uint64_t>(reader.integer("limit", 1, kLargestLimit).value_or(kNoLimit));
   selection.from = static_cast<dht::TableCursor>(reader.integer("cursor", 0, kLargestCursor).value_or(0));
   selection.with_values = reader.flag("values");
+  selection.summarizes = reader.flag("summaries");
+  selection.with_values |= selection.summarizes;
   selection.hides_reserved_keys = request.hides_reserved_keys();
   const bool is_sorted = reader.flag("sorted");
   reader.refuse_others();

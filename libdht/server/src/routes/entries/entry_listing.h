@@ -27,6 +27,7 @@ class EntryListSource final : public http::BodySource {
     std::uint64_t limit = 0;  ///< the list ends after this many entries
     bool with_values = false;
     bool hides_reserved_keys = false;
+    bool summarizes = false;
 
     bool shows(std::string_view key) const noexcept {
       return !hides_reserved_keys || !access::Database::is_reserved(key);
@@ -40,7 +41,7 @@ class EntryListSource final : public http::BodySource {
 
  private:
   http::BodyPiece take(const dht::TablePage& page);
-  http::BodyPiece end_with(std::error_code error) const;
+  http::BodyPiece end_with(std::error_code error, const dht::TablePage& page) const;
 
   dht::Table& table_;
   const ClusterAdmin& admin_;

@@ -1,19 +1,31 @@
 #include "routes/entries/fields.h"
 
+#include <algorithm>
+#include <cmath>
 #include <cstdint>
+#include <iterator>
+#include <memory>
 #include <optional>
+#include <random>
 #include <string>
 #include <utility>
+#include <vector>
+
+#include <fmt/format.h>
 
 #include <dht/collections.h>
 #include <dht/export_format.h>
 
 #include "admin/key_locator.h"
 #include "base/borrowed_steps.h"
-#include "http/target.h"
-#include "http/text.h"
 #include "http/write_queue.h"
 #include "model/collection.h"
+#include "model/collection_query.h"
+#include "model/sorted_set.h"
+#include "model/tree/head.h"
+#include "model/tree/paging.h"
+#include "routes/entries/element_request.h"
+#include "routes/entries/entry_json.h"
 #include "routes/entries/etag.h"
 #include "routes/parameter_reader.h"
 #include "routes/seconds.h"
@@ -22,138 +34,246 @@
 namespace dhtd {
 namespace {
 
-struct ElementRequest {
-  dht::ValueType type = dht::ValueType::hash;
-  std::optional<std::string> name{};  ///< nullopt: all elements
-  std::optional<std::int64_t> add{};
-  dht::Ttl ttl{};
-};
+using ElementKind = ElementRequest::Kind;
 
-ElementRequest read_element_request(http::Method method, ParameterReader& reader) {
-  ElementRequest wanted{.name = reader.text("field")};
-  const bool lists_fields = http::is_read(method) && reader.flag("fields");
-  const bool lists_members = http::is_read(method) && reader.flag("members");
-  if (!wanted.name && !lists_fields) wanted = {.type = dht::ValueType::set, .name = reader.text("member")};
-  if (int{wanted.name.has_value()} + int{lists_fields} + int{lists_members} != 1)
-    reader.refuse("name one element, as in ?field=NAME or ?member=NAME. Only a GET takes ?fields or ?members.");
-  if (method == http::Method::put || method == http::Method::post) {
-    if (const auto ttl = reader.seconds("ttl", dht::Ttl::kLongest)) wanted.ttl = *ttl;
-    if (reader.flag("keep-ttl")) reader.refuse("a field or member keeps the entry's expiry without 'keep-ttl'.");
-  }
-  if (method == http::Method::post && wanted.type == dht::ValueType::hash)
-    wanted.add = reader.integer("add", INT64_MIN, INT64_MAX);
-  reader.refuse_others();
-  return wanted;
-}
-
-std::string json_lines_of(const dht::base::Collection& collection) {
-  const bool is_hash = collection.type() == dht::ValueType::hash;
+/// `flat` is the flat form of the elements, or empty. A page of a sorted set is not ordered by score.
+std::string json_lines_of(std::string_view flat, dht::ValueType type, bool is_reversed) {
+  std::vector<dht::base::Element> elements;
+  dht::base::walk_items(dht::base::checked_items(flat, type).value_or(""), type,
+                        [&](const dht::base::Element& element) { elements.push_back(element); });
+  if (is_reversed) std::ranges::reverse(elements);
   std::string lines;
-  for (const dht::base::Element& element : collection) {
-    dht::append_bytes_field(lines.append("{"), is_hash ? "field" : "member", element.name);
-    if (is_hash) dht::append_bytes_field(lines.append(","), "value", element.value);
+  for (const dht::base::Element& element : elements) {
+    dht::append_bytes_field(lines.append("{"), type == dht::ValueType::hash ? "field" : "member", element.name);
+    if (type == dht::ValueType::hash) dht::append_bytes_field(lines.append(","), "value", element.value);
+    if (type == dht::ValueType::sorted_set) {
+      const double score = dht::base::decode_score(element.value);
+      // JSON has no infinite number.
+      fmt::format_to(std::back_inserter(lines), R"(,"score":{0}{1}{0})", std::isinf(score) ? "\"" : "", score);
+    }
     lines.append("}\n");
   }
   return lines;
 }
 
-/// Returns an error for which no answer was sent.
-std::error_code send_elements(const ElementRequest& wanted, const EntityConditions& conditions,
-                              const dht::StepResult& entry, http::Responder& responder) {
-  const auto collection =
-      dht::base::Collection::in(entry.value ? std::optional(entry.value->view()) : std::nullopt, wanted.type);
-  if (!collection) return dht::Errc::wrong_type;
-  const std::optional<std::string_view> value = wanted.name ? collection->find(*wanted.name) : std::nullopt;
-  if (wanted.name && !value) {
-    responder.fail({404, "no_such_element", "The entry has no field or member with this name."});
-  } else if (!conditions.does_match(entry.version)) {
-    responder.fail(conditions.failure());
-  } else if (conditions.is_known(entry.version)) {
-    responder.send({304, http::ContentType::none, entry.version, ttl_header(entry.ttl).append(http::kNoCache), {}});
-  } else if (value) {
-    responder.send({200, http::ContentType::bytes, entry.version, ttl_header(entry.ttl), *value});
-  } else {
-    responder.send(
-        {200, http::ContentType::json_lines, entry.version, ttl_header(entry.ttl), json_lines_of(*collection)});
+http::HttpFailure no_such_element() {
+  return {404, "no_such_element", "The entry has no field or member with this name."};
+}
+
+/// A GET or HEAD. It first asks for the summary if that may spare it a large answer.
+class ElementRead {
+ public:
+  ElementRead(std::string_view key, ElementRequest wanted, const ClusterAdmin& admin, KeyGroup group,
+              std::size_t max_value_bytes, const http::Request& request, http::Responder responder)
+      : table_(request.account->table()),
+        admin_(admin),
+        group_(group),
+        max_value_bytes_(max_value_bytes),
+        key_(key),
+        wanted_(std::move(wanted)),
+        conditions_(request),
+        is_head_(request.method == http::Method::head),
+        responder_(std::move(responder)) {}
+
+  static void start(std::unique_ptr<ElementRead> self) {
+    const bool asks_for_summary = self->begins_with_summary();
+    ask(std::move(self), asks_for_summary);
   }
-  return {};
+
+ private:
+  /// The table would refuse to search for a longer name.
+  bool has_overlong_name() const noexcept { return wanted_.name.size() > max_value_bytes_; }
+
+  bool begins_with_summary() const noexcept {
+    if (has_overlong_name()) return true;
+    if (wanted_.kind != ElementKind::range || wanted_.has_limit) return false;
+    return wanted_.is_whole || is_head_ || !conditions_.if_match.empty() || !conditions_.if_none_match.empty();
+  }
+
+  static void ask(std::unique_ptr<ElementRead> self, bool asks_for_summary) {
+    using enum dht::Edit::Kind;
+    const ElementRequest& wanted = self->wanted_;
+    // The step borrows these, and the handler may destroy `self` before `transact` returns.
+    const std::string key = self->key_;
+    const std::string query = dht::base::encode_query(wanted.query);
+    const dht::Edit search(wanted.type == dht::ValueType::hash ? find_fields : find_members, {wanted.name});
+    const dht::TransactionStep step = asks_for_summary                      ? dht::base::head_step(key)
+                                      : wanted.kind == ElementKind::element ? dht::borrowed::edit(key, search)
+                                                                            : dht::base::query_step(key, query);
+    dht::Table& table = self->table_;
+    const dht::TransactionOptions options{self->admin_.deadline()};
+    table.transact({&step, 1}, options,
+                   [asks_for_summary, self = std::move(self)](std::error_code error,
+                                                              const dht::TransactionResult& result) mutable {
+                     if (error) return self->fail(error);
+                     const dht::StepResult& read = result.steps.front();
+                     if (!read.existed) return self->responder_.fail(no_such_key());
+                     const auto head = asks_for_summary ? dht::base::head_in(read) : std::nullopt;
+                     if (!head) return self->answer(read);
+                     if (!self->answer_by_summary(*head, read)) ask(std::move(self), /*asks_for_summary=*/false);
+                   });
+  }
+
+  /// Returns false, and sends nothing, if the answer needs elements.
+  bool answer_by_summary(const dht::base::Head& head, const dht::StepResult& read) {
+    if (head.is_incomplete) {
+      fail(dht::Errc::incomplete);
+    } else if (head.type != wanted_.type) {
+      fail(dht::Errc::wrong_type);
+    } else if (has_overlong_name()) {
+      responder_.fail(no_such_element());
+    } else if (is_head_ || !conditions_.does_match(read.version) || conditions_.is_known(read.version)) {
+      send(read, http::ContentType::json_lines, {}, http::kUnknownBodyBytes);
+    } else if (wanted_.is_whole && head.flat_bytes > dht::base::most_collection_bytes(max_value_bytes_)) {
+      fail(dht::Errc::too_large);
+    } else {
+      return false;
+    }
+    return true;
+  }
+
+  void answer(const dht::StepResult& read) {
+    if (wanted_.kind == ElementKind::element) return answer_search(read);
+    const dht::base::Excerpt excerpt = dht::base::excerpt_in(read, wanted_.query);
+    const bool has_type =
+        wanted_.kind == ElementKind::size ? excerpt.type != dht::ValueType::string : excerpt.type == wanted_.type;
+    if (!has_type) return fail(dht::Errc::wrong_type);
+    if (wanted_.kind == ElementKind::size)
+      return send(read, http::ContentType::json,
+                  summary_to_json(dht::CollectionSummary{excerpt.type, excerpt.size, excerpt.number}) + '\n');
+    if (wanted_.kind == ElementKind::rank) {
+      if (excerpt.number == excerpt.size) return responder_.fail(no_such_element());
+      return send(read, http::ContentType::bytes, std::to_string(excerpt.number));
+    }
+    std::string lines = json_lines_of(excerpt.elements, excerpt.type, wanted_.query.is_reversed);
+    if (wanted_.kind == ElementKind::page)
+      lines += excerpt.number == 0 ? "{\"next\":null}\n" : fmt::format("{{\"next\":\"{}\"}}\n", excerpt.number);
+    send(read, http::ContentType::json_lines, lines);
+  }
+
+  void answer_search(const dht::StepResult& read) {
+    const auto found =
+        dht::base::Collection::in(read.value ? std::optional(read.value->view()) : std::nullopt, wanted_.type);
+    if (!found) return fail(dht::Errc::wrong_type);
+    const std::optional<std::string_view> value = found->find(wanted_.name);
+    if (!value) return responder_.fail(no_such_element());
+    send(read, http::ContentType::bytes, *value);
+  }
+
+  /// Sends the body if the conditions hold.
+  void send(const dht::StepResult& read, http::ContentType type, std::string_view body,
+            std::uint64_t omitted_bytes = 0) {
+    if (!conditions_.does_match(read.version)) return responder_.fail(conditions_.failure());
+    std::string headers = ttl_header(read.ttl);
+    if (conditions_.is_known(read.version))
+      return responder_.send({304, http::ContentType::none, read.version, headers.append(http::kNoCache), {}});
+    responder_.send({200, type, read.version, headers, body, omitted_bytes});
+  }
+
+  void fail(std::error_code error) { send_failure(responder_, describe_collection_error(error, key_, admin_, group_)); }
+
+  dht::Table& table_;
+  const ClusterAdmin& admin_;
+  const KeyGroup group_;
+  const std::size_t max_value_bytes_;
+  const std::string key_;
+  const ElementRequest wanted_;
+  const EntityConditions conditions_;
+  const bool is_head_;
+  http::Responder responder_;
+};
+
+dht::Edit pop_for(const ElementRequest& wanted) {
+  const auto count = static_cast<std::int64_t>(wanted.query.limit);
+  if (wanted.type == dht::ValueType::set) {
+    thread_local std::mt19937_64 seeds{std::random_device()()};
+    return {dht::Edit::Kind::pop_members, {std::to_string(count), std::to_string(seeds())}};
+  }
+  const std::int64_t first = wanted.query.is_reversed ? -count : 0;
+  return {static_cast<dht::Edit::Kind>(dht::base::SortedSetEdit::pop_ranks),
+          {std::to_string(first), std::to_string(first + count - 1)}};
 }
 
 dht::Edit edit_for(const ElementRequest& wanted, const http::Request& request) {
   using enum dht::Edit::Kind;
-  const std::string name = wanted.name.value_or("");
+  if (wanted.kind == ElementKind::pop) return pop_for(wanted);
+  const std::string& name = wanted.name;
   const bool is_hash = wanted.type == dht::ValueType::hash;
-  if (http::is_read(request.method)) return {is_hash ? find_fields : find_members, {name}};
   if (request.method == http::Method::del) return {is_hash ? erase_fields : erase_members, {name}};
   if (wanted.add) return {add_to_field, {name, std::to_string(*wanted.add)}};
   return is_hash ? dht::Edit(put_fields, {name, request.body}) : dht::Edit(add_members, {name});
 }
 
-void send_edited(const dht::StepResult& edited, http::Method method, bool is_sum, http::Responder& responder) {
-  const std::string_view answer = edited.value ? edited.value->view() : "";
-  if (is_sum) return responder.send({200, http::ContentType::bytes, edited.version, ttl_header(edited.ttl), answer});
-  const unsigned status = method == http::Method::del ? 204 : answer == "0" ? 200 : 201;
-  responder.send({status, http::ContentType::none, edited.version, {}, {}});
-}
+/// Answers a write.
+struct EditAnswer {
+  void operator()(http::Responder& responder, std::error_code error, const dht::StepResult& edited) const {
+    // Only a pop reads many elements. For any other edit the element is too large.
+    if (error == dht::Errc::too_large && !is_pop) return responder.fail(describe_table_error(error, admin));
+    if (error) return send_failure(responder, describe_collection_error(error, key, admin, group));
+    const std::string_view answer = edited.value ? edited.value->view() : "";
+    if (is_pop)
+      return responder.send(
+          {200, http::ContentType::json_lines, edited.version, {}, json_lines_of(answer, type, is_reversed)});
+    if (is_sum) return responder.send({200, http::ContentType::bytes, edited.version, ttl_header(edited.ttl), answer});
+    const unsigned status = is_erase ? 204 : answer == "0" ? 200 : 201;
+    responder.send({status, http::ContentType::none, edited.version, {}, {}});
+  }
+
+  const ClusterAdmin& admin;
+  std::string key;
+  KeyGroup group;
+  dht::ValueType type;
+  bool is_pop;
+  bool is_reversed;
+  bool is_sum;
+  bool is_erase;
+};
 
 }  // namespace
-
-bool asks_for_elements(std::string_view query) noexcept {
-  while (!query.empty()) {
-    const auto [name, value] = http::take_query_item(query);
-    if (name == "field" || name == "member") return true;
-    if ((name == "fields" || name == "members") && !http::equal_ignoring_case(value, "false")) return true;
-  }
-  return false;
-}
 
 void serve_elements(std::string_view key, const ClusterAdmin& admin, std::size_t max_value_bytes,
                     const http::Request& request, http::Responder responder) {
   ParameterReader reader(request.query);
   ElementRequest wanted = read_element_request(request.method, reader);
-  EntityConditions conditions(request);
+  const EntityConditions conditions(request);
   const bool is_read = http::is_read(request.method);
+  const bool is_pop = wanted.kind == ElementKind::pop;
   if (!is_read && conditions.if_match.starts_with("W/"))
     reader.refuse("a compressing proxy adds W/ to an ETag. Send If-Match without it.");
   if (!conditions.is_well_formed() || (!is_read && !conditions.as_precondition()))
     reader.refuse("a field or member takes If-Match with * or one entity tag in quotes, or If-None-Match: *.");
   if (!is_read && request.field(http::Field::content_range)) reader.refuse("send a field without Content-Range.");
+  if (is_pop && !request.body.empty()) reader.refuse("a pop takes no body.");
   if (!is_read && wanted.type == dht::ValueType::set && !request.body.empty())
     reader.refuse("a member has no value. Send no body, or use ?field=NAME.");
   if (const auto& failure = reader.failure()) return responder.fail(*failure);
-  dht::Table& table = request.account->table();
-  const dht::Edit edit = edit_for(wanted, request);
   const KeyGroup keys = KeyLocator(admin, request.database.value_or(access::Database())).group_of(key);
   if (is_read) {
-    // The table would refuse to search for a longer name.
-    const bool searches = wanted.name && wanted.name->size() <= max_value_bytes;
-    const dht::TransactionStep read = searches ? dht::borrowed::edit(key, edit) : dht::borrowed::read(key);
-    table.transact(
-        {&read, 1}, {admin.deadline()},
-        [&admin, keys, wanted = std::move(wanted), conditions = std::move(conditions),
-         responder = std::move(responder)](std::error_code error, const dht::TransactionResult& result) mutable {
-          if (!error && !result.steps.front().existed) return responder.fail(no_such_key());
-          if (!error) error = send_elements(wanted, conditions, result.steps.front(), responder);
-          if (error) send_failure(responder, describe_table_error(error, admin, keys));
-        });
-    return;
+    return ElementRead::start(std::make_unique<ElementRead>(key, std::move(wanted), admin, keys, max_value_bytes,
+                                                            request, std::move(responder)));
   }
+  dht::Table& table = request.account->table();
+  const dht::Edit edit = edit_for(wanted, request);
   dht::TransactionStep step = dht::borrowed::edit(key, edit, wanted.ttl);
   step.condition = conditions.as_precondition().value_or(dht::Precondition());
-  auto answer = [&admin, keys, method = request.method, is_sum = wanted.add.has_value()](
-                    http::Responder& late, std::error_code error, const dht::StepResult& edited) {
-    if (error) return send_failure(late, describe_table_error(error, admin, keys));
-    send_edited(edited, method, is_sum, late);
-  };
+  EditAnswer answer{.admin = admin,
+                    .key = std::string(key),
+                    .group = keys,
+                    .type = wanted.type,
+                    .is_pop = is_pop,
+                    .is_reversed = wanted.query.is_reversed,
+                    .is_sum = wanted.add.has_value(),
+                    .is_erase = request.method == http::Method::del};
   if (!request.write_queue->try_begin()) {
-    return request.write_queue->add({table, admin, keys, dht::OwnedSteps({&step, 1}), std::move(responder), answer});
+    return request.write_queue->add(
+        {table, admin, keys, dht::OwnedSteps({&step, 1}), std::move(responder), std::move(answer)});
   }
-  table.transact(
-      {&step, 1}, {admin.deadline()},
-      [answer, responder = std::move(responder)](std::error_code error, const dht::TransactionResult& result) mutable {
-        if (error) return answer(responder, error, {});
-        answer(responder, error, result.steps.front());
-      });
+  table.transact({&step, 1}, {admin.deadline()},
+                 [answer = std::move(answer), responder = std::move(responder)](
+                     std::error_code error, const dht::TransactionResult& result) mutable {
+                   if (error) return answer(responder, error, {});
+                   answer(responder, error, result.steps.front());
+                 });
 }
 
 }  // namespace dhtd

@@ -1,4 +1,4 @@
-// The fields of a hash and the members of a set: `/kv/KEY` with `field=NAME`, `member=NAME`, `fields` or `members`.
+// The elements of a hash, set or sorted set: `/kv/KEY` with one of kElementSelectors (element_request.h).
 //
 // Thread rule: may be called from many threads at once.
 #pragma once
@@ -12,8 +12,6 @@
 
 namespace dhtd {
 
-/// True if the query has one of the four parameters.
-bool asks_for_elements(std::string_view query) noexcept;
 /// The client may use `key`. `admin` must outlive the request.
 void serve_elements(std::string_view key, const ClusterAdmin& admin, std::size_t max_value_bytes,
                     const http::Request& request, http::Responder responder);

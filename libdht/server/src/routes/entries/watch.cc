@@ -27,7 +27,7 @@ constexpr std::string_view kListingId = "listing";
 void append_event_json(std::string& out, dht::WatchEvent event, bool with_value) {
   dht::append_text_field(out.append("{"), "event", to_string(event.kind));
   if (event.kind == Kind::put) {
-    append_entry_fields(out.append(","), {std::move(event.key), std::move(event.entry)}, with_value);
+    append_listed_fields(out.append(","), {std::move(event.key), std::move(event.entry)}, with_value);
   } else if (event.kind == Kind::erase) {
     dht::append_bytes_field(out.append(","), "key", event.key);
   } else if (!event.token.empty()) {
@@ -125,6 +125,8 @@ void send_watch(const ClusterAdmin& admin, const http::Limits& limits, const htt
   dht::WatchOptions options{.prefix = read_prefix(reader, limits)};
   options.deadline = admin.deadline();
   options.with_values = reader.flag("values");
+  options.summarizes = reader.flag("summaries");
+  options.with_values |= options.summarizes;
   options.from = reader.text("from").value_or("");
   reader.refuse_others();
   if (reader.failure()) return responder.fail(*reader.failure());
