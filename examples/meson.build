@@ -45,7 +45,8 @@ endif
 # Classes to copy from, each in a header, with tests that show how to test such a class.
 class_names = ['patterns/session_store', 'patterns/rate_limiter', 'patterns/leader_election', 'patterns/job_queue',
                'patterns/live_config', 'patterns/service_registry', 'patterns/coroutine_service', 'patterns/payment',
-               'patterns/user_directory', 'patterns/shop', 'parts/metered_transport', 'parts/map_storage']
+               'patterns/user_directory', 'patterns/shop', 'patterns/order_history', 'parts/metered_transport',
+               'parts/map_storage']
 class_sources = sqlite_dep.found() ? ['parts/sqlite_storage_test.cc'] : []
 foreach name : class_names
   class_sources += name + '_test.cc'

@@ -420,10 +420,20 @@ void hashes_and_sets(dht::Table& table) {
   const dht::SortedSet ranking{table, "ranking"};
   ranking.add("anna", 12);
   const double points = ranking.increment("bert", 20.5);
-  const std::string best = ranking.members().back().first;  // the lowest score comes first
+  const std::vector<dht::ScoredMember> best = ranking.highest(10);
+  const std::optional<std::size_t> place = ranking.reverse_rank("anna");  // 0 is the best
   ranking.erase_between(0, 15);
 
-  check(best == "bert" && ranking.score(best) == points && !ranking.score("anna"), "a sorted set orders by score");
+  check(best.at(0) == dht::ScoredMember{"bert", points} && place == 1 && ranking.size() == 1, "scores give an order");
+
+  const dht::SortedSet names{table, "names"};
+  for (const char* const each : {"anna", "anton", "bert"})
+    names.add(each, 0);
+  const auto suggestions = names.range_by_name(dht::NameBounds::with_prefix("an"), {.limit = 10});
+  check(suggestions.size() == 2, "a range of names has those with the prefix");
+
+  for (const auto& [field, value] : user.scan())
+    std::cout << field << " = " << value << '\n';
 }
 
 void publish_and_subscribe(dht::Table& table) {
