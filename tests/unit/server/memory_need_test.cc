@@ -63,12 +63,12 @@ TEST_CASE("larger write buffers count for the memory, and have limits") {
 TEST_CASE("the advised size does not depend on the size that was given") {
   for (const std::uint64_t given_mib : {0U, 400U, 4000U}) {
     CHECK(warning_for_memory_limit(completed({.max_memory_bytes = given_mib * kMiB}), {.memory_bytes = 512 * kMiB})
-              .ends_with("at most 171M"));
+              .ends_with("at most 173M"));
   }
 }
 
 TEST_CASE("the default limit is the advised size, and at least an eighth of the memory") {
-  CHECK(fitting_memory_bytes(completed({}), {.resident_bytes = 512 * kMiB}) == 171 * kMiB);
+  CHECK(fitting_memory_bytes(completed({}), {.resident_bytes = 512 * kMiB}) == 173 * kMiB);
   CHECK(fitting_memory_bytes(completed({}), {.resident_bytes = 64 * kMiB}) == 8 * kMiB);
 }
 
@@ -78,9 +78,9 @@ TEST_CASE("the stacks of threads count against ulimit, but not against a control
         .resident_bytes = resident_mib * kMiB, .mapped_bytes = mapped_mib * kMiB, .stack_bytes = 8 * kMiB};
     return fitting_memory_bytes(completed(options), limits) / kMiB;
   };
-  CHECK(fitting_mib({.threads = 32}, 512, 100'000) == 171);
-  CHECK(fitting_mib({.threads = 1}, 100'000, 512 + 76) == 171);
-  CHECK(fitting_mib({.threads = 32}, 100'000, 512 + 448) == 171);
+  CHECK(fitting_mib({.threads = 32}, 512, 100'000) == 173);
+  CHECK(fitting_mib({.threads = 1}, 100'000, 512 + 76) == 173);
+  CHECK(fitting_mib({.threads = 32}, 100'000, 512 + 448) == 173);
   CHECK(fitting_mib({.threads = 4, .lua = true}, 100'000, 1319 + 172) == 399);
   CHECK(fitting_mib({.threads = 32}, 100'000, 100) == 1);
 }
