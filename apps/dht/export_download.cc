@@ -4,12 +4,12 @@
 #include <functional>
 #include <string>
 #include <string_view>
-#include <utility>
 
 #include <fmt/format.h>
 #include <unistd.h>
 
 #include "http_client.h"
+#include "output.h"
 #include "progress_bar.h"
 #include "snapshot_spool.h"
 
@@ -32,8 +32,20 @@ std::string export_query(const Invocation& call) {
 
 constexpr std::string_view kPlainChoice = "For a file whose keys are from different moments, add --plain.";
 
-void download_snapshot(HttpClient& client, const Invocation& call, std::function<void(std::string_view)> take) try {
-  client.send({.method = "POST", .target = "/dht/snapshot" + export_query(call), .take_body = std::move(take)});
+void request_snapshot(HttpClient& client, const Invocation& call, const std::function<void(std::string_view)>& take) {
+  const std::string target = "/dht/snapshot" + export_query(call);
+  try {
+    client.send({.method = "POST", .target = target + "&pages", .take_body = take});
+  } catch (const CommandError& error) {
+    // A node of release 0.8.0 has no pages, and refuses the parameter.
+    if (error.http_status() != 400) throw;
+    client.send({.method = "POST", .target = target, .take_body = take});
+  }
+}
+
+void download_snapshot(HttpClient& client, const Invocation& call,
+                       const std::function<void(std::string_view)>& take) try {
+  request_snapshot(client, call, take);
 } catch (const CommandError& error) {
   if (error.code() == ExitCode::bad_file || error.http_status() == 401) throw;
   // The request changes no entry.
@@ -68,6 +80,16 @@ void download_export(HttpClient& client, const Invocation& call, const ClusterSt
   if (!reader.report().is_verified) throw CommandError(ExitCode::unavailable, "The answer is no complete export.");
   if (call.is_salvage && !reader.report().is_salvage)
     throw CommandError(ExitCode::refused, "The node has ignored --salvage.");
+}
+
+void throw_if_damaged(const FileReport& report, std::string_view what_is_kept) {
+  if (report.damaged.empty()) return;
+  for (const std::string& collection : report.damaged)
+    print_notice(fmt::format("The file lacks elements of {}.", collection));
+  throw CommandError(ExitCode::refused,
+                     fmt::format("The file is partial: it has only what could be read of {}. {} 'dht import' takes it "
+                                 "with --partial. To get a complete file, import these keys again, or delete them.",
+                                 counted(report.damaged.size(), "collection", "collections"), what_is_kept));
 }
 
 }  // namespace dht_tool

@@ -14,4 +14,7 @@ namespace dht_tool {
 void download_export(HttpClient& client, const Invocation& call, const ClusterStatus& status, EntryFile& reader,
                      ReplacingFile& file, const std::string& spool_directory = {});
 
+/// Names the collections of which a downloaded file lacks elements, and then throws. `what_is_kept` is a sentence.
+void throw_if_damaged(const FileReport& report, std::string_view what_is_kept);
+
 }  // namespace dht_tool

@@ -73,6 +73,14 @@ void File::read(const std::function<void(std::string_view)>& take) {
   }
 }
 
+std::string File::read_at(std::uint64_t offset, std::size_t bytes) const {
+  std::string text(bytes, '\0');
+  const ssize_t size = ::pread(descriptor_, text.data(), bytes, static_cast<off_t>(offset));
+  if (size < 0) throw_errno("read", name_);
+  text.resize(static_cast<std::size_t>(size));
+  return text;
+}
+
 std::string File::read_all(std::size_t max_bytes) {
   std::string all;
   read([&](std::string_view piece) {

@@ -5,6 +5,7 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <functional>
 #include <string>
 #include <string_view>
@@ -31,6 +32,8 @@ class File {
   void rewind();
   /// Reads to the end, and passes each piece to `take`.
   void read(const std::function<void(std::string_view)>& take);
+  /// Does not move the position.
+  std::string read_at(std::uint64_t offset, std::size_t bytes) const;
   std::string read_all(std::size_t max_bytes);
   void write(std::string_view bytes);
   void sync();

@@ -30,10 +30,11 @@ constexpr std::size_t kBatchBytes = 256 * 1024;
 /// A version is a time in milliseconds, followed by a counter with this many bits.
 constexpr unsigned kVersionCounterBits = 16;
 
-/// Collects entries into batches, and writes each batch on another thread.
+/// Collects entries into batches, and writes each batch on another thread. The slices of a collection must keep
+/// their order, so the calling thread writes them.
 class ImportPipeline {
  public:
-  ImportPipeline(const Invocation& call, const std::string& cluster) {
+  ImportPipeline(const Invocation& call, const std::string& cluster) : slice_importer_(call, cluster) {
     while (importers_.size() < kBatchesInFlight)
       importers_.emplace_back(call, cluster);
   }
@@ -46,6 +47,7 @@ class ImportPipeline {
     if (batch.entries.size() == kBatchEntries || batch.bytes >= kBatchBytes)
       begin_batch(std::exchange(batch, {}), database);
   }
+  void add(const Slice& slice, std::optional<unsigned> database) { count(slice_importer_.write(slice, database)); }
   void finish() {
     for (auto& [database, batch] : open_batches_)
       begin_batch(std::exchange(batch, {}), database);
@@ -68,12 +70,15 @@ class ImportPipeline {
     }));
   }
   void wait_for_oldest() {
-    const ImportCounts batch = in_flight_.front().get();
-    write_standard_output(batch.changes);
-    counts_.add(batch);
+    count(in_flight_.front().get());
     in_flight_.pop_front();
   }
+  void count(const ImportCounts& batch) {
+    write_standard_output(batch.changes);
+    counts_.add(batch);
+  }
 
+  EntryImporter slice_importer_;
   std::deque<EntryImporter> importers_;
   std::deque<std::future<ImportCounts>>
       in_flight_;  ///< destroyed before `importers_`: this waits for the threads that use them
@@ -136,6 +141,10 @@ CheckedFile check_file(const Invocation& call, File& file, File* copy) {
     checked.newest_version = std::max(checked.newest_version, entry.version);
   };
   EntryFile reader(file.name(), take, !call.no_checksum, call.reading, call.records);
+  reader.set_slice_handler([&take](Slice slice) {
+    slice.entry.value = "";  // a slice needs no higher limit of values
+    if (slice.is_last) take(slice.entry);
+  });
   try {
     ProgressBar bar("Checking", "MiB", call.quiet);
     file.read([&](std::string_view piece) {
@@ -154,6 +163,8 @@ CheckedFile check_file(const Invocation& call, File& file, File* copy) {
                                    file.name(), gap));
   }
   print_report(file.name(), reader.report());
+  for (const std::string& collection : reader.report().damaged)
+    print_notice(fmt::format("Warning: the file lacks elements of {}.", collection));
   if (const std::uint64_t others = counts[Selected::in_other_database]; others > 0 && !call.prefix.empty())
     print_notice(fmt::format("Left out {} with this prefix in other databases (see --db).",
                              counted(others, "entry", "entries")));
@@ -185,14 +196,25 @@ ImportCounts write_entries(const Invocation& call, File& file, const CheckedFile
   ImportPipeline pipeline(call, cluster);
   // A token with a prefix reaches the other databases only by their numbers.
   const bool names_databases = call.database || checked.report.has_all_databases || !call.prefix.empty();
+  // Adapts a selected entry to the cluster, and returns the database of its request.
+  const auto adapt = [&](JsonLine& entry) -> std::optional<unsigned> {
+    if (is_foreign) entry.version = capped_version(entry.version, checked.report.time_ms);
+    if (!names_databases) return std::nullopt;
+    const dht::RedisDatabase database = dht::RedisDatabase::of(entry.key);
+    entry.key.erase(0, database.prefix_bytes());
+    return database.number();
+  };
   const auto take = [&](JsonLine entry) {
     if (selection_of(call, entry.key) != Selected::yes) return;
-    const dht::RedisDatabase database = dht::RedisDatabase::of(entry.key);
-    if (names_databases) entry.key.erase(0, database.prefix_bytes());
-    if (is_foreign) entry.version = capped_version(entry.version, checked.report.time_ms);
-    pipeline.add(std::move(entry), names_databases ? std::optional(database.number()) : std::nullopt);
+    const std::optional<unsigned> database = adapt(entry);
+    pipeline.add(std::move(entry), database);
   };
   EntryFile reader(file.name(), take, !call.no_checksum, call.reading, call.records);
+  reader.set_slice_handler([&](Slice slice) {
+    if (selection_of(call, slice.entry.key) != Selected::yes) return;
+    const std::optional<unsigned> database = adapt(slice.entry);
+    pipeline.add(slice, database);
+  });
   try {
     file.rewind();
     file.read([&](std::string_view piece) {

@@ -1,5 +1,6 @@
 // SnapshotSpool: turns the answer of `POST /dht/snapshot` into an export. It keeps the answer in a temporary file, and
-// in memory only the keys that have changed meanwhile. All errors are thrown as CommandError.
+// in memory only the keys that have changed meanwhile, and where the pages of collections are. All errors are thrown as
+// CommandError.
 //
 // Thread rule: use an object from one thread at a time.
 #pragma once
@@ -13,6 +14,7 @@
 #include "file.h"
 #include "json_line.h"
 #include "line_splitter.h"
+#include "spooled_trees.h"
 
 namespace dht_tool {
 
@@ -28,6 +30,8 @@ class SnapshotSpool {
 
  private:
   void take(std::string_view line);
+  void take_cut(std::string_view line);
+  bool is_last_line(const std::string& key, std::uint64_t number) const;
   /// Returns the line of the export without its opening brace, or nothing if the export does not have this line.
   std::string_view exported_part(std::string_view line, std::uint64_t number);
   JsonLine parse(std::string_view line);
@@ -36,9 +40,13 @@ class SnapshotSpool {
   LineSplitter lines_;
   JsonLineParser parser_;
   std::uint64_t spooled_ = 0;  ///< lines
+  std::uint64_t spooled_bytes_ = 0;
   std::uint64_t listed_ = 0;
   std::unordered_map<std::string, std::uint64_t> last_change_;  ///< the number of the line, by key
-  std::string header_;                                          ///< set by the last line
+  std::unordered_map<std::string, std::uint64_t> tree_bytes_;  ///< the flat size, by the keys whose last line is a head
+  SpooledTrees trees_{file_};
+  std::uint64_t max_value_bytes_ = 0;  ///< the node's; set by the last line
+  std::string header_;                 ///< set by the last line
 };
 
 }  // namespace dht_tool

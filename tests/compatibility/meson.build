@@ -27,6 +27,9 @@ if builds_apps and not many_threads_only
     test('wire_' + release, compatibility_exe, args: '--source-file=*/wire_test.cc',
          env: {'DHT_WIRE_FILE': meson.current_source_dir() / release / 'wire.txt'}, suite: 'compatibility')
   endforeach
+  test('export_format_2', python,
+       args: ['-B', files('slices_test.py'), meson.current_source_dir() / 'export_format_2', dhtd_exe, dht_exe],
+       env: harness_env, suite: ['compatibility', 'processes'], timeout: 120)
   foreach folder, settings : recorded_clusters
     recorded = meson.current_source_dir() / folder
     name = folder.replace('/', '_')
@@ -44,6 +47,9 @@ foreach release : recorded_releases
   test('frozen_' + release, sh, args: [files('frozen_test.sh'), meson.current_source_dir() / release],
        suite: 'compatibility')
 endforeach
+
+test('frozen_export_format_2', sh, args: [files('frozen_test.sh'), meson.current_source_dir() / 'export_format_2'],
+     suite: 'compatibility')
 
 # The examples of the last release compile and run with the present library. Sanitizers make no difference to that.
 if get_option('b_sanitize') != 'none'

@@ -78,7 +78,7 @@ class Export(ToolTest):
                               (b"".join(lines[:2] + lines[1:]), "counts 5000"), (whole + b"x", "follow"),
                               (whole.replace(b"key-77", b"key-78"), "checksum"),
                               (make_export({"key": "k", "value": ""}, {"key": "no value"}), "line 3"),
-                              (make_export(format_number=2), "newer dht")):
+                              (make_export(format_number=3), "newer dht")):
             self.dht(self.b, "import", "-", stdin=damaged, code=BAD_FILE, says=says)
         self.dht(self.b, "import", "/dev/zero", code=BAD_FILE)
         self.dht(self.b, "import", self.directory, code=BAD_FILE)

@@ -155,6 +155,10 @@ void run_backup(const Invocation& call) {
   notice.set(fmt::format("The backup {} is made. Old ones may not be deleted yet.", backup.path.string()));
   if (!call.quiet) print_notice(fmt::format("Backed up {} in {:.1f} s.", backup.summary, time.seconds()));
   if (backup.report.entries == 0) print_notice("Warning: the backup is empty.");
+  if (!backup.report.damaged.empty()) {
+    print_line(backup.path);
+    throw_if_damaged(backup.report, "The file is kept, and no old backup was deleted.");
+  }
   std::string shrinkage;
   try {
     print_line(backup.path);

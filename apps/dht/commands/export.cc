@@ -52,6 +52,13 @@ void protect_larger_export(const std::string& path, std::uint64_t entries) {
                                  path, counted(old->entries, "entry", "entries"), entries));
 }
 
+/// The old file may be the only one with all elements of a collection that is damaged now.
+bool must_keep_old_export(const Invocation& call, const FileReport& report) {
+  std::error_code ignored;
+  return !call.force && !report.damaged.empty() && std::filesystem::is_regular_file(call.file, ignored) &&
+         read_ends(call.file);
+}
+
 /// The operator removes the damaged member next, so a file from any other member would lose its entries.
 void require_damage(const ClusterStatus& status) {
   if (status.is_damaged(status.name())) return;
@@ -92,6 +99,12 @@ void run_export(const Invocation& call) {
     throw CommandError(error.code(), fmt::format("{} The export has failed, and has replaced no file.", error.what()));
   }
   notice.set("The export is complete, but may not have replaced the file yet. Repeat the command.");
+  if (!file.partial_path().empty() && must_keep_old_export(call, reader.report())) {
+    ReplacingFile beside(call.file + ".damaged");
+    file.read_back([&beside](std::string_view piece) { beside.write(piece); });
+    beside.commit();
+    throw_if_damaged(reader.report(), fmt::format("It is kept as {0}.damaged, and has not replaced {0}.", call.file));
+  }
   file.commit();
   if (!call.quiet)
     print_notice(fmt::format("Exported {} from {} in {:.1f} s.", reader.summary(), source, time.seconds()));
@@ -99,6 +112,7 @@ void run_export(const Invocation& call) {
     print_notice(
         "Warning: the file is partial, and no backup. It lacks the unreadable entries, and the partitions of other "
         "primaries.");
+  throw_if_damaged(reader.report(), "The file is kept.");
 }
 
 }  // namespace dht_tool

@@ -37,7 +37,8 @@ void only_check(const Invocation& call, File& file) {
   }
   if (call.quiet) return;
   print_notice(fmt::format("The {}: {}. Nothing was imported.",
-                           report.is_verified && !report.is_salvage ? "export is complete" : "file can be imported",
+                           report.is_verified && !report.is_salvage && report.damaged.empty() ? "export is complete"
+                                                                                              : "file can be imported",
                            summary));
 }
 

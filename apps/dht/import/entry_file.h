@@ -28,6 +28,8 @@ class EntryFile {
   EntryFile(const EntryFile&) = delete;
   EntryFile& operator=(const EntryFile&) = delete;
 
+  /// Without this handler the slices of collections are only checked.
+  void set_slice_handler(EntrySink::SliceHandler handler) { sink_.set_slice_handler(std::move(handler)); }
   void feed(std::string_view piece);
   /// Throws unless the file is complete.
   void finish();

@@ -14,6 +14,7 @@
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include <fmt/format.h>
 
@@ -31,8 +32,9 @@ inline constexpr std::size_t kBeginningBytes = 64 * 1024;
 struct FileReport {
   std::string format{};  ///< such as "CSV"
   std::uint64_t entries = 0;
-  bool is_verified = false;  ///< the file is an export with the right checksum
-  std::string gap{};         ///< how the file shows that it lacks entries; empty if it does not
+  bool is_verified = false;            ///< the file is an export with the right checksum
+  std::string gap{};                   ///< how the file shows that it lacks entries; empty if it does not
+  std::vector<std::string> damaged{};  ///< the collections that lack elements, each with the cause
   bool lacks_versions = false;
   // These five are from the header of an export.
   bool is_salvage = false;
@@ -45,15 +47,27 @@ struct FileReport {
   bool lacks_databases() const noexcept { return !prefix.empty() && !has_all_databases; }
 };
 
+/// A part of a collection in an export.
+struct Slice {
+  JsonLine entry{};          ///< its value is a flat form with some of the elements
+  std::uint64_t number = 0;  ///< from 1 on
+  bool is_last = false;
+};
+
 class EntrySink {
  public:
   using Handler = std::function<void(JsonLine)>;
+  using SliceHandler = std::function<void(Slice)>;
 
   explicit EntrySink(Handler handler) : handler_(std::move(handler)) {}
 
   bool wants_entries() const noexcept { return static_cast<bool>(handler_); }
   /// `line` is for messages.
   void add(JsonLine entry, std::uint64_t line);
+  void set_slice_handler(SliceHandler handler) { slice_handler_ = std::move(handler); }
+  void add_slice(Slice slice) const {
+    if (slice_handler_) slice_handler_(std::move(slice));
+  }
   /// Tells the user that a field or column of this name is not imported.
   void ignore(std::string_view name);
   /// Tells the user that a hash lacks a field.
@@ -71,6 +85,7 @@ class EntrySink {
 
  private:
   Handler handler_;
+  SliceHandler slice_handler_;
   bool is_format_chosen_ = false;
   bool are_values_base64_ = true;
   bool has_padding_ = false;

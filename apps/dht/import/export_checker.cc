@@ -9,7 +9,7 @@
 namespace dht_tool {
 namespace {
 
-constexpr std::int64_t kExportFormat = 1;
+constexpr std::int64_t kNewestExportFormat = 2;
 constexpr std::string_view kWayOn = "To import the entries that it has, run 'dht import' with --no-checksum";
 
 void append_as_exported(std::string& out, simdjson::dom::element value) {
@@ -39,9 +39,7 @@ std::uint32_t with_line(std::uint32_t checksum, std::string_view text) noexcept 
 ExportChecker::ExportChecker(FileReport& report, bool needs_checksum, simdjson::dom::object header,
                              std::string_view text)
     : report_(report), needs_checksum_(needs_checksum) {
-  std::int64_t format = 0;
-  if (header["dht_export"].get(format) != simdjson::SUCCESS) refuse_file("line 1 is damaged");
-  if (format != kExportFormat) refuse_file("it has the format {}, which needs a newer dht", format);
+  take_format_line(header, text);
   std::string_view prefix;
   const bool is_base64 = header["prefix"].get(prefix) != simdjson::SUCCESS;
   if (is_base64 && header["prefix64"].get(prefix) != simdjson::SUCCESS) prefix = {};
@@ -53,7 +51,12 @@ ExportChecker::ExportChecker(FileReport& report, bool needs_checksum, simdjson::
   if (header["salvage"].get(report_.is_salvage) == simdjson::SUCCESS && report_.is_salvage)
     report_.notices.insert("The file is partial: it has only what one damaged member could read (--salvage).");
   report_.format = "an export";
-  add_entry(header, text);
+}
+
+void ExportChecker::take_format_line(simdjson::dom::object line, std::string_view text) {
+  if (line["dht_export"].get(format_) != simdjson::SUCCESS || format_ < 1) refuse_file("its header is damaged");
+  if (format_ > kNewestExportFormat) refuse_file("it has the format {}, which needs a newer dht", format_);
+  add_entry(line, text);
 }
 
 void ExportChecker::add_text(std::string_view text) { checksum_ = with_line(checksum_, text); }

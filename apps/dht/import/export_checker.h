@@ -24,6 +24,9 @@ class ExportChecker {
   /// `report` must outlive this object. `text` is that of `header`.
   ExportChecker(FileReport& report, bool needs_checksum, simdjson::dom::object header, std::string_view text);
 
+  /// For the header, and for the line with which a streamed export changes to format 2.
+  void take_format_line(simdjson::dom::object line, std::string_view text);
+  bool may_have_slices() const noexcept { return format_ > 1; }
   /// For an export that is known to be unchanged.
   void add_text(std::string_view text);
   void add_entry(simdjson::dom::object entry, std::string_view text);
@@ -35,6 +38,7 @@ class ExportChecker {
  private:
   FileReport& report_;
   bool needs_checksum_;
+  std::int64_t format_ = 0;
   bool has_ended_ = false;
   std::uint32_t checksum_ = 0;
   std::uint32_t rewritten_checksum_ = 0;

@@ -10,6 +10,7 @@
 #include "import/json_splitter.h"
 #include "import/key_field.h"
 #include "import/record_advice.h"
+#include "import/slice_reader.h"
 #include "output.h"
 
 namespace dht_tool {
@@ -66,13 +67,17 @@ class JsonFormat final : public EntryFormat {
         needs_checksum_(needs_checksum),
         chosen_(reading),
         options_(options),
-        entries_(sink, reading) {
+        entries_(sink, reading),
+        slices_(sink) {
     sink.report.format = "a JSON array";
   }
 
   void feed(std::string_view text) override { objects_.feed(text, std::bind_front(&JsonFormat::take, this)); }
   void finish() override {
-    if (export_) return export_->finish(!objects_.is_complete());
+    if (export_) {
+      export_->finish(!objects_.is_complete());
+      return slices_.require_last_slice();
+    }
     objects_.finish(sink_.report.entries);
     if (!unkeyed_object_.empty()) take_only_object(parse(unkeyed_object_), unkeyed_object_);
     entries_.finish();
@@ -99,6 +104,8 @@ class JsonFormat final : public EntryFormat {
       if (!is_guessed) refuse_file("it is an export. Leave --format out");
       return void(export_.emplace(sink_.report, needs_checksum_, object, text));
     }
+    if (export_ && object.size() == 1 && find_field(object, "dht_export"))
+      return export_->take_format_line(object, text);
     if (is_first && is_guessed && is_record_with_key(object)) {
       refuse_records(object,
                      objects_.has_array() ? "" : ". If each name of one object is a key, add --format object instead");
@@ -155,6 +162,7 @@ class JsonFormat final : public EntryFormat {
     }
     std::uint64_t count = 0;
     if (find_field(object, "crc32c") && (export_ || object["count"].get(count) == simdjson::SUCCESS)) {
+      slices_.require_last_slice();
       if (export_) export_->take_trailer(object);
       if (!export_) sink_.report.format = "an export without its first line";
       if (!export_ && sink_.report.entries < count)
@@ -173,6 +181,9 @@ class JsonFormat final : public EntryFormat {
     if (!entry || entry->version == 0 || entry->ttl_s.has_value() != entry->end_ms.has_value())
       refuse_file("line {} is damaged", line());
     export_->add_entry(object, text);
+    if (export_->may_have_slices() && find_field(object, "slice"))
+      return slices_.take(object, *std::move(entry), line());
+    slices_.require_last_slice();
     sink_.add(*std::move(entry), line());
   }
 
@@ -239,6 +250,7 @@ class JsonFormat final : public EntryFormat {
   const FileReading chosen_;
   const RecordOptions& options_;
   JsonEntries entries_;
+  SliceReader slices_;
   JsonSplitter objects_;
   simdjson::dom::parser parser_;
   std::optional<ExportChecker> export_;

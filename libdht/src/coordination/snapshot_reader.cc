@@ -16,8 +16,11 @@ constexpr unsigned kMostCutAttempts = 40;
 
 }  // namespace
 
-SnapshotReader::SnapshotReader(Table& table, WatchOptions options, FindCut find_cut)
-    : table_(table), find_cut_(std::move(find_cut)), watch_(std::move(options), table.time_source()) {}
+SnapshotReader::SnapshotReader(Table& table, WatchOptions options, FindCut find_cut, bool with_pages)
+    : table_(table),
+      find_cut_(std::move(find_cut)),
+      watch_(std::move(options), table.time_source()),
+      with_pages_(with_pages) {}
 
 void SnapshotReader::next(PageHandler handler) {
   cut_.empty() && pause_ && pause_->is_spent() ? try_cut(std::move(handler)) : read(std::move(handler));
@@ -43,6 +46,7 @@ void SnapshotReader::try_cut(PageHandler handler) {
 
 void SnapshotReader::read(PageHandler handler) {
   ChangeQuery query = watch_.query();
+  query.with_pages = with_pages_;
   if (pause_) query.wait = pause_->left();
   table_.read_changes(query, [this, handler = std::move(handler)](std::error_code error, ChangePage page) mutable {
     on_page(error, std::move(page), std::move(handler));

@@ -1,6 +1,6 @@
 // SnapshotReader: reads the entries of a prefix as they were at one instant, while clients write. It lists them,
 // follows their changes, finds a cut (`NodeHooks::find_cut`), and delivers the changes up to that cut. The snapshot is
-// the last event of each key.
+// the last event of each key, and of each page.
 //
 // Thread rule: one `next` at a time, from any thread. The reader must live until the handler is called.
 #pragma once
@@ -25,7 +25,8 @@ class SnapshotReader {
   using FindCut = Function<void(CutHandler)>;
   using PageHandler = Function<void(Status, SnapshotPage)>;
 
-  SnapshotReader(Table& table, WatchOptions options, FindCut find_cut);
+  /// With `with_pages` a tree comes as its head and its pages, so it may have any size (`ChangeQuery::with_pages`).
+  SnapshotReader(Table& table, WatchOptions options, FindCut find_cut, bool with_pages = false);
 
   /// After an error or the last page the reader is of no further use. The handler may destroy it.
   void next(PageHandler handler);
@@ -38,6 +39,7 @@ class SnapshotReader {
   Table& table_;
   FindCut find_cut_;
   WatchState watch_;
+  const bool with_pages_;
   std::optional<base::TimeBudget> pause_;  ///< until the next attempt to cut; set once all entries are listed
   unsigned attempts_ = 0;
   std::vector<ChangeStamp> cut_;

@@ -1,10 +1,12 @@
 // AllDatabasesTable: an account's table in which the prefix of a listing or watch applies to each database. The results
 // have the whole keys of the table. It reads all entries and drops those without the prefix, because a snapshot of one
-// instant needs a single watch.
+// instant needs a single watch. The keys of its results can be read by transactions.
 //
 // Thread rule: as for dht::Table.
 #pragma once
 
+#include <algorithm>
+#include <span>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -34,6 +36,14 @@ class AllDatabasesTable final : public dht::TableDecorator {
     std::erase_if(items, [prefix](const Item& item) {
       return !std::string_view(item.key).substr(Database::of(item.key).prefix_bytes()).starts_with(prefix);
     });
+  }
+
+  dht::OperationId do_transact(std::span<const dht::TransactionStep> steps, const dht::TransactionOptions& options,
+                               dht::TransactionHandler handler) override {
+    const bool only_reads_listed_keys = std::ranges::all_of(steps, [this](const dht::TransactionStep& step) {
+      return !step.may_write() && may_widen(step.key.substr(Database::of(step.key).prefix_bytes()));
+    });
+    return (only_reads_listed_keys ? unchecked_ : inner()).transact(steps, options, std::move(handler));
   }
 
   dht::OperationId do_list(dht::TableCursor from, const dht::ListOptions& options,

@@ -28,6 +28,7 @@
 #include "listener/read_window.h"
 #include "model/internal_errors.h"
 #include "model/transaction_run.h"
+#include "routes/entries/batch_collections.h"
 #include "routes/entries/batch_line.h"
 #include "routes/entries/entry_json.h"
 #include "routes/long_answer.h"
@@ -129,6 +130,11 @@ void run_atomic_batch(dht::Table& table, const ClusterAdmin& admin, const http::
       failure->message.insert(0, "Nothing was changed: ");
       return batch->fail(*std::move(failure), batch->lines.size() - 1);
     }
+    if (batch->lines.back().collection_op != CollectionOp::none) {
+      return batch->fail(
+          {400, "bad_request", "Nothing was changed: with 'atomic', 'op' must be get, put, delete or add."},
+          batch->lines.size() - 1);
+    }
     size.add(batch->lines.back().step());
     // The table checks the limits of each partition.
     if (size.exceeds_total()) return batch->responder.fail(atomic_batch_too_large());
@@ -182,6 +188,7 @@ class BatchSource final : public http::BodySource {
   void read_group();
   bool read_line(BatchItem& item);
   void begin(BatchItem& item, bool is_first);
+  void begin_collection_op(BatchItem& item, bool is_first);
   void combine_puts();
   void begin_combined(std::span<BatchItem* const> puts);
   void end_one();
@@ -304,6 +311,7 @@ bool BatchSource::read_line(BatchItem& item) {
 
 void BatchSource::begin(BatchItem& item, bool is_first) {
   const BatchLine& line = item.line;
+  if (line.collection_op != CollectionOp::none) return begin_collection_op(item, is_first);
   const auto end_with = [this, &item](std::error_code error, const dht::StepResult& result) {
     if (error) {
       append_batch_answer(item.answer, describe_table_error(error, admin_, locator_.group_of(item.line.key)));
@@ -341,6 +349,26 @@ void BatchSource::begin(BatchItem& item, bool is_first) {
   }
 }
 
+void BatchSource::begin_collection_op(BatchItem& item, bool is_first) {
+  const auto take = [this, &item, is_first](std::error_code error, const dht::TransactionResult& result) {
+    const BatchLine& line = item.line;
+    if (error) {
+      append_batch_answer(item.answer, describe_table_error(error, admin_, locator_.group_of(line.key)));
+      return end_one();
+    }
+    const dht::StepResult& last = result.steps.back();
+    if (line.action != TransactionStep::Action::read || !last.value) {
+      append_batch_answer(item.answer, line.action, last);
+    } else if (window_.keep(last.value->size(), is_first)) {
+      append_version_fields(item.answer.append("{\"status\":200,"), last.version, last.ttl);
+      item.answer.append(collection_fields(line, last)).append("}\n");
+    }
+    end_one();
+  };
+  std::string bytes;
+  table_.transact(collection_steps(item.line, bytes), {admin_.deadline()}, take);
+}
+
 /// Begins a transaction for each partition in which the group has enough small puts.
 void BatchSource::combine_puts() {
   small_puts_.clear();
@@ -348,7 +376,8 @@ void BatchSource::combine_puts() {
   for (std::size_t i = 0; i < count_; ++i) {
     BatchItem& item = items_[i];
     const bool is_put = item.answer.empty() && item.line.action == TransactionStep::Action::put;
-    if (!is_put || item.line.value.size() > kMostCombinedValueBytes) continue;
+    if (!is_put || item.line.collection_op != CollectionOp::none || item.line.value.size() > kMostCombinedValueBytes)
+      continue;
     item.partition = partition_of(locator_.group_of(item.line.key), admin_, *map);
     small_puts_.push_back(&item);
   }

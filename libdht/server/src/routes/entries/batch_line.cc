@@ -13,6 +13,8 @@
 #include <dht/export_format.h>
 
 #include "base/integer_text.h"
+#include "model/tree/paging.h"
+#include "routes/entries/batch_collections.h"
 #include "routes/seconds.h"
 
 namespace dhtd {
@@ -32,6 +34,9 @@ enum LineField : unsigned {
   kIfAbsent = 128,
   kMin = 256,
   kMax = 512,
+  kFirstSlice = 1024,
+  kLastSlice = 2048,
+  kScanCursor = 4096,
 };
 
 struct LineFieldForm {
@@ -52,6 +57,9 @@ constexpr LineFieldForm kLineFields[] = {
      R"(a string of only digits, as in "if_version":"123". Remove the quotes of an ETag)"},
     {"if_absent", kIfAbsent, false, "true or false"},
     {"keep_ttl", kKeepTtl, false, "true or false"},
+    {"first", kFirstSlice, false, "true or false"},
+    {"last", kLastSlice, false, "true or false"},
+    {"cursor", kScanCursor, false, "the number 'next' of a scan"},
     {"key64", kKey, true, "a string in base64"},
     {"value64", kValue, true, "a string in base64"},
 };
@@ -61,12 +69,18 @@ struct LineActionForm {
   LineAction action;
   unsigned needed;
   unsigned allowed;
+  CollectionOp collection_op = CollectionOp::none;
 };
 constexpr LineActionForm kLineActions[] = {
     {"get", LineAction::read, kKey, 0},
     {"put", LineAction::put, kKey | kValue, kTtl | kKeepTtl | kIfVersion | kIfAbsent},
     {"delete", LineAction::erase, kKey, kIfVersion},
     {"add", LineAction::add, kKey | kAdd, kMin | kMax | kTtl | kIfVersion | kIfAbsent},
+    {"load", LineAction::put, kKey | kValue, kTtl | kIfVersion | kIfAbsent, CollectionOp::load},
+    {"slice", LineAction::edit, kKey | kValue, kFirstSlice | kLastSlice | kTtl | kIfVersion | kIfAbsent,
+     CollectionOp::slice},
+    {"describe", LineAction::read, kKey, 0, CollectionOp::describe},
+    {"scan", LineAction::read, kKey, kScanCursor, CollectionOp::scan},
 };
 
 std::string_view name_of(unsigned field) noexcept {
@@ -100,7 +114,8 @@ class LineReader {
   }
   bool string(std::string& text) { return take(text) || fail_value(); }
   bool boolean(bool is_set) {
-    if (form_ == nullptr || (form_->field != kKeepTtl && form_->field != kIfAbsent)) return fail_value();
+    if (form_ == nullptr || (form_->field & (kKeepTtl | kIfAbsent | kFirstSlice | kLastSlice)) == 0)
+      return fail_value();
     if (!is_set) present_ &= ~form_->field;
     return true;
   }
@@ -112,9 +127,10 @@ class LineReader {
     return true;
   }
   bool number_integer(std::int64_t number) {
-    if (form_ == nullptr || (form_->field & (kAdd | kMin | kMax)) == 0)
+    if (form_ == nullptr || (form_->field & (kAdd | kMin | kMax | kScanCursor)) == 0)
       return number_float(static_cast<double>(number), {});
-    if (form_->field == kAdd) line_.amount = number;
+    if (form_->field == kScanCursor && !std::in_range<std::uint32_t>(number)) return fail_value();
+    if (form_->field == kAdd || form_->field == kScanCursor) line_.amount = number;
     if (form_->field == kMin) line_.bounds.min = number;
     if (form_->field == kMax) line_.bounds.max = number;
     return true;
@@ -137,7 +153,7 @@ class LineReader {
   std::string finish() {
     if (!error_.empty()) return error_;
     if ((present_ & kOp) == 0) return "'op' is missing.";
-    const auto& action = *std::ranges::find(kLineActions, line_.action, &LineActionForm::action);
+    const LineActionForm& action = *action_;
     if (const unsigned missing = action.needed & ~present_) {
       return fmt::format("'{}' is missing.", name_of(missing & ~(missing - 1)));
     }
@@ -149,6 +165,10 @@ class LineReader {
       return "'if_version' and 'if_absent' exclude each other.";
     }
     if (line_.bounds.min > line_.bounds.max) return "'min' is above 'max'.";
+    line_.is_first = (present_ & kFirstSlice) != 0;
+    line_.is_last = (present_ & kLastSlice) != 0;
+    if (line_.collection_op == CollectionOp::slice && !line_.is_first && (present_ & (kIfVersion | kTtl)) != kIfVersion)
+      return "a slice without 'first' needs 'if_version', and has no 'ttl'.";
     if ((present_ & kKeepTtl) != 0) line_.ttl = dht::Ttl::keep();
     if ((present_ & kIfAbsent) != 0) line_.condition = dht::Precondition::absent();
     return {};
@@ -170,7 +190,9 @@ class LineReader {
     if (form_->field == kOp) {
       const auto* const found = std::ranges::find(kLineActions, text, &LineActionForm::name);
       if (found == std::end(kLineActions)) return false;
+      action_ = found;
       line_.action = found->action;
+      line_.collection_op = found->collection_op;
       return true;
     }
     if (form_->field == kIfVersion) return take_version(text);
@@ -192,16 +214,25 @@ class LineReader {
 
   BatchLine& line_;
   const LineFieldForm* form_ = nullptr;  ///< the field whose value comes next; null before the first field
+  const LineActionForm* action_ = nullptr;
   unsigned present_ = 0;
   bool is_complete_ = false;
   std::string error_;
 };
 
+/// The op is not parsed yet, so a line with a larger collection must name it first.
+std::size_t most_value_bytes(std::string_view json, const http::Limits& limits) noexcept {
+  const std::string_view begin = json.substr(0, 24);
+  if (!begin.contains(R"("load")") && !begin.contains(R"("slice")")) return limits.max_value_bytes;
+  // A slice ends with an element of any size.
+  return dht::base::most_loaded_bytes(limits.max_value_bytes) + 2 * dht::base::kLongestNameBytes;
+}
+
 /// A byte takes up to six characters if it is escaped, and four thirds of a character in base64.
 bool is_too_long(std::string_view json, const http::Limits& limits) noexcept {
   constexpr std::size_t kOtherFieldsBytes = 4096;
-  const std::size_t most_bytes = limits.max_key_bytes + limits.max_value_bytes + kOtherFieldsBytes;
-  if (json.size() <= most_bytes) return false;
+  if (json.size() <= limits.max_value_bytes) return false;
+  const std::size_t most_bytes = limits.max_key_bytes + most_value_bytes(json, limits) + kOtherFieldsBytes;
   return json.size() > 6 * most_bytes ||
          json.size() > most_bytes / 3 * 4 + 5 * static_cast<std::size_t>(std::ranges::count(json, '\\'));
 }
@@ -251,6 +282,7 @@ std::optional<http::HttpFailure> parse_batch_line(std::string_view json, const h
   }
   line.key.clear();
   line.value.clear();
+  line.amount = 0;
   line.bounds = {};
   line.condition = {};
   line.ttl = {};
@@ -259,6 +291,8 @@ std::optional<http::HttpFailure> parse_batch_line(std::string_view json, const h
   if (std::string error = reader.finish(); !error.empty())
     return http::HttpFailure{400, "bad_request", std::move(error)};
   if (line.key.size() > limits.max_key_bytes) return over_limit("key", limits.max_key_bytes);
+  if (line.collection_op == CollectionOp::load || line.collection_op == CollectionOp::slice)
+    return check_elements(line, limits.max_value_bytes);
   if (line.value.size() > limits.max_value_bytes) return over_limit("value", limits.max_value_bytes);
   return std::nullopt;
 }

@@ -15,15 +15,21 @@
 
 namespace dhtd {
 
+/// See batch_collections.h.
+enum class CollectionOp : std::uint8_t { none, load, slice, describe, scan };
+
 /// Reuse an object for many lines: its strings keep their memory.
 struct BatchLine {
   dht::TransactionStep::Action action = dht::TransactionStep::Action::read;
+  CollectionOp collection_op = CollectionOp::none;
   std::string key{};
   std::string value{};
-  std::int64_t amount = 0;
+  std::int64_t amount = 0;  ///< or the cursor of a scan
   dht::Bounds bounds{};
   dht::Precondition condition{};
   dht::Ttl ttl{};
+  bool is_first = false;  ///< for a slice, as is `is_last`
+  bool is_last = false;
 
   /// Returns the same request as a step of a transaction. The step refers to this object.
   dht::TransactionStep step() const;

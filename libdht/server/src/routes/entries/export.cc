@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <atomic>
-#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <memory>
@@ -15,6 +14,7 @@
 
 #include "routes/entries/entry_json.h"
 #include "routes/entries/export_scope.h"
+#include "routes/entries/export_trees.h"
 #include "routes/long_answer.h"
 #include "routes/table_errors.h"
 
@@ -25,16 +25,26 @@ constexpr std::uint32_t kExportSegments = 32;
 constexpr std::size_t kLargestExportPieceBytes = std::size_t{2} << 20U;
 
 /// Each piece has one page of several segments of the table, which are read in parallel. The longer a piece takes,
-/// the more pages has the next one.
+/// the more pages has the next one. The trees of these pages follow in further pieces.
 class ExportSource final : public http::BodySource {
  public:
-  ExportSource(ExportScope scope, const ClusterAdmin& admin, const WallClock& clock, bool is_salvage)
-      : scope_(std::move(scope)), admin_(admin), clock_(clock), is_salvage_(is_salvage) {
+  ExportSource(ExportScope scope, const ClusterAdmin& admin, const WallClock& clock, std::size_t max_value_bytes,
+               bool is_salvage)
+      : scope_(std::move(scope)),
+        admin_(admin),
+        clock_(clock),
+        is_salvage_(is_salvage),
+        trees_(scope_.table(), admin, clock, max_value_bytes, is_salvage) {
     for (std::uint32_t number = 0; number < kExportSegments; ++number)
       segments_.push_back({.number = number});
   }
 
   void next(http::BodyPieceHandler handler) override {
+    if (!trees_.is_done()) {
+      return trees_.next([this, handler = std::move(handler)](TreeExport::Lines lines) mutable {
+        handler(lines.failure ? http::failed_piece(*lines.failure) : make_piece(std::move(lines.text), lines.entries));
+      });
+    }
     // Only the handlers of the pages own `handler`, because it may own this object.
     const auto shared = std::make_shared<http::BodyPieceHandler>(std::move(handler));
     const std::size_t width = width_ = std::min(width_, segments_.size());
@@ -44,11 +54,12 @@ class ExportSource final : public http::BodySource {
       Segment& segment = segments_[i];
       dht::ListOptions options{.prefix = scope_.prefix(), .segment = segment.number, .segments = kExportSegments};
       options.only_own = options.skips_damaged = is_salvage_;
+      options.summarizes = true;
       options.deadline = admin_.deadline();
       scope_.table().list(segment.from, options,
                           [this, &segment, shared](std::error_code error, const dht::TablePage& page) {
                             take(segment, error, page);
-                            if (--missing_ == 0) (*shared)(make_piece());  // may destroy this object
+                            if (--missing_ == 0) (*shared)(take_pages());  // may destroy this object
                           });
     }
   }
@@ -61,15 +72,22 @@ class ExportSource final : public http::BodySource {
     std::error_code error{};
     std::string lines{};
     std::size_t count = 0;
+    std::vector<dht::ListedEntry> heads{};
   };
 
-  std::int64_t now_ms() const { return clock_().time_since_epoch() / std::chrono::milliseconds(1); }
+  std::int64_t now_ms() const { return milliseconds_of(clock_); }
 
   void take(Segment& segment, std::error_code error, const dht::TablePage& page) const {
-    segment = {.number = segment.number, .from = page.next, .error = error, .count = page.entries.size()};
+    segment = {.number = segment.number, .from = page.next, .error = error};
     const std::int64_t time_ms = now_ms();
-    for (const dht::ListedEntry& listed : page.entries)
-      append_exported_fields(segment.lines.append("{"), listed, time_ms);
+    for (const dht::ListedEntry& listed : page.entries) {
+      if (dht::base::head_in(listed.entry)) {
+        segment.heads.push_back(listed);
+      } else {
+        append_exported_fields(segment.lines.append("{"), listed, time_ms);
+        ++segment.count;
+      }
+    }
   }
 
   std::string header() const {
@@ -80,33 +98,38 @@ class ExportSource final : public http::BodySource {
     return line;
   }
 
-  http::BodyPiece make_piece() {
+  http::BodyPiece take_pages() {
     const auto asked = std::span(segments_).first(width_);
-    for (const Segment& segment : asked) {
+    std::string lines = std::exchange(has_begun_, true) ? "" : header();
+    std::uint64_t entries = 0;
+    for (Segment& segment : asked) {
       if (segment.error) return http::failed_piece(describe_table_error(segment.error, admin_));
+      lines += std::exchange(segment.lines, {});
+      entries += segment.count;
+      for (dht::ListedEntry& listed : std::exchange(segment.heads, {}))
+        trees_.add(std::move(listed.key), listed.entry.version, dht::base::head_in(listed.entry).value());
     }
+    const auto asked_end = segments_.begin() + std::ssize(asked);
+    segments_.erase(std::remove_if(segments_.begin(), asked_end, [](const Segment& one) { return one.from == 0; }),
+                    asked_end);
+    // A page costs less than a millisecond of CPU time, so a longer piece has waited for the network.
+    const auto took_ms = static_cast<std::size_t>(std::max<std::int64_t>(now_ms() - began_ms_, 0));
+    const std::size_t fitting = width_ * kLargestExportPieceBytes / (lines.size() + 1);
+    width_ = std::max<std::size_t>(1, std::min({4 * width_, took_ms, fitting}));
+    return make_piece(std::move(lines), entries);
+  }
+
+  http::BodyPiece make_piece(std::string lines, std::uint64_t entries) {
     // Fail if the cluster has changed. Otherwise the export would mix two tables, and still look complete.
     if (admin_.map()->cluster != cluster_) {
       return http::failed_piece(
           {503, "cluster_changed",
            "This node has joined or left a cluster during the export. Export again, from a member."});
     }
-    http::BodyPiece piece;
-    if (!std::exchange(has_begun_, true)) piece.bytes = header();
-    for (Segment& segment : asked) {
-      piece.bytes += std::exchange(segment.lines, {});
-      count_ += segment.count;
-    }
-    const auto asked_end = segments_.begin() + std::ssize(asked);
-    segments_.erase(std::remove_if(segments_.begin(), asked_end, [](const Segment& one) { return one.from == 0; }),
-                    asked_end);
-    piece.last = segments_.empty();
+    http::BodyPiece piece{.bytes = std::move(lines), .last = segments_.empty() && trees_.is_done()};
+    count_ += entries;
     checksum_ = dht::extend_export_checksum(checksum_, piece.bytes);
     if (piece.last) dht::append_export_footer(piece.bytes, count_, checksum_);
-    // A page costs less than a millisecond of CPU time, so a longer piece has waited for the network.
-    const auto took_ms = static_cast<std::size_t>(std::max<std::int64_t>(now_ms() - began_ms_, 0));
-    const std::size_t fitting = width_ * kLargestExportPieceBytes / (piece.bytes.size() + 1);
-    width_ = std::max<std::size_t>(1, std::min({4 * width_, took_ms, fitting}));
     return piece;
   }
 
@@ -114,6 +137,7 @@ class ExportSource final : public http::BodySource {
   const ClusterAdmin& admin_;
   const WallClock& clock_;
   const bool is_salvage_;
+  TreeExport trees_;
   const dht::ClusterId cluster_ = admin_.map()->cluster;
   std::vector<Segment> segments_;  ///< those that are not complete
   std::size_t width_ = 1;
@@ -133,7 +157,7 @@ void send_export(const ClusterAdmin& admin, const http::Limits& limits, const Wa
   ExportScope scope(reader, limits, request);
   if (reader.failure()) return responder.fail(*reader.failure());
   send_long_answer(std::move(responder), http::ContentType::json_lines,
-                   std::make_unique<ExportSource>(std::move(scope), admin, clock, is_salvage));
+                   std::make_unique<ExportSource>(std::move(scope), admin, clock, limits.max_value_bytes, is_salvage));
 }
 
 }  // namespace dhtd

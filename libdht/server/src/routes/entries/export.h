@@ -6,6 +6,7 @@
 #pragma once
 
 #include <chrono>
+#include <cstdint>
 #include <functional>
 
 #include "admin/cluster_admin.h"
@@ -17,6 +18,11 @@ namespace dhtd {
 
 /// May be called from any thread.
 using WallClock = std::function<std::chrono::system_clock::time_point()>;
+
+/// Since 1970.
+inline std::int64_t milliseconds_of(const WallClock& clock) {
+  return clock().time_since_epoch() / std::chrono::milliseconds(1);
+}
 
 /// `admin` and `clock` must outlive the answer.
 void send_export(const ClusterAdmin& admin, const http::Limits& limits, const WallClock& clock,
