@@ -25,6 +25,7 @@ std::map<std::string, Role> command_rules() {
        "unsubscribe pubsub pubsub|channels pubsub|help pubsub|numpat pubsub|numsub pubsub|shardchannels "
        "pubsub|shardnumsub "
        "zcard zcount zmscore zrange zrangebyscore zrank zrevrange zrevrangebyscore zrevrank zscan zscore "
+       "zdiff zinter zintercard zlexcount zrandmember zrangebylex zrevrangebylex zunion "
        "eval_ro evalsha_ro role sentinel sentinel|get-master-addr-by-name sentinel|help sentinel|master "
        "sentinel|masters sentinel|myid sentinel|replicas sentinel|sentinels sentinel|slaves "
        "asking bitcount bitpos getbit substr "
@@ -40,6 +41,7 @@ std::map<std::string, Role> command_rules() {
        "hdel hincrby hincrbyfloat hmset hset hsetnx sadd sdiffstore sinterstore smove spop srem sunionstore publish "
        "spublish "
        "zadd zincrby zpopmax zpopmin zrem zremrangebyrank zremrangebyscore script|kill "
+       "zdiffstore zinterstore zmpop zrangestore zremrangebylex zunionstore "
        "copy rename renamenx setbit "
        "append decr decrby del eval evalsha expire expireat flushall flushdb getdel getex getset incr incrby "
        "incrbyfloat mset msetnx persist pexpire pexpireat psetex script|flush script|load set setex setnx setrange "
@@ -111,6 +113,18 @@ TEST_CASE_FIXTURE(RedisWithTokens, "commands on the whole table see only the pre
   CHECK(wire.ask("SCAN 0 MATCH s*").ends_with(resp_command({"shop/a"})));
   CHECK(wire.ask("DBSIZE\nFLUSHALL\nRANDOMKEY") == ":1\r\n+OK\r\n$-1\r\n");
   CHECK(table.get("salary")->value.view() == "1");
+}
+
+TEST_CASE_FIXTURE(RedisWithTokens, "the prefix applies to the destination and the sources, and not to their number") {
+  REQUIRE(wire.ask("AUTH shop shop\nZADD shop/a 1 m") == "+OK\r\n:1\r\n");
+  CHECK(wire.ask("ZUNIONSTORE shop/b 2 shop/a shop/c WEIGHTS 1 2") == ":1\r\n");
+  for (const char* command :
+       {"ZUNIONSTORE salary 1 shop/a", "ZINTERSTORE shop/b 1 salary", "ZDIFFSTORE shop/b 2 shop/a salary",
+        "ZRANGESTORE shop/b salary 0 1", "ZMPOP 2 shop/a salary MIN"}) {
+    CAPTURE(command);
+    CHECK(wire.ask(std::string("MULTI\n") + command).starts_with("+OK\r\n-NOPERM"));
+    wire.ask("DISCARD");
+  }
 }
 
 TEST_CASE_FIXTURE(RedisWithTokens, "a connection keeps its token until RESET, a valid AUTH, or the token's removal") {

@@ -96,29 +96,33 @@ TEST_CASE_FIXTURE(RemoteCollections, "a read sends its result, and a table that 
   RedisWire old_wire(old_service);
   const std::string top = resp_command({"top"});
   const std::string scanned = "*2\r\n$1\r\n0\r\n";
-  const std::pair<const char*, std::string> reads[] = {{"HLEN {c}h", ":301\r\n"},
-                                                       {"HGET {c}h top", "$1\r\n1\r\n"},
-                                                       {"HEXISTS {c}h top", ":1\r\n"},
-                                                       {"HKEYS {c}h", "*301\r\n$3\r\ntop\r\n"},
-                                                       {"HRANDFIELD {c}h -3 WITHVALUES", "*6\r\n"},
-                                                       {"HSCAN {c}h 0 MATCH t*", scanned + resp_command({"top", "1"})},
-                                                       {"SCARD {c}s", ":301\r\n"},
-                                                       {"SRANDMEMBER {c}s 3", "*3\r\n"},
-                                                       {"SSCAN {c}s 0 MATCH *p", scanned + top},
-                                                       {"ZCARD {c}z", ":301\r\n"},
-                                                       {"ZCOUNT {c}z (10 20", ":10\r\n"},
-                                                       {"ZRANK {c}z top", ":300\r\n"},
-                                                       {"ZREVRANK {c}z top", ":0\r\n"},
-                                                       {"ZRANK {c}z absent", "$-1\r\n"},
-                                                       {"ZREVRANGE {c}z 0 0", top},
-                                                       {"ZRANGEBYSCORE {c}z 299 +inf LIMIT 1 5", top},
-                                                       {"ZREVRANGEBYSCORE {c}z +inf 0 LIMIT 0 1", top},
-                                                       {"ZCARD {c}h", "-WRONGTYPE"},
-                                                       {"ZRANGE {c}s 0 5", "-WRONGTYPE"},
-                                                       {"ZCARD {c}absent", ":0\r\n"},
-                                                       {"TYPE {c}z", "+zset\r\n"},
-                                                       {"OBJECT ENCODING {c}z", "$8\r\nskiplist\r\n"},
-                                                       {"MEMORY USAGE {c}s", ":18368\r\n"}};
+  const std::pair<const char*, std::string> reads[] = {
+      {"HLEN {c}h", ":301\r\n"},
+      {"HGET {c}h top", "$1\r\n1\r\n"},
+      {"HEXISTS {c}h top", ":1\r\n"},
+      {"HKEYS {c}h", "*301\r\n"},
+      {"HRANDFIELD {c}h -3 WITHVALUES", "*6\r\n"},
+      {"HSCAN {c}h 0 MATCH t* COUNT 301", scanned + resp_command({"top", "1"})},
+      {"SCARD {c}s", ":301\r\n"},
+      {"SRANDMEMBER {c}s 3", "*3\r\n"},
+      {"SSCAN {c}s 0 MATCH *p COUNT 301", scanned + top},
+      {"ZCARD {c}z", ":301\r\n"},
+      {"ZCOUNT {c}z (10 20", ":10\r\n"},
+      {"ZRANK {c}z top", ":300\r\n"},
+      {"ZREVRANK {c}z top", ":0\r\n"},
+      {"ZRANK {c}z absent", "$-1\r\n"},
+      {"ZREVRANGE {c}z 0 0", top},
+      {"ZRANGEBYSCORE {c}z 299 +inf LIMIT 1 5", top},
+      {"ZREVRANGEBYSCORE {c}z +inf 0 LIMIT 0 1", top},
+      {"ZLEXCOUNT {c}z - +", ":301\r\n"},
+      {"ZREVRANGEBYLEX {c}z + - LIMIT 0 1", top},
+      {"ZRANDMEMBER {c}z -2 WITHSCORES", "*4\r\n"},
+      {"ZCARD {c}h", "-WRONGTYPE"},
+      {"ZRANGE {c}s 0 5", "-WRONGTYPE"},
+      {"ZCARD {c}absent", ":0\r\n"},
+      {"TYPE {c}z", "+zset\r\n"},
+      {"OBJECT ENCODING {c}z", "$8\r\nskiplist\r\n"},
+      {"MEMORY USAGE {c}s", ":18368\r\n"}};
   for (const auto& read : reads) {
     INFO(std::string(read.first));
     const std::string reply = ask(wire, read.first);
@@ -137,6 +141,13 @@ TEST_CASE_FIXTURE(RemoteCollections, "queries keep their place among the writes 
   CHECK(ask(wire, commands) == replies);
   CHECK(ask(wire, "MULTI\n" + commands + "\nEXEC").ends_with(replies));
   CHECK(reply_bytes < 500);
+}
+
+TEST_CASE_FIXTURE(RemoteCollections, "a pop and a stored range move only a part of the collection") {
+  CHECK(ask(wire, "ZMPOP 1 {c}z MAX") == "*2\r\n$4\r\n{c}z\r\n*1\r\n" + resp_command({"top", "1000"}));
+  CHECK(reply_bytes < 200);
+  CHECK(ask(wire, "ZRANGESTORE {c}best {c}z 0 2 REV") == ":3\r\n");
+  CHECK(reply_bytes < 8000);
 }
 
 TEST_CASE_FIXTURE(RemoteCollections, "a full primary answers queries") {

@@ -62,7 +62,8 @@ Arguments key_arguments(const Command& command, Arguments arguments) noexcept {
   if (keys.count_at != 0) {
     const auto count = static_cast<std::size_t>(dht::base::parse_integer(arguments[keys.count_at]).value_or(0));
     const Arguments rest = arguments.subspan(keys.count_at + 1);
-    return count <= rest.size() ? rest.first(count) : Arguments();
+    if (keys.first == 0) return count <= rest.size() ? rest.first(count) : Arguments();
+    return arguments.subspan(keys.count_at - 1, count <= rest.size() ? 2 + count : 1);
   }
   if (keys.first == 0) return {};
   const std::size_t end = keys.last < 0 ? arguments.size() : static_cast<std::size_t>(keys.last) + 1;
@@ -73,7 +74,7 @@ SlotUse slots_of(const KeyCall& call) {
   if (call.command.walk != nullptr) return SlotUse::several();
   const Arguments keys = key_arguments(call.command, call.arguments);
   SlotUse slots;
-  for (std::size_t i = 0; i < keys.size() && !slots.is_several(); i += call.command.keys.stride())
+  for (std::size_t i = 0; i < keys.size() && !slots.is_several(); i = call.command.keys.next(i))
     slots.add(SlotUse::of(call.database, keys[i]));
   return slots;
 }
@@ -81,11 +82,11 @@ SlotUse slots_of(const KeyCall& call) {
 bool spans_custom_partitions(const KeyCall& call) {
   if (call.service.admin.custom_partitioner() == nullptr) return false;
   const Arguments keys = key_arguments(call.command, call.arguments);
-  const std::size_t stride = call.command.keys.stride();
-  if (keys.size() <= stride) return false;
+  const KeyPositions& positions = call.command.keys;
+  if (keys.size() <= positions.next(0)) return false;
   const KeyLocator locator(call.service.admin, call.database);
   const dht::PartitionId first = locator.custom_partition_of(keys.front());
-  for (std::size_t i = stride; i < keys.size(); i += stride) {
+  for (std::size_t i = positions.next(0); i < keys.size(); i = positions.next(i)) {
     if (locator.custom_partition_of(keys[i]) != first) return true;
   }
   return false;
@@ -133,7 +134,7 @@ void check_access(const CommandCall& call) {
   }
   if (account.token().prefix.empty()) return;
   const Arguments keys = key_arguments(call.command, call.arguments);
-  for (std::size_t i = 0; i < keys.size(); i += call.command.keys.stride()) {
+  for (std::size_t i = 0; i < keys.size(); i = call.command.keys.next(i)) {
     if (account.may_use(keys[i])) continue;
     call.host.login().log_refusal(access::RefusalReason::prefix, call.command.name);
     throw CommandError(error_text(dht::Errc::access_denied));
@@ -148,7 +149,7 @@ void enter_database(const CommandCall& call) {
   }
   if (!call.database.has_prefix()) return;
   const Arguments keys = key_arguments(call.command, call.arguments);
-  for (std::size_t i = 0; i < keys.size(); i += call.command.keys.stride()) {
+  for (std::size_t i = 0; i < keys.size(); i = call.command.keys.next(i)) {
     if (!keys[i].empty()) check_key(call.service.limits, call.database, keys[i]);
   }
   if (call.command.access == Access::writes)

@@ -44,6 +44,11 @@ struct KeyPositions {
 
   bool is_one_key() const noexcept { return first != 0 && first == last && count_at == 0; }
   std::size_t stride() const noexcept { return step > 1 ? static_cast<std::size_t>(step) : 1; }
+  /// The index of the key after the one at `index`, among the `key_arguments`.
+  std::size_t next(std::size_t index) const noexcept {
+    const bool skips_count = index == 0 && first != 0 && count_at != 0;
+    return index + (skips_count ? 2 : stride());
+  }
 };
 inline constexpr KeyPositions kOneKey{1, 1, 1};
 inline constexpr KeyPositions kOnlyKeys{1, -1, 1};
@@ -176,7 +181,8 @@ struct CommandCall : KeyCall {
   JobContext context() const { return {service, host, table(), database}; }
 };
 
-/// Returns the arguments from the first key to the last. If `keys.step` is 2, every other one is a value.
+/// Returns the arguments from the first key to the last. `KeyPositions::next` skips those that are no keys: the
+/// values of MSET, and the number after the destination of ZUNIONSTORE.
 Arguments key_arguments(const Command& command, Arguments arguments) noexcept;
 SlotUse slots_of(const KeyCall& call);
 /// True if a custom partitioner puts the keys into several partitions. They may still be in one slot.

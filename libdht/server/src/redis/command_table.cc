@@ -92,11 +92,28 @@ const Command& find_subcommand(const Command& parent, std::string_view name) {
 std::span<const Command> all_commands() {
   static const dht::base::NoDestructor commands([] {
     std::vector<Command> all;
-    for (const auto part : {activity_commands(), bit_commands(),        cluster_commands(),   connection_commands(),
-                            copying_commands(),  expiry_commands(),     hash_commands(),      introspection_commands(),
-                            key_commands(),      keyspace_commands(),   multi_get_commands(), number_commands(),
-                            pubsub_commands(),   script_commands(),     sentinel_commands(),  server_commands(),
-                            set_commands(),      sorted_set_commands(), string_commands(),    transaction_commands()}) {
+    for (const auto part : {activity_commands(),
+                            bit_commands(),
+                            cluster_commands(),
+                            connection_commands(),
+                            copying_commands(),
+                            expiry_commands(),
+                            hash_commands(),
+                            introspection_commands(),
+                            key_commands(),
+                            keyspace_commands(),
+                            multi_get_commands(),
+                            number_commands(),
+                            pubsub_commands(),
+                            script_commands(),
+                            sentinel_commands(),
+                            server_commands(),
+                            set_commands(),
+                            sorted_set_commands(),
+                            sorted_set_operation_commands(),
+                            sorted_set_range_commands(),
+                            string_commands(),
+                            transaction_commands()}) {
       all.insert(all.end(), part.begin(), part.end());
     }
     return all;

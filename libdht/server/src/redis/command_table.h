@@ -54,6 +54,8 @@ std::span<const Command> sentinel_commands();
 std::span<const Command> server_commands();
 std::span<const Command> set_commands();
 std::span<const Command> sorted_set_commands();
+std::span<const Command> sorted_set_operation_commands();
+std::span<const Command> sorted_set_range_commands();
 std::span<const Command> string_commands();
 std::span<const Command> transaction_commands();
 

@@ -27,10 +27,6 @@ constexpr CommandFamily kMissingFamilies[] = {
      " blmove blmpop blpop brpop brpoplpush lindex linsert llen lmove lmpop lpop lpos lpush lpushx lrange lrem lset "
      "ltrim rpop rpoplpush rpush rpushx sort sort_ro "},
     {"blocking pops", " bzmpop bzpopmax bzpopmin "},
-    {"random members of sorted sets", " zrandmember "},
-    {"ranges by name", " zlexcount zrangebylex zremrangebylex zrevrangebylex "},
-    {"commands on several sorted sets",
-     " zdiff zdiffstore zinter zintercard zinterstore zmpop zrangestore zunion zunionstore "},
     {"streams",
      " xack xadd xautoclaim xclaim xdel xgroup xinfo xlen xpending xrange xread xreadgroup xrevrange xsetid xtrim "},
     {"TTLs of fields",

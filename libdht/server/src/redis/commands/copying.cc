@@ -8,7 +8,9 @@
 
 #include "model/key_events.h"
 #include "model/transaction_run.h"
+#include "model/tree/paging.h"
 #include "redis/command_table.h"
+#include "redis/commands/support/whole_collections.h"
 
 namespace dhtd::redis {
 namespace {
@@ -25,18 +27,27 @@ struct Source {
 
 /// `decide` gets the results for the source and for the destination.
 Translation read_both(const KeyCall& call, std::function<Translation(StepResults)> decide) {
-  return {.steps = {borrowed::read(call[1]), read_without_value(call[2])},
-          .decide = std::move(decide),
-          .copies_expiry = true};
+  Translation translation =
+      read_up_to(call.arguments.subspan(1, 1), dht::base::most_loaded_bytes(call.service.limits.max_value_bytes));
+  translation.steps.push_back(read_without_value(call[2]));
+  translation.decide = std::move(decide);
+  translation.copies_expiry = true;
+  return translation;
+}
+
+Translation put_value(std::string_view key, const Source& source, ReplyFunction reply) {
+  const bool is_whole = source.read.is_done;
+  if (is_whole && !is_collection(source.read))
+    return replace_value(key, std::string(value_of(source.read)), std::move(reply));
+  std::string flat = is_whole ? std::string(value_of(source.read)) : dht::base::excerpt_in(source.read, {}).elements;
+  if (flat.empty()) throw RefusedEntry(kLoadTooLarge);
+  return load_collection(key, std::move(flat), source.max_value_bytes, std::move(reply));
 }
 
 /// Stores the value and the expiry of `source`, and then does `on_source` with its key. The TTL that was read would be
 /// too long by a round trip, so a CommandTransaction replaces it by the absolute expiry.
 Translation put_copy(std::string_view key, const Source& source, const Step& on_source, ReplyFunction reply) {
-  std::string value(value_of(source.read));
-  Translation translation = is_collection(source.read)
-                                ? load_collection(key, std::move(value), source.max_value_bytes, std::move(reply))
-                                : replace_value(key, std::move(value), std::move(reply));
+  Translation translation = put_value(key, source, std::move(reply));
   translation.steps.front().ttl =
       source.read.ttl ? dht::Ttl(std::clamp(*source.read.ttl, std::chrono::milliseconds(1), dht::Ttl::kLongest))
                       : dht::Ttl();

@@ -1,6 +1,6 @@
 // COMMAND and HELP, which describe the command table. Cluster clients find the keys of a command by this description.
 
-#include <algorithm>
+#include <string_view>
 #include <vector>
 
 #include "redis/command_table.h"
@@ -80,10 +80,12 @@ void command_getkeys(const CommandCall& call, ReplyWriter& out) {
   const Command& command = find_described(arguments);
   const Arguments keys = key_arguments(command, arguments);
   if (keys.empty() && command.keys.count_at == 0) throw CommandError("ERR The command has no key arguments");
-  const auto step = static_cast<std::size_t>(std::max(command.keys.step, 1));
-  out.array((keys.size() + step - 1) / step);
-  for (std::size_t i = 0; i < keys.size(); i += step)
-    out.bulk(keys[i]);
+  std::vector<std::string_view> names;
+  for (std::size_t i = 0; i < keys.size(); i = command.keys.next(i))
+    names.push_back(keys[i]);
+  out.array(names.size());
+  for (const std::string_view name : names)
+    out.bulk(name);
 }
 
 void help(const CommandCall& call, ReplyWriter& out) {

@@ -11,6 +11,7 @@
 #include "model/key_events.h"
 #include "redis/command_table.h"
 #include "redis/commands/support/collections.h"
+#include "redis/commands/support/whole_collections.h"
 #include "redis/protocol/error_texts.h"
 
 namespace dhtd::redis {
@@ -59,7 +60,6 @@ Translation spop(const KeyCall& call) {
 
 // Several sets.
 
-enum class SetOperation : std::uint8_t { intersection, union_of_all, difference };
 using Names = std::vector<std::string_view>;
 
 /// A larger result keeps the order of the sets.
@@ -96,19 +96,8 @@ Names filter_first(std::span<const Collection> sets, SetOperation operation) {
   return names;
 }
 
-/// Throws CommandError if a value is no set, or if the sets are too large.
-Names combine(SetOperation operation, StepResults reads) {
-  // The event loop that combines them also serves other clients.
-  constexpr std::size_t kMostMembers = 500'000;
-  std::size_t members = 0;
-  std::vector<Collection> sets;
-  for (const dht::StepResult& read : reads) {
-    const std::optional<Collection> set = collection_in(read, ValueType::set);
-    if (!set) throw CommandError(kWrongType);
-    members += set->size();
-    if (members > kMostMembers) throw CommandError(limit_text("the sets of one command have at most 500,000 members"));
-    sets.push_back(*set);
-  }
+Names combine(SetOperation operation, const Operands& operands) {
+  std::vector<Collection> sets(std::from_range, operands.all());
   if (operation == SetOperation::intersection)
     std::swap(sets.front(), *std::ranges::min_element(sets, {}, &Collection::size));
   Names names = operation == SetOperation::union_of_all ? index_of(sets).names() : filter_first(sets, operation);
@@ -116,38 +105,20 @@ Names combine(SetOperation operation, StepResults reads) {
   return names;
 }
 
-/// Nullopt if there are no names.
-std::optional<std::string> set_of(const Names& names) {
+/// Empty if there are no names.
+std::string set_of(const Names& names) {
   dht::base::CollectionWriter set(ValueType::set);
   for (const std::string_view name : names)
     set.add(name);
-  return std::move(set).finish();
-}
-
-std::vector<Step> read_each(Arguments keys) {
-  std::vector<Step> steps;
-  for (const std::string_view key : keys)
-    steps.push_back(borrowed::read(key));
-  return steps;
-}
-
-/// Calls `reply` with the ReplyWriter and the combined names.
-template <typename Reply>
-Translation read_combined(Arguments keys, SetOperation operation, Reply reply) {
-  return {read_each(keys), [operation, reply](ReplyWriter& out, StepResults reads) {
-            try {
-              reply(out, combine(operation, reads));
-            } catch (const CommandError& error) {
-              out.error(error.what());
-            }
-          }};
+  return std::move(set).finish().value_or("");
 }
 
 template <SetOperation kOperation>
 Translation list_combined(const KeyCall& call) {
-  return read_combined(call.arguments.subspan(1), kOperation, [](ReplyWriter& out, const Names& names) {
+  return reply_with_operands(call.arguments.subspan(1), ValueType::set, [](ReplyWriter& out, const Operands& sets) {
+    const Names names = combine(kOperation, sets);
     if (names.size() <= kMostSortedNames) {  // perhaps integers, which Redis sorts as numbers
-      const std::string set = set_of(names).value_or("");
+      const std::string set = set_of(names);
       return write_members(out, Collection::in(set).value_or(Collection(ValueType::set)));
     }
     out.set(names.size());
@@ -165,34 +136,24 @@ std::string_view events_of_store(SetOperation operation) noexcept {
 
 template <SetOperation kOperation>
 Translation store_combined(const KeyCall& call) {
-  return {.steps = read_each(call.arguments.subspan(2)),
-          .decide = [key = call.key(), limit = call.service.limits.max_value_bytes,
-                     has_trees = call.service.has_trees()](StepResults reads) {
-            const Names names = combine(kOperation, reads);
-            std::optional<std::string> set = set_of(names);
-            if (!set) return Translation{{borrowed::erase(key)}, integer_reply(0).reply};
-            if (set->size() > limit && !has_trees) throw RefusedEntry(kCollectionTooLarge);
-            Translation translation =
-                load_collection(key, *std::move(set), limit, integer_reply(std::ssize(names)).reply);
-            translation.steps.front().events = events_of_store(kOperation);
-            return translation;
-          }};
+  Translation translation = read_operands(call.arguments.subspan(2));
+  translation.decide = [destination = Destination(call, events_of_store(kOperation))](StepResults reads) {
+    const Operands sets(reads, ValueType::set);
+    const Names names = combine(kOperation, sets);
+    return destination.store(set_of(names), names.size());
+  };
+  return translation;
 }
 
 Translation sintercard(const KeyCall& call) {
-  constexpr const char* kBadKeyCount = "ERR numkeys should be greater than 0";
-  constexpr const char* kBadLimit = "ERR LIMIT can't be negative";
-  if (to_integer(call[1], kBadKeyCount) <= 0) throw CommandError(kBadKeyCount);
-  const Arguments keys = key_arguments(call.command, call.arguments);
-  if (keys.empty()) throw CommandError("ERR Number of keys can't be greater than number of args");
-  std::int64_t limit = 0;
+  const Arguments keys = counted_keys(call, "ERR Number of keys can't be greater than number of args");
+  std::size_t limit = SIZE_MAX;
   for (std::size_t i = 2 + keys.size(); i < call.size(); i += 2) {
     if (!is_word(call[i], "limit") || i + 1 == call.size()) throw CommandError(kSyntaxError);
-    limit = to_integer(call[i + 1], kBadLimit);
-    if (limit < 0) throw CommandError(kBadLimit);
+    limit = to_count_limit(call[i + 1]);
   }
-  return read_combined(keys, SetOperation::intersection, [limit](ReplyWriter& out, const Names& names) {
-    out.integer(std::min<std::int64_t>(std::ssize(names), limit == 0 ? INT64_MAX : limit));
+  return reply_with_operands(keys, ValueType::set, [limit](ReplyWriter& out, const Operands& sets) {
+    out.integer(std::min(combine(SetOperation::intersection, sets).size(), limit));
   });
 }
 

@@ -1,139 +1,26 @@
-// The commands on sorted sets.
+// The commands on single members of a sorted set, and its pops. Ranges and set operations have their own files.
 
-#include <algorithm>
 #include <array>
-#include <cmath>
-#include <limits>
+#include <cstdint>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
 
-#include "base/float_text.h"
-#include "base/integer_text.h"
 #include "redis/command_table.h"
-#include "redis/commands/support/collections.h"
+#include "redis/commands/support/scores.h"
 
 namespace dhtd::redis {
 namespace {
 
-using dht::base::decode_score;
 using dht::base::encode_score;
 using dht::base::ScoreOptions;
-using dht::base::ScoreRange;
-using dht::base::SortedSetEdit;
-
-constexpr double kInfinity = std::numeric_limits<double>::infinity();
-
-// Arguments.
-
-double to_score(std::string_view argument) {
-  if (const auto integer = dht::base::parse_integer(argument)) return static_cast<double>(*integer);
-  if (const auto score = dht::base::parse_float<double>(argument)) return *score;
-  throw CommandError("ERR value is not a valid float");
-}
-
-/// Redis is less strict with the end of a range than with a score: it may be empty, or too large.
-double to_range_end(std::string_view argument) {
-  if (const auto integer = dht::base::parse_integer(argument)) return static_cast<double>(*integer);
-  const std::string text(argument);
-  char* end = nullptr;
-  const double score = ::strtod_l(text.c_str(), &end, dht::base::plain_locale());
-  if (*end != '\0' || std::isnan(score)) throw CommandError("ERR min or max is not a float");
-  return score;
-}
-
-/// "(" excludes an end.
-ScoreRange to_score_range(std::string_view lowest, std::string_view highest) {
-  const bool excludes_lowest = lowest.starts_with('(');
-  const bool excludes_highest = highest.starts_with('(');
-  const double low = to_range_end(lowest.substr(excludes_lowest ? 1 : 0));
-  const double high = to_range_end(highest.substr(excludes_highest ? 1 : 0));
-  if ((excludes_lowest || excludes_highest) && low >= high) return {kInfinity, -kInfinity};
-  return {excludes_lowest ? std::nextafter(low, kInfinity) : low,
-          excludes_highest ? std::nextafter(high, -kInfinity) : high};
-}
 
 // Reading.
 
-void write_score(ReplyWriter& out, std::optional<std::string_view> score) {
-  score ? out.floating(decode_score(*score)) : out.null();
-}
-
-struct RangeReply {
-  bool is_reversed = false;
-  bool with_scores = false;
-  bool has_pairs = true;  ///< in RESP3 each member and its score are an array
-
-  void operator()(ReplyWriter& out, const Collection& set) const {
-    std::vector<Element> members = elements_of(set);
-    if (is_reversed) std::ranges::reverse(members);
-    const bool is_nested = with_scores && has_pairs && out.is_resp3();
-    out.array(members.size() * (with_scores && !is_nested ? 2 : 1));
-    for (const Element& member : members) {
-      (is_nested ? out.array(2) : out).bulk(member.name);
-      if (with_scores) write_score(out, member.value);
-    }
-  }
-};
-
-struct RangeQuery {
-  RangeReply reply{};
-  bool is_by_score = false;
-  std::int64_t offset = 0;
-  std::int64_t limit = -1;  ///< negative: none
-};
-
-/// Only ZRANGE has options for the direction and the kind of the range.
-Translation read_range(const KeyCall& call, RangeQuery query) {
-  const bool may_choose = call.command.name == "zrange";
-  for (std::size_t i = 4; i < call.size(); ++i) {
-    if (is_word(call[i], "withscores")) {
-      query.reply.with_scores = true;
-    } else if (is_word(call[i], "limit") && i + 2 < call.size()) {
-      query.offset = to_integer(call[++i]);
-      query.limit = to_integer(call[++i]);
-    } else if (may_choose && !query.reply.is_reversed && is_word(call[i], "rev")) {
-      query.reply.is_reversed = true;
-    } else if (may_choose && !query.is_by_score && is_word(call[i], "byscore")) {
-      query.is_by_score = true;
-    } else if (may_choose && !query.is_by_score && is_word(call[i], "bylex")) {
-      throw CommandError("ERR dhtd has no ranges by name (BYLEX). Read the members by rank or by score.");
-    } else {
-      throw CommandError(kSyntaxError);
-    }
-  }
-  CollectionQuery range{.is_reversed = query.reply.is_reversed};
-  if (query.is_by_score) {
-    range.kind = CollectionQuery::Kind::by_score;
-    range.first = query.offset;
-    range.limit = static_cast<std::uint64_t>(query.limit);
-    range.scores = range.is_reversed ? to_score_range(call[3], call[2]) : to_score_range(call[2], call[3]);
-  } else {
-    if (query.limit != -1)
-      throw CommandError("ERR syntax error, LIMIT is only supported in combination with either BYSCORE or BYLEX");
-    range.kind = CollectionQuery::Kind::by_rank;
-    range.first = to_integer(call[2]);
-    range.last = to_integer(call[3]);
-    if (range.first == 0 && range.last == -1) return read_collection(call.key(), ValueType::sorted_set, query.reply);
-  }
-  return read_excerpt(
-      call, ValueType::sorted_set, range,
-      [reply = query.reply](ReplyWriter& out, const Excerpt& found) { reply(out, found.collection()); });
-}
-
-template <bool kIsReversed, bool kIsByScore>
-Translation zrange(const KeyCall& call) {
-  return read_range(call, {.reply = {.is_reversed = kIsReversed}, .is_by_score = kIsByScore});
-}
-
 Translation zcard(const KeyCall& call) { return count_elements(call, ValueType::sorted_set); }
+Translation zrandmember(const KeyCall& call) { return pick_elements(call, ValueType::sorted_set); }
 Translation zscan(const KeyCall& call) { return scan_elements(call, ValueType::sorted_set); }
-
-Translation zcount(const KeyCall& call) {
-  const CollectionQuery query{.kind = CollectionQuery::Kind::count_scores, .scores = to_score_range(call[2], call[3])};
-  return read_excerpt(call, ValueType::sorted_set, query,
-                      [](ReplyWriter& out, const Excerpt& count) { out.integer(count.number); });
-}
 
 template <bool kIsReversed>
 Translation zrank(const KeyCall& call) {
@@ -160,11 +47,6 @@ Translation zmscore(const KeyCall& call) {
 }
 
 // Writing.
-
-Translation edit_scores(const KeyCall& call, SortedSetEdit kind, Arguments words,
-                        ReplyFunction reply = reply_edit_number) {
-  return edit_value(call.key(), static_cast<EditKind>(kind), words, std::move(reply));
-}
 
 void reply_new_score(ReplyWriter& out, StepResults results) {
   if (results[0].error == dht::Errc::out_of_range) {
@@ -205,57 +87,92 @@ Translation put_members(const KeyCall& call, ScoreOptions options) {
     words[1 + i] = std::string_view(bytes).substr(1 + i / 2 * dht::base::kScoreBytes, dht::base::kScoreBytes);
     words[2 + i] = pairs[i + 1];
   }
-  return edit_scores(call, SortedSetEdit::put, words, increments ? reply_new_score : reply_edit_number);
+  return edit_scores(call.key(), SortedSetEdit::put, words, increments ? reply_new_score : reply_edit_number);
 }
 
 Translation zadd(const KeyCall& call) { return put_members(call, {}); }
 Translation zincrby(const KeyCall& call) { return put_members(call, {ScoreOptions::increments}); }
-Translation zrem(const KeyCall& call) { return edit_scores(call, SortedSetEdit::erase, call.arguments.subspan(2)); }
-
-Translation zremrangebyrank(const KeyCall& call) {
-  to_integer(call[2]);
-  to_integer(call[3]);
-  return edit_scores(call, SortedSetEdit::erase_ranks, call.arguments.subspan(2));
+Translation zrem(const KeyCall& call) {
+  return edit_scores(call.key(), SortedSetEdit::erase, call.arguments.subspan(2));
 }
 
-Translation zremrangebyscore(const KeyCall& call) {
-  const ScoreRange scores = to_score_range(call[2], call[3]);
-  return edit_scores(call, SortedSetEdit::erase_scores,
-                     std::array<std::string_view, 2>{encode_score(scores.lowest), encode_score(scores.highest)});
-}
+// Pops.
+
+struct MemberPop {
+  bool is_highest = false;
+  std::int64_t count = 1;
+
+  /// Calls `reply` with the ReplyWriter and the popped members.
+  template <typename Reply>
+  Translation from(std::string_view key, Reply reply) const {
+    const std::int64_t first = count == 0 ? 1 : is_highest ? -count : 0;
+    const std::int64_t last = count == 0 ? 0 : is_highest ? -1 : count - 1;
+    return edit_scores(key, SortedSetEdit::pop_ranks,
+                       std::array<std::string_view, 2>{std::to_string(first), std::to_string(last)},
+                       reply_with_collection(ValueType::sorted_set, std::move(reply)));
+  }
+};
 
 template <bool kIsHighest>
 Translation zpop(const KeyCall& call) {
+  using enum MembersReply::Pairs;
   constexpr const char* kBadCount = "ERR value is out of range, must be positive";
   if (call.size() > 3) throw CommandError(kSyntaxError);
-  const std::int64_t count = call.size() == 3 ? to_integer(call[2], kBadCount) : 1;
-  if (count < 0) throw CommandError(kBadCount);
-  const std::int64_t first = count == 0 ? 1 : kIsHighest ? -count : 0;
-  const std::int64_t last = count == 0 ? 0 : kIsHighest ? -1 : count - 1;
-  const RangeReply reply{.is_reversed = kIsHighest, .with_scores = true, .has_pairs = call.size() == 3};
-  return edit_scores(call, SortedSetEdit::pop_ranks,
-                     std::array<std::string_view, 2>{std::to_string(first), std::to_string(last)},
-                     reply_with_collection(ValueType::sorted_set, reply));
+  const bool has_count = call.size() == 3;
+  const MemberPop pop{kIsHighest, has_count ? to_integer(call[2], kBadCount) : 1};
+  if (pop.count < 0) throw CommandError(kBadCount);
+  return pop.from(call.key(),
+                  MembersReply{.is_reversed = kIsHighest, .with_scores = true, .pairs = has_count ? in_resp3 : never});
+}
+
+/// `words` are those of ZMPOP after its keys.
+MemberPop to_member_pop(Arguments words) {
+  constexpr const char* kBadCount = "ERR count should be greater than 0";
+  if (words.empty() || !(is_word(words[0], "min") || is_word(words[0], "max"))) throw CommandError(kSyntaxError);
+  MemberPop pop{.is_highest = is_word(words[0], "max")};
+  const bool has_count = words.size() >= 3 && is_word(words[1], "count");
+  if (has_count) pop.count = to_integer(words[2], kBadCount);
+  if (pop.count <= 0) throw CommandError(kBadCount);
+  if (words.size() != (has_count ? 3U : 1U)) throw CommandError(kSyntaxError);
+  return pop;
+}
+
+/// The reply names the key.
+Translation pop_with_key(std::string_view key, MemberPop pop) {
+  const MembersReply members{.is_reversed = pop.is_highest, .with_scores = true, .pairs = MembersReply::Pairs::always};
+  return pop.from(key, [name = std::string(key), members](ReplyWriter& out, const Collection& popped) {
+    if (popped.size() == 0) {
+      out.null_array();
+    } else {
+      members(out.array(2).bulk(name), popped);
+    }
+  });
+}
+
+/// With one key it is one edit, so it has no conflicts.
+Translation zmpop(const KeyCall& call) {
+  const Arguments keys = counted_keys(call, kSyntaxError);
+  const MemberPop pop = to_member_pop(call.arguments.subspan(2 + keys.size()));
+  if (keys.size() == 1) return pop_with_key(keys.front(), pop);
+  Translation translation;
+  for (const std::string_view key : keys)
+    translation.steps.push_back(read_without_value(key));
+  translation.decide = [keys, pop](StepResults reads) -> Translation {
+    for (std::size_t i = 0; i < keys.size(); ++i) {
+      if (reads[i].existed) return pop_with_key(keys[i], pop);
+    }
+    return {.reply = [](ReplyWriter& out, StepResults) { out.null_array(); }};
+  };
+  return translation;
 }
 
 constexpr Command kSortedSetCommands[] = {
-    {"zadd", -4, Access::writes, kOneKey, zadd},
-    {"zcard", 2, Access::reads, kOneKey, zcard},
-    {"zcount", 4, Access::reads, kOneKey, zcount},
-    {"zincrby", 4, Access::writes, kOneKey, zincrby},
-    {"zmscore", -3, Access::reads, kOneKey, zmscore},
-    {"zpopmax", -2, Access::writes, kOneKey, zpop<true>},
-    {"zpopmin", -2, Access::writes, kOneKey, zpop<false>},
-    {"zrange", -4, Access::reads, kOneKey, zrange<false, false>},
-    {"zrangebyscore", -4, Access::reads, kOneKey, zrange<false, true>},
-    {"zrank", 3, Access::reads, kOneKey, zrank<false>},
-    {"zrem", -3, Access::writes, kOneKey, zrem},
-    {"zremrangebyrank", 4, Access::writes, kOneKey, zremrangebyrank},
-    {"zremrangebyscore", 4, Access::writes, kOneKey, zremrangebyscore},
-    {"zrevrange", -4, Access::reads, kOneKey, zrange<true, false>},
-    {"zrevrangebyscore", -4, Access::reads, kOneKey, zrange<true, true>},
-    {"zrevrank", 3, Access::reads, kOneKey, zrank<true>},
-    {"zscan", -3, Access::reads, kOneKey, zscan},
+    {"zadd", -4, Access::writes, kOneKey, zadd},           {"zcard", 2, Access::reads, kOneKey, zcard},
+    {"zincrby", 4, Access::writes, kOneKey, zincrby},      {"zmpop", -4, Access::writes, {.count_at = 1}, zmpop},
+    {"zmscore", -3, Access::reads, kOneKey, zmscore},      {"zpopmax", -2, Access::writes, kOneKey, zpop<true>},
+    {"zpopmin", -2, Access::writes, kOneKey, zpop<false>}, {"zrandmember", -2, Access::reads, kOneKey, zrandmember},
+    {"zrank", 3, Access::reads, kOneKey, zrank<false>},    {"zrem", -3, Access::writes, kOneKey, zrem},
+    {"zrevrank", 3, Access::reads, kOneKey, zrank<true>},  {"zscan", -3, Access::reads, kOneKey, zscan},
     {"zscore", 3, Access::reads, kOneKey, zscore},
 };
 

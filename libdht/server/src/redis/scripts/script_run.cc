@@ -116,7 +116,7 @@ class ScriptRun::Attempt final : public ScriptHost {
   /// Redis would take a write that this server refuses, so the script's other writes must not happen without it.
   void run_on_keys(const KeyCall& call, ReplyWriter& out) try {
     const Arguments keys = key_arguments(call.command, call.arguments);
-    for (std::size_t i = 0; i < keys.size() && may_go_on(); i += call.command.keys.stride()) {
+    for (std::size_t i = 0; i < keys.size() && may_go_on(); i = call.command.keys.next(i)) {
       if (!used.has(keys[i])) use_key(keys[i]);
     }
     if (!may_go_on()) return;

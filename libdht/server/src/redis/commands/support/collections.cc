@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <cstdlib>
 #include <memory>
 #include <random>
 
@@ -50,16 +51,20 @@ struct DrawsWithRepeats {
 };
 
 struct RandomPick {
+  ValueType type = ValueType::set;
   std::optional<std::int64_t> count{};  ///< negative: elements may repeat
   bool with_values = false;
   std::string seed{};
   std::size_t max_reply_bytes = 0;
 
-  /// Asks for as many different elements as the reply can have.
+  bool may_fit() const noexcept {
+    return count.value_or(1) >= -static_cast<std::int64_t>(max_reply_bytes / kPickOverheadBytes);
+  }
+
+  /// Asks for as many different elements as the reply can have. One is enough for a refusal.
   CollectionQuery query() const {
-    const std::int64_t wanted = count.value_or(1);
-    const auto bits = static_cast<std::uint64_t>(wanted);
-    return {.kind = CollectionQuery::Kind::sample, .limit = wanted < 0 ? 0 - bits : bits, .text = seed};
+    const std::int64_t wanted = may_fit() ? std::abs(count.value_or(1)) : 1;
+    return {.kind = CollectionQuery::Kind::sample, .limit = static_cast<std::uint64_t>(wanted), .text = seed};
   }
 
   void operator()(ReplyWriter& out, const Excerpt& sample) const {
@@ -82,14 +87,13 @@ struct RandomPick {
   /// Draws the same elements twice, because the reply must be measured without memory for each draw.
   void write_with_repeats(ReplyWriter& out, const std::vector<Element>& all, DrawsWithRepeats draws) const {
     DrawsWithRepeats trial = draws;
-    const bool may_fit = *count >= -static_cast<std::int64_t>(max_reply_bytes / kPickOverheadBytes);
-    std::size_t bytes = may_fit ? 0 : SIZE_MAX;
+    std::size_t bytes = may_fit() ? 0 : SIZE_MAX;
     for (std::int64_t left = *count; left < 0 && bytes <= max_reply_bytes; ++left) {
       const Element& element = all[trial.next()];
       bytes += kPickOverheadBytes + element.name.size() + (with_values ? element.value.size() : 0);
     }
     if (bytes > max_reply_bytes) {
-      out.error(limit_text(kReplyLimit));
+      out.error(limit_text(kReplyLimit) + " Ask for fewer elements at a time.");
       return;
     }
     std::string text;
@@ -113,7 +117,9 @@ struct RandomPick {
 
   void write(ReplyWriter& out, const Element& element) const {
     if (with_values && out.is_resp3()) out.array(2);
-    with_values ? out.bulk(element.name).bulk(element.value) : out.bulk(element.name);
+    out.bulk(element.name);
+    if (!with_values) return;
+    type == ValueType::sorted_set ? out.floating(dht::base::decode_score(element.value)) : out.bulk(element.value);
   }
 };
 
@@ -174,6 +180,14 @@ std::string new_random_seed(const KeyCall& call) {
   return std::to_string(call.service.now().since_start.count()) + ' ' + std::to_string(call.seed);
 }
 
+Arguments counted_keys(const KeyCall& call, const char* too_few) {
+  constexpr const char* kBadKeyCount = "ERR numkeys should be greater than 0";
+  if (to_integer(call[1], kBadKeyCount) <= 0) throw CommandError(kBadKeyCount);
+  const Arguments keys = key_arguments(call.command, call.arguments);
+  if (keys.empty()) throw CommandError(too_few);
+  return keys;
+}
+
 bool reply_if_failed(ReplyWriter& out, const dht::StepResult& edited) {
   if (!edited.error) return false;
   if (edited.error == dht::Errc::not_an_integer) {
@@ -223,11 +237,15 @@ Translation scan_elements(const KeyCall& call, ValueType type) {
 }
 
 Translation pick_elements(const KeyCall& call, ValueType type) {
-  RandomPick pick{.seed = new_random_seed(call), .max_reply_bytes = call.service.limits.max_batch_bytes};
+  RandomPick pick{.type = type, .seed = new_random_seed(call), .max_reply_bytes = call.service.limits.max_batch_bytes};
   if (type == ValueType::set && call.size() > 3) throw CommandError(kSyntaxError);
   if (call.size() > 2) pick.count = to_integer(call[2]);
-  pick.with_values = call.size() == 4 && is_word(call[3], "withvalues");
+  if (pick.count == INT64_MIN)
+    throw CommandError("ERR value is out of range, value must between -9223372036854775807 and 9223372036854775807");
+  pick.with_values = call.size() == 4 && is_word(call[3], type == ValueType::hash ? "withvalues" : "withscores");
   if (call.size() > 3 && !pick.with_values) throw CommandError(kSyntaxError);
+  if (pick.with_values && std::abs(pick.count.value_or(1)) > INT64_MAX / 2)
+    throw CommandError("ERR value is out of range");
   return read_excerpt(call, type, pick.query(), pick);
 }
 

@@ -95,6 +95,8 @@ std::vector<Element> elements_of(const Collection& collection);
 /// The value for each name. Takes far less time than one search for each.
 std::vector<std::optional<std::string_view>> find_each(const Collection& collection, Arguments names);
 std::string new_random_seed(const KeyCall& call);
+/// The keys of SINTERCARD or ZMPOP. Throws CommandError, with the text `too_few` if their number exceeds the arguments.
+Arguments counted_keys(const KeyCall& call, const char* too_few);
 
 /// Answers the integer that an edit has computed.
 void reply_edit_number(ReplyWriter& out, StepResults results);
@@ -109,7 +111,7 @@ Translation count_elements(const KeyCall& call, ValueType type);
 Translation has_element(const KeyCall& call, ValueType type);
 /// HSCAN, SSCAN and ZSCAN. A collection that is stored flat comes in one reply.
 Translation scan_elements(const KeyCall& call, ValueType type);
-/// HRANDFIELD and SRANDMEMBER.
+/// HRANDFIELD, SRANDMEMBER and ZRANDMEMBER.
 Translation pick_elements(const KeyCall& call, ValueType type);
 
 }  // namespace dhtd::redis
