@@ -71,6 +71,15 @@ def scan_all(connection, *options):
             return encode(*sorted(keys))
 
 
+def scan_elements(connection, command, key, *options):
+    """The sorted elements of a whole HSCAN, SSCAN or ZSCAN. Without writes, neither server lists one twice."""
+    cursor, elements = None, []
+    while cursor != b"0":
+        cursor, page = parse(connection.raw(command, key, cursor or 0, *options))
+        elements += page if command == b"SSCAN" else map(b" ".join, zip(page[::2], page[1::2], strict=True))
+    return encode(*sorted(elements))
+
+
 def await_end(connection, key):
     give_up = time.monotonic() + PATIENCE
     while (answer := connection.raw("EXISTS", key)) == b":1\r\n" and time.monotonic() < give_up:
@@ -91,7 +100,8 @@ def all_replies(connection, *words):
     return answer
 
 
-ACTIONS = {b"!all": all_replies, b"!bytes": send_bytes, b"!scan": scan_all, b"!await-end": await_end}
+ACTIONS = {b"!all": all_replies, b"!bytes": send_bytes, b"!scan": scan_all, b"!scan-elements": scan_elements,
+           b"!await-end": await_end}
 
 
 def exchange(connection, steps):
@@ -159,7 +169,7 @@ class Comparison:
     def _compare_case(self, case, pairs, mode):
         for count, (step, (redis, dhtd)) in enumerate(zip(case.steps, pairs), 1):
             if not is_expected(step, redis, dhtd):
-                history = "; ".join(earlier.text for earlier in case.steps[:count])
+                history = "; ".join(earlier.text[:300] for earlier in case.steps[:count])
                 self._report(f"{case.origin}: {history}", f"Redis: {redis[:300]}", f"dhtd:  {dhtd[:300]}",
                              f"{mode}, expected: {step.beginning or step.marker}")
                 return

@@ -35,6 +35,9 @@ CHANGES = parse_case("changes", r"""
     SDIFFSTORE {t}s {t}j {t}j; SPOP {t}j; SPOP {t}j 5;
     ZADD {t}j 1 a 2 b 3 c 4 d 5 e; ZINCRBY {t}j 1 e; ZREM {t}j a; ZREMRANGEBYSCORE {t}j 2 2; ZREMRANGEBYRANK {t}j 0 0;
     ZPOPMIN {t}j; ZPOPMAX {t}j;
+    ZADD {t}j 0 a 0 b 0 c 0 d; ZREMRANGEBYLEX {t}j - [a; ZREMRANGEBYLEX {t}j - [a; ZRANGESTORE {t}s {t}j 0 1;
+    ZUNIONSTORE {t}s 1 {t}j; ZINTERSTORE {t}s 1 {t}j; ZDIFFSTORE {t}s 1 {t}j; ZDIFFSTORE {t}s 2 {t}j {t}j;
+    ZRANGESTORE {t}s {t}j 8 9; ZMPOP 1 {t}j MIN; ZMPOP 2 {t}s {t}j MAX COUNT 5;
     MULTI; SET {t}j 1; INCR {t}j; DEL {t}j; EXEC; SET {t}j 1 PX 1""").steps
 LAST_CHANGES = (("SET", "{t}k", 1), ("DEL", "{t}k"))
 LAST_MESSAGES = ([b"__keyspace@0__:{t}k", b"del"], [b"__keyevent@0__:del", b"{t}k"])

@@ -105,6 +105,8 @@ def main(dhtd):
         node = servers.start_node(*options, "--redis-exec=one-slot")
         with node.redis() as client:
             check_cross_slot(node, client)
+    # Only without trees does a collection end at the limit of a value.
+    options += ("--keep-protocol",)
     for code, count, flags in (("ERR", 1, ("--full-collection-error=err",)), ("OOM", 3, ())):
         with Servers(dhtd) as servers:
             nodes = servers.start_cluster(count, *options, *flags)

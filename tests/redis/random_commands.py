@@ -14,6 +14,8 @@ _WORDS = {
     "field": ["f", "g", '""'],
     "bound": ["-inf", "+inf", "0", "(0", "0.5", "(2", "100"],
     "how": ["", "", "NX", "XX", "GT CH", "LT", "INCR"],
+    "end": ["MIN", "MAX"],
+    "combine": ["", "WEIGHTS 2 0.5", "AGGREGATE MIN", "WEIGHTS 1 3 AGGREGATE MAX"],
     "bit": ["0", "1"],
     "exists": ["", "", "NX", "XX"],
     "get": ["", "GET"],
@@ -37,7 +39,29 @@ _FOR_ONE_TYPE = [commands.split(";") for commands in (
     """ZADD key how fraction field; ZADD key how fraction field; ZADD key fraction field fraction index;
     ZINCRBY key fraction field; ZINCRBY key 0 field; ZREM key field index; ZRANGE key index index WITHSCORES;
     ZPOPMAX key bit; ZPOPMIN key; ZREMRANGEBYSCORE key bound bound; ZREMRANGEBYRANK key index index;
-    ZREVRANGEBYSCORE key bound bound""")]
+    ZREVRANGEBYSCORE key bound bound; ZMPOP 1 key end; ZMPOP 3 key key key end COUNT 2; ZRANGESTORE key key index index;
+    ZUNIONSTORE key 2 key key combine; ZINTERSTORE key 2 key key combine; ZDIFFSTORE key 2 key key;
+    ZUNION 2 key key combine WITHSCORES; ZINTER 2 key key combine WITHSCORES; ZDIFF 2 key key; ZINTERCARD 2 key key;
+    ZREMRANGEBYLEX key - +""")]
+# For large collections. Each key keeps its type, and the scores of `lex` stay equal.
+_TYPED_KEYS = {"hash": ["{a}h", "h"], "set": ["{a}s", "s", "t"], "zset": ["{a}y", "{a}z", "z"], "lex": ["{a}l", "l"]}
+_FILLS = {"hash": "HSET {} fields", "set": "SADD {} names", "zset": "ZADD {} scored", "lex": "ZADD {} unscored"}
+_FOR_COLLECTIONS = """HSET hash fields; HSET hash name score; HSETNX hash name score; HDEL hash names; HDEL hash name;
+    HMGET hash names; HGET hash name; HLEN hash; HINCRBY hash name rank; HGETALL hash ~unordered; HKEYS hash ~unordered;
+    HRANDFIELD hash 99999 WITHVALUES ~unordered; COPY hash hash REPLACE;
+    SADD set names; SREM set names; SMISMEMBER set names; SCARD set; SMOVE set set name; SINTERCARD 2 set set;
+    SUNIONSTORE set set set; SINTERSTORE set set set; SDIFF set set ~unordered; SRANDMEMBER set 99999 ~unordered;
+    ZADD zset how score name; ZADD zset scored; ZADD zset GT CH scored; ZINCRBY zset score name; ZREM zset names;
+    ZMSCORE zset names; ZRANK zset name; ZREVRANK zset name; ZCOUNT zset score score; ZRANGE zset rank rank WITHSCORES;
+    ZRANGE zset score score BYSCORE REV LIMIT few few; ZPOPMIN zset few; ZPOPMAX zset few;
+    ZREMRANGEBYRANK zset rank rank; ZREVRANGE zset rank rank; ZRANGEBYSCORE zset score score WITHSCORES;
+    ZREMRANGEBYSCORE zset score score; ZMPOP 1 zset end COUNT few; ZMPOP 3 ABSENT zset lex end COUNT few;
+    ZRANGESTORE zset zset rank rank; ZUNIONSTORE zset 2 zset set combine; ZINTERSTORE zset 2 lex zset combine;
+    ZDIFFSTORE zset 2 zset set; ZUNION 2 zset zset combine WITHSCORES; ZINTER 2 zset set combine WITHSCORES;
+    ZDIFF 2 zset lex WITHSCORES; ZINTERCARD 2 zset lex; ZRANDMEMBER zset 99999 WITHSCORES ~unordered; RENAME zset zset;
+    ZADD lex unscored; ZLEXCOUNT lex edge edge; ZRANGEBYLEX lex edge edge; ZREVRANGEBYLEX lex edge edge LIMIT few few;
+    ZREMRANGEBYLEX lex edge edge; ZRANGESTORE lex lex edge edge BYLEX; EXPIRE zset 5000; PERSIST zset""".split(";")
+_SCANS = {"hash": "HSCAN", "set": "SSCAN", "zset": "ZSCAN", "lex": "ZSCAN"}
 # Each leaves an absent key absent.
 _VISITS = ["SET {0} 1; DEL {0}", "INCR {0}; GETDEL {0}", "SADD {0} 1; SREM {0} 1", "HSET {0} f 1; HDEL {0} f",
            "ZADD {0} 1 f; ZPOPMIN {0}", "SET {0} 1; EXPIRE {0} -1", "SET {0} 1; RENAME {0} {1}"]
@@ -51,6 +75,13 @@ def random_cases(seed, count):
 def random_shared_cases(seed, count):
     """Two connections use the same keys, with MULTI, WATCH and scripts. Each case begins without entries."""
     return _cases(seed, count, _Generator.shared)
+
+
+def random_collection_cases(seed, count, elements):
+    """Collections that begin with about this many elements, and commands alone, in MULTI and in scripts."""
+    chance = random.Random(seed)
+    return [parse_case(f"seed {seed}, {elements} elements, case {number}",
+                       "; ".join(_CollectionGenerator(chance, elements).steps())) for number in range(count)]
 
 
 def random_pattern_cases(seed, count):
@@ -85,7 +116,8 @@ def _on_second(steps):
 
 
 def _marker_of(commands):
-    return " ~near" if any("~near" in command for command in commands) else ""
+    """The commands of a case have only one kind of marker."""
+    return next((" ~" + command.partition("~")[2] for command in commands if "~" in command), "")
 
 
 class _Generator:
@@ -137,7 +169,7 @@ class _Generator:
         arguments, calls = [], []
         for command in commands:
             first = len(arguments) + 1
-            arguments += command.removesuffix("~near").split()
+            arguments += command.partition("~")[0].split()
             calls.append(f"redis.pcall(unpack(ARGV, {first}, {len(arguments)}))")
         result = "replies" if self._chance.random() < 0.9 else "redis.error_reply('ERR on purpose')"
         text = f'"local replies = {{{", ".join(calls)}}} return {result}"'
@@ -175,3 +207,47 @@ class _Generator:
         yield from self._chance.choice([[*between, *queued], [*_on_second(between), *queued],
                                         [*queued, *_on_second(between)]])
         yield end
+
+
+class _CollectionGenerator(_Generator):
+    """Makes the steps of one case with large collections."""
+
+    def __init__(self, chance, elements):
+        super().__init__(chance)
+        self._elements = elements
+
+    def steps(self):
+        yield f"SELECT {self._chance.choice([0, 0, 7])}"
+        keys = [(kind, key) for kind, names in _TYPED_KEYS.items() for key in names]
+        for kind, key in keys:
+            command, _, items = _FILLS[kind].format(key).rpartition(" ")
+            yield f"{command} {self._items(items, self._elements)}"
+        for _ in range(30):
+            yield from self._block()
+        for kind, key in keys:
+            yield f"!scan-elements {_SCANS[kind]} {key} COUNT {self._chance.choice([7, 100])}"
+            yield f"TTL {key} ~near"
+
+    def _number(self):
+        return self._chance.randrange(3 * self._elements // 2)
+
+    def _name(self):
+        return f"element:{self._number():012}"
+
+    def _items(self, kind, count):
+        form = {"names": "{0}", "fields": "{0} {1}", "scored": "{1} {0}", "unscored": "0 {0}"}[kind]
+        return " ".join(form.format(self._name(), self._number()) for _ in range(count))
+
+    def _fill(self, match):
+        word, chance = match[0], self._chance
+        if word in _TYPED_KEYS:
+            return chance.choice(_TYPED_KEYS[word])
+        if word in ("names", "fields", "scored", "unscored"):
+            return self._items(word, chance.choice([2, 20, min(self._elements, 300)]))
+        makers = {"name": self._name, "score": self._number, "few": lambda: chance.randint(1, 90),
+                  "rank": lambda: chance.randint(-self._elements, self._elements),
+                  "edge": lambda: chance.choice(["-", "+", *(end + self._name() for end in "[([(")])}
+        return str(makers[word]()) if word in makers else super()._fill(match)
+
+    def _command(self):
+        return re.sub(r"(?<= )[a-z]+", self._fill, self._chance.choice(_FOR_COLLECTIONS)).strip()

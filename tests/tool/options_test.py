@@ -55,8 +55,11 @@ class OptionsTest(ToolTest):
     def test_a_full_collection_answers_oom(self):
         for options, code in (([], "OOM"), (["--full-collection-error=err"], "ERR")):
             with self.node("--max-value-bytes=1000", *options).redis() as redis:
-                self.assertEqual(redis.call("SADD", "set", "a" * 600), 1)
-                self.assertEqual(error_code(redis.call("SADD", "set", "b" * 600)), code)
+                self.assertEqual(redis.call("SADD", "set", "a" * 600, "b" * 600), 2)
+                self.assertEqual(error_code(redis.call("SADD", "set", "c" * 1001)), code)
+                long_key = "k" * 1025  # its collection cannot become a tree
+                self.assertEqual(redis.call("SADD", long_key, "a" * 600), 1)
+                self.assertEqual(error_code(redis.call("SADD", long_key, "b" * 600)), code)
 
 
 if __name__ == "__main__":

@@ -35,19 +35,21 @@ std::string eval(std::string_view script, std::string_view rest) {
 
 TEST_CASE_FIXTURE(ScriptCluster, "an EXEC or a script that meets a full value changes nothing") {
   const std::string half(limits.max_value_bytes / 2 + 1, 'x');
-  run(resp_command({"HSET", "jobs", "first", half}) + resp_command({"SET", "log", half}));
+  // Under such a long key a collection cannot become a tree.
+  const std::string jobs = "{jobs}" + std::string(1024, 'j');
+  run(resp_command({"HSET", jobs, "first", half}) + resp_command({"SET", "log", half}));
   const std::string script = "redis.call('incr', KEYS[1]) return redis.pcall(unpack(ARGV))";
   for (const std::string_view counter : {"{jobs}n", "n"}) {
     const std::string multi = fmt::format("MULTI\nINCR {}\n", counter);
-    const std::string in_script = resp_command({"EVAL", script, "1", counter, "HSET", "jobs", "second", half});
+    const std::string in_script = resp_command({"EVAL", script, "1", counter, "HSET", jobs, "second", half});
     for (const std::string& command :
-         {resp_command({"HSET", "jobs", "second", half}), in_script, resp_command({"APPEND", "log", half})}) {
+         {resp_command({"HSET", jobs, "second", half}), in_script, resp_command({"APPEND", "log", half})}) {
       run(multi + command);
       CHECK(run("EXEC").starts_with("*2\r\n-"));
     }
     CHECK(run(in_script).starts_with("-OOM "));
   }
-  CHECK(run("EXISTS {jobs}n n\nHLEN jobs") == ":0\r\n:1\r\n");
+  CHECK(run("EXISTS {jobs}n n\nHLEN " + jobs) == ":0\r\n:1\r\n");
 }
 
 // As in Redisson. The unlock names the lock, its channel, and a latch that makes a repeated unlock answer the same.

@@ -83,7 +83,7 @@ TEST_CASE_FIXTURE(WithLua, "a script over a limit ends with an error that names 
       {"nested too deeply", "local function f() string.gsub('a', 'a', f) end f()"},
       {"nested too deeply", "string.find(('a'):rep(999), ('a?'):rep(999))"},
       {"nested too deeply", "local t = {} t[1] = t return t"},
-      {"reply of a script", "local s = ('x'):rep(1e6) return {s, s, s, s, s, s, s, s, s, s}"},
+      {"reply of a script", "local s = ('x'):rep(4e6) return {s, s, s, s, s, s, s, s, s}"},
       {"at most 8 MiB", "for i = 1, 10 do redis.call('setrange', '{k}' .. i, 1e6, 'x') end"},
       {"1024 keys", "for i = 1, 1e9 do redis.call('get', '{k}' .. i) end"},
       {"1024 messages", "for i = 1, 1e9 do redis.call('publish', 'news', i) end"}};

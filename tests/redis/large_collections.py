@@ -1,0 +1,85 @@
+"""Commands on collections that are too large to be read whole: they work, or fail and name what to use instead.
+
+    large_collections.py DHTD
+"""
+import collections
+import sys
+
+from harness import require
+from harness.nodes import Servers
+from harness.resp import error_code
+
+MEMBERS = 300_000
+PADDING = "x" * 110  # so that each collection has more than 32 MiB
+CALL = "return redis.call(unpack(ARGV))"
+
+
+def name_of(number):
+    return f"{number:07}{PADDING}".encode()
+
+
+def fill(client):
+    for first in range(0, MEMBERS, 5000):
+        names = [name_of(number) for number in range(first, first + 5000)]
+        require(client.call("ZADD", "z", *(word for name in names for word in (0, name))) == 5000, "ZADD")
+        require(client.call("SADD", "s", *names) == 5000, "SADD")
+    client.call("SADD", "small", name_of(1))
+
+
+def in_each_way(client, *command):
+    """The replies to the command alone, in MULTI and in a script."""
+    yield client.call(*command)
+    client.call("MULTI")
+    client.call(*command)
+    replies = client.call("EXEC")
+    yield replies if error_code(replies) else replies[0]
+    yield client.call("EVAL", CALL, 0, *command)
+
+
+def check_parts(client):
+    for command, expected in ((("ZLEXCOUNT", "z", "[0000010", "(0200010"), 200_000),
+                              (("ZREVRANGEBYLEX", "z", "(0100000", "-", "LIMIT", 5, 1), [name_of(99_994)]),
+                              (("ZRANGESTORE", "part", "z", 1000, 2999), 2000),
+                              (("SMOVE", "s", "s", name_of(7)), 1), (("RENAMENX", "s", "z"), 0),
+                              (("TOUCH", "s", "z"), 2), (("OBJECT", "ENCODING", "z"), b"skiplist"),
+                              (("MGET", "s", "z"), [None, None])):
+        replies = list(in_each_way(client, *command))
+        require(replies == [expected] * 3, f"{command} answered {replies}")
+    for keys in (("z",), ("absent", "z")):
+        size = client.call("ZCARD", "z")
+        popped = list(in_each_way(client, "ZMPOP", len(keys), *keys, "MAX"))
+        require(popped == [[b"z", [[name_of(size - i), b"0"]]] for i in (1, 2, 3)], f"ZMPOP answered {popped}")
+
+
+def check_limits(client):
+    for command in (("SMEMBERS", "s"), ("ZRANGE", "z", 0, -1), ("ZRANGEBYLEX", "z", "-", "+"), ("SINTER", "small", "s"),
+                    ("SUNIONSTORE", "new", "s"), ("ZINTER", 2, "small", "z"), ("ZUNIONSTORE", "new", 1, "z"),
+                    ("ZRANGESTORE", "new", "z", 0, 99_999), ("ZRANGESTORE", "new", "z", 0, -1), ("RENAME", "s", "new"),
+                    ("COPY", "z", "new"), ("ZPOPMIN", "z", MEMBERS), ("SPOP", "s", MEMBERS - 1)):
+        for reply in in_each_way(client, *command):
+            require(error_code(reply) == "ERR" and "ZSCAN" in reply.text, f"{command} answered {str(reply)[:500]}")
+    require(client.call("EXISTS", "new") == 0 and client.call("SCARD", "s") == MEMBERS, "a refusal has changed a key")
+    require("fewer elements" in client.call("SRANDMEMBER", "s", -10**9).text, "SRANDMEMBER gives no advice")
+
+
+def check_random_picks(client):
+    """Of 20,000 independent draws, about 652 are repeats. Each bound is more than five standard deviations away."""
+    draws = 20_000
+    for command, key in (("SRANDMEMBER", "s"), ("ZRANDMEMBER", "z")):
+        for count, repeats in ((draws, range(1)), (-draws, range(500, 800))):
+            numbers = [int(name[:7]) for name in client.call(command, key, count)]
+            require(len(numbers) == draws and draws - len(set(numbers)) in repeats, f"repeats of {command} {count}")
+            tenths = collections.Counter(10 * number // MEMBERS for number in numbers)
+            require(all(1750 < tenths[tenth] < 2250 for tenth in range(10)), f"{command} {count} picked {tenths}")
+
+
+def main(dhtd):
+    with Servers(dhtd) as servers, servers.start_node("--lua", "--lease=10000", "--max-memory=0").redis() as client:
+        fill(client)
+        check_random_picks(client)
+        check_parts(client)
+        check_limits(client)
+
+
+if __name__ == "__main__":
+    main(sys.argv[1])
