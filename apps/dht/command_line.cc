@@ -275,8 +275,6 @@ void ToolParser::add_lookup_commands() {
   option("PREFIX", call_.prefix, "", "Only keys that begin with this text");
   database("The database: 0 to 15 (default: 0; with --json all entries, with the\nkeys that they have in an export)");
   flag("--values", call_.with_values, "Print a tab and the value after each key");
-  flag("--whole", call_.whole_values, "Print the elements of a collection above 8 KiB, and not its summary")
-      ->needs("--values");
   flag("--sort", call_.sorts, "Sort the keys by their bytes. Refused for more than 50,000 keys or 4 MiB");
   option("--limit", call_.limit, "N", "Stop after N entries");
   json("Print a line of JSON for each entry");
@@ -306,8 +304,6 @@ void ToolParser::add_lookup_commands() {
   option("--from", call_.from, "TOKEN", "Resume an earlier watch, and do not print the present entries")
       ->check(check_not_empty)
       ->needs("--prefix");
-  flag("--whole", call_.whole_values,
-       "Print the elements of a collection above 8 KiB, and not its summary.\nWith --prefix this slows its edits");
   option("--count", call_.count, "N", "Stop after N lines (default: never)")->check(up_to(1'000'000'000));
   json("Print lines of JSON: those of GET /watch, or the entry, which has the\nversion \"0\" if it is absent");
 

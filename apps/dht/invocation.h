@@ -58,7 +58,6 @@ struct Invocation {
   bool by_tags = false;
   bool as_table = false;
   bool with_values = false;
-  bool whole_values = false;  ///< false: a large collection may be shown as its summary
   bool sorts = false;
   std::optional<std::string> watched_prefix;
   std::string from;

@@ -66,9 +66,9 @@ class LargeCollections(ToolTest):
         self.assertNotIn("summary", lines_of(self.a.request("GET", "/kv?prefix=hash&values"))[0])
         self.assertEqual(self.dht(self.a, "get", "hash"), whole)
         self.assertEqual(self.json(self.a, "du", "hash")["bytes"], len("hash") + len(whole))
-        self.assertEqual(self.json(self.a, "watch", "hash", "--count=1")["summary"], summary)
+        self.assertNotIn("summary", self.json(self.a, "watch", "hash", "--count=1"))
         self.assertRegex(self.dht(self.a, "ls", "ranks", "--values"), rb"^ranks\t\(large sorted set\) 5000 members, ")
-        self.assertIn(b"name-04999=4999", self.dht(self.a, "ls", "ranks", "--values", "--whole"))
+        self.assertEqual(base64.b64decode(self.json(self.a, "ls", "hash", "--values")["value_base64"]), whole)
 
     def test_watches_follow_the_size(self):
         for arguments in (("set", "--count=2"), ("--prefix=set", "--count=3")):

@@ -58,7 +58,7 @@ NodeAnswer wait_for_change(HttpClient& client, const Invocation& call, const std
     std::string answering_cluster;
     try {
       const auto ask = [&](const NodeRequest& asked) { return ask_for_entry_or_absence(client, call, asked); };
-      answer = call.whole_values ? ask(request) : send_with_flag(request, "summary", ask);
+      answer = call.json ? ask(request) : send_with_flag(request, "summary", ask);
       answering_cluster = fetch_cluster_id(client);
     } catch (const CommandError& error) {
       if (!std::exchange(has_failed, true)) unavailable = {};
@@ -172,7 +172,7 @@ void run_ls(const Invocation& call) {
   };
   HttpClient client(call.server);
   if (call.database || !call.json) add_parameter(target, "db", std::to_string(call.database.value_or(0)));
-  read_listing(client, call.server, target, call.with_values && !call.whole_values, take, print);
+  read_listing(client, call.server, target, call.with_values && !call.json, take, print);
   if (!has_listed && !call.database && !call.json && !call.quiet && ::isatty(STDOUT_FILENO) == 1)
     print_notice("Database 0 has no such key. --db N lists another database.");
 }

@@ -73,7 +73,7 @@ class PrefixWatch {
         fmt::format("/watch?prefix={}&values&from={}", percent_encode(*call_.watched_prefix), percent_encode(from_));
     add_database(target, call_);
     const NodeRequest request{.target = std::move(target), .wait_s = kSecondsBetweenEvents, .take_body = take_body};
-    if (call_.whole_values) {
+    if (call_.json) {
       client_.send(request);
     } else {
       send_with_flag(request, "summaries", [this](const NodeRequest& asked) { return client_.send(asked); });
