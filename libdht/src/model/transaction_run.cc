@@ -316,7 +316,8 @@ inline std::error_code TransactionRun::return_value_after(const TransactionStep&
     queried_bytes_ += answer_query(step.value, state.entry.value().value.view(), result);
     return {};
   }
-  if (queried_bytes_ > kMaxEditedBytes) return Errc::too_large;
+  if (queried_bytes_ > kMaxEditedBytes)
+    return state.tree->replaces_value() ? Errc::too_large : return_value(state, result);
   const std::expected<std::size_t, Errc> cost = result.is_done ? trees_->answer(step.value, state, result) : 0;
   queried_bytes_ += cost.value_or(0);
   return cost ? std::error_code() : cost.error();

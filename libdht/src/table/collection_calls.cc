@@ -25,7 +25,6 @@ using base::CollectionQuery;
 using QueryKind = CollectionQuery::Kind;
 using ScoredMembers = std::vector<ScoredMember>;
 
-/// Ignores the order of the elements, because a scan of a sorted set does not give them by score.
 template <typename View>
 std::vector<typename View::Element> answered_elements(std::string_view flat) {
   return base::elements_of<View>(base::checked_items(flat, View::kType).value_or(""));
