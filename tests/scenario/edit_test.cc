@@ -73,7 +73,7 @@ TEST_CASE("a forwarded edit gives its results, keeps the expiry, and changes not
   CHECK(error == Errc::wrong_type);
   steps[0] = {.action = Step::Action::erase, .key = "{a}user", .skips = true, .returns = Step::Returns::string_before};
   CHECK(table.transact(std::span(steps).first(1)).steps[0].error == Errc::wrong_type);
-  CHECK_THROWS_AS(user.put("long", std::string(70, 'x')), std::system_error);
+  CHECK_THROWS_AS(user.put("long", std::string(101, 'x')), std::system_error);
   CHECK(table.get("{a}user")->version == version);
 
   CHECK((user.erase("name") && user.erase("visits")));

@@ -280,6 +280,7 @@ TEST_CASE("a wrong copy that has moved away stays listed until it is dropped, be
   for (int i = 0; i < 50; ++i)
     falsify_on(cluster, 1, std::to_string(i));
   cluster.restart(1);
+  listed_after_scrub();  // a pass leaves out a partition that the wrong node hands over meanwhile
   REQUIRE(listed_after_scrub() == kPartitions);
 
   faulty->hold(FaultyStorage::Call::drop);

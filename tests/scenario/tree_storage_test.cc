@@ -61,8 +61,10 @@ TEST_CASE("whatever ends a tree frees its pages, and no count includes them") {
   Cluster cluster(std::move(options));
   dht::Table& table = cluster.table(0);
   const std::vector<std::string> keys{"erased", "replaced", "expired", "listed", "spanning", "emptied"};
-  for (const std::string& key : keys)
-    REQUIRE(fill(table, key, 3000) == dht::Hash(table, key).fields());
+  for (const std::string& key : keys) {
+    const Fields fields = fill(table, key, 3000);
+    REQUIRE(dht::Hash(table, key).fields() == fields);
+  }
   CHECK(stored_in(cluster).entries == keys.size());
   CHECK(count_in(table) == keys.size());
 
