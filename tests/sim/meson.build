@@ -1,7 +1,8 @@
 # The simulator as a program. Its test is a small campaign; large ones run before a release. Sanitizers make it forty
 # times slower.
 sim_parts = files('campaign.cc', 'options.cc', 'outcome.cc', 'replay.cc', 'worker.cc')
-sim = executable('sim', sim_parts + files('main.cc'), dependencies: [dht_testing_dep, fmt_dep], override_options: in_units)
+sim = executable('sim', sim_parts + files('main.cc'), include_directories: dht_testing_src,
+                 dependencies: [dht_testing_dep, fmt_dep], override_options: in_units)
 is_sanitized = get_option('b_sanitize') != 'none'
 test('sim_campaign', sim, args: ['--runs', '30'], suite: ['sim', 'basic'], timeout: 600)
 if not is_sanitized

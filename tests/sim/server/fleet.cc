@@ -8,6 +8,8 @@
 
 #include "server.h"
 #include "simulation/properties/rest.h"
+#include "simulation/trees/sound_trees.h"
+#include "simulation/trees/tiny_pages.h"
 
 namespace sim::server {
 namespace {
@@ -58,6 +60,7 @@ Fleet::Fleet(const Setting& setting, bool runs_by_slot, const dht::testing::Simu
              Observations& seen, std::uint64_t seed)
     : setting_(setting),
       runs_by_slot_(runs_by_slot),
+      run_seed_(options.seed),
       seen_(seen),
       dice_(seed),
       log_watch_(options.trace, seen.findings),
@@ -85,6 +88,8 @@ std::shared_ptr<Fleet::Process> Fleet::prepare(const dht::testing::NewProcess& p
   auto made = std::make_shared<Process>(process);
   if (has_lasting_pressure_) made->storage.pressure = dht::kMostWritePressure;
   process.parts.storage = &made->storage;
+  storage_watch_.watch(process);
+  dht::testing::simulation::use_tiny_pages(process, run_seed_);
   process.parts.server.request_memory = made->memory;
   process.options.forward_after_last_leave = true;
   for (const std::size_t member : members_) {
@@ -295,6 +300,11 @@ std::optional<std::string> Fleet::unrest() {
     statuses.push_back(cluster().node(place).status());
   }
   return dht::testing::simulation::unrest(statuses);
+}
+
+void Fleet::check_trees() {
+  dht::testing::simulation::check_trees_at_rest(cluster(), storage_watch_, seen_.findings,
+                                                [this] { return running(); });
 }
 
 void Fleet::end_all() {

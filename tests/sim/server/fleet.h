@@ -12,6 +12,7 @@
 #include "observations.h"
 #include "simulation/log_watch.h"
 #include "simulation/network_faults.h"
+#include "simulation/storage_watch.h"
 #include "simulation/world.h"
 
 namespace sim::server {
@@ -37,6 +38,8 @@ class Fleet {
   bool crash_for(std::size_t place, Duration downtime);
   /// Why the cluster is not at rest.
   std::optional<std::string> unrest();
+  /// Call this at rest: awaits the end of all garbage, and checks the trees of each copy.
+  void check_trees();
   /// Call this before the clients are destroyed.
   void end_all();
 
@@ -82,11 +85,13 @@ class Fleet {
 
   const Setting setting_;
   const bool runs_by_slot_;
+  const std::uint64_t run_seed_;
   Observations& seen_;
   Dice dice_;
   const bool has_lasting_pressure_ = dice_.percent(30);
   const bool has_long_faults_ = dice_.percent(30);  ///< so that requests reach their deadline
   dht::testing::simulation::LogWatch log_watch_;
+  dht::testing::simulation::StorageWatch storage_watch_;
   std::map<std::size_t, Process*> processes_;  ///< by place; valid while the process runs
   std::vector<std::size_t> members_;           ///< with those that join or will restart, and without `leaver_`
   std::optional<std::size_t> leaver_;

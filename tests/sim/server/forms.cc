@@ -27,8 +27,8 @@ Words eval_of(const std::vector<Words>& commands, const Words& keys) {
 void send_pipeline(Client& client, const std::vector<Words>& commands,
                    const std::function<void(const Reply&)>& on_reply) {
   const auto take = [items = std::make_shared<Reply>(), count = commands.size(), on_reply](const Reply& reply) {
-    items->push_back(reply.front());
-    if (items->size() == count) on_reply(*items);
+    items->append_range(reply);
+    if (items->size() >= count) on_reply(*items);
   };
   for (const Words& command : commands)
     client.send({.name = fmt::to_string(fmt::join(command, " ")), .bytes = redis_command(command), .on_reply = take});
@@ -60,7 +60,7 @@ void send_commands(Client& client, Form form, const std::vector<Words>& commands
     request.name += fmt::format(" ({})", fmt::join(command, " "));
   request.has_script = form != Form::multi;
   request.on_reply = [count = commands.size(), on_reply = std::move(on_reply)](const Reply& reply) {
-    if (reply.size() == count) return on_reply(reply);
+    if (reply.size() >= count) return on_reply(reply);
     if (reply.size() != 1 || !reply.front().is_error) throw std::invalid_argument(describe(reply));
     on_reply(Reply(count, reply.front()));
   };

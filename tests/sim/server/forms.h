@@ -15,8 +15,8 @@ inline constexpr std::array kForms{Form::pipeline, Form::multi, Form::script, Fo
 /// MULTI, the commands and EXEC.
 Request transaction_of(const std::vector<Words>& commands);
 
-/// `on_reply` gets one item for each command, so no command may reply an array. If the request fails as a whole, each
-/// item is that error. A script names only `keys` in KEYS.
+/// `on_reply` gets one item for each command, so only the last one may reply an array. If the request fails as a whole,
+/// each item is that error. A script names only `keys` in KEYS.
 void send_commands(Client& client, Form form, const std::vector<Words>& commands, const Words& keys,
                    std::function<void(const Reply&)> on_reply);
 

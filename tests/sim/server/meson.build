@@ -8,7 +8,7 @@ server_sim = executable('server_sim', sim_parts,
   files('banks.cc', 'client.cc', 'messages.cc', 'renames.cc', 'workload.cc', 'connection.cc', 'fleet.cc',
         'script_lanes.cc', 'server.cc', 'server_run.cc', 'main.cc', 'renewals.cc', 'forms.cc', 'contest.cc',
         'notifications.cc', 'pointers.cc', 'script_failover.cc', 'shared_keys.cc', 'watches.cc',
-        'order_history.cc', 'pipeline_round.cc', 'pipelines.cc'),
+        'order_history.cc', 'pipeline_round.cc', 'pipelines.cc', 'trees.cc'),
   cpp_args: light_test_args, include_directories: [server_include, dht_testing_src],
   dependencies: [dht_server_dep, dht_testing_dep, fmt_dep], objects: optimized_objects, override_options: in_units)
 # Each case must be reached, and only about one seed in 30 reaches the rarest.

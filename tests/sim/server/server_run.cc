@@ -7,6 +7,8 @@
 #include "script_failover.h"
 #include "server.h"
 #include "shared_keys.h"
+#include "simulation/trees/tree_coverage.h"
+#include "trees.h"
 #include "workload.h"
 
 namespace sim::server {
@@ -18,6 +20,7 @@ constexpr Duration kPatience = 2min;
 bool keeps_protocol(std::uint64_t seed) { return seed % 4 == 1; }
 bool runs_by_slot(std::uint64_t seed) { return seed % 8 == 1; }
 bool shares_keys(std::uint64_t seed) { return seed % 4 == 0; }
+bool has_trees(std::uint64_t seed) { return !keeps_protocol(seed); }
 bool subscribes_to_contest(std::uint64_t seed) { return seed % 8 == 0; }
 bool checks_order(std::uint64_t seed) { return seed % 8 >= 5; }
 Workload::Options workload_options(std::uint64_t seed) {
@@ -56,11 +59,17 @@ class ServerRun {
         subscribes_to_contest_(subscribes_to_contest(options.seed)),
         contest_(fleet_, seen_, dice_.roll()),
         checks_order_(checks_order(options.seed)),
-        pipelines_(fleet_, seen_, dice_.roll()) {}
+        pipelines_(fleet_, seen_, dice_.roll()),
+        has_trees_(has_trees(options.seed)),
+        trees_(fleet_, seen_, ~options.seed) {}
   ~ServerRun() { fleet_.end_all(); }
 
   Report run() {
-    if (shares_keys_) start_shared_keys();
+    dht::testing::simulation::TreeCoverage& trees = dht::testing::simulation::tree_coverage();
+    trees = {};
+    if (shares_keys_ || has_trees_) wait_for_raise();
+    if (shares_keys_) shared_keys_.start();
+    if (has_trees_) trees_.start();
     if (checks_order_) pipelines_.start();
     workload_.start();
     fleet_.inject_faults();
@@ -68,6 +77,7 @@ class ServerRun {
     workload_.stop();
     shared_keys_.stop();
     pipelines_.stop();
+    trees_.stop();
     fleet_.heal();
     wait_for_replies();
     wait_for_rest();
@@ -78,8 +88,10 @@ class ServerRun {
       workload_.try_each_kind(place, [this] { wait_for_replies(); });
     if (shares_keys_) hold_contest();
     if (checks_order_) send_unrelated_pipelines();
+    if (has_trees_) edit_trees_at_rest();
     drain();
     if (seen_.findings.empty()) workload_.check_end();
+    fleet_.check_trees();
 
     Report report = seen_.findings.report();
     report.virtual_time = now().since_start;
@@ -87,6 +99,10 @@ class ServerRun {
     report.faults = fleet_.counts();
     report.fingerprint = seen_.fingerprint;
     report.coverage = seen_.coverage;
+    report.coverage["deep_trees"] = trees.deep_trees;
+    report.coverage["inner_sweeps"] = trees.inner_sweeps;
+    report.coverage["late_page_reads"] = trees.late_page_reads;
+    report.coverage["paged_intents"] = trees.paged_intents;
     return report;
   }
 
@@ -104,20 +120,28 @@ class ServerRun {
 
   void wait_for_replies() {
     wait("answered in time", 5ms, [this] {
-      const bool is_idle = workload_.is_idle() && shared_keys_.is_idle() && failover_.is_idle() && pipelines_.is_idle();
+      const bool is_idle = workload_.is_idle() && shared_keys_.is_idle() && failover_.is_idle() &&
+                           pipelines_.is_idle() && trees_.is_idle();
       return is_idle ? "" : "a request has no reply";
     });
   }
 
   /// A new cluster raises its protocol version when all members have reported theirs.
-  void start_shared_keys() {
+  void wait_for_raise() {
     wait("progress", 10ms, [this] {
       const auto is_raised = [this](std::size_t place) {
         return fleet_.cluster().node(place).map()->least_protocol >= dht::kSharedKeysProtocol;
       };
       return std::ranges::all_of(fleet_.running(), is_raised) ? "" : "the protocol version is not raised";
     });
-    shared_keys_.start();
+  }
+
+  void edit_trees_at_rest() {
+    constexpr int kBatches = 8;
+    for (int batch = 0; batch < kBatches && seen_.findings.empty(); ++batch) {
+      trees_.send_batch();
+      wait_for_replies();
+    }
   }
 
   /// The races go on beside this single crash, which ends only the subscriptions and watches of one node.
@@ -168,6 +192,7 @@ class ServerRun {
     failover_.disconnect();
     contest_.disconnect();
     pipelines_.disconnect();
+    trees_.disconnect();
     wait("nothing in flight", 100ms, [this] {
       for (const std::size_t place : fleet_.running()) {
         const std::string remains = fleet_.server(place).remains();
@@ -189,6 +214,8 @@ class ServerRun {
   Contest contest_;
   const bool checks_order_;
   Pipelines pipelines_;
+  const bool has_trees_;
+  Trees trees_;
 };
 
 }  // namespace

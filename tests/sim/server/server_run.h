@@ -24,6 +24,11 @@
 //   true replies          a script gets its reply although its primary crashes, if the failover ends in time
 //   no starvation         in a healed cluster, each client of a shared key gets its turn
 //
+// In three runs of four, further clients edit collections with tiny pages, also in MULTI and in scripts:
+//
+//   exact collections  the replies fit one serial order of a model
+//   sound trees, garbage goes, hidden pages   as in simulation/trees/sound_trees.h
+//
 // In three runs of eight, further clients send pipelines that read each other's keys:
 //
 //   ordered connections  the requests of a connection take effect in their order, except two reads or two EVALs

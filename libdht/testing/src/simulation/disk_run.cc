@@ -69,10 +69,9 @@ class DiskRun {
     const auto is_declared_lost = [&](std::string_view key) {
       return may_lose && last_map && last_map->partitions[world_.partitions().of(key)].floor != 0;
     };
-    Rounds& rounds = clients_.transactions().rounds();
     for (PartitionId partition = 0; may_lose && last_map && partition < last_map->partitions.size(); ++partition) {
-      if (last_map->partitions[partition].floor != 0 && rounds.uses(partition, world_.partitions()))
-        rounds.excuse(forgotten_at_, Operation::kNever);
+      if (last_map->partitions[partition].floor != 0)
+        clients_.transactions().excuse_loss(partition, world_.partitions(), forgotten_at_, Operation::kNever);
     }
     return report_of(recorder_, judge_histories(recorder_.ledger(), findings_, is_declared_lost),
                      clients_.transactions());

@@ -47,7 +47,8 @@ class FailoverRun {
     transactions_.emplace(cluster_, findings_,
                           SenderRules{.is_member = [](std::size_t) { return true; },
                                       .remotes = {senders_[cluster_.size()].table, senders_.back().table}},
-                          TransactionHabits{.rest = kLease * 20, .deadline = kPatience}, dice_.roll());
+                          TransactionHabits{.rest = kLease * 20, .deadline = kPatience, .watches_trees = true},
+                          dice_.roll());
     transactions_->start();
     write_for(kBurst);
     cluster_.run_for(dice_.any_scale(kBurst, kLease * 4));

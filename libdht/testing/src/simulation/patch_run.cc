@@ -108,6 +108,7 @@ class WrongBaseRun {
     drawn.partitioner = options.partitioner;
     drawn.on_new_process = [this, of_user = options.on_new_process](const NewProcess& process) {
       const auto kept = of_user ? of_user(process) : nullptr;
+      process.parts.server.flat_collection_bytes = 0;  // only a flat hash travels as a patch
       storage_watch_.watch(process);
       process.parts.storage = std::make_unique<HarmedStorage>(std::move(process.parts.storage), harms_[process.node]);
       return std::make_shared<std::vector<std::shared_ptr<void>>>(std::vector{kept, partitions_.learn_from(process)});

@@ -382,7 +382,7 @@ class RequestRun : StagedRun {
     if (map->copies.minimum > 1) return;
     findings_.record(cause_of_low_minimum(map->copies));
     findings_.excuse(Excuse::loss_after_forget);
-    transactions_.rounds().excuse(asked_at, cluster_.timeline().now());
+    transactions_.excuse(asked_at, cluster_.timeline().now());
     acknowledged_.clear();
     change_table();
   }

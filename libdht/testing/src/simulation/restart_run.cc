@@ -1,6 +1,7 @@
 #include "restart_run.h"
 
 #include <algorithm>
+#include <array>
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
@@ -13,6 +14,7 @@
 
 #include <fmt/format.h>
 
+#include <dht/collections.h>
 #include <dht/testing/cluster.h>
 
 #include "../cluster/memory_member_files.h"
@@ -20,6 +22,7 @@
 #include "findings.h"
 #include "map/node_roles.h"
 #include "trace.h"
+#include "trees/tiny_pages.h"
 
 namespace dht::testing::simulation {
 namespace {
@@ -40,7 +43,8 @@ class RestartRun {
                   .network = {.latency_max = dice_.any_scale(std::chrono::milliseconds(1), kLease / 50)},
                   .durable = has_disks_,
                   .on_new_process =
-                      [this](const NewProcess& process) {
+                      [this, seed = options.seed](const NewProcess& process) {
+                        use_tiny_pages(process, seed);
                         prepare(process);
                         return nullptr;
                       },
@@ -80,6 +84,11 @@ class RestartRun {
   /// A member looks for other clusters every ten seconds, and each member decides by itself.
   static constexpr Duration kDetectionTime = std::chrono::seconds(40);
   static constexpr std::size_t kSeeds = 3;
+  static constexpr std::size_t kWritesPerSet = 5;
+  /// With tiny pages these make a tree.
+  static constexpr std::array<std::string_view, 12> kMembers{"January",   "February", "March",    "April",
+                                                             "May",       "June",     "July",     "August",
+                                                             "September", "October",  "November", "December"};
 
   /// What the run knows about one address.
   struct Place {
@@ -93,6 +102,7 @@ class RestartRun {
     std::string key{};
     ClusterId table{};
     bool may_be_lost = false;
+    bool is_set = false;
   };
 
   Instant now() { return cluster_.timeline().now(); }
@@ -355,9 +365,15 @@ class RestartRun {
     if (!is_awake(i)) return;
     ++key_count_;
     const std::string key = fmt::format("key{}", key_count_);
-    cluster_.node(i).put(key, "v", [this, i, key, losses = loss_count_](std::error_code error, WriteResult) {
-      if (!error) writes_.push_back({.key = key, .table = table_of(i), .may_be_lost = losses != loss_count_});
-    });
+    const bool is_set = key_count_ % kWritesPerSet == 0;
+    const auto note = [this, i, key, is_set, losses = loss_count_](std::error_code error, const auto& /*result*/) {
+      if (!error) writes_.push_back({key, table_of(i), losses != loss_count_, is_set});
+    };
+    if (is_set) {
+      cluster_.node(i).transact({Edit(Edit::Kind::add_members, kMembers).on(key)}, {}, note);
+    } else {
+      cluster_.node(i).put(key, "v", note);
+    }
   }
 
   void heal() {
@@ -421,7 +437,12 @@ class RestartRun {
 
   void read(const Write& write, std::size_t reader) {
     std::error_code error;
-    const bool is_present = cluster_.table(reader).get(write.key, error).has_value();
+    const std::optional<Entry> entry = cluster_.table(reader).get(write.key, error);
+    const bool is_present = entry.has_value();
+    const bool is_whole =
+        !entry || !write.is_set ||
+        dht::members_of(entry->value.view()) == std::set<std::string>(kMembers.begin(), kMembers.end());
+    if (!is_whole || error == Errc::corrupt) findings_.add("exact collections", write.key + " has lost members");
     if (table_of(reader) != write.table) {
       if (is_present) findings_.add("no entry is dropped", write.key + " was merged into another table unasked");
     } else if (!is_present && write.may_be_lost) {

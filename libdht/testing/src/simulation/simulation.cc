@@ -26,6 +26,8 @@
 #include "room/room_run.h"
 #include "tcp_backoff.h"
 #include "transactions/callers_run.h"
+#include "trees/eviction_run.h"
+#include "trees/tiny_pages.h"
 #include "twins/twin_run.h"
 #include "verdict.h"
 
@@ -177,7 +179,26 @@ SimulationReport simulate_chaos(const SimulationOptions& options, bool has_defau
   return report;
 }
 
-SimulationReport simulate_any_kind(const SimulationOptions& options) {
+/// The user's hook comes last, so that it may choose another size.
+SimulationOptions with_tiny_pages(SimulationOptions options) {
+  options.on_new_process = [hook = std::move(options.on_new_process), seed = options.seed](const NewProcess& process) {
+    use_tiny_pages(process, seed);
+    return hook ? hook(process) : nullptr;
+  };
+  return options;
+}
+
+/// An eviction run is short, so it follows some room runs.
+SimulationReport simulate_room_and_eviction(const SimulationOptions& options) {
+  constexpr std::uint64_t kSeedsPerEvictionRun = 3;
+  SimulationReport room = simulate_room(options);
+  if (room.ending != Ending::clean || options.seed % kSeedsPerEvictionRun != 1) return room;
+  SimulationReport eviction = simulate_eviction(options);
+  return eviction.ending == Ending::clean ? room : eviction;
+}
+
+SimulationReport simulate_any_kind(const SimulationOptions& asked) {
+  const SimulationOptions options = with_tiny_pages(asked);
   // Dice of their own, so that a seed gives the same run if the options ask for the kind that it would draw.
   Dice dice(~options.seed);
   const bool may_draw = options.faults == FaultSet::all() && options.nodes == 0;
@@ -187,11 +208,11 @@ SimulationReport simulate_any_kind(const SimulationOptions& options) {
   const bool is_liveness = draws_liveness || options.kind == RunKind::liveness || options.frozen_fault;
   if (is_liveness) return simulate_liveness(options, has_default_sizes);
   // These runs cannot use every storage that a user's hook may bring.
-  const bool may_draw_small = may_draw && options.kind == RunKind::any && !has_default_sizes && !options.on_new_process;
+  const bool may_draw_small = may_draw && options.kind == RunKind::any && !has_default_sizes && !asked.on_new_process;
   const auto is_of = [&](RunKind kind, unsigned percent) {
     return (dice.percent(percent) && may_draw_small) || options.kind == kind;
   };
-  if (is_of(RunKind::room, kRoomPercent)) return simulate_room(options);
+  if (is_of(RunKind::room, kRoomPercent)) return simulate_room_and_eviction(options);
   if (is_of(RunKind::damage, kDamagePercent)) return simulate_damage(options);
   if (is_of(RunKind::twins, kTwinsPercent)) return simulate_twins(options);
   if (is_of(RunKind::leavers, kLeaversPercent)) return simulate_leavers(options);

@@ -6,6 +6,8 @@
 
 #include <fmt/format.h>
 
+#include "trees/sound_trees.h"
+
 namespace dht::testing::simulation {
 
 StagedRun::StagedRun(const SimulationOptions& options, std::size_t least_nodes)
@@ -103,6 +105,7 @@ void StagedRun::end_move(std::size_t place, Role role) {
   roles_[place] = role;
   busy_leaver_.reset();
   await_rest();
+  if (findings_.empty()) findings_.add("sound trees", fault_of_trees(cluster_, storage_watch_, place));
 }
 
 void StagedRun::cut_from_members(std::size_t place) {

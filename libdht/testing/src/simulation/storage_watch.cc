@@ -7,6 +7,9 @@
 
 #include <dht/storage_decorator.h>
 
+#include "model/reserved_keys.h"
+#include "trees/tree_coverage.h"
+
 namespace dht::testing::simulation {
 
 class StorageWatch::WatchedPartition final : public PartitionStorageDecorator {
@@ -14,11 +17,17 @@ class StorageWatch::WatchedPartition final : public PartitionStorageDecorator {
   WatchedPartition(std::unique_ptr<PartitionStorage> inner, PartitionEntries& shelf)
       : PartitionStorageDecorator(std::move(inner)), shelf_(shelf) {}
 
+  std::optional<StorageReadResult> get(std::string_view key, StorageReadHandler later) override {
+    std::optional<StorageReadResult> read = inner().get(key, std::move(later));
+    if (!read && key.starts_with(base::kPageKeyPrefix)) ++tree_coverage().late_page_reads;
+    return read;
+  }
   std::optional<StorageReadResult> get_from_memory(std::string_view key) override {
     return inner().get_from_memory(key);
   }
   std::optional<StorageWriteResult> apply(std::span<const StorageChange> changes, std::string_view state,
                                           StorageWriteHandler later) override {
+    tree_coverage().note(shelf_, changes);
     for (const StorageChange& change : changes)
       note(change);
     return inner().apply(changes, state, std::move(later));

@@ -36,7 +36,10 @@ Workload::Workload(OperationRecorder& recorder, const Losses& losses, const Sett
       dice_(seed),
       remote_(recorder.world(), setting, ~seed),
       transactions_(recorder.world().cluster(), recorder.findings(), members_of(recorder, remote_.tables()),
-                    {.rest = setting.duration / kBursts, .deadline = setting.deadline}, seed + 3),
+                    {.rest = setting.duration / kBursts,
+                     .deadline = setting.deadline,
+                     .watches_trees = !setting.is_large() && !setting.has_default_sizes},
+                    seed + 3),
       joiners_(recorder, setting, seed + 4) {
   for (std::size_t i = 0; i < setting.hot_keys; ++i)
     hot_keys_.push_back(fmt::format("{{hot-{}}}", i));
@@ -112,10 +115,8 @@ std::vector<TransactionClient*> Workload::transaction_clients() {
 }
 
 void Workload::excuse(const Losses::Loss& loss) {
-  for (TransactionClient* const client : transaction_clients()) {
-    if (client->rounds().uses(loss.partition, recorder_.world().partitions()))
-      client->rounds().excuse(loss.since, recorder_.world().timeline().now());
-  }
+  for (TransactionClient* const client : transaction_clients())
+    client->excuse_loss(loss.partition, recorder_.world().partitions(), loss.since, recorder_.world().timeline().now());
 }
 
 void Workload::trace_transactions(const Trace& trace) {

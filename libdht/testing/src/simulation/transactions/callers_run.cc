@@ -9,6 +9,9 @@
 
 #include <fmt/format.h>
 
+#include "../trees/sound_trees.h"
+#include "../trees/tiny_pages.h"
+#include "../trees/tree_client.h"
 #include "callers.h"
 
 namespace dht::testing::simulation {
@@ -23,7 +26,9 @@ class CallersRun {
         cluster_(draw_cluster(options)),
         trace_(options.trace, cluster_.timeline()),
         callers_(cluster_, findings_, trace_, habits_, dice_.roll()),
-        planned_(cluster_.timeline()) {}
+        planned_(cluster_.timeline()),
+        senders_(cluster_, findings_, {.is_member = [](std::size_t) { return true; }}),
+        trees_(senders_, findings_, tree_habits_, ~options.seed) {}
 
   SimulationReport run() {
     cluster_.run_for(kLease * 2);
@@ -37,11 +42,13 @@ class CallersRun {
       cluster_.run_until([this] { return merged_calls() > 0; }, 10s);  // the first bursts may be too sparse
     }
     is_calling_ = false;
+    trees_.stop();
     if (!cluster_.run_until([this] { return callers_.is_idle(); }, Callers::kPatience * 2))
       findings_.add({Ending::stall, "answered once", "a call has no answer", {}});
     cluster_.run_for(kLease * 2);
     if (findings_.empty()) callers_.check_entries(cluster_.table(kReader));
     if (findings_.empty()) judge_times();
+    judge_trees();
     return report();
   }
 
@@ -52,6 +59,7 @@ class CallersRun {
   static constexpr std::size_t kNodes = 5;
   static constexpr std::size_t kSenders = 2;
   static constexpr std::size_t kReader = kSenders;
+  static constexpr std::size_t kBurstsPerTreeBurst = 8;
   static constexpr std::chrono::milliseconds kLease = 2s;
   static constexpr Duration kStallTime = kLease * 4;
   /// Dozens of commits, and half of the quarter lease for which a transaction may wait for a shared key.
@@ -68,7 +76,10 @@ class CallersRun {
     drawn.durable = stall_ == Stall::hanging_disk || dice_.percent(50);
     drawn.sync_delay_max = dice_.any_scale(100us, 1ms);
     drawn.group_commit = dice_.percent(50);
-    drawn.on_new_process = [sink = options.trace](const NewProcess& process) -> std::shared_ptr<void> {
+    drawn.on_new_process = [this, sink = options.trace,
+                            seed = options.seed](const NewProcess& process) -> std::shared_ptr<void> {
+      use_tiny_pages(process, seed);
+      storage_watch_.watch(process);
       process.options.log = [place = process.node, trace = Trace(sink, process.scheduler.timeline())](
                                 LogLevel, std::string_view line) { trace.line("log of node{}: {}", place, line); };
       return nullptr;
@@ -76,9 +87,17 @@ class CallersRun {
     return drawn;
   }
 
+  void judge_trees() {
+    senders_.await_answers(tree_habits_.deadline);
+    if (findings_.empty()) trees_.finish();
+    check_trees_at_rest(cluster_, storage_watch_, findings_, [this] { return senders_.usable_places(); });
+    trees_.judge();
+  }
+
   void burst_regularly() {
     if (!is_calling_) return;
     burst(dice_.below(kSenders));
+    if (++bursts_ % kBurstsPerTreeBurst == 1) trees_.burst();
     planned_.after(dice_.any_scale(8ms, 300ms), [this] { burst_regularly(); });
   }
 
@@ -168,10 +187,15 @@ class CallersRun {
   const Callers::Habits habits_{.has_large_calls = dice_.percent(30),
                                 .has_shared_key = stall_ == Stall::none && dice_.percent(40)};
   Findings findings_;
+  StorageWatch storage_watch_;
   Cluster cluster_;
   const Trace trace_;
   Callers callers_;
   PlannedTasks planned_;
+  TransactionHabits tree_habits_;
+  Senders senders_;
+  TreeClient trees_;
+  std::size_t bursts_ = 0;
   bool is_calling_ = true;
   ClusterMapPtr map_at_stall_;  ///< null before the stall
   Instant stalled_at_;

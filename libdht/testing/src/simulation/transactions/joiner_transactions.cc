@@ -18,7 +18,9 @@ void JoinerTransactions::begin_stay(std::size_t place) {
                       TransactionHabits{.name = "joiner" + std::to_string(stays_.size()),
                                         .rest = setting_.duration / 3,
                                         .deadline = setting_.deadline,
-                                        .is_luggage = true},
+                                        .is_luggage = true,
+                                        // A cluster refuses a joining node's trees until its protocol is raised.
+                                        .has_trees = !setting_.is_upgraded},
                       dice_.roll());
   unsettled_[place] = &stay;
   stay.client->start();
@@ -42,7 +44,7 @@ void JoinerTransactions::resume(std::size_t place) {
 
 void JoinerTransactions::fail_attempt(std::size_t place) {
   const Instant now = recorder_.world().timeline().now();
-  if (TransactionClient* const client = client_at(place)) client->rounds().excuse(now, now);
+  if (TransactionClient* const client = client_at(place)) client->excuse(now, now);
 }
 
 void JoinerTransactions::settle(std::size_t place) {

@@ -14,7 +14,8 @@
 
 namespace dht::testing::simulation {
 
-/// Names a node among `places` that has a reserved key in a partition that it holds, or an intent in its status.
+/// Names a node among `places` that has an entry of the ledger in a partition that it holds, or an intent in its
+/// status.
 std::optional<std::string> open_transaction(Cluster& cluster, const StorageWatch& storage_watch,
                                             const std::vector<std::size_t>& places);
 

@@ -15,6 +15,15 @@ bool Senders::may_refuse(std::size_t place) {
   return has_recorder() && rules_.recorder->world().is_outside(place);
 }
 
+bool Senders::may_fail(const Sender& sender, std::error_code error, bool is_write, bool may_lack_room) {
+  const bool is_remote = sender.place == kRemote;
+  if (error == Errc::outcome_unknown) return is_write;
+  if (error == Errc::out_of_memory) return may_lack_room && is_write;
+  if (error == Errc::unreachable || error == Errc::conflict) return is_remote;
+  if (error == Errc::no_cluster) return is_remote || may_refuse(sender.place);
+  return error == Errc::not_applied || error == Errc::overloaded || error == Errc::cancelled || error == Errc::stopped;
+}
+
 std::vector<std::size_t> Senders::usable_places() {
   std::vector<std::size_t> places;
   for (std::size_t place = 0; place < cluster_.size(); ++place) {
@@ -55,6 +64,11 @@ bool Senders::end(Call call) {
   }
   if (rules_.recorder != nullptr) rules_.recorder->end_call(open.mapped().place, open.mapped().ticket);
   return true;
+}
+
+void Senders::await_answers(Duration deadline) {
+  if (!cluster_.run_until([this] { return open_.empty(); }, deadline * 2 + std::chrono::minutes(1)))
+    findings_.add({Ending::stall, "answered once", "the handler of a transaction was never called", {}});
 }
 
 bool Senders::has_call_at(std::size_t place) const {

@@ -44,8 +44,8 @@ class Senders {
   Instant now() { return cluster_.timeline().now(); }
 
   bool is_usable(std::size_t place);
-  /// True if the node may answer with Errc::no_cluster.
-  bool may_refuse(std::size_t place);
+  /// True if a fault may explain this error of a call.
+  bool may_fail(const Sender& sender, std::error_code error, bool is_write, bool may_lack_room);
   std::vector<std::size_t> usable_places();
   const std::vector<Table*>& remotes() const noexcept { return rules_.remotes; }
   /// Nullopt if no node is usable.
@@ -57,6 +57,8 @@ class Senders {
   Call begin(const Sender& sender);
   /// Returns false, and adds a finding, if the call was answered before.
   bool end(Call call);
+  /// Runs until no call is in flight. Adds a finding if that takes much longer than `deadline`.
+  void await_answers(Duration deadline);
   bool is_open(Call call) const { return open_.contains(call); }
   std::size_t in_flight() const noexcept { return open_.size(); }
   bool has_call_at(std::size_t place) const;
@@ -67,6 +69,9 @@ class Senders {
     std::size_t place = 0;
     HandlerCalls::Ticket ticket = 0;
   };
+
+  /// True if the node may answer with Errc::no_cluster.
+  bool may_refuse(std::size_t place);
 
   Cluster& cluster_;
   Findings& findings_;

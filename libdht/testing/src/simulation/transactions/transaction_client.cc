@@ -4,6 +4,7 @@
 
 #include <fmt/format.h>
 
+#include "../trees/sound_trees.h"
 #include "open_transactions.h"
 
 namespace dht::testing::simulation {
@@ -14,9 +15,7 @@ constexpr std::size_t kMostInFlight = 8;
 /// The operations of each worker in a crowd.
 constexpr std::size_t kLongestCrowd = 200;
 constexpr unsigned kGiveUpPercent = 4;
-/// The first attempts may meet a connection that has been half-open since a machine rebooted.
-constexpr int kAttemptsAtRest = 5;
-constexpr std::chrono::milliseconds kDeadlineAtRest = std::chrono::seconds(10);
+constexpr unsigned kTreesPercent = 80;
 /// A home forgets a decision after a second. A participant may first have to push a home that has restarted.
 constexpr Duration kLongestEnd = std::chrono::seconds(20);
 
@@ -46,7 +45,9 @@ TransactionClient::TransactionClient(Cluster& cluster, Findings& findings, Sende
       dice_(seed),
       rounds_(habits_.name, dice_.roll()),
       draws_(dice_.roll()),
-      planned_(cluster.timeline()) {}
+      planned_(cluster.timeline()),
+      trees_(senders_, findings, habits_, ~seed),
+      has_trees_(habits_.has_trees && Dice(seed + 1).percent(kTreesPercent)) {}
 
 void TransactionClient::start() {
   if (!std::exchange(is_running_, true)) rest();
@@ -55,6 +56,7 @@ void TransactionClient::start() {
 void TransactionClient::stop() {
   is_running_ = false;
   planned_.clear();
+  trees_.stop();
 }
 
 void TransactionClient::rest() {
@@ -73,6 +75,7 @@ void TransactionClient::burst() {
     worker.left = dice_.between(1, 3);
     work_soon(worker);
   }
+  if (has_trees_) planned_.after(Duration{1}, [this] { trees_.burst(); });
   if (on_burst_) on_burst_(round_at(*node));
 }
 
@@ -155,28 +158,23 @@ bool TransactionClient::record(const Sent& sent, StepAnswer answer) {
 bool TransactionClient::is_lawful(const Sent& sent, const StepAnswer& answer) {
   const SerialSteps& steps = sent.round->history[sent.index].steps;
   const std::error_code error = answer.error;
-  const bool is_remote = sent.sender.place == kRemote;
   if (!error) return answer.sights.size() == steps.size();
   if (error == Errc::precondition_failed) return answer.failed_step.value_or(steps.size()) < steps.size();
-  if (error == Errc::outcome_unknown) return has_write(steps);
-  if (error == Errc::out_of_memory) return habits_.may_lack_room && has_write(steps);
-  if (error == Errc::unreachable || error == Errc::conflict) return is_remote;
-  if (error == Errc::no_cluster) return is_remote || senders_.may_refuse(sent.sender.place);
-  return error == Errc::not_applied || error == Errc::overloaded || error == Errc::cancelled || error == Errc::stopped;
+  return senders_.may_fail(sent.sender, error, has_write(steps), habits_.may_lack_room);
 }
 
 void TransactionClient::finish() {
   stop();
   if (!findings_.empty()) return;
   Cluster& cluster = senders_.cluster();
-  if (!cluster.run_until([this] { return senders_.in_flight() == 0; }, habits_.deadline * 2 + std::chrono::minutes(1)))
-    findings_.add({Ending::stall, "answered once", "the handler of a transaction was never called", {}});
+  senders_.await_answers(habits_.deadline);
   for (Round& round : rounds_.all()) {
     SerialSteps erases;
     for (std::size_t key = 0; key < kSerialKeys; ++key)
       erases.push_back({.key = key, .action = TransactionStep::Action::erase});
     finish(round, erases);
   }
+  if (findings_.empty()) trees_.finish();
   if (habits_.is_luggage) return;
   for (const std::size_t place : senders_.usable_places()) {
     counts_.wounds += cluster.node(place).metrics().transactions.wounds;
@@ -203,17 +201,33 @@ void TransactionClient::await_end(const StorageWatch& storage_watch) {
   const Instant limit = senders_.now() + kLongestEnd;
   while (findings_.empty()) {
     std::optional<std::string> open = open_transaction(cluster, storage_watch, senders_.usable_places());
-    if (!open) return;
+    if (!open) break;
     if (senders_.now() >= limit) findings_.add({Ending::stall, "transactions end", std::move(*open), {}});
     cluster.run_for(std::chrono::milliseconds(100));
   }
+  check_trees_at_rest(cluster, storage_watch, findings_, [this] { return senders_.usable_places(); });
 }
 
-void TransactionClient::judge() { undecided_ = rounds_.judge(findings_); }
+void TransactionClient::excuse(Instant since, Instant until) {
+  rounds_.excuse(since, until);
+  trees_.excuse(since, until);
+}
+
+void TransactionClient::excuse_loss(PartitionId partition, const KeyPartitions& partitions, Instant since,
+                                    Instant until) {
+  if (rounds_.uses(partition, partitions)) rounds_.excuse(since, until);
+  if (trees_.uses(partition, partitions)) trees_.excuse(since, until);
+}
+
+void TransactionClient::judge() {
+  undecided_ = rounds_.judge(findings_);
+  trees_.judge();
+}
 
 void TransactionClient::add_counts(SimulationReport& report) const {
   if (!senders_.has_recorder()) report.operations += rounds_.operations();
   report.undecided += undecided_;
+  trees_.add_counts(report);
   report.fingerprint ^= rounds_.fingerprint();
   report.transactions.commits += counts_.commits;
   report.transactions.wounds += counts_.wounds;

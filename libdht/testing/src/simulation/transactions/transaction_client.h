@@ -1,5 +1,6 @@
 // TransactionClient makes transactions over several partitions, and plain operations on the same keys. They come in
 // *bursts* of concurrent operations, because conflicts are what needs testing, and a steady load would cost too much.
+// In most runs each burst also begins one of a TreeClient.
 //
 // Thread rule: that of the timeline. The client may end before its cluster.
 #pragma once
@@ -17,25 +18,14 @@
 
 #include "../planned_tasks.h"
 #include "../storage_watch.h"
+#include "../trees/tree_client.h"
+#include "habits.h"
 #include "rounds.h"
 #include "senders.h"
 #include "step_draws.h"
 #include "step_requests.h"
 
 namespace dht::testing::simulation {
-
-struct TransactionHabits {
-  std::string name = "all";
-  Duration rest{0};  ///< between two bursts, on average
-  std::chrono::milliseconds deadline{5000};
-  /// False: no operation is cancelled, or gets a shorter deadline.
-  bool gives_up = true;
-  /// The keys go with a joining node into another cluster.
-  bool is_luggage = false;
-  bool may_lack_room = false;  ///< Errc::out_of_memory is a lawful answer to a write
-  /// Gets each answer, and the time since its request. May be empty.
-  Function<void(const Sender&, std::error_code, Duration)> on_answer{};
-};
 
 class TransactionClient {
  public:
@@ -55,12 +45,17 @@ class TransactionClient {
   void on_burst(Function<void(Round&)> listener) { on_burst_ = std::move(listener); }
   Senders& senders() noexcept { return senders_; }
   Rounds& rounds() noexcept { return rounds_; }
+  /// The answers from `since` on are not checked in the rounds that have begun by `until`.
+  void excuse(Instant since, Instant until);
+  /// The same, but only if a key is in this partition.
+  void excuse_loss(PartitionId partition, const KeyPartitions& partitions, Instant since, Instant until);
 
   // Call these at rest, and outside of the timeline's tasks.
 
   /// Stops, and awaits all answers. Then one transaction for each round must read and erase all its keys.
   void finish();
-  /// Runs until no member has an intent or a decision. Adds a finding if that takes too long.
+  /// Runs until no member has an intent or a decision. Adds a finding if that takes too long. Then checks all
+  /// trees.
   void await_end(const StorageWatch& storage_watch);
 
   /// Checks the histories, and adds to the findings.
@@ -100,6 +95,8 @@ class TransactionClient {
   Rounds rounds_;
   StepDraws draws_;
   PlannedTasks planned_;
+  TreeClient trees_;
+  const bool has_trees_;
   Function<void(Round&)> on_burst_;
   bool is_running_ = false;
   TransactionCounts counts_;

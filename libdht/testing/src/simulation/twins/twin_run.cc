@@ -97,7 +97,7 @@ class TwinRun {
     findings_.excuse(Excuse::answers_beside_clones);
     checked_.clear();
     is_history_closed_ = true;
-    transactions_.rounds().excuse(cluster_.timeline().now(), Operation::kNever);
+    transactions_.excuse(cluster_.timeline().now(), Operation::kNever);
     for (const std::size_t copy : copies) {
       if (dice_.percent(60)) site_.set_seeds(copy, dice_.percent(70) ? site_.originals() : site_.all());
     }
