@@ -159,6 +159,29 @@ class LastCopy(DamageTest):
         self.assertEqual(set(lost.values()), {None})
         self.assertLess(len(lost), 20)  # one block of the file
 
+    def test_a_salvage_keeps_the_readable_part_of_a_large_collection(self):
+        self.start_cluster("--replicas=1", "--max-value-bytes=65536")
+        other = self.nodes[0]
+        fields = {f"field-{number}".encode(): self.random.randbytes(1000) for number in range(2000)}
+        with Connection(other.port) as redis:
+            self.assertEqual({redis.call("HSET", "large", *field) for field in fields.items()}, {1})
+        primary = json.loads(other.get("/dht/where?key=large"))["primary"]
+        victim = next(node for node in self.nodes if node.name == primary)
+        other = next(node for node in self.nodes if node is not victim)
+        victim.stop()
+        self.start_again(victim, other)
+        # `damage` looks for these values, in the partition of the collection.
+        self.values[0] = dict.fromkeys((f"{{large}}{number}" for number in range(100)), fields[b"field-1999"])
+        self.damage(victim, "primary", other, is_last_copy=True)
+        file = self.directory / "salvaged"
+        self.dht(victim, "export", "--salvage", file, code=REFUSED, says="lacks elements of 'large'")
+        empty = self.node()
+        self.dht(empty, "import", file, "--partial")
+        with Connection(empty.port) as redis:
+            words = redis.call("HGETALL", "large")
+        self.assertLess(set(zip(words[::2], words[1::2], strict=True)), set(fields.items()))
+        self.assertGreater(len(words) // 2, 1800)
+
 
 class OlderCopy(DamageTest):
 

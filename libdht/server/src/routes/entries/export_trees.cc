@@ -1,6 +1,7 @@
 #include "routes/entries/export_trees.h"
 
 #include <algorithm>
+#include <chrono>
 #include <memory>
 #include <utility>
 
@@ -16,6 +17,8 @@ namespace dhtd {
 namespace {
 
 constexpr std::size_t kMostParallelTreeReads = 64;
+/// A read of a page in a damaged file is repeated until its deadline, and passing over a gap takes dozens of reads.
+constexpr std::chrono::milliseconds kSalvageScanDeadline{250};
 
 std::uint64_t most_scanned_elements(dht::ValueType type) noexcept {
   return type == dht::ValueType::sorted_set ? dht::base::kMostSliceMembers : dht::base::kExportSliceBytes;
@@ -78,7 +81,7 @@ void TreeExport::read_slice(Handler handler) {
   const std::string query = dht::base::encode_query(scan_->query);
   const dht::TransactionStep step = dht::base::query_step(tree.key, query);
   table_.transact(
-      {&step, 1}, {admin_.deadline()},
+      {&step, 1}, {is_salvage_ ? kSalvageScanDeadline : admin_.deadline()},
       [this, handler = std::move(handler)](std::error_code error, const dht::TransactionResult& result) mutable {
         handler(take_slice(error, error ? dht::StepResult() : result.steps.front()));  // may destroy this object
       });
@@ -120,9 +123,9 @@ TreeExport::Lines TreeExport::take_slice(std::error_code error, const dht::StepR
 
 TreeExport::Lines TreeExport::take_scan_error(std::error_code error) {
   Lines lines;
-  if (error == dht::Errc::corrupt) {
-    scan_.value().damage = "corrupt";
-    if (!pass_over_gap()) finish_slices(lines, "corrupt");
+  if (error == dht::Errc::corrupt || (is_salvage_ && error == dht::Errc::not_applied)) {
+    const std::string_view damage = error == dht::Errc::corrupt ? "corrupt" : "unreadable";
+    if (!pass_over_gap(damage)) finish_slices(lines, damage);
   } else if (error == dht::Errc::incomplete) {
     finish_slices(lines, "incomplete");
   } else if (is_salvage_ && error != dht::Errc::stopped) {
@@ -135,13 +138,14 @@ TreeExport::Lines TreeExport::take_scan_error(std::error_code error) {
 
 /// A query fails as a whole at a corrupt page. So ask for fewer elements, and then move the cursor in growing steps,
 /// the first of which passes one element on average. Returns false at the end of the collection.
-bool TreeExport::pass_over_gap() {
+bool TreeExport::pass_over_gap(std::string_view damage) {
   Scan& scan = scan_.value();
   if (scan.query.limit > 1) {
     scan.query.limit = std::max<std::uint64_t>(scan.query.limit / 8, 1);
     return true;
   }
-  scan.skip = std::max(scan.skip + scan.skip / 8, UINT32_MAX / (large_.front().size + 1)) + 1;
+  scan.damage = damage;
+  scan.skip = std::max(scan.skip + scan.skip / 4, UINT32_MAX / (large_.front().size + 1)) + 1;
   scan.query.first += static_cast<std::int64_t>(scan.skip);
   return std::cmp_less_equal(scan.query.first, UINT32_MAX);
 }

@@ -71,7 +71,7 @@ class TreeExport {
   void read_slice(Handler handler);
   Lines take_slice(std::error_code error, const dht::StepResult& read);
   Lines take_scan_error(std::error_code error);
-  bool pass_over_gap();
+  bool pass_over_gap(std::string_view damage);
   void begin_slices(Lines& lines, const dht::StepResult& read);
   void finish_slices(Lines& lines, std::string_view damage);
   void append_whole(Lines& lines, const std::string& key, const dht::StepResult& read) const;
