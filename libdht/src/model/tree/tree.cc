@@ -100,6 +100,8 @@ void Tree::note_gap(std::string_view parent, PageNumber missing) {
     if (at + distance < children.size()) neighbours.push_back(children[at + distance]);
     if (distance <= at) neighbours.push_back(children[at - distance]);
   }
+  // The source does not have the pages that a split has just made.
+  std::erase_if(neighbours, [this](PageNumber page) { return pages_.contains(page); });
   source_.note_neighbours(neighbours);
 }
 
