@@ -12,6 +12,7 @@
 #include "../../seeds.h"
 #include "base/read_file.h"
 #include "copy_source.h"
+#include "simulation/trees/sound_trees.h"
 #include "storage_load.h"
 
 namespace dht::testing {
@@ -21,6 +22,7 @@ namespace {
 struct CrashCoverage {
   std::atomic<std::uint64_t> ingestions = 0;
   std::atomic<std::uint64_t> patched_entries = 0;  ///< that an opening has found
+  std::atomic<std::uint64_t> pages = 0;            ///< of trees that an opening has found
   std::atomic<std::uint64_t> failed_calls = 0;
   std::atomic<std::uint64_t> power_cuts = 0;
   std::atomic<std::uint64_t> survived_losses = 0;  ///< openings after a loss of synced bytes
@@ -151,8 +153,17 @@ class CrashRun {
       has_undercounted_part_ = has_undercounted_part_ || entries[id].size() > found[id].statistics.entries;
     INFO(model_.describe(found));
     REQUIRE_MESSAGE(model_.recover(found, std::move(entries)), "the storage has never had these contents");
+    check_trees();
     if (std::exchange(has_lost_synced_bytes_, false)) ++coverage_.survived_losses;
     return true;
+  }
+
+  void check_trees() {
+    for (PartitionId id = 0; id < StorageModel::kPartitions; ++id) {
+      REQUIRE(simulation::fault_of_trees(model_.entries(id)).value_or("") == "");
+      for (const auto& [key, entry] : model_.entries(id))
+        coverage_.pages += key.starts_with(base::kPageKeyPrefix) ? 1 : 0;
+    }
   }
 
   /// Asks RocksDB for the keys, because a partition hides them if its count is wrong.
@@ -222,6 +233,7 @@ void run_crashes(std::uint64_t runs) {
                       coverage.survived_losses.load(), coverage.reported_losses.load()));
   CHECK(coverage.ingestions > 0);
   CHECK(coverage.patched_entries > 0);
+  CHECK(coverage.pages > 0);
   CHECK(coverage.failed_calls > 0);
   CHECK(coverage.power_cuts > 0);
   CHECK(coverage.survived_losses + coverage.reported_losses > 0);

@@ -36,7 +36,7 @@ if dht_rocksdb_dep.found()
       'patches_test.cc',
     ),
     cpp_args: light_test_args,
-    include_directories: [dht_src, dht_rocksdb_src],
+    include_directories: [dht_src, dht_rocksdb_src, dht_testing_src],
     dependencies: [dht_rocksdb_dep, dht_testing_dep, rocksdb_dep, doctest_main_dep, fmt_dep],
     objects: optimized_objects, override_options: in_units)
   test('unit_rocksdb', unit_rocksdb, suite: ['unit', 'threads'], timeout: 300)

@@ -1,6 +1,6 @@
 // StorageLoad: makes random calls of a storage as a node does, and tells them to the model. The calls are writes,
-// small edits of a large value, drops, full copies, syncs and reads. With small limits, the storage's own threads
-// flush, compact and free between them.
+// small edits of a large value, edits of a tree, drops, full copies, syncs and reads. With small limits, the storage's
+// own threads flush, compact and free between them.
 //
 // Thread rule: one thread.
 #pragma once
@@ -17,6 +17,7 @@
 #include "damaged_files.h"
 #include "patches.h"
 #include "storage_model.h"
+#include "tree_edits.h"
 
 namespace dht::testing {
 
@@ -35,6 +36,7 @@ class StorageLoad {
     if (!copies_[id].empty()) return step_of_copy(id);
     // A crash has left a part of a copy.
     if (model_.now().state_before_staging[id]) return drop_partition(id);
+    if (below(6) == 0) return edit_tree(id);
     const std::uint64_t chance = below(100);
     if (chance < 15) return edit(id);
     if (chance < 35) return write(id);
@@ -67,6 +69,9 @@ class StorageLoad {
     std::vector<StorageChange> views;
     for (const auto& [key, entry] : changes)
       views.push_back(entry ? put_of(key, *entry) : StorageChange{.kind = StorageChange::Kind::erase, .key = key});
+    return apply_views(id, views);
+  }
+  bool apply_views(PartitionId id, std::span<const StorageChange> views) {
     const std::string state = fmt::format("call {}", model_.calls() + 1);
     model_.apply(id, views, state);
     const auto call = [&](StorageWriteHandler later) { return partitions_[id]->apply(views, state, std::move(later)); };
@@ -90,6 +95,13 @@ class StorageLoad {
       StoredEntry entry = new_entry();
       entry.value = Value(value);
       if (!apply(id, {{key, entry}})) return false;
+    }
+    return true;
+  }
+  bool edit_tree(PartitionId id) {
+    TreeEdits edits(*partitions_[id], model_.entries(id), random_);
+    for (std::uint64_t left = 1 + below(3); left > 0; --left) {
+      if (!edits.edit([&](std::span<const StorageChange> changes) { return apply_views(id, changes); })) return false;
     }
     return true;
   }
