@@ -245,8 +245,8 @@ TEST_CASE("a storage that keeps all changes causes no error") {
 TEST_CASE("an acknowledged write that is lost at times is found, and the history of its key is reported") {
   const auto loses_some = [](const StorageChange&, std::uint64_t number) { return number % 50 != 0; };
   SimulationReport report;
-  // A client may overwrite the lost value before it reads the key, or a watch may notice the loss first.
-  for (std::uint64_t seed = 1; seed <= 5 && report.property != "linearizable"; ++seed)
+  // A client may overwrite the lost value before it reads the key, or a watch or a tree may show the loss first.
+  for (std::uint64_t seed = 1; seed <= 20 && report.property != "linearizable"; ++seed)
     report = simulate_with(seed, loses_some);
   CHECK(report.ending == Ending::wrong_answer);
   CHECK(report.property == "linearizable");
