@@ -26,8 +26,9 @@ struct Get {
     if (summarizes) out.put(std::uint8_t{1});
   }
   static Get read(FixedReader& in) {
-    return {wire::get_key(in), in.left() > 1 ? std::optional(in.get<Version>()) : std::nullopt,
-            in.left() > 0 && in.get<std::uint8_t>() != 0};
+    const Get get{wire::get_key(in), in.left() > 1 ? std::optional(in.get<Version>()) : std::nullopt, in.left() > 0};
+    if (get.summarizes && in.get<std::uint8_t>() != 1) in.fail();
+    return get;
   }
   static void put_result(auto& out, const Result& entry) {
     out.put(static_cast<std::uint8_t>(!entry ? 0 : entry->ttl ? is_found | has_ttl : is_found));

@@ -201,6 +201,9 @@ void World::begin_term(std::size_t primary_index) {
   term_began_ = ++now_;
   floor_ = highest_answered_;
   primary().serve(++epoch_);
+  // A primary reads its tally before it serves.
+  while (!primary().replica().is_serving() && primary().disk.waiting() > 0)
+    disk_completes(primary());
 }
 
 // What must hold.

@@ -121,7 +121,7 @@ TEST_CASE("JoinSource: keys are noted from the request on, and handed out once")
   CHECK(keys.at("after").version_before == 0);
   CHECK(source.written_keys() == 0);
   std::size_t scanned = 0;
-  source.scan(0, 0, 1 << 20, [&](const StorageScanResult& result) { scanned = result.chunk.entries.size(); });
+  source.scan(0, 0, 1 << 20, 0, [&](const StorageScanResult& result) { scanned = result.chunk.entries.size(); });
   one.scheduler.run_for(1ms);
   CHECK(scanned == 2);
 }

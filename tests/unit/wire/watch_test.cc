@@ -115,7 +115,9 @@ TEST_CASE("a stream piece carries its stamp and the feeds") {
 TEST_CASE("a token gives its position back, and is refused with the cause if it is cut, changed or foreign") {
   for (std::uint64_t seed = 0; seed < 200; ++seed) {
     Samples any{seed};
-    const WatchCursor cursor{.lineage = any.number() & kLineageMask, .low_water = any.stamp(), .listed = kAllListed};
+    WatchCursor cursor{.lineage = any.number() & kLineageMask, .low_water = any.stamp(), .listed = kAllListed};
+    cursor.low_water.revision /= 2;  // a revision never has its highest bit
+    cursor.has_heads = seed % 2 == 0;
     std::optional<WatchCursor> read;
     const auto refusal = [&](std::string_view prefix, const std::string& token) {
       return read_position({.prefix = prefix, .token = token}, read).message;

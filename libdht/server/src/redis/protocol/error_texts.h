@@ -53,10 +53,12 @@ inline constexpr std::string_view kPartitionLimits =
     "in one partition a transaction has at most 8192 steps and watched keys (1024 before protocol version 7), changes "
     "and returns at most 8 MiB of whole values, and works on at most 64 MiB of hashes, sets and strings; in all "
     "partitions it has at most 65536 steps and 64 MiB, and reads and writes at most 128 MiB together. Send it in "
-    "smaller parts, or as a pipeline without MULTI";
+    "smaller parts, or as a pipeline without MULTI. Of one collection a command reads at most 32 MiB, and stores at "
+    "most 8 MiB, so take a larger one by HSCAN, SSCAN or ZSCAN";
 inline constexpr std::string_view kSnapshotLimits =
     "a read is one snapshot, so it has at most 64 MiB of values and 65536 keys, and in one partition at most 8192 "
-    "steps and 8 MiB of keys. Each key is a step. Ask for fewer keys at a time";
+    "steps and 8 MiB of keys. Each key is a step. Ask for fewer keys at a time. Of one collection a command reads at "
+    "most 32 MiB, so take a larger one by HSCAN, SSCAN or ZSCAN";
 inline constexpr std::string_view kReplyLimit = "the reply would be larger than --max-batch-bytes";
 /// `what` is "key" or "value".
 std::string size_limit(std::string_view what, std::size_t limit_bytes);

@@ -101,7 +101,8 @@ class ScriptQueues::Round : public std::enable_shared_from_this<Round> {
     const bool has_room = queues_.held_bytes_.fetch_add(bytes) < dht::base::kScriptEntriesBytes;
     if (!has_room && held_bytes_ > dht::kSmallRequestBytes) error = dht::Errc::overloaded;
     if (error && is_paused_) {
-      is_full_ = true;  // the first read of a later round has these keys, too
+      is_full_ = true;  // the first read of a later round has these keys, too, but not the pages
+      if (error == dht::Errc::corrupt || error == dht::Errc::incomplete) jobs_[next_]->fail(error);
     } else if (take_answer(error, result, began_) == Next::end) {
       return go_on(Next::end, service_.now(), true);
     }
