@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -10,6 +11,7 @@
 
 #include <fmt/format.h>
 
+#include "model/reserved_keys.h"
 #include "observer.h"
 #include "properties/copies.h"
 #include "properties/rest.h"
@@ -126,10 +128,30 @@ class ReplacementRun {
     world_.restart(bad_);
   }
 
+  /// The disk's size was chosen for the ballast. So it grows with the collections of the clients.
+  void make_room_for_trees() {
+    std::map<std::string_view, std::uint64_t> sizes;
+    for (const std::size_t place : world_.running()) {
+      for (const auto& [name, entries] : storage_watch_.room(place)) {
+        for (const auto& [key, entry] : entries) {
+          if (key.starts_with(kTreeKeyPrefix) || key.starts_with(base::kPageKeyPrefix))
+            sizes[key] = footprint_bytes({1, key.size() + entry.value.size()});
+        }
+      }
+    }
+    std::uint64_t bytes = 0;
+    for (const auto& [key, size] : sizes)
+      bytes += size;
+    if (bytes <= room_for_trees_) return;
+    store_.limit_bytes += bytes - room_for_trees_;
+    room_for_trees_ = bytes;
+  }
+
   /// Does what dhtd and the operator do, and checks the steps that cannot be undone.
   void supervise() {
     if (world_.is_running(bad_) && world_.is_unusable(bad_)) restart();
     check_removal();
+    make_room_for_trees();
     const bool are_seeds_stale = seeds_ != right_seeds_ && seeds_ != "all:1";
     if (are_seeds_stale && has_replaced()) findings_.add("safe replacement", "the new member cannot find its cluster");
     for (const std::size_t place : world_.running()) {
@@ -197,6 +219,7 @@ class ReplacementRun {
   const std::size_t bad_;  ///< the place with the damage
   Findings findings_;
   StorageWatch storage_watch_;
+  std::uint64_t room_for_trees_ = 0;  ///< a part of the limit of `store_`
   FiniteStore store_{.kind = FiniteStore::Kind::disk, .reserve_bytes = FiniteStore::kAmpleBytes};
   std::string seeds_;  ///< of `bad_`; empty for its first process
   std::string right_seeds_;

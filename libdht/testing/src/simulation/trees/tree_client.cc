@@ -22,7 +22,7 @@ TreeClient::TreeClient(Senders& senders, Findings& findings, TransactionHabits& 
       findings_(findings),
       habits_(habits),
       dice_(seed),
-      prefix_(fmt::format("tree/{}-", habits.name)),
+      prefix_(fmt::format("{}{}-", kTreeKeyPrefix, habits.name)),
       watches_(dice_.percent(kTreeWatchPercent) && habits.watches_trees && !senders.remotes().empty()),
       planned_(senders.cluster().timeline()) {}
 

@@ -13,6 +13,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -25,6 +26,8 @@
 #include "tree_watch.h"
 
 namespace dht::testing::simulation {
+
+inline constexpr std::string_view kTreeKeyPrefix = "tree/";
 
 class TreeClient {
  public:
