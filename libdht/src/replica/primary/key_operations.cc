@@ -176,10 +176,10 @@ std::optional<WriteOutcome> KeyOperations::apply_write(WriteJob& job, const Stor
                                                        WriteHandler& handler, ReplicaActions& effects) {
   if (read.error || !sequencer_.may_answer()) return WriteOutcome{Errc::not_applied, {}};
   if (const auto refusal = sequencer_.refusal_of(job.attempt)) return WriteOutcome{*refusal, {}};
-  job.existed = read.entry.has_value();
-  const std::uint64_t ends_at_ms = job.existed ? read.entry->expires_at_ms : 0;
-  const bool may_end_tree = job.existed && base::may_be_head(read.entry->version);
-  if (may_end_tree || (ends_at_ms != 0 && expiry_.may_end(job.key(), *read.entry, job.time.cluster))) {
+  const std::uint64_t ends_at_ms = read.entry ? read.entry->expires_at_ms : 0;
+  const bool has_expired = ends_at_ms != 0 && expiry_.may_end(job.key(), *read.entry, job.time.cluster);
+  job.existed = read.entry && !has_expired;
+  if (has_expired || (job.existed && base::may_be_head(read.entry->version))) {
     write_as_transaction(job, std::move(handler), effects);
     return std::nullopt;
   }
@@ -243,9 +243,9 @@ void KeyOperations::write_as_transaction(const WriteJob& job, WriteHandler handl
                              .value = job.request.value,
                              .condition = job.precondition,
                              .ttl = job.ttl};
-  TransactionHandler then = [handler = std::move(handler)](std::error_code error,
-                                                           const TransactionResult& result) mutable {
-    handler(error, error ? WriteResult{} : as_write_result(result));
+  TransactionHandler then = [handler = std::move(handler), existed = job.existed](
+                                std::error_code error, const TransactionResult& result) mutable {
+    handler(error, error ? WriteResult{0, existed && error == Errc::precondition_failed} : as_write_result(result));
   };
   transactions_.run_in_turn({&step, 1}, job.time, std::move(then), effects, job.shortage, job.attempt);
 }

@@ -36,7 +36,7 @@ namespace {
 
 using ElementKind = ElementRequest::Kind;
 
-/// `flat` is the flat form of the elements, or empty. A page of a sorted set is not ordered by score.
+/// `flat` is the flat form of the elements, or empty.
 std::string json_lines_of(std::string_view flat, dht::ValueType type, bool is_reversed) {
   std::vector<dht::base::Element> elements;
   dht::base::walk_items(dht::base::checked_items(flat, type).value_or(""), type,

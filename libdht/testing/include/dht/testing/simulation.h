@@ -16,6 +16,11 @@
 //   exact counters       the results of a counter's increments differ and grow, and no acknowledged increment is lost
 //   whole transactions   a token that transactions move between keys is in exactly one place at each moment
 //   exact edits          edits of hashes and sets are linearizable, and answer as a model does
+//   exact collections    the answers about a large collection fit one serial order of a model without pages
+//   watched collections  all reads and events of one version of a collection agree
+//   sound trees          at rest each page is reachable exactly once, and all counts are right
+//   garbage goes         at rest each copy frees the pages of deleted collections within a minute
+//   hidden pages         no watch shows a page, and no count includes one
 //   whole listings       an entry that nobody changes is listed exactly once, even if its partition moves
 //   gapless watches      a watch delivers each committed change once and in order, or a reset
 //   own events           each change of a transaction in a group has an event, with the value and version of its result
