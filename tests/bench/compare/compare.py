@@ -18,6 +18,7 @@ import client
 import durable
 import ends
 import heavy
+import huge
 import interfaces
 import listings
 import load
@@ -54,7 +55,8 @@ class Bench:
         self.keys = 2_000 if brief else 1_000_000
         self.turn_keys = 2_000 if brief else 100_000
         self.zipf_keys = 200 if brief else 30_000
-        self.elements = 300 if brief else 12_000
+        self.elements = 300 if brief else 100_000
+        self.huge_sizes = (1_000, 3_000) if brief else (1_000, 100_000, 10_000_000)
         self.string_bytes = 15_000 if brief else 600_000
         self.bulk_keys = 10 if brief else 300
         self.bulk_depth = 50 if brief else 1000
@@ -116,7 +118,7 @@ def parts_of(prefix, *modules):
 
 PAGE_PARTS = parts_of("tables_", strings, structures, client, interfaces, watches, listings, heavy, breadth, transfers,
                       pipelines, production)
-PARTS = PAGE_PARTS | parts_of("part_", one_node, durable, peers, moves, ends, security, listings, pipelines)
+PARTS = PAGE_PARTS | parts_of("part_", one_node, durable, peers, moves, ends, security, listings, pipelines, huge)
 
 
 def run_page_part(bench, part, path, seconds):

@@ -76,7 +76,7 @@ def tables_hashes(bench: Any) -> Iterator[Table]:
 
 
 def removal_turn(server: Server) -> float:
-    """Returns the CPU time of one script, in us. With names of 55 bytes, the sorted set nearly fills a value."""
+    """Returns the CPU time of one script, in us. The sorted set has 1 MB."""
     members = [f"{number:055}" for number in range(16_000)]
     removed = members[::16]
     refill([server], 1, "ZADD", list(enumerate(members)))
