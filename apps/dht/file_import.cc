@@ -192,7 +192,10 @@ ImportCounts write_entries(const Invocation& call, File& file, const CheckedFile
         "was behind, export from another node, or use --if always.");
   }
   ProgressBar bar("Importing", "entries", call.quiet || call.is_dry_run);
-  if (!call.is_dry_run) notice.set("Some entries may be written, and they stay. Repeat the command for the rest.");
+  if (!call.is_dry_run)
+    notice.set(
+        "Some entries may be written, and they stay. Repeat the command for the rest. Until then a collection above "
+        "the limit of a value may be incomplete, and fails reads and backups.");
   ImportPipeline pipeline(call, cluster);
   // A token with a prefix reaches the other databases only by their numbers.
   const bool names_databases = call.database || checked.report.has_all_databases || !call.prefix.empty();

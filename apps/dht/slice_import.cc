@@ -136,11 +136,10 @@ void SliceImport::end_as_changed(std::int64_t now_ms) {
 
 void SliceImport::refuse(std::string_view reason) {
   const bool has_written = mode_ == Mode::writing && slice_->number > 1;
-  outcomes_.refuse(
-      slice_->entry,
-      fmt::format("{} {}", reason,
-                  has_written ? "The collection stays incomplete: repeat the import, or delete the key."
-                              : "The file has it in slices, which need a cluster with protocol version 7."));
+  outcomes_.refuse(slice_->entry,
+                   fmt::format("{} {}", reason,
+                               has_written ? "The collection stays incomplete: repeat the import, or delete the key."
+                                           : "Nothing of it was stored. Note that slices need protocol version 7."));
   mode_ = Mode::ignoring;
   next_ = Request::none;
 }

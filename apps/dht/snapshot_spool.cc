@@ -7,6 +7,7 @@
 
 #include <dht/export_format.h>
 
+#include "base/export_slices.h"
 #include "http_client.h"
 #include "import/export_checker.h"
 
@@ -61,8 +62,8 @@ void SnapshotSpool::take_cut(std::string_view line) {
       cut.contains("prefix") ? cut.at("prefix").get<std::string>() : dht::decode_base64(cut.value("prefix64", ""));
   dht::append_export_header(header_, cut.value("cluster", ""), cut.at("time_ms"), prefix.value_or(""));
   if (cut.value("all_databases", false)) header_.insert(header_.rfind('}'), R"(,"all_databases":true)");
-  max_value_bytes_ = cut.value("max_value_bytes", std::uint64_t{dht::kDefaultMaxValueBytes});
-  const auto needs_slices = [this](std::uint64_t bytes) { return bytes > max_value_bytes_; };
+  most_unsliced_bytes_ = dht::base::most_unsliced_bytes(cut.value("max_value_bytes", dht::kDefaultMaxValueBytes));
+  const auto needs_slices = [this](std::uint64_t bytes) { return bytes > most_unsliced_bytes_; };
   if (std::ranges::none_of(std::views::values(tree_bytes_), needs_slices)) return;
   header_.at(kExportBegin.size()) = '2';
   trees_.note_second_format();
@@ -108,7 +109,7 @@ void SnapshotSpool::write_export(const std::function<void(std::string_view)>& wr
       if (line.starts_with(kHeadBegin)) {
         const JsonLine entry = parse(line);
         if (!is_last_line(entry.key, number)) return;
-        trees_.write(entry, head_of_line(entry), max_value_bytes_, append);
+        trees_.write(entry, head_of_line(entry), most_unsliced_bytes_, append);
       } else {
         const std::string_view part = exported_part(line, number);
         if (part.empty()) return;

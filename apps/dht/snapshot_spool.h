@@ -45,8 +45,8 @@ class SnapshotSpool {
   std::unordered_map<std::string, std::uint64_t> last_change_;  ///< the number of the line, by key
   std::unordered_map<std::string, std::uint64_t> tree_bytes_;  ///< the flat size, by the keys whose last line is a head
   SpooledTrees trees_{file_};
-  std::uint64_t max_value_bytes_ = 0;  ///< the node's; set by the last line
-  std::string header_;                 ///< set by the last line
+  std::uint64_t most_unsliced_bytes_ = 0;  ///< set by the last line
+  std::string header_;                     ///< set by the last line
 };
 
 }  // namespace dht_tool

@@ -91,11 +91,11 @@ void SpooledTrees::add_page(std::string owner, std::string_view line, std::uint6
   pages_[{std::move(owner), *tree}].push_back({*number, offset, line.size()});
 }
 
-void SpooledTrees::write(const JsonLine& entry, const dht::base::Head& head, std::uint64_t max_value_bytes,
+void SpooledTrees::write(const JsonLine& entry, const dht::base::Head& head, std::uint64_t most_unsliced_bytes,
                          const Write& write) {
   SpooledPageSource pages(spool_, parser_, std::exchange(pages_[{entry.key, head.id}], {}), entry.version);
   std::string out;
-  if (head.flat_bytes <= max_value_bytes && !head.is_incomplete) {
+  if (head.flat_bytes <= most_unsliced_bytes && !head.is_incomplete) {
     dht::base::CollectionTree tree(head, kAnyPageSizes, pages);
     const std::string flat = tree.flat_form();
     if (!tree.has_gap()) {

@@ -37,8 +37,8 @@ class SpooledTrees {
   void add_page(std::string owner, std::string_view line, std::uint64_t offset);
   /// Call this if the header of the export has format 2.
   void note_second_format() noexcept { has_second_format_ = true; }
-  /// Writes one line for a sound collection up to `max_value_bytes`, and slices for any other.
-  void write(const JsonLine& entry, const dht::base::Head& head, std::uint64_t max_value_bytes, const Write& write);
+  /// Writes one line for a sound collection up to `most_unsliced_bytes`, and slices for any other.
+  void write(const JsonLine& entry, const dht::base::Head& head, std::uint64_t most_unsliced_bytes, const Write& write);
 
  private:
   const File& spool_;

@@ -4,12 +4,14 @@
 // Thread rule: use an object from one thread at a time.
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <string>
 #include <string_view>
 #include <utility>
 
+#include <dht/collections.h>
 #include <dht/export_format.h>
 
 namespace dht::base {
@@ -18,6 +20,11 @@ namespace dht::base {
 inline constexpr std::size_t kExportSliceBytes = std::size_t{1} << 20U;
 /// Each member of a sorted set may change a page of its own, and a transaction changes at most 32 MiB of pages.
 inline constexpr std::size_t kMostSliceMembers = 4096;
+
+/// A larger tree is written in slices. In one line it would be imported as one value, or refused.
+constexpr std::size_t most_unsliced_bytes(std::size_t max_value_bytes) noexcept {
+  return std::min(max_value_bytes, kMaxCollectionLoadBytes);
+}
 
 /// Must stand before the first slice if the header has format 1. A reader of format 1 refuses this line.
 inline constexpr std::string_view kSecondFormatLine = "{\"dht_export\":2}\n";

@@ -54,6 +54,17 @@ TEST_CASE("steps on a tree answer as on the flat form, alone and together, and l
   CHECK(trees > 1000);
 }
 
+TEST_CASE("until the raise a random pop draws from the flat form, as a node of release 0.8.0 has done on its copy") {
+  const std::string set = members(0, 2000);
+  const Step pop = Edit(Kind::pop_members, {"5", "77"}).on("k");
+  PagedEntry primary(kFlatCollectionBytes);
+  primary.paging.is_allowed = false;
+  primary.run(Step::put("k", set));
+  const std::vector steps{add("member 7"), pop};
+  REQUIRE_FALSE(primary.try_run(steps));
+  CHECK(primary.results[1].value.value().view() == apply_edit(pop.value, set, kDefaultMaxValueBytes).answer);
+}
+
 TEST_CASE("an edit of a large collection reads and writes one path") {
   PagedEntry paged(kFlatCollectionBytes);
   paged.run(load(members(0, 100'000)));

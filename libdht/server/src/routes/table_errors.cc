@@ -102,8 +102,8 @@ http::HttpFailure describe_table_error(std::error_code error, const ClusterAdmin
   }
   if (error == dht::Errc::wrong_type) {
     return {409, "wrong_type",
-            "Nothing was changed: only a hash has fields, only a set has members, and only a sorted set has scores and "
-            "ranks, but this entry is of another type. Use another key. To replace the entry, delete it first."};
+            "Nothing was changed: this entry is of another type, which ?size tells. A hash takes ?field, a set "
+            "?member, and a sorted set ?scores and ?rank. To add to a sorted set, use Redis or C++."};
   }
   if (error == dht::Errc::out_of_range) {
     return {409, "out_of_range", "Nothing was changed: the sum does not fit into an integer of 64 bits."};

@@ -136,7 +136,7 @@ void CollectionTree::visit(RankRange ranks, Visitor visitor) {
 
 void CollectionTree::visit(std::span<const std::size_t> ranks, Visitor visitor) {
   bool goes_on = true;
-  for (std::size_t i = 0; i < ranks.size() && goes_on; ++i) {
+  for (std::size_t i = 0; i < ranks.size() && goes_on && !tree_.has_many_gaps(); ++i) {
     visit(RankRange{ranks[i], ranks[i] + 1},
           [&](std::string_view name, std::string_view value) { return goes_on = visitor(name, value); });
   }

@@ -82,7 +82,10 @@ void OpenTrees::open(KeyState& state, const Collection& flat, bool may_page) {
 void OpenTrees::open_flat(KeyState& state) {
   const std::string_view value = value_in(state).value_or("");
   if (value.size() <= flat_bytes_) return;
-  if (const std::optional<Collection> flat = Collection::in(value)) open(state, *flat, may_page(state));
+  const std::optional<Collection> flat = Collection::in(value);
+  // A node of release 0.8.0 expects a random pop to draw what it has drawn from the flat form.
+  const bool keeps_order = flat && flat->type() == ValueType::set && !paging_.is_allowed && !paging_.is_copy;
+  if (flat && !keeps_order) open(state, *flat, may_page(state));
 }
 
 /// The changes of the tree's pages are forgotten, so the garbage is that of the stored head.

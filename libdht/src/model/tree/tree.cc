@@ -90,7 +90,7 @@ Tree::Page* Tree::load_child(std::string_view parent, const Element& item) {
 }
 
 void Tree::note_gap(std::string_view parent, PageNumber missing) {
-  has_gap_ = true;
+  if (++gaps_ > kGapsWithNeighbours) return;
   std::vector<PageNumber> children;
   for (const Element& item : NodeItems(parent))
     children.push_back(child_of(item).page);

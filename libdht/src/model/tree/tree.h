@@ -66,13 +66,18 @@ class Tree {
   void put(std::string_view key, std::string_view value);
   void erase(std::string_view key);
 
-  bool has_gap() const noexcept { return has_gap_; }
+  bool has_gap() const noexcept { return gaps_ > 0; }
+  /// True if a loop should end, because it would find more missing pages than one pass can use.
+  bool has_many_gaps() const noexcept { return gaps_ > kManyGaps; }
   const std::string& root() const noexcept { return root_; }
   PageNumber next_page() const noexcept { return next_page_; }
   /// The pages that were read or changed.
   const std::unordered_map<PageNumber, Page>& pages() const noexcept { return pages_; }
 
  private:
+  static constexpr std::size_t kManyGaps = 65536;
+  static constexpr std::size_t kGapsWithNeighbours = 256;
+
   /// Whether a node, or a new item, is at an end of the whole tree.
   struct Ends {
     bool is_first = false;
@@ -105,7 +110,7 @@ class Tree {
   PageSource& source_;
   std::uint64_t size_;
   std::unordered_map<PageNumber, Page> pages_;
-  bool has_gap_ = false;
+  std::size_t gaps_ = 0;
 };
 
 }  // namespace dht::base

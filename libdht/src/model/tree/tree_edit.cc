@@ -49,7 +49,7 @@ class NamedElements {
   /// Replaces these elements in the tree by `edited`.
   void write_back(const Collection& edited, CollectionTree& tree) && {
     for (const Element& element : edited)
-      tree.put(element.name, element.value, std::exchange(values_[index_.find(element.name).value_or(0)], {}));
+      tree.put(element.name, element.value, std::exchange(values_[index_.find(element.name).value()], {}));
     for (std::size_t i = 0; i < values_.size(); ++i) {
       if (const auto& value = values_[i]) tree.erase(index_.names()[i], *value);
     }
@@ -86,8 +86,10 @@ TreeEditResult pop_ranks(CollectionTree& tree, const auto& ranks, std::size_t mo
   std::optional<std::string> popped = std::move(selection).finish();
   const bool erases_all = ranks.size() == tree.size();
   if (!erases_all) {
-    for (const Element& element : Collection::in(popped, tree.type()).value_or(Collection(tree.type())))
+    for (const Element& element : Collection::in(popped, tree.type()).value_or(Collection(tree.type()))) {
+      if (tree.tree().has_many_gaps()) break;
       tree.erase(element.name, element.value);
+    }
   }
   return {{.is_change = ranks.size() > 0, .answer = std::move(popped)}, erases_all};
 }

@@ -207,9 +207,11 @@ void PageReader::refuse_head(std::string_view key, const base::Head& head, Chang
   if (cause != ChangeCause::listing || cursor_.has_heads) return;
   refusal_ = {
       Errc::too_large,
-      fmt::format("The watch has ended: the collection \"{}\" has {} bytes, and is larger than a value, incomplete "
-                  "or corrupt. Watch another prefix, or ask for summaries or for no values.",
-                  escape_as_text(key, "\""), head.flat_bytes)};
+      fmt::format(
+          "The watch has ended: the collection \"{}\" of {} bytes is {}. Watch another prefix, or ask for "
+          "summaries or for no values. `dht watch` asks for summaries unless it has --json.",
+          escape_as_text(key, "\""), head.flat_bytes,
+          head.is_incomplete ? "incomplete, because its import has not ended" : "larger than a value, or corrupt")};
 }
 
 ChangePage PageReader::finish(Instant now) {

@@ -73,6 +73,7 @@ inline constexpr const char* kStringTooLong = "ERR string exceeds maximum allowe
 inline constexpr const char* kWrongType = "WRONGTYPE Operation against a key holding the wrong kind of value";
 inline constexpr const char* kCollectionTooLarge =
     "ERR this command has changed nothing: an element would be larger than --max-value-bytes, or its name than 1 MiB. "
+    "Or the command has over 32 MiB, so send fewer elements at a time. "
     "Below protocol version 7 (dht raise-protocol), and under a key of over 1,024 bytes, a whole hash, set or sorted "
     "set has the limit of a value.";
 inline constexpr const char* kLoadTooLarge =

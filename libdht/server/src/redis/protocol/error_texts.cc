@@ -35,7 +35,7 @@ std::string cause_of(std::error_code error) {
   if (error == Errc::invalid_argument)
     return "a key must not be empty, nor begin with the byte 0xFF and 'dht-transaction-'.";
   if (error == Errc::too_large)
-    return over(fmt::format("{}; {}; {}", kTransactionBytesLimit, kStepsLimit, kCollectionLimits)) +
+    return over(fmt::format("{}; {}; {}", kCollectionLimits, kTransactionBytesLimit, kStepsLimit)) +
            std::string(kPartsAdvice);
   if (error == Errc::corrupt)
     return "a page of the collection is damaged. See the log of its primary. DEL still works.";

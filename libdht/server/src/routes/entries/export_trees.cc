@@ -27,7 +27,7 @@ std::uint64_t most_scanned_elements(dht::ValueType type) noexcept {
 }  // namespace
 
 void TreeExport::add(std::string key, dht::Version version, const dht::base::Head& head) {
-  (head.flat_bytes <= max_value_bytes_ ? small_ : large_)
+  (head.flat_bytes <= most_unsliced_bytes_ ? small_ : large_)
       .push_back({std::move(key), version, head.type, head.size, head.flat_bytes});
 }
 
@@ -60,7 +60,7 @@ TreeExport::Lines TreeExport::take_small() {
   for (const auto& [error, result] : std::exchange(reads_, {})) {
     Tree tree = std::move(small_.front());
     small_.pop_front();
-    const bool has_grown = result.value && result.value->size() > max_value_bytes_;
+    const bool has_grown = result.value && result.value->size() > most_unsliced_bytes_;
     // The scan tells what an error means for the export.
     const bool is_of_tree = error == dht::Errc::too_large || error == dht::Errc::corrupt ||
                             error == dht::Errc::incomplete || (error && is_salvage_);

@@ -37,7 +37,11 @@ class TreeExport {
   /// The references must outlive this object.
   TreeExport(dht::Table& table, const ClusterAdmin& admin, const WallClock& clock, std::size_t max_value_bytes,
              bool is_salvage) noexcept
-      : table_(table), admin_(admin), clock_(clock), max_value_bytes_(max_value_bytes), is_salvage_(is_salvage) {}
+      : table_(table),
+        admin_(admin),
+        clock_(clock),
+        most_unsliced_bytes_(dht::base::most_unsliced_bytes(max_value_bytes)),
+        is_salvage_(is_salvage) {}
 
   void add(std::string key, dht::Version version, const dht::base::Head& head);
   bool is_done() const noexcept { return small_.empty() && large_.empty(); }
@@ -80,7 +84,7 @@ class TreeExport {
   dht::Table& table_;
   const ClusterAdmin& admin_;
   const WallClock& clock_;
-  const std::size_t max_value_bytes_;
+  const std::size_t most_unsliced_bytes_;
   const bool is_salvage_;
   std::deque<Tree> small_;
   std::deque<Tree> large_;

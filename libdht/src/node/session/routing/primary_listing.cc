@@ -136,6 +136,9 @@ void Primary::scan_for_page(const request::ListPartition& request, ScanChunk rea
     parts.table.scan_meter().note(prefix, partition, request.from, scanned.chunk);
     const bool has_whole_group = scanned.chunk.next == kScanEnd || first_in_group(scanned.chunk.next) > request.from;
     if (has_whole_group) return handler({}, page_of(std::move(scanned.chunk), request, now_ms));
+    // No group is this large. But a scan ends before an expired tree, whose erase may keep failing.
+    constexpr std::size_t kMostScanBytes = std::size_t{1} << 48U;
+    if (scan_bytes > kMostScanBytes) return handler(Errc::not_applied, {});
     if (skips) read = std::move(scanned.chunk);  // a cursor cannot name a place inside a group
     const auto scan_more = [&](Primary& primary) {
       primary.scan_for_page(request, std::move(read), skips ? scan_bytes : scan_bytes * 4, std::move(handler));
