@@ -17,6 +17,8 @@ if builds_apps and dht_rocksdb_dep.found()
   benchmark('real_size', python, env: harness_env, timeout: 600, args: real_size_args)
   benchmark('real_size_absence', python, env: harness_env, timeout: 600,
             args: [real_size_args, '--replicas=2', '--millions', '--steps', 'absence'])
+  benchmark('huge_set', python, env: harness_env, timeout: 300,
+            args: ['-B', files('huge_set.py'), dhtd_exe, dht_exe, '--members=50000', '--disk'])
   benchmark('scrub', python, env: harness_env, timeout: 300, args: ['-B', files('scrub.py'), dhtd_exe, '--brief'])
   benchmark('room', python, env: harness_env, timeout: 600,
             args: ['-B', files('room/run.py'), dhtd_exe, dht_exe, '--megabytes=200', '--memory=70', '--disk=70',
