@@ -482,7 +482,7 @@ void add_hashes(WireSamples& all) {
 
 /// Adds the enumerations of which the messages above have only some values.
 void add_enumerations(WireSamples& all) {
-  static_assert(kLastCallKind == CallKind::statistics && kLastErrc == Errc::message_gap,
+  static_assert(kLastCallKind == CallKind::statistics && kLastErrc == Errc::incomplete,
                 "Add a sample with the new value");
   {
     using enum CallKind;
@@ -496,6 +496,7 @@ void add_enumerations(WireSamples& all) {
          conflict,    incompatible,    invalid_argument,    unreachable,    corrupt,      out_of_memory, would_deadlock,
          no_cluster,  unchanged,       different_slots,     not_an_integer, out_of_range, access_denied});
     all["enum.Errc.3"] = numbers({wrong_type, message_gap});
+    all["enum.Errc.7"] = numbers({incomplete});
   }
   {
     using enum HandshakeResult;

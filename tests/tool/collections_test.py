@@ -68,7 +68,7 @@ class LargeCollections(ToolTest):
         self.assertEqual(self.json(self.a, "du", "hash")["bytes"], len("hash") + len(whole))
         self.assertNotIn("summary", self.json(self.a, "watch", "hash", "--count=1"))
         self.assertRegex(self.dht(self.a, "ls", "ranks", "--values"), rb"^ranks\t\(large sorted set\) 5000 members, ")
-        self.assertEqual(base64.b64decode(self.json(self.a, "ls", "hash", "--values")["value_base64"]), whole)
+        self.assertEqual(base64.b64decode(self.json(self.a, "ls", "hash", "--values")["value64"]), whole)
 
     def test_watches_follow_the_size(self):
         for arguments in (("set", "--count=2"), ("--prefix=set", "--count=3")):
