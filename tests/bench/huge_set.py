@@ -86,7 +86,7 @@ def main() -> None:
         with timed("fill"):
             fill(nodes[0], options.members)
         primary = json.loads(dht(nodes[0], "where", KEY, "--json"))["primary"]
-        victim, *nodes = sorted(nodes, key=lambda node: node.name != primary)
+        victim, *nodes = sorted(nodes, key=lambda node: bool(node.name != primary))
         editor = Editor(nodes[0])
         editor.start()
         with timed("failover"):

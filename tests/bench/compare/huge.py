@@ -69,7 +69,8 @@ def part_huge(bench: Any) -> None:
                     grow(server, name, range(before, size))
                 added_bytes = {side: server.resident_bytes() - empty_bytes[side] for side, server in servers.items()}
                 names = random_elements(size)
-                costs, _ = measure(bench, {side: Side(server, names, command(*edit)) for side, server in servers.items()})
+                sides = {side: Side(server, names, command(*edit)) for side, server in servers.items()}
+                costs, _ = measure(bench, sides)
                 ours, theirs, ratio = turns.cells(*costs.values())
                 print(f"{f'{edit[0]}, {size:,} elements':44} {ours:>9} us CPU    {other:22} {theirs:>9}  ratio {ratio}")
             for side, server in servers.items():

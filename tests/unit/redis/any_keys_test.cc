@@ -114,10 +114,9 @@ TEST_CASE_FIXTURE(UnraisedCluster, "above the limits of protocol 6, only reads a
   CHECK(ask(plain, command_on_many("MSETNX", kKeys, "v"))
             .starts_with("-ERR the command was not carried out: it is over"));
   CHECK(ask(plain, "WATCH a\nMULTI\n" + command_on_many("MSET", kKeys, "v") + "EXEC\nDBSIZE")
-            .ends_with("without MULTI.\r\n:0\r\n"));
-  CHECK(ask(plain, "MULTI\n" + command_on_many("MSET", kKeys, "v") + "EXEC\nDBSIZE")
-            .ends_with("without MULTI.\r\n:0\r\n"));
-  CHECK(ask(plain, command_on_many("MSET", kKeys, "v") + "DBSIZE").ends_with("without MULTI.\r\n:0\r\n"));
+            .ends_with("or ZSCAN.\r\n:0\r\n"));
+  CHECK(ask(plain, "MULTI\n" + command_on_many("MSET", kKeys, "v") + "EXEC\nDBSIZE").ends_with("or ZSCAN.\r\n:0\r\n"));
+  CHECK(ask(plain, command_on_many("MSET", kKeys, "v") + "DBSIZE").ends_with("or ZSCAN.\r\n:0\r\n"));
   CHECK(ask(plain, command_on_many("MSET", kKeys / 2, "v")) == "+OK\r\n");
   CHECK(ask(plain, command_on_many("MGET", kKeys)) ==
         "*18000\r\n" + repeated("$1\r\nv\r\n", kKeys / 2) + repeated("$-1\r\n", kKeys / 2));

@@ -87,9 +87,12 @@ TEST_CASE("a malformed line has an answer that says what is wrong, and the other
     const char* part;
   };
   for (const Case& each :
-       {Case{"hello", "it is not JSON: see byte 1."}, Case{"{\"op\":\"get\"", "it is not JSON: see byte 12."},
-        Case{"[1]", "it is not a JSON object."}, Case{"null", "it is not a JSON object."},
-        Case{"{\"key\":\"k\"}", "'op' is missing."}, Case{"{\"op\":\"get\"}", "'key' is missing."},
+       {Case{"hello", "it is not JSON: see byte 1."},
+        Case{"{\"op\":\"get\"", "it is not JSON: see byte 12."},
+        Case{"[1]", "it is not a JSON object."},
+        Case{"null", "it is not a JSON object."},
+        Case{"{\"key\":\"k\"}", "'op' is missing."},
+        Case{"{\"op\":\"get\"}", "'key' is missing."},
         Case{"{\"op\":\"put\",\"key\":\"k\"}", "'value' is missing."},
         Case{"{\"op\":\"set\",\"key\":\"k\"}", "'op' must be get, put, delete or add."},
         Case{R"({"op":"load","key":"k","value":"v"})", "the value is no hash, set or sorted set."},
