@@ -1,12 +1,12 @@
 #include "routes/entries/fields.h"
 
 #include <algorithm>
+#include <chrono>
 #include <cmath>
 #include <cstdint>
 #include <iterator>
 #include <memory>
 #include <optional>
-#include <random>
 #include <string>
 #include <utility>
 #include <vector>
@@ -186,8 +186,8 @@ class ElementRead {
 dht::Edit pop_for(const ElementRequest& wanted) {
   const auto count = static_cast<std::int64_t>(wanted.query.limit);
   if (wanted.type == dht::ValueType::set) {
-    thread_local std::mt19937_64 seeds{std::random_device()()};
-    return {dht::Edit::Kind::pop_members, {std::to_string(count), std::to_string(seeds())}};
+    const auto seed = std::chrono::steady_clock::now().time_since_epoch().count();
+    return {dht::Edit::Kind::pop_members, {std::to_string(count), std::to_string(seed)}};
   }
   const std::int64_t first = wanted.query.is_reversed ? -count : 0;
   return {static_cast<dht::Edit::Kind>(dht::base::SortedSetEdit::pop_ranks),
