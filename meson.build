@@ -117,7 +117,7 @@ endif
 # Most of the time of a compilation goes into headers, so most targets are compiled several files at a time. libdht
 # itself is not, so that a change of one file compiles only that file. `-Dunity=on` overrides this.
 # With Meson 1.0 the size must not divide the number of files of a part of dht-server.
-in_units = get_option('unity') == 'off' ? ['unity=on', 'unity_size=12'] : []
+in_units = get_option('unity') == 'off' ? ['unity=on', 'unity_size=15'] : []
 
 # For code off the path of a request. It compiles in two thirds of the time.
 lightly_optimized = get_option('optimization') in ['2', '3'] ? ['optimization=1'] : []
