@@ -56,6 +56,7 @@ class Bench:
         self.turn_keys = 2_000 if brief else 100_000
         self.zipf_keys = 200 if brief else 30_000
         self.elements = 300 if brief else 100_000
+        self.called_elements = 300 if brief else 12_000
         self.huge_sizes = (1_000, 3_000) if brief else (1_000, 100_000, 10_000_000)
         self.string_bytes = 15_000 if brief else 600_000
         self.bulk_keys = 10 if brief else 300

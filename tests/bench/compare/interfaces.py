@@ -16,7 +16,7 @@ class Caller:
     def __init__(self, stack: ExitStack, bench: Any, mode: str, port: int) -> None:
         self.mode = mode
         self.process = stack.enter_context(subprocess.Popen(
-            [bench.programs.client_load, mode, str(bench.elements), str(bench.zipf_keys), str(port)],
+            [bench.programs.client_load, mode, str(bench.called_elements), str(bench.zipf_keys), str(port)],
             stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True, bufsize=1))
         stack.callback(self.process.kill)
         self.labels = self.read_fields("\t")
