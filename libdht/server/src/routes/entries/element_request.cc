@@ -11,6 +11,7 @@
 
 #include "http/target.h"
 #include "http/text.h"
+#include "routes/entries/scanned_slice.h"
 
 namespace dhtd {
 namespace {
@@ -102,10 +103,8 @@ void read_element_listing(ParameterReader& reader, ElementRequest& wanted) {
   wanted.has_limit = limit || cursor;
   if (cursor || (limit && !is_sorted)) {
     wanted.kind = ElementRequest::Kind::page;
-    wanted.query = {.kind = ElementQuery::Kind::scan,
-                    .first = cursor.value_or(0),
-                    .limit = static_cast<std::uint64_t>(limit.value_or(kElementsOfPage)),
-                    .text = "*"};
+    wanted.query = scan_query(static_cast<std::uint64_t>(cursor.value_or(0)),
+                              static_cast<std::uint64_t>(limit.value_or(kElementsOfPage)));
     return;
   }
   wanted.kind = ElementRequest::Kind::range;
