@@ -1,4 +1,4 @@
-// Invocation: the options and arguments of one run of `dht`. command_line.cc says which command has which of them.
+// Invocation: the options and arguments of one run of `dht`. ToolParser says which command has which of them.
 //
 // Thread rule: plain values.
 #pragma once

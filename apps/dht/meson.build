@@ -4,7 +4,7 @@ simdjson_dep = dependency('simdjson', version: '>=3', include_type: 'system')
 
 # CLI11 takes long to optimize, and its speed does not matter.
 dht_command_line_lib = static_library('dht_command_line', 'argument_checks.cc', 'bash_completion.cc',
-  'command_line.cc', 'man_flag.cc', 'server_list.cc', 'usage_error.cc',
+  'cluster_options.cc', 'command_line.cc', 'data_options.cc', 'man_flag.cc', 'server_list.cc', 'usage_error.cc',
   include_directories: [server_headers, dht_src], cpp_args: version_args,
   dependencies: [cli11_dep, fmt_dep, man_page_dep], override_options: barely_optimized + in_units)
 

@@ -10,41 +10,38 @@
 #include "campaign.h"
 #include "options.h"
 #include "replay.h"
-#include "simulation/trees/tree_coverage.h"
 
 namespace {
 
 using dht::testing::RunKind;
-using dht::testing::simulation::tree_coverage;
 
 /// Adds the cases that the runs of this kind must reach.
-void count_trees(const dht::testing::SimulationOptions& options, sim::Coverage& coverage) {
-  const dht::testing::simulation::TreeCoverage& trees = tree_coverage();
+void count_trees(const dht::testing::SimulationOptions& options, sim::Report& report) {
+  const auto require = [&report](const char* name) { report.coverage[name] = report.tree_cases[name]; };
   const auto is_of = [&options](RunKind kind) {
     const bool is_narrowed = options.faults != dht::testing::FaultSet::all() || options.nodes != 0 ||
                              options.frozen_fault || options.sizes != dht::testing::RunSizes::any;
     return !is_narrowed && (options.kind == kind || options.kind == RunKind::any);
   };
-  coverage["deep_trees"] = trees.deep_trees;
-  coverage["flattened_trees"] = trees.flattened_trees;
-  coverage["inner_sweeps"] = trees.inner_sweeps;
-  coverage["paged_intents"] = trees.paged_intents;
+  require("deep_trees");
+  require("flattened_trees");
+  require("inner_sweeps");
+  require("paged_intents");
   if (is_of(RunKind::chaos) || is_of(RunKind::failovers)) {
-    coverage["late_page_reads"] = trees.late_page_reads;
-    coverage["watched_summaries"] = trees.watched_summaries;
+    require("late_page_reads");
+    require("watched_summaries");
   }
-  if (is_of(RunKind::chaos)) coverage["joined_trees"] = trees.joined_trees;
-  if (is_of(RunKind::chaos)) coverage["marked_trees"] = trees.marked_trees;
+  if (is_of(RunKind::chaos)) require("joined_trees");
+  if (is_of(RunKind::chaos)) require("marked_trees");
   // A short mix has too few eviction runs.
-  if (options.kind == RunKind::room) coverage["evicted_trees"] = trees.evicted_trees;
+  if (options.kind == RunKind::room) require("evicted_trees");
 }
 
 sim::Report simulate_and_count(const dht::testing::SimulationOptions& options) {
-  tree_coverage() = {};
   sim::Report report = dht::testing::simulate(options);
   // These runs have only single writes and gets.
   if (options.kind == RunKind::restarts) return report;
-  count_trees(options, report.coverage);
+  count_trees(options, report);
   report.coverage["grouped_transactions"] = report.transactions.grouped;
   if (options.kind == RunKind::callers) return report;
   report.coverage["backup_reads"] = report.backup_reads;

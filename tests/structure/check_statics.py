@@ -10,7 +10,7 @@ import re
 import sys
 
 WITHOUT_DESTRUCTOR = {"bool", "char", "int", "unsigned", "std::atomic<unsigned>", "asio::execution_context::id", "Api",
-                      "CommandIndex", "ForkGuard", "SeededHash", "TreeCoverage", "llhttp_settings_t", "::locale_t"}
+                      "CommandIndex", "ForkGuard", "SeededHash", "llhttp_settings_t", "::locale_t"}
 # A variable at namespace scope begins in the first column.
 VARIABLE = re.compile(r"^(?: *(?:\[\[\w+\]\] )?(?=static |thread_local )|(?=\w))"
                       r"(?P<type>[\w:<>,*& \[\]]+) (?P<name>[\w:]+)(?:\[\w*\])?"

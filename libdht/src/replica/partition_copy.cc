@@ -11,9 +11,7 @@ namespace dht::replica {
 
 void ReplicaOptions::note_large_value(std::string_view key, std::string_view value) const {
   large_values->note(key, value.size());
-  const bool may_page =
-      has_shared_keys() && key.size() <= base::kLongestPagedKeyBytes && value.size() <= kMaxCollectionLoadBytes;
-  if (may_page) return;
+  if (has_shared_keys() && base::fits_tree(key, value.size())) return;
   // The mark is enough for a metric. The checksum would cost a pass over the value.
   if (value.starts_with(base::kHashMark) || value.starts_with(base::kSetMark) ||
       value.starts_with(base::kSortedSetMark))

@@ -27,7 +27,7 @@ using ScoredMembers = std::vector<ScoredMember>;
 
 template <typename View>
 std::vector<typename View::Element> answered_elements(std::string_view flat) {
-  return base::elements_of<View>(base::checked_items(flat, View::kType).value_or(""));
+  return base::elements_of<View>(base::Collection::in(flat, View::kType).value_or(base::Collection(View::kType)));
 }
 
 // The answers of edits.

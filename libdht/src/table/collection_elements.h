@@ -13,19 +13,19 @@
 
 namespace dht::base {
 
-/// `View` is Hash, Set or SortedSet, and must fit the type of `items`.
+/// `View` is Hash, Set or SortedSet, and must fit the type of `collection`.
 template <typename View, typename Container = std::vector<typename View::Element>>
-Container elements_of(std::string_view items) {
+Container elements_of(const Collection& collection) {
   Container elements;
-  walk_items(items, View::kType, [&elements](const Element& element) {
+  for (const Element& element : collection) {
     if constexpr (View::kType == ValueType::hash) {
       elements.insert(elements.end(), Hash::Element(element.name, element.value));
     } else if constexpr (View::kType == ValueType::set) {
       elements.insert(elements.end(), std::string(element.name));
-    } else if (element.value.size() == kScoreBytes) {
+    } else {
       elements.emplace_back(element.name, decode_score(element.value));
     }
-  });
+  }
   return elements;
 }
 

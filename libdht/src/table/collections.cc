@@ -23,7 +23,7 @@ using MemberSet = std::set<std::string>;
 template <typename View, typename Container>
 std::optional<Container> parse_collection(std::string_view value) {
   const auto collection = base::Collection::in(value, View::kType);
-  return collection ? std::optional(base::elements_of<View, Container>(collection->items())) : std::nullopt;
+  return collection ? std::optional(base::elements_of<View, Container>(*collection)) : std::nullopt;
 }
 
 template <typename Container>

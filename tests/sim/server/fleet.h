@@ -91,7 +91,7 @@ class Fleet {
   const bool has_lasting_pressure_ = dice_.percent(30);
   const bool has_long_faults_ = dice_.percent(30);  ///< so that requests reach their deadline
   dht::testing::simulation::LogWatch log_watch_;
-  dht::testing::simulation::StorageWatch storage_watch_;
+  dht::testing::simulation::StorageWatch storage_watch_{seen_.findings.trees()};
   std::map<std::size_t, Process*> processes_;  ///< by place; valid while the process runs
   std::vector<std::size_t> members_;           ///< with those that join or will restart, and without `leaver_`
   std::optional<std::size_t> leaver_;

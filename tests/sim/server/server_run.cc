@@ -7,7 +7,6 @@
 #include "script_failover.h"
 #include "server.h"
 #include "shared_keys.h"
-#include "simulation/trees/tree_coverage.h"
 #include "trees.h"
 #include "workload.h"
 
@@ -65,8 +64,6 @@ class ServerRun {
   ~ServerRun() { fleet_.end_all(); }
 
   Report run() {
-    dht::testing::simulation::TreeCoverage& trees = dht::testing::simulation::tree_coverage();
-    trees = {};
     if (shares_keys_ || has_trees_) wait_for_raise();
     if (shares_keys_) shared_keys_.start();
     if (has_trees_) trees_.start();
@@ -99,10 +96,8 @@ class ServerRun {
     report.faults = fleet_.counts();
     report.fingerprint = seen_.fingerprint;
     report.coverage = seen_.coverage;
-    report.coverage["deep_trees"] = trees.deep_trees;
-    report.coverage["inner_sweeps"] = trees.inner_sweeps;
-    report.coverage["late_page_reads"] = trees.late_page_reads;
-    report.coverage["paged_intents"] = trees.paged_intents;
+    for (const char* name : {"deep_trees", "inner_sweeps", "late_page_reads", "paged_intents"})
+      report.coverage[name] = report.tree_cases[name];
     return report;
   }
 

@@ -133,7 +133,10 @@ void AttemptTable::answer(std::span<const TransactionStep> steps, std::error_cod
     if (!error && is_finished_) error = Errc::cancelled;
     if (!error) {
       error = outcome_.buffer.run(steps, result);
-      if (error == Errc::corrupt) questions = outcome_.buffer.take_questions(steps);
+      if (error == base::kPagesAreMissing) {
+        questions = outcome_.buffer.take_questions(steps);
+        error = Errc::corrupt;
+      }
     }
     if (error && questions.empty()) outcome_.last_error = error;
   }

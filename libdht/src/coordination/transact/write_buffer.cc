@@ -83,7 +83,7 @@ bool WriteBuffer::catch_up(std::string_view name, Key& key) {
   key.steps.erase(first, key.steps.end());
   TransactionResult unused;
   const std::error_code error = run_on_copies(deferred, unused);
-  if (error == Errc::corrupt) {
+  if (error == base::kPagesAreMissing) {
     key.steps.append_range(deferred);
     return false;
   }
@@ -95,7 +95,7 @@ std::error_code WriteBuffer::run(std::span<const TransactionStep> steps, Transac
   bool has_pages = true;
   for (const TransactionStep& step : steps)
     has_pages &= catch_up(step.key, state_of(step.key));
-  if (!has_pages) return Errc::corrupt;
+  if (!has_pages) return base::kPagesAreMissing;
   return failure_.error ? failure_.error : run_on_copies(steps, result);
 }
 
@@ -110,7 +110,7 @@ std::error_code WriteBuffer::run_on_copies(std::span<const TransactionStep> step
   };
   const std::error_code error = copies.run(base::kCopyTimeMs, kMaxValueBytes, next_version, nullptr,
                                            {.is_allowed = true, .is_copy = true, .store = &pages});
-  if (copies.has_gap() && error != Errc::too_large) return Errc::corrupt;
+  if (copies.has_gap() && error != Errc::too_large) return base::kPagesAreMissing;
   result = std::move(copies.result());
   if (error) return error;
   if (copies.changed_page_bytes() != 0) pages.apply(copies.changes());

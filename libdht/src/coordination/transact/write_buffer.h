@@ -36,8 +36,8 @@ class WriteBuffer {
   bool knows(std::string_view key) const;
   /// Takes the results of one snapshot. A key that is known already keeps its entry.
   void add_reads(std::span<const TransactionStep> reads, std::span<StepResult> results);
-  /// All keys must be known. After an error the steps have changed nothing. After Errc::corrupt they may only have
-  /// lacked pages of large collections: see `take_questions`.
+  /// All keys must be known. After an error the steps have changed nothing. After base::kPagesAreMissing, call
+  /// `take_questions`. If there are none, the stored tree is corrupt.
   std::error_code run(std::span<const TransactionStep> steps, TransactionResult& result);
   /// The reads of the pages that these steps have lacked.
   std::vector<TransactionStep> take_questions(std::span<const TransactionStep> steps);

@@ -47,10 +47,8 @@ bool OpenTrees::has_gap(std::string_view key) const noexcept {
 
 // The form of a collection.
 
-/// For an entry that is flat or absent. The pages of a larger flat value might not fit into one change.
 bool OpenTrees::may_page(const KeyState& state) const noexcept {
-  return paging_.is_allowed && state.key.size() <= kLongestPagedKeyBytes &&
-         value_in(state).value_or("").size() <= kMaxCollectionLoadBytes;
+  return paging_.is_allowed && fits_tree(state.key, value_in(state).value_or("").size());
 }
 
 /// Up to this size the collection is stored flat.
@@ -71,7 +69,7 @@ void OpenTrees::open_head(KeyState& state) {
   const std::optional<Head> head = head_in(entry);
   if (!head) return;
   state.tree = &trees_.emplace_front(*this, state.key, entry.version, *head, page_sizes());
-  state.tree->may_page_ = paging_.is_allowed && state.key.size() <= kLongestPagedKeyBytes;
+  state.tree->may_page_ = paging_.is_allowed && fits_tree(state.key, 0);
 }
 
 void OpenTrees::open(KeyState& state, const Collection& flat, bool may_page) {

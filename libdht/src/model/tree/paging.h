@@ -9,6 +9,7 @@
 #include <optional>
 #include <span>
 #include <string>
+#include <string_view>
 
 #include <dht/collections.h>
 
@@ -30,6 +31,12 @@ constexpr std::size_t most_collection_bytes(std::size_t max_value_bytes) noexcep
 /// For a whole collection that is stored at once.
 constexpr std::size_t most_loaded_bytes(std::size_t max_value_bytes) noexcept {
   return std::max(kMaxCollectionLoadBytes, max_value_bytes);
+}
+
+/// True if a collection may be stored as a tree, once the cluster allows that. The pages of a larger flat value might
+/// not fit into one change.
+constexpr bool fits_tree(std::string_view key, std::size_t stored_bytes) noexcept {
+  return key.size() <= kLongestPagedKeyBytes && stored_bytes <= kMaxCollectionLoadBytes;
 }
 
 class PageStore {

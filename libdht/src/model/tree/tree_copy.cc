@@ -88,7 +88,10 @@ bool TreeCopy::take_pages(const TransactionStep& question, const StepResult& ans
 
 std::optional<std::string> CopiedPages::read(const PageName& page, Version /*head_version*/) {
   TreeCopy* const copy = copy_of_(page.owner);
-  return copy != nullptr ? copy->read(page) : std::nullopt;
+  if (copy == nullptr) return std::nullopt;
+  std::optional<std::string> node = copy->read(page);
+  const bool is_fetched = !node && fetch_ != nullptr && copy->lacks_pages() && (*fetch_)(page.owner);
+  return is_fetched ? copy->read(page) : std::move(node);
 }
 
 void CopiedPages::note_neighbours(std::string_view owner, std::span<const PageNumber> pages) {

@@ -58,8 +58,12 @@ inline bool asks_for_pages(const TransactionStep& step) noexcept {
 /// The pages of all keys of a run on copies.
 class CopiedPages final : public PageStore {
  public:
-  /// `copy_of` returns null for a key without a copy.
-  explicit CopiedPages(Function<TreeCopy*(std::string_view)> copy_of) noexcept : copy_of_(std::move(copy_of)) {}
+  /// Gets a key, and returns true if its copy now has what it has lacked. It does not wait for an answer.
+  using Fetch = Function<bool(std::string_view)>;
+
+  /// `copy_of` returns null for a key without a copy. `fetch` may be null.
+  explicit CopiedPages(Function<TreeCopy*(std::string_view)> copy_of, Fetch* fetch = nullptr) noexcept
+      : copy_of_(std::move(copy_of)), fetch_(fetch) {}
 
   std::optional<std::string> read(const PageName& page, Version head_version) override;
   void note_neighbours(std::string_view owner, std::span<const PageNumber> pages) override;
@@ -68,6 +72,7 @@ class CopiedPages final : public PageStore {
 
  private:
   Function<TreeCopy*(std::string_view)> copy_of_;
+  Fetch* fetch_;
 };
 
 }  // namespace dht::base

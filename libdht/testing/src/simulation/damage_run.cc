@@ -237,7 +237,7 @@ class DamageRun {
   const RoomPlan plan_;
   Dice& dice_;
   Findings findings_;
-  StorageWatch storage_watch_;
+  StorageWatch storage_watch_{findings_.trees()};
   LogWatch log_watch_;
   World world_;
   Trace trace_;

@@ -395,7 +395,7 @@ class DiskRun {
   const RoomPlan plan_;
   Dice& dice_;
   Findings findings_;
-  StorageWatch storage_watch_;
+  StorageWatch storage_watch_{findings_.trees()};
   std::string seeds_;  ///< empty for the first processes
   World world_;
   Trace trace_;

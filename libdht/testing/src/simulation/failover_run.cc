@@ -325,14 +325,14 @@ class FailoverRun {
   bool has_own_partitioner_ = false;
   KeyPartitions partitions_;
   std::deque<Write> writes_;  ///< must outlive the cluster, whose handlers refer to them
-  StorageWatch storage_watch_;
+  Findings findings_;
+  StorageWatch storage_watch_{findings_.trees()};
   Cluster cluster_;
   Trace trace_;
   ManualScheduler timers_{cluster_.timeline(), 1};
   std::vector<std::unique_ptr<Scheduler::Timer>> cancellations_;
   std::vector<Sender> senders_;  ///< the members, and then the clients
   std::optional<std::size_t> victim_;
-  Findings findings_;
   std::uint64_t fingerprint_ = 0;
   std::optional<TransactionClient> transactions_;
   std::optional<WatchedGroups> groups_;

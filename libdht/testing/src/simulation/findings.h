@@ -13,6 +13,7 @@
 #include <dht/testing/simulation.h>
 
 #include "excuses.h"
+#include "trees/tree_coverage.h"
 
 namespace dht::testing::simulation {
 
@@ -43,19 +44,23 @@ class Findings {
   /// Call this wherever a check is waived. Adds a `wrong_answer` if the causes of `excuse` are not recorded yet.
   void excuse(Excuse excuse) { add("excuses have causes", excuses_.use(excuse)); }
 
-  /// A report with the first finding, if there is one, and the excuses.
+  TreeCoverage& trees() noexcept { return trees_; }
+
+  /// A report with the first finding, if there is one, the excuses, and the cases that were reached.
   SimulationReport report() const {
-    if (!first_) return {.excuses = excuses_.used()};
+    if (!first_) return {.excuses = excuses_.used(), .tree_cases = trees_.by_name()};
     return {.ending = first_->ending,
             .property = first_->property,
             .reason = first_->reason,
             .detail = first_->detail,
-            .excuses = excuses_.used()};
+            .excuses = excuses_.used(),
+            .tree_cases = trees_.by_name()};
   }
 
  private:
   std::optional<Finding> first_;
   Excuses excuses_;
+  TreeCoverage trees_;
 };
 
 }  // namespace dht::testing::simulation

@@ -261,7 +261,7 @@ class LivenessRun {
   const LivenessPlan& plan_;
   Dice& dice_;
   Findings findings_;
-  StorageWatch storage_watch_;
+  StorageWatch storage_watch_{findings_.trees()};
   LogWatch log_watch_;
   World world_;
   Trace trace_;

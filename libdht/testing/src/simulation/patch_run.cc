@@ -185,7 +185,7 @@ class WrongBaseRun {
   Findings findings_;
   std::array<BaseHarm, kNodes> harms_{};
   std::size_t answered_ = 0;
-  StorageWatch storage_watch_;
+  StorageWatch storage_watch_{findings_.trees()};
   KeyPartitions partitions_;
   std::size_t sent_ = 0;
   std::map<std::string, std::string> fields_;

@@ -229,7 +229,7 @@ class ReadRun {
   Dice& dice_;
   RoomPlan plan_;
   Findings findings_;
-  StorageWatch storage_watch_;
+  StorageWatch storage_watch_{findings_.trees()};
   LogWatch log_watch_;
   World world_;
   Trace trace_;

@@ -218,7 +218,7 @@ class ReplacementRun {
   Dice& dice_;
   const std::size_t bad_;  ///< the place with the damage
   Findings findings_;
-  StorageWatch storage_watch_;
+  StorageWatch storage_watch_{findings_.trees()};
   std::uint64_t room_for_trees_ = 0;  ///< a part of the limit of `store_`
   FiniteStore store_{.kind = FiniteStore::Kind::disk, .reserve_bytes = FiniteStore::kAmpleBytes};
   std::string seeds_;  ///< of `bad_`; empty for its first process

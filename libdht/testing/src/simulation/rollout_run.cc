@@ -362,7 +362,7 @@ class RolloutRun {
   // The handlers of requests use these, so they outlive the cluster.
   Findings findings_;
   std::vector<Counter> counters_{kKeys};
-  StorageWatch storage_watch_;
+  StorageWatch storage_watch_{findings_.trees()};
   Cluster cluster_;
   const Trace trace_;
   TransactionClient transactions_;

@@ -145,7 +145,7 @@ class Run {
  private:
   const Setting setting_;
   Findings findings_;
-  StorageWatch storage_watch_;
+  StorageWatch storage_watch_{findings_.trees()};
   LogWatch log_watch_;
   World world_;
   Trace trace_;

@@ -69,10 +69,10 @@ class StagedRun {
   std::vector<Role> roles_;                         ///< by place
   std::vector<std::optional<std::string>> values_;  ///< by key; without keys the table is never used
   const bool is_durable_;
-  StorageWatch storage_watch_;
+  Findings findings_;
+  StorageWatch storage_watch_{findings_.trees()};
   Cluster cluster_;
   const Trace trace_;
-  Findings findings_;
   Owners owners_;
   ClusterId home_{};                        ///< the table of the members
   std::optional<std::size_t> busy_leaver_;  ///< a moving node that gets transactions until it has left

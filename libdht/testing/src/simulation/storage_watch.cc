@@ -8,18 +8,17 @@
 #include <dht/storage_decorator.h>
 
 #include "model/reserved_keys.h"
-#include "trees/tree_coverage.h"
 
 namespace dht::testing::simulation {
 
 class StorageWatch::WatchedPartition final : public PartitionStorageDecorator {
  public:
-  WatchedPartition(std::unique_ptr<PartitionStorage> inner, PartitionEntries& shelf)
-      : PartitionStorageDecorator(std::move(inner)), shelf_(shelf) {}
+  WatchedPartition(std::unique_ptr<PartitionStorage> inner, PartitionEntries& shelf, TreeCoverage& coverage)
+      : PartitionStorageDecorator(std::move(inner)), shelf_(shelf), coverage_(coverage) {}
 
   std::optional<StorageReadResult> get(std::string_view key, StorageReadHandler later) override {
     std::optional<StorageReadResult> read = inner().get(key, std::move(later));
-    if (!read && key.starts_with(base::kPageKeyPrefix)) ++tree_coverage().late_page_reads;
+    if (!read && key.starts_with(base::kPageKeyPrefix)) ++coverage_.late_page_reads;
     return read;
   }
   std::optional<StorageReadResult> get_from_memory(std::string_view key) override {
@@ -27,7 +26,7 @@ class StorageWatch::WatchedPartition final : public PartitionStorageDecorator {
   }
   std::optional<StorageWriteResult> apply(std::span<const StorageChange> changes, std::string_view state,
                                           StorageWriteHandler later) override {
-    tree_coverage().note(shelf_, changes);
+    coverage_.note(shelf_, changes);
     for (const StorageChange& change : changes)
       note(change);
     return inner().apply(changes, state, std::move(later));
@@ -49,19 +48,22 @@ class StorageWatch::WatchedPartition final : public PartitionStorageDecorator {
   }
 
   PartitionEntries& shelf_;
+  TreeCoverage& coverage_;
 };
 
 class StorageWatch::WatchedStorage final : public StorageDecorator {
  public:
-  WatchedStorage(NodeStorage inner, NodeEntries& room)
-      : StorageDecorator(inner.get()), kept_(std::move(inner)), room_(room) {}
+  WatchedStorage(NodeStorage inner, NodeEntries& room, TreeCoverage& coverage)
+      : StorageDecorator(inner.get()), kept_(std::move(inner)), room_(room), coverage_(coverage) {}
   std::unique_ptr<PartitionStorage> open(const StoredPartitionId& name, const PartitionOptions& options) override {
-    return std::make_unique<WatchedPartition>(inner().open(name, options), room_[{name.cluster, name.partition}]);
+    return std::make_unique<WatchedPartition>(inner().open(name, options), room_[{name.cluster, name.partition}],
+                                              coverage_);
   }
 
  private:
   NodeStorage kept_;  ///< may be the only owner
   NodeEntries& room_;
+  TreeCoverage& coverage_;
 };
 
 void StorageWatch::watch(const NewProcess& process) {
@@ -69,7 +71,7 @@ void StorageWatch::watch(const NewProcess& process) {
   room = process.disk != nullptr ? process.disk->entries() : NodeEntries{};
   NodeStorage& storage = process.parts.storage;
   if (storage && storage->may_have_lost_writes()) after_power_cut_[process.node] = room;
-  storage = std::make_unique<WatchedStorage>(storage ? std::move(storage) : make_memory_storage(), room);
+  storage = std::make_unique<WatchedStorage>(storage ? std::move(storage) : make_memory_storage(), room, coverage_);
 }
 
 bool StorageWatch::is_marked(std::size_t place, const std::string& key, Version version, ClusterId copy_of) const {

@@ -15,6 +15,8 @@
 #include <dht/storage.h>
 #include <dht/testing/cluster.h>
 
+#include "trees/tree_coverage.h"
+
 namespace dht::testing::simulation {
 
 /// The entry as a merge in a history has it. Its time to live says only that it ends.
@@ -29,6 +31,8 @@ class StorageWatch {
   using PartitionEntries = SimulatedDisk::Entries;
   /// By cluster and partition, as the storage names them.
   using NodeEntries = std::map<std::pair<ClusterId, PartitionId>, PartitionEntries>;
+
+  explicit StorageWatch(TreeCoverage& coverage) noexcept : coverage_(coverage) {}
 
   /// Wraps the storage of a new process. The node owns the wrapper.
   void watch(const NewProcess& process);
@@ -49,6 +53,7 @@ class StorageWatch {
   class WatchedStorage;
   class WatchedPartition;
 
+  TreeCoverage& coverage_;
   std::map<std::size_t, NodeEntries> rooms_;  ///< by place
   const PartitionEntries empty_{};
   std::map<std::size_t, NodeEntries> after_power_cut_;

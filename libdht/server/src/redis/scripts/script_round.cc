@@ -18,6 +18,8 @@ namespace dhtd::redis {
 namespace {
 
 constexpr std::size_t kFewJobs = 3;
+/// A script's further keys are read in batches, because each read checks the slots of all its keys.
+constexpr std::size_t kMostSingleKeys = 32;
 constexpr std::size_t kRoundReplyBytes = std::size_t{1} << 20U;
 /// After this time a round reads no further keys, because its results may become outdated meanwhile.
 constexpr std::chrono::milliseconds kLongRound{20};
@@ -88,25 +90,63 @@ class ScriptQueues::Round : public std::enable_shared_from_this<Round> {
   /// The primary usually answers inside the call. Then this returns true, and the task goes on, so that other writers
   /// have little time. Otherwise another thread may change the round.
   bool read(dht::Instant now) {
+    send_read(now);
+    reads_at_once_ &= is_other_side_ready_;
+    return await_entries();
+  }
+
+  void send_read(dht::Instant now) {
     dht::TransactionOptions options = transaction_.options(now);
     if (is_paused_) options.deadline = std::min(options.deadline, OptimisticTransaction::kLeastTime);
     is_other_side_ready_ = false;
-    send(now, options, &Round::take_entries);
-    return is_other_side_ready_.exchange(true);
+    is_reading_ = true;
+    send(now, options, &Round::keep_answer);
   }
 
-  void take_entries(std::error_code error, dht::TransactionResult& result) {
+  /// The script that has asked may still be running, so this changes nothing else before the task is ready.
+  void keep_answer(std::error_code error, dht::TransactionResult& result) {
+    answer_ = {error, std::move(result)};
+    if (await_entries()) compute_later();
+  }
+
+  /// The task and the read's handler both call this. Returns true to the later one, unless the round has ended.
+  bool await_entries() {
+    if (!is_other_side_ready_.exchange(true)) return false;
+    if (take_entries()) return true;
+    go_on(Next::end, service_.now(), true);
+    return false;
+  }
+
+  /// Returns false if the round must end.
+  bool take_entries() {
+    auto [error, result] = std::move(answer_);
+    is_reading_ = false;
     const std::size_t bytes = dht::base::value_bytes_in(result);
     held_bytes_ += bytes;
     const bool has_room = queues_.held_bytes_.fetch_add(bytes) < dht::base::kScriptEntriesBytes;
     if (!has_room && held_bytes_ > dht::kSmallRequestBytes) error = dht::Errc::overloaded;
-    if (error && is_paused_) {
-      is_full_ = true;  // the first read of a later round has these keys, too, but not the pages
-      if (error == dht::Errc::corrupt || error == dht::Errc::incomplete) jobs_[next_]->fail(error);
-    } else if (take_answer(error, result, began_) == Next::end) {
-      return go_on(Next::end, service_.now(), true);
-    }
-    if (is_other_side_ready_.exchange(true)) compute_later();
+    if (!error || !is_paused_) return take_answer(error, result, began_) != Next::end;
+    is_full_ = true;  // the first read of a later round has these keys, too, but not the pages
+    if (error == dht::Errc::corrupt || error == dht::Errc::incomplete) jobs_[next_]->fail(error);
+    return true;
+  }
+
+  /// Reads a key, or its missing pages, for the running script. Returns true if the primary has answered inside the
+  /// call. After one later answer the round asks only between attempts, and so for many keys and pages together.
+  bool read_at_once(std::string_view key) {
+    const dht::Instant now = service_.now();
+    if (!reads_at_once_ || !had_slot_) return false;
+    ScriptJob& job = *jobs_[next_];
+    const bool is_new = !transaction_.entries().has(key);
+    if (is_new && (job.run.request().found_keys.size() > kMostSingleKeys || !may_pause_for(job, now))) return false;
+    transaction_.need(key);
+    transaction_.need_pages_of(key);
+    is_paused_ = true;
+    send_read(now);
+    const bool is_answered = is_other_side_ready_;
+    has_lost_ = is_answered && !take_entries();
+    reads_at_once_ = is_answered && !has_lost_ && !is_full_;
+    return reads_at_once_;
   }
 
   /// Fails only the scripts that have caused the error.
@@ -133,14 +173,14 @@ class ScriptQueues::Round : public std::enable_shared_from_this<Round> {
                            [self = shared_from_this()](Interpreter* interpreter) { self->compute(interpreter); });
   }
 
-  /// Runs the scripts from `next_` on. A script that finds further keys or pages runs again on the same copies when
-  /// these are read. Otherwise all later scripts that depend on its writes would find the wrong keys.
+  /// Runs the scripts from `next_` on. A script that has had to go on without some keys or pages runs again on the same
+  /// copies when these are read. Otherwise all later scripts that depend on its writes would find the wrong keys.
   void compute(Interpreter* interpreter) {
     dht::Instant now = service_.now();
     const dht::Instant end_of_task = now + kScriptTaskTime;
     while (next_ < jobs_.size()) {
       ScriptJob& job = *jobs_[next_];
-      const std::size_t found_before = job.run.request().found_keys.size();
+      bool has_found = false;
       if (interpreter == nullptr) {
         job.fail(dht::Errc::stopped);
       } else if (is_full_) {
@@ -151,16 +191,20 @@ class ScriptQueues::Round : public std::enable_shared_from_this<Round> {
       } else if (is_late(job)) {
         job.fail(dht::Errc::not_applied);
       } else if (job.has_time(now)) {
-        attempt(*interpreter, job, now);
+        if (!has_attempted_) attempt(*interpreter, job, now);
+        has_attempted_ = true;
+        if (has_lost_) return go_on(Next::end, now, true);
+        if (is_reading_ && !await_entries()) return;
+        has_found = job.run.lacks_entries() && !is_full_;
       }
-      const bool has_found = job.run.request().found_keys.size() > found_before || job.run.lacks_pages();
+      has_attempted_ = false;
       is_paused_ = has_found && job.state == State::open && may_pause_for(job, now);
       if (!is_paused_) {
         ++next_;
         continue;
       }
       job.run.add_keys_to(transaction_);
-      if (!read(now)) return;
+      if (transaction_.read() == Next::send && !read(now)) return;
     }
     go_on(transaction_.commit(), now, interpreter == nullptr);
   }
@@ -200,7 +244,10 @@ class ScriptQueues::Round : public std::enable_shared_from_this<Round> {
   }
 
   void attempt(Interpreter& interpreter, ScriptJob& job, dht::Instant& now) {
-    std::optional<EntryCopies> used = job.run.attempt(interpreter, service_, transaction_.entries(), job.deadline, now);
+    EntryCopies::Fetch fetch = [this](std::string_view key) { return read_at_once(key); };
+    std::optional<EntryCopies> used =
+        job.run.attempt(interpreter, service_, transaction_.entries(), job.deadline, now, &fetch);
+    if (is_reading_ || has_lost_ || is_full_) return;
     const ScriptOutcome& outcome = job.run.outcome();
     // The cause of a stop may be entries that have never existed together. The next round finds its keys unchanged.
     is_full_ = outcome.was_stopped && !transaction_.is_snapshot();
@@ -307,6 +354,7 @@ class ScriptQueues::Round : public std::enable_shared_from_this<Round> {
   const std::shared_ptr<dht::base::Flow> flow_ = std::make_shared<dht::base::Flow>();
   OptimisticTransaction transaction_{service_.copy_rules()};
   std::atomic<bool> is_other_side_ready_ = false;  ///< of the task and the read's handler, the later one goes on
+  std::pair<std::error_code, dht::TransactionResult> answer_;
   dht::Instant sent_at_{};
   std::size_t held_bytes_ = 0;
   std::size_t kept_bytes_ = 0;
@@ -314,6 +362,10 @@ class ScriptQueues::Round : public std::enable_shared_from_this<Round> {
   std::size_t next_ = 0;    ///< index of the job that runs next
   bool is_paused_ = false;  ///< that job has found further keys
   bool is_full_ = false;
+  bool is_reading_ = false;
+  bool has_attempted_ = false;  ///< the attempt of the next job has ended before the answer to its read has come
+  bool reads_at_once_ = true;
+  bool has_lost_ = false;  ///< a read has ended the transaction while a script was running
 };
 
 void ScriptQueues::begin_round(QueueId id, const ScriptRun& first) {

@@ -62,13 +62,14 @@ const Command& find_script_command(RedisService& service, Arguments words) try {
 
 class ScriptRun::Attempt final : public ScriptHost {
  public:
-  Attempt(ScriptRun& run, RedisService& service, const EntryCopies& entries)
+  Attempt(ScriptRun& run, RedisService& service, const EntryCopies& entries, EntryCopies::Fetch* fetch)
       : used(entries.rules(), EntryCopies::Gaps::go_on),
         seed(service.scripts_begun++ * 0x9E3779B97F4A7C15U + static_cast<std::uint64_t>(service.wall_us())),
         run_(run),
         request_(run.request_),
         service_(service),
-        entries_(entries) {}
+        entries_(entries),
+        fetch_(fetch) {}
 
   bool call(Arguments words, ReplyWriter& out) override {
     try {
@@ -89,14 +90,14 @@ class ScriptRun::Attempt final : public ScriptHost {
   std::string abort_text;
   Rerun rerun = Rerun::none;  ///< belongs to `abort_text`
 
-  bool has_found_keys() const noexcept { return request_.found_keys.size() > found_before_; }
+  std::size_t unread_keys = 0;
 
  private:
   /// An unread key or page counts as absent, so that one attempt can find many of them. Its result is discarded.
   bool may_go_on() const noexcept {
-    const std::size_t found = request_.found_keys.size() - found_before_;
     if (used.guesses() >= std::max(kFoundAtOnce, run_.guesses_)) return false;
-    return abort_text.empty() && (found == 0 || (had_slot_ && found < std::max(kFoundAtOnce, found_before_)));
+    const std::size_t read_keys = request_.found_keys.size() - unread_keys;
+    return abort_text.empty() && (unread_keys == 0 || (had_slot_ && unread_keys < std::max(kFoundAtOnce, read_keys)));
   }
 
   void run_command(const KeyCall& call, ReplyWriter& out) {
@@ -127,10 +128,10 @@ class ScriptRun::Attempt final : public ScriptHost {
     if (translation.steps.size() > 1 && !dht::base::fits_one_partition(translation.steps, dht::kMaxPartitionSteps))
       throw RefusedEntry(
           limit_text(translation.steps.size() > dht::kMaxPartitionSteps ? kStepsLimit : kScriptBytesLimit));
-    std::vector<dht::StepResult> results = used.run(translation.steps);
+    std::vector<dht::StepResult> results = used.run(translation.steps, fetch_);
     if (translation.decide) {
       translation = translation.decide(results);
-      results = used.run(translation.steps);
+      results = used.run(translation.steps, fetch_);
     }
     if (!results.empty() && results.front().error && results.front().error == dht::Errc::too_large)
       throw RefusedEntry(full_value_text(translation.steps.front(), service_.full_collection_is_oom));
@@ -163,9 +164,11 @@ class ScriptRun::Attempt final : public ScriptHost {
     const std::string limit = exceeded_key_limit(request_.key_count + request_.found_keys.size() + 1, service_);
     if (!limit.empty()) {
       abort_text = aborted_text(limit);
-    } else {
-      run_.request_.found_keys.emplace_back(key);
+      return;
     }
+    const std::string& found = run_.request_.found_keys.emplace_back(key);
+    const bool is_read = fetch_ != nullptr && (*fetch_)(found) && used.add_from(entries_, key);
+    if (!is_read) ++unread_keys;
   }
 
   void collect_message(const KeyCall& call, ReplyWriter& out) {
@@ -192,7 +195,7 @@ class ScriptRun::Attempt final : public ScriptHost {
   const ScriptRequest& request_;
   RedisService& service_;
   const EntryCopies& entries_;
-  const std::size_t found_before_ = request_.found_keys.size();
+  EntryCopies::Fetch* const fetch_;
   const bool had_slot_ = run_.slot_.has_value();
   std::size_t message_bytes_ = 0;
 };
@@ -239,12 +242,15 @@ void ScriptRun::note_pace(ScriptEnd end, bool was_long) const noexcept {
 }
 
 std::optional<EntryCopies> ScriptRun::attempt(Interpreter& interpreter, RedisService& service,
-                                              const EntryCopies& entries, dht::Instant deadline, dht::Instant& now) {
+                                              const EntryCopies& entries, dht::Instant deadline, dht::Instant& now,
+                                              EntryCopies::Fetch* fetch) {
   outcome_ = {.run_time = outcome_.run_time};
   messages_.clear();
-  yields_at_conflict_ = lacks_pages_ = false;
+  yields_at_conflict_ = false;
+  lacks_keys_ = false;
+  lacks_pages_ = false;
   if (is_waiting()) return std::nullopt;
-  Attempt attempt(*this, service, entries);
+  Attempt attempt(*this, service, entries, fetch);
   const Arguments words = request_.words.get();
   const ScriptEnd end =
       interpreter.run({*request_.script, words.first(request_.key_count), words.subspan(request_.key_count),
@@ -258,7 +264,8 @@ std::optional<EntryCopies> ScriptRun::attempt(Interpreter& interpreter, RedisSer
   if (!request_.only_compiles) note_pace(end, pace_ == ScriptPace::slow && now - began > kLongRun);
   guesses_ += attempt.used.guesses();
   lacks_pages_ = attempt.used.guesses() > 0;
-  if (end == ScriptEnd::replied && !attempt.has_found_keys() && !lacks_pages_) {
+  lacks_keys_ = attempt.unread_keys > 0;
+  if (end == ScriptEnd::replied && !lacks_entries()) {
     if (receivers_ && receivers_->ask_members(dht::pubsub::broker_of(service.unchecked_table))) {
       messages_.clear();
       outcome_.reply = std::string();
@@ -276,7 +283,7 @@ std::optional<EntryCopies> ScriptRun::attempt(Interpreter& interpreter, RedisSer
   outcome_.reply = std::string();
   // Each such attempt reads further pages, so the limit of these and the deadline end the repetitions.
   if (lacks_pages_) return std::nullopt;
-  if (attempt.has_found_keys()) {
+  if (lacks_keys_) {
     if (++restarts_ < kMostRestarts) return std::nullopt;
     outcome_.reply = error_reply(aborted_text("it has started over 100 times for keys that KEYS does not name"));
   } else if (pace_ != ScriptPace::slow && (end == ScriptEnd::out_of_time || end == ScriptEnd::out_of_memory)) {

@@ -106,13 +106,16 @@ class ScriptRun {
 
   /// Returns the entries that the script has used, as it has left them. They are none if it was aborted. Returns
   /// nullopt if it needs another attempt, because it has found new keys, pages or channels, or is slow. Advances `now`.
+  /// What `fetch` adds to `entries` at once costs no further attempt.
   std::optional<EntryCopies> attempt(Interpreter& interpreter, RedisService& service, const EntryCopies& entries,
-                                     dht::Instant deadline, dht::Instant& now);
+                                     dht::Instant deadline, dht::Instant& now, EntryCopies::Fetch* fetch = nullptr);
 
   // The results of the last attempt.
   ScriptOutcome& outcome() noexcept { return outcome_; }
   std::vector<dht::pubsub::Message>& messages() noexcept { return messages_; }
   bool lacks_pages() const noexcept { return lacks_pages_; }
+  /// True if it has met keys or pages that were not read.
+  bool lacks_entries() const noexcept { return lacks_keys_ || lacks_pages_; }
   /// True if the last attempt was a renewal that must not be repeated: see `ScriptRequest::yields_renewal`.
   bool yields_at_conflict() const noexcept { return yields_at_conflict_; }
   void move_found_keys_to_outcome() noexcept { outcome_.found_keys.swap(request_.found_keys); }
@@ -128,6 +131,7 @@ class ScriptRun {
   ScriptPace pace_ = request_.script->pace;
   unsigned restarts_ = 0;    ///< for further keys
   std::size_t guesses_ = 0;  ///< the commands of all attempts that have lacked pages
+  bool lacks_keys_ = false;
   bool lacks_pages_ = false;
   bool yields_at_conflict_ = false;
   ScriptOutcome outcome_;

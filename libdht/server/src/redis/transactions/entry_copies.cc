@@ -4,7 +4,6 @@
 #include <optional>
 #include <utility>
 
-#include "model/tree/tree_copy.h"
 #include "redis/protocol/error_texts.h"
 #include "redis/transactions/full_collection.h"
 
@@ -99,11 +98,12 @@ bool EntryCopies::add_from(const EntryCopies& other, std::string_view key) {
   return found != other.copies_.end();
 }
 
-std::error_code EntryCopies::run_steps(dht::base::TransactionRun& transaction) {
-  dht::base::CopiedPages pages([this](std::string_view key) {
+std::error_code EntryCopies::run_steps(dht::base::TransactionRun& transaction, Fetch* fetch) {
+  const auto pages_of = [this](std::string_view key) {
     const SharedEntry& entry = copy_of(key).entry;
     return entry ? &entry->pages : nullptr;
-  });
+  };
+  dht::base::CopiedPages pages(pages_of, fetch);
   // No command looks at versions, so any version will do.
   const auto version = [](bool is_for_head) { return dht::base::version_from(1, is_for_head); };
   const std::error_code error = transaction.run(dht::base::kCopyTimeMs, rules_.max_value_bytes, version, nullptr,
@@ -129,7 +129,7 @@ std::error_code EntryCopies::run_in_place(dht::base::TransactionRun& transaction
   return run_steps(transaction);
 }
 
-std::vector<dht::StepResult> EntryCopies::run(std::span<const Step> steps) {
+std::vector<dht::StepResult> EntryCopies::run(std::span<const Step> steps, Fetch* fetch) {
   if (steps.empty()) return {};
   dht::base::TransactionRun transaction(steps);
   const std::span<dht::base::KeyState> keys = transaction.keys();
@@ -144,7 +144,7 @@ std::vector<dht::StepResult> EntryCopies::run(std::span<const Step> steps) {
       transaction.set_entry(i, entry->stored);
   }
   SharedEntry target;
-  const std::error_code error = is_in_place ? run_in_place(transaction, first, target) : run_steps(transaction);
+  const std::error_code error = is_in_place ? run_in_place(transaction, first, target) : run_steps(transaction, fetch);
   if (error && error == dht::Errc::too_large) refuse(transaction);
   if (transaction.has_gap()) note_gap();
   if (error) throw CommandError(error_text(error));
@@ -157,7 +157,7 @@ std::vector<dht::StepResult> EntryCopies::run(std::span<const Step> steps) {
     copy.has_new_value |= steps.size() > 1 || steps.front().action != Step::Action::expire;
     take_change(state, copy, std::move(target), changes);
   }
-  note_edits(steps, transaction.result().steps);
+  note_edits(transaction);
   return std::move(transaction.result().steps);
 }
 
@@ -195,22 +195,27 @@ void EntryCopies::take_change(dht::base::KeyState& state, Copy& copy, SharedEntr
   if (state.has_new_ttl || !copy.entry) copy.absolute_expiry.reset();
 }
 
-void EntryCopies::note_edits(std::span<const Step> steps, StepResults results) {
-  for (std::size_t i = 0; i < steps.size(); ++i) {
-    const Step& step = steps[i];
-    // The version of a copy that an edit has changed is the least one for a head.
-    if (step.action != Step::Action::edit || !results[i].is_done || results[i].version != dht::base::kHeadVersionBits)
-      continue;
+void EntryCopies::note_edits(dht::base::TransactionRun& transaction) {
+  for (std::size_t i = 0; i < transaction.steps().size(); ++i) {
+    const Step& step = transaction.steps()[i];
+    const dht::StepResult& result = transaction.result().steps[i];
+    const dht::base::KeyState& state = transaction.keys()[transaction.key_of_step(i)];
+    if (state.tree == nullptr || !state.is_changed || step.action != Step::Action::edit || !result.is_done) continue;
     Copy& copy = copy_of(step.key);
-    if (step.may_write() && copy.entry && copy.entry->is_stored_tree())
-      copy.add_edit(dht::base::repeatable_edit(step.value, value_of(results[i])).value_or(std::string(step.value)));
+    if (!step.may_write() || !copy.entry->is_stored_tree()) continue;
+    const std::optional<std::string> repeatable = dht::base::repeatable_edit(step.value, value_of(result));
+    copy.add_edit(repeatable ? *repeatable : step.value);
   }
 }
 
 void EntryCopies::take_questions(std::vector<Step>& steps) {
-  for (const auto& [key, copy] : copies_) {
-    if (copy.entry && copy.entry->pages.lacks_pages()) steps.push_back(copy.entry->pages.take_question(key));
-  }
+  for (const auto& [key, copy] : copies_)
+    take_question(key, steps);
+}
+
+void EntryCopies::take_question(std::string_view key, std::vector<Step>& steps) {
+  const SharedEntry& entry = copy_of(key).entry;
+  if (entry && entry->pages.lacks_pages()) steps.push_back(entry->pages.take_question(key));
 }
 
 bool EntryCopies::add_pages(const Step& question, const dht::StepResult& answer) {

@@ -18,6 +18,7 @@
 #include <vector>
 
 #include "model/transaction_run.h"
+#include "model/tree/tree_copy.h"
 #include "redis/transactions/translation.h"
 
 namespace dhtd::redis {
@@ -39,6 +40,8 @@ class EntryCopies {
     go_on,  ///< it guesses, so that later steps find further pages. Discard the object if it has `guesses`
   };
 
+  using Fetch = dht::base::CopiedPages::Fetch;
+
   EntryCopies() = default;  ///< only for merging
   explicit EntryCopies(CopyRules rules, Gaps gaps = Gaps::stop) noexcept : rules_(rules), gaps_(gaps) {}
 
@@ -55,11 +58,12 @@ class EntryCopies {
   std::size_t bytes() const noexcept { return bytes_; }
 
   /// A key that was not added is absent. Throws CommandError, and changes nothing, if a step fails.
-  std::vector<dht::StepResult> run(std::span<const Step> steps);
+  std::vector<dht::StepResult> run(std::span<const Step> steps, Fetch* fetch = nullptr);
   /// How many calls of `run` have lacked pages.
   std::size_t guesses() const noexcept { return guesses_; }
   /// Appends the reads of the missing pages, also of those that an object with shared entries has met.
   void take_questions(std::vector<Step>& steps);
+  void take_question(std::string_view key, std::vector<Step>& steps);
   /// Returns false if the collection has changed since it was read.
   bool add_pages(const Step& question, const dht::StepResult& answer);
   /// Takes the entries of `later`, which began where those of this object have ended. Returns the memory of the
@@ -117,12 +121,12 @@ class EntryCopies {
   void begin_with(std::string_view key, SharedEntry entry);
 
   std::error_code run_in_place(dht::base::TransactionRun& transaction, Copy& copy, SharedEntry& target);
-  std::error_code run_steps(dht::base::TransactionRun& transaction);
+  std::error_code run_steps(dht::base::TransactionRun& transaction, Fetch* fetch = nullptr);
   [[noreturn]] void refuse(dht::base::TransactionRun& transaction);
   void note_gap();
   void take_change(dht::base::KeyState& state, Copy& copy, SharedEntry entry,
                    std::span<const dht::StorageChange> changes);
-  void note_edits(std::span<const Step> steps, StepResults results);
+  void note_edits(dht::base::TransactionRun& transaction);
 
   CopyRules rules_;
   Gaps gaps_ = Gaps::stop;

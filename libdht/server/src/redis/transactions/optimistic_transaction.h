@@ -90,6 +90,7 @@ class OptimisticTransaction {
   void need(std::string_view key);
   /// Adds the pages that a computation has lacked.
   void need_pages() { entries_.take_questions(steps_); }
+  void need_pages_of(std::string_view key) { entries_.take_question(key, steps_); }
   /// Adds the key's `EntryCopies::absolute_expiry` to the read that has its entry.
   void need_absolute_expiry(std::string_view key) {
     steps_.push_back({.key = key, .flags = dht::base::kAbsoluteExpiry});

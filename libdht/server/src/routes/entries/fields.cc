@@ -14,6 +14,7 @@
 #include <fmt/format.h>
 
 #include <dht/collections.h>
+#include <dht/detail/collection_calls.h>
 #include <dht/export_format.h>
 
 #include "admin/key_locator.h"
@@ -39,8 +40,8 @@ using ElementKind = ElementRequest::Kind;
 /// `flat` is the flat form of the elements, or empty.
 std::string json_lines_of(std::string_view flat, dht::ValueType type, bool is_reversed) {
   std::vector<dht::base::Element> elements;
-  dht::base::walk_items(dht::base::checked_items(flat, type).value_or(""), type,
-                        [&](const dht::base::Element& element) { elements.push_back(element); });
+  for (const dht::base::Element& element : dht::base::Collection::in(flat).value_or(dht::base::Collection(type)))
+    elements.push_back(element);
   if (is_reversed) std::ranges::reverse(elements);
   std::string lines;
   for (const dht::base::Element& element : elements) {
@@ -58,6 +59,13 @@ std::string json_lines_of(std::string_view flat, dht::ValueType type, bool is_re
 
 http::HttpFailure no_such_element() {
   return {404, "no_such_element", "The entry has no field or member with this name."};
+}
+
+dht::detail::CollectionRequest request_for(const ElementRequest& wanted, bool asks_for_summary) {
+  using enum dht::Edit::Kind;
+  if (asks_for_summary) return std::string(dht::base::kHeadQuery);
+  if (wanted.kind != ElementKind::element) return dht::base::encode_query(wanted.query);
+  return dht::Edit(wanted.type == dht::ValueType::hash ? find_fields : find_members, {wanted.name});
 }
 
 /// A GET or HEAD. It first asks for the summary if that may spare it a large answer.
@@ -91,15 +99,10 @@ class ElementRead {
   }
 
   static void ask(std::unique_ptr<ElementRead> self, bool asks_for_summary) {
-    using enum dht::Edit::Kind;
-    const ElementRequest& wanted = self->wanted_;
     // The step borrows these, and the handler may destroy `self` before `transact` returns.
     const std::string key = self->key_;
-    const std::string query = dht::base::encode_query(wanted.query);
-    const dht::Edit search(wanted.type == dht::ValueType::hash ? find_fields : find_members, {wanted.name});
-    const dht::TransactionStep step = asks_for_summary                      ? dht::base::head_step(key)
-                                      : wanted.kind == ElementKind::element ? dht::borrowed::edit(key, search)
-                                                                            : dht::base::query_step(key, query);
+    const dht::detail::CollectionRequest request = request_for(self->wanted_, asks_for_summary);
+    const dht::TransactionStep step = dht::detail::step_for(key, request);
     dht::Table& table = self->table_;
     const dht::TransactionOptions options{self->admin_.deadline()};
     table.transact({&step, 1}, options,

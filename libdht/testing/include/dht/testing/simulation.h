@@ -213,6 +213,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <set>
@@ -299,7 +300,8 @@ struct SimulationReport {
   std::uint64_t fingerprint = 0;   ///< a hash of all histories; the same for equal runs
   std::uint64_t backup_reads = 0;  ///< the gets among `operations` that a backup has answered
   TransactionCounts transactions{};
-  std::set<std::string> excuses{};  ///< the names of the excuses with which the run has waived checks
+  std::set<std::string> excuses{};                    ///< the names of the excuses with which the run has waived checks
+  std::map<std::string, std::uint64_t> tree_cases{};  ///< how often the run has reached each case of large collections
 };
 
 SimulationReport simulate(const SimulationOptions& options);

@@ -382,7 +382,7 @@ class RoomRun {
   Dice& dice_;
   bool is_watching_ = false;  ///< the first nodes start before `watch_` exists
   Findings findings_;
-  StorageWatch storage_watch_;
+  StorageWatch storage_watch_{findings_.trees()};
   LogWatch log_watch_;
   World world_;
   Trace trace_;

@@ -187,7 +187,7 @@ class CallersRun {
   const Callers::Habits habits_{.has_large_calls = dice_.percent(30),
                                 .has_shared_key = stall_ == Stall::none && dice_.percent(40)};
   Findings findings_;
-  StorageWatch storage_watch_;
+  StorageWatch storage_watch_{findings_.trees()};
   Cluster cluster_;
   const Trace trace_;
   Callers callers_;

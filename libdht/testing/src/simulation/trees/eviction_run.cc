@@ -12,7 +12,6 @@
 #include "model/tree/head.h"
 #include "sound_trees.h"
 #include "tree_client.h"
-#include "tree_coverage.h"
 
 namespace dht::testing::simulation {
 namespace {
@@ -87,7 +86,7 @@ class EvictionRun {
     fill(kLimitBytes * 2, false);
     const std::set<std::string> after = lasting_trees();
     for (const std::string& key : before)
-      tree_coverage().evicted_trees += after.contains(key) ? 0 : 1;
+      findings_.trees().evicted_trees += after.contains(key) ? 0 : 1;
     fill(kLimitBytes, has_fault);
   }
 
@@ -158,7 +157,7 @@ class EvictionRun {
 
   Dice dice_;
   Findings findings_;
-  StorageWatch storage_watch_;
+  StorageWatch storage_watch_{findings_.trees()};
   std::deque<FiniteStore> stores_;
   std::size_t joiner_ = kRemote;
   std::size_t fillers_ = 0;

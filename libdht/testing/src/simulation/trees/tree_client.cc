@@ -7,7 +7,6 @@
 
 #include "../watched_keys.h"
 #include "tiny_pages.h"
-#include "tree_coverage.h"
 
 namespace dht::testing::simulation {
 namespace {
@@ -175,7 +174,7 @@ void TreeClient::finish() {
     std::optional<TreeAnswer> answer = send_at_rest(round, last, false);
     if (!answer) return;
     const auto is_large = [](const TreeSight& sight) { return sight.elements->size() > kMostTinyFlatBytes; };
-    if (habits_.is_luggage && std::ranges::any_of(answer->sights, is_large)) ++tree_coverage().joined_trees;
+    if (habits_.is_luggage && std::ranges::any_of(answer->sights, is_large)) ++findings_.trees().joined_trees;
     answer->sights.at(kExpiringTree).version = 0;
     // An operation of unknown outcome may still change the keys.
     if (round.checked_until == Operation::kNever && round.order.unknown_outcomes() == 0)

@@ -28,9 +28,11 @@ void TreeCoverage::note(const SimulatedDisk::Entries& entries, std::span<const S
   }
 }
 
-TreeCoverage& tree_coverage() noexcept {
-  thread_local TreeCoverage coverage;
-  return coverage;
+std::map<std::string, std::uint64_t> TreeCoverage::by_name() const {
+  return {
+      {"watched_summaries", watched_summaries}, {"joined_trees", joined_trees},   {"evicted_trees", evicted_trees},
+      {"late_page_reads", late_page_reads},     {"deep_trees", deep_trees},       {"flattened_trees", flattened_trees},
+      {"marked_trees", marked_trees},           {"paged_intents", paged_intents}, {"inner_sweeps", inner_sweeps}};
 }
 
 }  // namespace dht::testing::simulation

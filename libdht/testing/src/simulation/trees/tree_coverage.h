@@ -1,11 +1,13 @@
-// TreeCoverage counts the cases of large collections that simulations have reached, so that a campaign can fail if it
+// TreeCoverage counts the cases of large collections that a simulation has reached, so that a campaign can fail if it
 // misses one. All counts except the first three are taken at the storages, so each copy counts.
 //
-// Thread rule: each thread has its own counts.
+// Thread rule: one object, one thread.
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <span>
+#include <string>
 
 #include <dht/storage.h>
 #include <dht/testing/simulated_disk.h>
@@ -25,9 +27,7 @@ struct TreeCoverage {
 
   /// Call this before `changes` are applied to `entries`.
   void note(const SimulatedDisk::Entries& entries, std::span<const StorageChange> changes);
+  std::map<std::string, std::uint64_t> by_name() const;
 };
-
-/// The counts since the thread has last reset them.
-TreeCoverage& tree_coverage() noexcept;
 
 }  // namespace dht::testing::simulation

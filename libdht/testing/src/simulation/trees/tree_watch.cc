@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "model/reserved_keys.h"
-#include "tree_coverage.h"
 
 namespace dht::testing::simulation {
 
@@ -43,7 +42,7 @@ void TreeWatch::take(const WatchEvent& event) {
   const TreeSight sight = sight_of_tree(event.key, event.entry);
   if (!sight.elements && mode_ == Mode::values)
     findings_.add("watched collections", "a watch with values gets a summary of " + event.key);
-  if (!sight.elements) ++tree_coverage().watched_summaries;
+  if (!sight.elements) ++findings_.trees().watched_summaries;
   on_sight_(sight);
 }
 

@@ -18,7 +18,7 @@ namespace {
 
 class TwinRun {
  public:
-  explicit TwinRun(const SimulationOptions& options) : dice_(options.seed), site_(options, dice_) {}
+  explicit TwinRun(const SimulationOptions& options) : dice_(options.seed), site_(options, dice_, findings_.trees()) {}
 
   SimulationReport run() {
     transactions_.start();

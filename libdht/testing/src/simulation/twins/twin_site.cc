@@ -10,8 +10,11 @@
 
 namespace dht::testing::simulation {
 
-TwinSite::TwinSite(const SimulationOptions& options, Dice& dice)
-    : dice_(dice), cluster_(draw_options(options)), trace_(options.trace, cluster_.timeline()) {
+TwinSite::TwinSite(const SimulationOptions& options, Dice& dice, TreeCoverage& coverage)
+    : dice_(dice),
+      storage_watch_(coverage),
+      cluster_(draw_options(options)),
+      trace_(options.trace, cluster_.timeline()) {
   if (dice_.percent(30)) return;
   for (const std::size_t place : originals_)
     set_seeds(place, originals_);

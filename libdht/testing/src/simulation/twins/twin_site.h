@@ -25,7 +25,7 @@ class TwinSite {
   using Places = std::vector<std::size_t>;
   static constexpr std::chrono::milliseconds kLease{1000};
 
-  TwinSite(const SimulationOptions& options, Dice& dice);
+  TwinSite(const SimulationOptions& options, Dice& dice, TreeCoverage& coverage);
 
   Cluster& cluster() noexcept { return cluster_; }
   const Trace& trace() const noexcept { return trace_; }
