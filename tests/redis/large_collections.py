@@ -73,12 +73,23 @@ def check_random_picks(client):
             require(all(1750 < tenths[tenth] < 2250 for tenth in range(10)), f"{command} {count} picked {tenths}")
 
 
+def check_pages_of_script(client):
+    for field in range(70):
+        client.call("HSET", "wide", field, "x" * 1_000_000)
+    script = "redis.call('incr', KEYS[2]) for field = 0, ARGV[1] do redis.call('hexists', KEYS[1], field) end return 1"
+    require(client.call("EVAL", script, 2, "wide", "{wide}runs", 20) == 1, "a script cannot read 20 MB of pages")
+    reply = client.call("EVAL", script, 2, "wide", "{wide}runs", 69)
+    require(error_code(reply) == "ERR", f"a script that reads 70 MB of pages got {reply}")
+    require(client.call("GET", "{wide}runs") == b"1", "a script over the limit has changed a key")
+
+
 def main(dhtd):
     with Servers(dhtd) as servers, servers.start_node("--lua", "--lease=10000", "--max-memory=0").redis() as client:
         fill(client)
         check_random_picks(client)
         check_parts(client)
         check_limits(client)
+        check_pages_of_script(client)
 
 
 if __name__ == "__main__":

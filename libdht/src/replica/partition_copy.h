@@ -44,6 +44,9 @@ namespace dht::replica {
 /// so many uncommitted bytes of a node, whole values are sent, which makes `StorageCalls::must_refuse` limit them.
 inline constexpr std::uint64_t kMostPatchedBytesInFlight = std::uint64_t{32} << 20U;
 
+/// For the HeldChanges of all old copies of a node.
+inline constexpr std::uint64_t kMostHeldCatchUpBytes = std::uint64_t{32} << 20U;
+
 struct ReplicaOptions {
   std::size_t chunk_bytes = 16 * 1024;  ///< size of the keys and values in one chunk of a scan
   /// The limit of unacknowledged chunks to one learner. Live writes do not count, because they could otherwise stop
@@ -67,6 +70,7 @@ struct ReplicaOptions {
   RecordBudget* record_budget = nullptr;
   std::size_t flat_collection_bytes = kFlatCollectionBytes;  ///< see `base::Paging`
   RequestMemory* patched_memory = nullptr;          ///< see kMostPatchedBytesInFlight; null means that no patch is sent
+  RequestMemory* catch_up_memory = nullptr;         ///< see kMostHeldCatchUpBytes; null means that nothing is held
   TransactionMemory* transaction_memory = nullptr;  ///< null means no limit
   EraseBudget* erase_budget = nullptr;
   const std::atomic<bool>* shares_keys = nullptr;  ///< true from kSharedKeysProtocol on; null means true

@@ -36,6 +36,8 @@ class ReplicaRunner {
   virtual bool has_congested_backup(PartitionId /*partition*/) { return false; }
   /// False if a learner must end its incomplete copy instead of storing the changes. Called under the replica's lock.
   virtual bool admits_to_copy(const PartitionCopy& /*copy*/, const wire::Changes& /*changes*/) { return true; }
+  /// True if the node would have room even for a rebalancing after it has stored so many further bytes.
+  virtual bool has_spare_room(std::uint64_t /*bytes*/) { return true; }
 
  protected:
   ~ReplicaRunner() = default;

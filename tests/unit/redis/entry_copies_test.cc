@@ -108,6 +108,29 @@ TEST_CASE("a loop of pops on a large sorted set begins again only a few times") 
   CHECK(script.attempts <= 12);
 }
 
+TEST_CASE("a script whose pages come at once never guesses, and gets no page that it does not use") {
+  PagedEntry primary(dht::kFlatCollectionBytes);
+  load(primary, sorted_set_of(100'000));
+  EntryCopies round = read_entry(primary);
+  std::size_t fetched_bytes = 0;
+  EntryCopies::Fetch fetch = [&](std::string_view key) {
+    std::vector<Step> questions;
+    round.take_question(key, questions);
+    const dht::StepResult answer = primary.run(questions.at(0));
+    fetched_bytes += value_of(answer).size();
+    return round.add_pages(questions[0], answer);
+  };
+  EntryCopies used(kRules, EntryCopies::Gaps::go_on);
+  used.add_from(round, "k");
+  const auto erase = static_cast<dht::Edit::Kind>(dht::base::SortedSetEdit::erase);
+  for (int i = 0; i < 100; ++i) {
+    const Step step = dht::Edit(erase, {"member " + std::to_string(i * 997)}).on("k");
+    CHECK(value_of(used.run({&step, 1}, &fetch).at(0)) == "1");
+  }
+  CHECK(used.guesses() == 0);
+  CHECK(fetched_bytes < 100 * 6000);
+}
+
 TEST_CASE("pages of another version are refused, and a command that lacks pages changes nothing") {
   PagedEntry primary(200);
   load(primary, sorted_set_of(500));

@@ -23,7 +23,7 @@ std::string state_at(Epoch epoch, Seq seq) {
 
 /// A primary that still knows all of its three changes, and a learner whose old copy has this state.
 struct Return {
-  explicit Return(const std::string& state) : learner(state) {
+  explicit Return(const std::string& state, ReplicaOptions options = {}) : learner(state, options) {
     primary.serve(9);
     primary.disk.sync();
     for (const char* key : {"a", "b", "c"})
@@ -174,6 +174,38 @@ TEST_CASE("an old copy stays usable while it is compared, and after an interrupt
     back.learner.keep_without_role();
     check_interrupted(back.learner.replica());
   }
+}
+
+TEST_CASE("an old copy is unchanged until its catch-up ends, if the changes fit into memory") {
+  for (const bool fits : {true, false}) {
+    CAPTURE(fits);
+    RequestMemory memory(fits ? 1'000'000 : 30'000);
+    Return back(state_at(7, 2), {.catch_up_memory = &memory});
+    for (int i = 0; i < 40; ++i)
+      back.primary.put("key" + std::to_string(i), std::string(3000, 'v'));
+    back.primary.disk.sync();
+    bool was_partly_changed = false;
+    for (int live = 0; !has(back.settle_some(), wire::PieceKind::copied); ++live) {
+      was_partly_changed |= !back.learner.entries().empty();
+      if (live < 10) back.primary.put("key" + std::to_string(live % 4), std::to_string(live));
+      back.primary.disk.sync();
+    }
+    CHECK(was_partly_changed != fits);
+    back.settle();
+    CHECK(back.learner.entries() == back.primary.entries());
+    CHECK(memory.used_bytes() == 0);
+  }
+}
+
+TEST_CASE("an old copy frees the changes of a catch-up that was broken off") {
+  RequestMemory memory(1'000'000);
+  Return back(state_at(7, 2), {.catch_up_memory = &memory});
+  while (!has(back.settle_some(), wire::PieceKind::replace)) {
+  }
+  CHECK(memory.used_bytes() > 0);
+  back.learner.keep_without_role();
+  CHECK(memory.used_bytes() == 0);
+  CHECK(back.learner.entries().empty());
 }
 
 TEST_CASE("a copy that has just begun is not usable") {

@@ -186,7 +186,8 @@ class Host final : public ReplicaRunner {
  public:
   explicit Host(ReplicaOptions options = {}) : Host(std::make_unique<SlowStorage>(disk), options) {}
   /// With a durable storage, on which a former run has left `state`.
-  explicit Host(std::string_view state) : Host(std::make_unique<SlowStorage>(disk), {}, Disk::durable_with(state)) {}
+  explicit Host(std::string_view state, ReplicaOptions options = {})
+      : Host(std::make_unique<SlowStorage>(disk), options, Disk::durable_with(state)) {}
 
   static constexpr PartitionId kPartition = 0;
   Disk disk;  // before the replica, whose storage uses it
@@ -218,6 +219,8 @@ class Host final : public ReplicaRunner {
   bool admits_to_copy(const PartitionCopy&, const wire::Changes& changes) override {
     return has_room || changes.empty();
   }
+
+  bool has_spare_room(std::uint64_t) override { return has_room; }
 
   void serve(Epoch epoch, const std::vector<LearnerRecord>& learners = {}) {
     in_step([&](ReplicaActions& effects) {

@@ -135,6 +135,7 @@ class ClusterSession final : public std::enable_shared_from_this<ClusterSession>
   bool admits_to_copy(const replica::PartitionCopy& copy, const wire::Changes& changes) override {
     return gate_.admits(copy, changes);
   }
+  bool has_spare_room(std::uint64_t bytes) override { return gate_.has_spare_room(bytes); }
   void measure_waits(const ReplicaActions& effects);
   void close_malformed(const LinkInfo& from, std::string_view what);
   /// Logs how many conflicts in joins could not be decided for certain, because a clock was wrong. Does nothing while

@@ -82,6 +82,7 @@ void FollowerRole::follow_copy(const wire::StreamId& stream) {
   sealed_in_ = 0;
   copy_.is_complete = false;
   copy_.patched_from.reset();
+  held_.reset();
   differing_.clear();
   copy_.merges.clear();  // keep the clock: it must never go back
 }
@@ -105,6 +106,7 @@ void FollowerRole::resume_following(ReplicaActions& effects) {
   if (copy_.stream.term != before.term) forget_comparison();
   followed_.resume(copy_.stream);
   full_copy_ = FullCopy::none;
+  held_.reset();
   if (can_patch_again()) copy_.history.begin_copy(copy_.patched_from->seq, {});
   tell_position(effects);
 }
@@ -124,9 +126,14 @@ void FollowerRole::tell_position(ReplicaActions& effects) {
       effects);
 }
 
+void FollowerRole::stop_taking() {
+  followed_.stop_taking();
+  if (held_) held_.emplace();  // a piece that is being applied must not be stored without the others
+}
+
 void FollowerRole::leave_stream() {
   resuming_.reset();
-  followed_.stop_taking();
+  stop_taking();
 }
 
 void FollowerRole::seal(Epoch primary_term, ReplicaActions& effects) {
@@ -205,7 +212,22 @@ std::optional<StorageWriteResult> FollowerRole::apply_piece(const wire::StreamPi
   if (!is_news && !says_more) return StorageWriteResult{};
   if (piece.changes.empty() && !copy_.is_durable) return StorageWriteResult{};
   if (lacks_room(copy_, piece)) return StorageWriteResult{.error = Errc::out_of_memory};
-  return await_piece(copy_.apply(ChangeViews(piece.changes), piece));
+  return store(ChangeViews(piece.changes), piece);
+}
+
+inline std::optional<StorageWriteResult> FollowerRole::store(std::span<const StorageChange> changes,
+                                                             const wire::StreamPiece& piece) {
+  if (!held_) return await_piece(copy_.apply(changes, piece));
+  if (piece.start != wire::PieceKind::copied && hold(changes)) return StorageWriteResult{};
+  const std::optional<HeldChanges> earlier = std::exchange(held_, std::nullopt);
+  return await_piece(copy_.apply(earlier->followed_by(changes), piece));
+}
+
+/// A node that is short of room holds nothing, because it may need the room that the erases free.
+bool FollowerRole::hold(std::span<const StorageChange> changes) {
+  RequestMemory* const memory = copy_.options.catch_up_memory;
+  return memory != nullptr && copy_.storage.runner().has_spare_room(memory->used_bytes()) &&
+         held_->add(changes, *memory);
 }
 
 std::optional<StorageWriteResult> FollowerRole::apply_to_full_copy(const wire::StreamPiece& piece) {
@@ -282,6 +304,7 @@ void FollowerRole::note_applied(wire::StreamPiece&& piece) {
     copy_.patched_from = copy_.usable_at();
     copy_.is_complete = false;
     copy_.merges.clear();
+    held_.emplace();
   }
   if (piece.start == wire::PieceKind::copied) copy_.journal.clear();
   if (piece.journal || !piece.starts.empty()) copy_.journal.follow(piece.journal);
@@ -415,7 +438,7 @@ std::optional<StorageWriteResult> FollowerRole::finish_ranges(RangeJob& job) {
   for (const std::string& key : job.keys) {
     if (!staying.contains(key)) changes.push_back({.kind = StorageChange::Kind::erase, .key = key});
   }
-  return await_piece(copy_.apply(changes, piece));
+  return store(changes, piece);
 }
 
 }  // namespace dht::replica

@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "replica/follower/backup_reader.h"
+#include "replica/follower/held_changes.h"
 #include "replica/follower/stream_receiver.h"
 #include "replica/partition_copy.h"
 #include "replica/patched_changes.h"
@@ -32,7 +33,7 @@ class FollowerRole {
   void seal(Epoch primary_term, ReplicaActions& effects);
   bool is_sealed() const noexcept { return sealed_in_ == copy_.epoch; }
   /// Takes no more pieces of the present stream.
-  void stop_taking() { followed_.stop_taking(); }
+  void stop_taking();
   /// Like `stop_taking`, and also forgets a stream that waits for its beginning.
   void leave_stream();
   /// True if all received pieces are applied.
@@ -62,6 +63,8 @@ class FollowerRole {
   /// Returns false, and notes that, if the patch cannot be applied to what was read.
   bool take_base(Expansion& expansion, const StorageReadResult& base);
   std::optional<StorageWriteResult> apply_to_full_copy(const wire::StreamPiece& piece);
+  std::optional<StorageWriteResult> store(std::span<const StorageChange> changes, const wire::StreamPiece& piece);
+  bool hold(std::span<const StorageChange> changes);
   std::optional<StorageWriteResult> await_piece(std::optional<StorageWriteResult> written);
   void go_on_after(std::optional<StorageWriteResult> written, ReplicaActions& effects);
   void end_piece(const StorageWriteResult& written, ReplicaActions& effects);
@@ -86,6 +89,7 @@ class FollowerRole {
   std::optional<wire::StreamId> resuming_;  ///< the stream that begins when all received pieces are applied
   /// For a partly updated old copy: the primary term whose entries it has got; zero if it has those of several terms.
   Epoch patched_in_ = 0;
+  std::optional<HeldChanges> held_;  ///< set while an old copy catches up and is still unchanged
   FullCopy full_copy_ = FullCopy::none;
   unsigned role_syncs_ = 0;  ///< in flight
   Epoch sealed_until_ = 0;   ///< refuse streams of this primary term and of older ones

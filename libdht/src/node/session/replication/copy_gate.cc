@@ -49,6 +49,10 @@ bool CopyGate::admits(const replica::PartitionCopy& copy, const wire::Changes& c
   return false;
 }
 
+bool CopyGate::has_spare_room(std::uint64_t bytes) const {
+  return bytes < cluster::room_bytes(memory_.space(), CopyPurpose::rebalance);
+}
+
 /// A copy can overtake the map that allows it a higher level. The leader should then simply repeat the copy. But if
 /// that map has come and a copy fails again, room is the cause.
 bool CopyGate::may_blame_old_map(Revision since, Revision known) {

@@ -33,6 +33,8 @@ class CopyGate {
   /// False if the learner must end its copy. Call it just before the changes are stored, because pieces that
   /// wait for the storage are not among its used bytes.
   bool admits(const replica::PartitionCopy& copy, const wire::Changes& changes);
+  /// See `ReplicaRunner::has_spare_room`.
+  bool has_spare_room(std::uint64_t bytes) const;
   /// See `CopyReport::given_up`.
   std::uint64_t given_up() const noexcept { return given_up_; }
 

@@ -191,6 +191,7 @@ std::unique_ptr<Replica> PartitionTable::make_replica(PartitionId partition,
   options.erase_budget = &erase_budget_;
   options.shares_keys = &shares_keys_;
   options.patched_memory = &patched_memory_;
+  options.catch_up_memory = &catch_up_memory_;
   options.transaction_memory = parts_.transaction_memory;
   options.indexes = indexes_.prefixes.empty() ? nullptr : &indexes_;
   options.scan_meter = &scan_meter_;

@@ -92,6 +92,7 @@ class EffectRunner {
   virtual void rerun(Parked parked) = 0;
   virtual bool has_congested_backup(PartitionId partition) = 0;
   virtual bool admits_to_copy(const replica::PartitionCopy& copy, const wire::Changes& changes) = 0;
+  virtual bool has_spare_room(std::uint64_t bytes) = 0;
 
  protected:
   ~EffectRunner() = default;
@@ -209,6 +210,7 @@ class PartitionTable final : public replica::ReplicaRunner {
   bool admits_to_copy(const replica::PartitionCopy& copy, const wire::Changes& changes) override {
     return runner_.admits_to_copy(copy, changes);
   }
+  bool has_spare_room(std::uint64_t bytes) override { return runner_.has_spare_room(bytes); }
   /// Like `step`, but only if this node is the primary.
   void step_primary(PartitionId partition, auto&& run) {
     ReplicaActions effects;
@@ -319,6 +321,7 @@ class PartitionTable final : public replica::ReplicaRunner {
   replica::EraseBudget erase_budget_{parts_.scheduler, parts_.max_erase_bytes,
                                      (replica::kEraseBuckets * limit_factor_)};
   RequestMemory patched_memory_{replica::kMostPatchedBytesInFlight};
+  RequestMemory catch_up_memory_{replica::kMostHeldCatchUpBytes};
   replica::IndexContext indexes_{parts_.index_prefixes, parts_.index_bytes,
                                  (replica::kMostKeysOfIndex * limit_factor_)};
   replica::ScanMeter scan_meter_;
