@@ -15,6 +15,7 @@
 
 #include <dht/client.h>
 #include <dht/collections.h>
+#include <dht/mirror.h>
 #include <dht/subscription.h>
 #include <dht/watch.h>
 
@@ -22,9 +23,19 @@ namespace {
 
 constexpr std::chrono::seconds kMessageTimeout{20};
 
+/// A hash is shown as its fields, ordered by name.
+std::string text_of(std::string_view value) {
+  const auto fields = dht::fields_of(value);
+  if (!fields) return std::string(value);
+  std::string text;
+  for (const auto& [name, field] : *fields)
+    text.append(name).append("=").append(field).append(",");
+  return text;
+}
+
 std::string describe(const dht::WatchEvent& event) {
   using Kind = dht::WatchEvent::Kind;
-  if (event.kind == Kind::put) return "put " + event.key + " " + std::string(event.entry.value);
+  if (event.kind == Kind::put) return "put " + event.key + " " + text_of(event.entry.value.view());
   if (event.kind == Kind::erase) return "erase " + event.key;
   if (event.kind == Kind::reset) return "reset";
   return event.kind == Kind::synced ? "synced" : "progress";
@@ -61,6 +72,7 @@ class Commands {
     if (command == "subscribe") return subscribe(key);
     if (command == "next_message") return subscription_.next(kMessageTimeout).value_or(dht::ChannelMessage{}).payload;
     if (command == "next_event") return next_event(key);
+    if (command == "mirrored") return mirrored(key);
     throw std::invalid_argument("unknown command: " + line);
   }
 
@@ -90,9 +102,17 @@ class Commands {
     return describe(watch_->next());
   }
 
+  /// The first call makes the mirror, of this key.
+  std::string mirrored(const std::string& key) {
+    if (!mirror_) mirror_.emplace(*table_, key);
+    mirror_->sync();
+    return text_of(mirror_->get(key).value_or(dht::Entry{}).value.view());
+  }
+
   dht::Table* table_;
   dht::Subscription subscription_;
   std::optional<dht::Watch> watch_;
+  std::optional<dht::Mirror> mirror_;
 };
 
 }  // namespace

@@ -11,6 +11,7 @@ upgrade_env = harness_env + {'PYTHONPATH': harness_env['PYTHONPATH'] + ':' + mes
 both_servers = [old_programs[0].full_path(), dhtd_exe]
 both_clients = [old_programs[1].full_path(), line_client_exe]
 upgrades = {'make_cluster': [files('previous_test.py'), both_servers, both_clients, 'make-cluster', '6']}
+upgrades += {'watched_hash': [files('watched_hash_test.py'), dhtd_exe, both_clients[0]]}
 foreach storage : ['memory', 'disk']
   foreach protocol : ['4', '6']
     upgrades += {storage + '_protocol_' + protocol: [files('previous_test.py'), both_servers, both_clients,
@@ -22,7 +23,7 @@ foreach storage : ['memory', 'disk']
                storage + '_unraised': [files('unraised_test.py'), both_servers, storage]}
 endforeach
 
-short_upgrades = ['disk_protocol_6', 'disk_gate_6', 'disk_unraised', 'disk_defaults', 'memory_join']
+short_upgrades = ['disk_protocol_6', 'disk_gate_6', 'disk_unraised', 'disk_defaults', 'memory_join', 'watched_hash']
 foreach name, arguments : upgrades
   test('upgrade_' + name, python, args: ['-B', arguments], env: upgrade_env, depends: old_programs,
        suite: name in short_upgrades ? 'upgrade' : 'upgrade_long', timeout: 600)
