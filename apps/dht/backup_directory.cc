@@ -108,7 +108,9 @@ BackupListing list_backups(const fs::path& directory) {
   BackupListing listing;
   for (const fs::path& path : files_in(directory)) {
     if (!has_name(path, "*") || has_name(path, kPartialSuffix)) continue;
-    if (!has_name(path, "") || !is_plain_file(path)) {
+    if (has_name(path, kDamagedSuffix)) {
+      listing.damaged.push_back(path);
+    } else if (!has_name(path, "") || !is_plain_file(path)) {
       if (listing.newest_skipped.empty()) listing.newest_skipped = path;
     } else if (std::optional<BackupFile> backup = read_backup(path)) {
       listing.backups.push_back(*std::move(backup));

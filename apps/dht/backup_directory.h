@@ -14,6 +14,9 @@
 
 namespace dht_tool {
 
+/// Of a file that lacks elements of a collection. Such a file never counts as a backup.
+inline constexpr const char* kDamagedSuffix = ".damaged";
+
 struct BackupFile {
   std::filesystem::path path{};
   std::string cluster{};

@@ -63,6 +63,8 @@ class ReplacingFile {
   }
   /// Syncs the file, and reads it back from the disk.
   void read_back(const std::function<void(std::string_view)>& take);
+  /// The new file will replace the one with this further suffix instead.
+  void add_suffix(std::string_view suffix) { final_path_ += suffix; }
   /// Gives the new file its name. The file and the name are then on disk.
   void commit();
 

@@ -106,7 +106,7 @@ void print_by_pages(HttpClient& client, const Invocation& call, const Json& summ
   std::optional<std::uint64_t> cursor = call.from.empty() ? 0 : dht::parse_count(call.from);
   if (!cursor)
     throw CommandError(ExitCode::bad_usage, "--cursor takes the number that an earlier 'dht get' has printed.");
-  // The first row of each page keeps the column as wide as it was. Only that of the first page is printed.
+  // Each page is formatted with the header row, so that no column shrinks. The header is printed only once.
   std::vector<std::string> titles{type == "hash" ? "FIELD" : "MEMBER", type == "hash"  ? "VALUE"
                                                                        : type == "set" ? ""
                                                                                        : "SCORE"};

@@ -79,7 +79,8 @@ void SliceImport::take_description(const JsonLine& answer, std::string_view line
     return;
   }
   const bool is_own = parse_json(line).value("since", "") == std::to_string(first_version_);
-  if (is_own && present_.version == 0) {
+  // An older version has lost an acknowledged slice, as a crash without syncs may do.
+  if (is_own && present_.version == 0 && answer.version >= version_) {
     version_ = answer.version;
     next_ = Request::slice;
   } else if (present_.version == 0 || !slice_->is_last) {

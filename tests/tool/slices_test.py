@@ -264,12 +264,15 @@ class SlicesTest(ToolTest):
                  says="The import is incomplete")
         self.assertEqual(self.b.request("GET", "/kv/z").status, 409)
         self.dht(self.b, "backup", backups, "--keep=1", code=REFUSED, says="'z' (incomplete)")
-        self.assertEqual(len(list(backups.iterdir())), 2)
-        self.dht(self.a, "restore", backups, code=BAD_FILE, says="--partial")
+        self.assertEqual(sorted(path.suffix for path in backups.iterdir()), [".damaged", ".jsonl"])
+        self.dht(self.a, "restore", backups, code=REFUSED, says="the newest backup is damaged")
+        self.dht(self.a, "restore", next(backups.glob("*.damaged")), code=BAD_FILE, says="--partial")
         self.dht(self.b, "export", "-", "--plain", code=REFUSED, says="'z' (incomplete)")
         self.dht(self.b, "import", self.file, "--dry-run", says="would create 1")
         self.dht(self.b, "import", self.file, says="Imported 1 of 1")
         self.assertEqual(elements(self.b, "z"), elements(self.a, "z"))
+        self.dht(self.b, "backup", backups, "--keep=2")
+        self.assertEqual(sorted(path.suffix for path in backups.iterdir()), [".damaged", ".jsonl", ".jsonl"])
 
     def test_a_corrupt_tree_keeps_its_other_elements_and_the_old_export(self):
         def drop_page(_path, _body, forward):

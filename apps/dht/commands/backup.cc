@@ -43,8 +43,10 @@ NewBackup write_backup(HttpClient& client, const Invocation& call, const Cluster
   stored.finish();
   if (!stored.report().is_verified)
     throw CommandError(ExitCode::bad_file, fmt::format("The disk has not kept all entries of {}.", path.string()));
+  const std::string suffix = stored.report().damaged.empty() ? "" : kDamagedSuffix;
+  file.add_suffix(suffix);
   file.commit();
-  return {path, stored.summary(), stored.report(), status.members().size()};
+  return {path.string() + suffix, stored.summary(), stored.report(), status.members().size()};
 }
 
 NewBackup make_backup(Invocation call, const BackupDirectory& directory) {

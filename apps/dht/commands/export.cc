@@ -100,7 +100,7 @@ void run_export(const Invocation& call) {
   }
   notice.set("The export is complete, but may not have replaced the file yet. Repeat the command.");
   if (!file.partial_path().empty() && must_keep_old_export(call, reader.report())) {
-    ReplacingFile beside(call.file + ".damaged");
+    ReplacingFile beside(call.file + kDamagedSuffix);
     file.read_back([&beside](std::string_view piece) { beside.write(piece); });
     beside.commit();
     throw_if_damaged(reader.report(), fmt::format("It is kept as {0}.damaged, and has not replaced {0}.", call.file));

@@ -131,6 +131,26 @@ TEST_CASE("a script whose pages come at once never guesses, and gets no page tha
   CHECK(fetched_bytes < 100 * 6000);
 }
 
+TEST_CASE("a page that comes after the call counts as a guess, and is not asked for twice") {
+  PagedEntry primary(dht::kFlatCollectionBytes);
+  load(primary, sorted_set_of(2000));
+  EntryCopies round = read_entry(primary);
+  std::vector<Step> questions;
+  EntryCopies::Fetch fetch = [&](std::string_view key) {
+    round.take_question(key, questions);
+    return false;
+  };
+  EntryCopies used(kRules, EntryCopies::Gaps::go_on);
+  used.add_from(round, "k");
+  const Step step = dht::Edit::find_score("member 7").on("k");
+  used.run({&step, 1}, &fetch);
+  CHECK(used.guesses() == 1);
+  REQUIRE(questions.size() == 1);
+  REQUIRE(round.add_pages(questions[0], primary.run(questions[0])));
+  round.take_questions(questions);
+  CHECK(questions.size() == 1);
+}
+
 TEST_CASE("pages of another version are refused, and a command that lacks pages changes nothing") {
   PagedEntry primary(200);
   load(primary, sorted_set_of(500));

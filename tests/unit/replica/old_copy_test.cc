@@ -197,6 +197,33 @@ TEST_CASE("an old copy is unchanged until its catch-up ends, if the changes fit 
   }
 }
 
+TEST_CASE("an old copy in memory stores its catch-up, and then each later write") {
+  RequestMemory memory(1'000'000);
+  Host primary;
+  Host learner(ReplicaOptions{.catch_up_memory = &memory});
+  learner.serve(7);
+  learner.put("old", "1");
+  learner.keep_without_role();
+  primary.serve(9);
+  primary.put("a", "1");
+  primary.configure({{kLearner, 5, true}});
+  std::vector<wire::PieceKind> starts;
+  const auto settle = [&] {
+    for (; !primary.pieces.empty(); primary.pieces.pop_front()) {
+      starts.push_back(primary.pieces.front().piece.start);
+      learner.on_piece(std::move(primary.pieces.front().piece));
+      for (; !learner.acks.empty(); learner.acks.pop_front())
+        primary.on_ack(kLearner, learner.acks.front());
+    }
+  };
+  settle();
+  REQUIRE(has(starts, wire::PieceKind::compare));
+  CHECK(learner.entries() == primary.entries());
+  primary.put("b", "2");
+  settle();
+  CHECK(learner.value("b") == "2");
+}
+
 TEST_CASE("an old copy frees the changes of a catch-up that was broken off") {
   RequestMemory memory(1'000'000);
   Return back(state_at(7, 2), {.catch_up_memory = &memory});

@@ -81,8 +81,10 @@ bool TreeCopy::take_pages(const TransactionStep& question, const StepResult& ans
   if (answer.version != question.condition.version || !answer.value) return false;
   std::string_view numbers = question.value.substr(kPagesQuery.size());
   std::string_view items = answer.value->view();
-  for (PageNumber page = 0; fetched_ && wire::take_varint(numbers, page) && !items.empty();)
+  for (PageNumber page = 0; fetched_ && wire::take_varint(numbers, page) && !items.empty();) {
     fetched_->pages[page] = take_item(items).value_or("");
+    fetched_->missing.erase(page);
+  }
   return true;
 }
 
@@ -90,8 +92,10 @@ std::optional<std::string> CopiedPages::read(const PageName& page, Version /*hea
   TreeCopy* const copy = copy_of_(page.owner);
   if (copy == nullptr) return std::nullopt;
   std::optional<std::string> node = copy->read(page);
-  const bool is_fetched = !node && fetch_ != nullptr && copy->lacks_pages() && (*fetch_)(page.owner);
-  return is_fetched ? copy->read(page) : std::move(node);
+  if (node || fetch_ == nullptr || !copy->lacks_pages()) return node;
+  (*fetch_)(page.owner);
+  // If the answer has not come yet, this notes the page as missing again.
+  return copy->read(page);
 }
 
 void CopiedPages::note_neighbours(std::string_view owner, std::span<const PageNumber> pages) {

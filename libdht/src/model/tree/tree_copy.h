@@ -58,7 +58,7 @@ inline bool asks_for_pages(const TransactionStep& step) noexcept {
 /// The pages of all keys of a run on copies.
 class CopiedPages final : public PageStore {
  public:
-  /// Gets a key, and returns true if its copy now has what it has lacked. It does not wait for an answer.
+  /// Requests a key, or its missing pages. Returns true if they have arrived before the call returns.
   using Fetch = Function<bool(std::string_view)>;
 
   /// `copy_of` returns null for a key without a copy. `fetch` may be null.

@@ -4,6 +4,7 @@
 #include <tuple>
 #include <utility>
 
+#include "base/assert.h"
 #include "replica/changes.h"
 #include "replica/merge.h"
 #include "replica/range_digest.h"
@@ -128,7 +129,8 @@ void FollowerRole::tell_position(ReplicaActions& effects) {
 
 void FollowerRole::stop_taking() {
   followed_.stop_taking();
-  if (held_) held_.emplace();  // a piece that is being applied must not be stored without the others
+  // Discard the held changes, but keep holding, so that the piece in flight is not stored alone.
+  if (held_) held_.emplace();
 }
 
 void FollowerRole::leave_stream() {
@@ -210,7 +212,7 @@ std::optional<StorageWriteResult> FollowerRole::apply_piece(const wire::StreamPi
   const bool is_news = !piece.changes.empty() || !piece.starts.empty() || !piece.merges.empty();
   const bool says_more = piece.start == wire::PieceKind::copied || piece.start == wire::PieceKind::compare;
   if (!is_news && !says_more) return StorageWriteResult{};
-  if (piece.changes.empty() && !copy_.is_durable) return StorageWriteResult{};
+  if (piece.changes.empty() && !copy_.is_durable && !held_) return StorageWriteResult{};
   if (lacks_room(copy_, piece)) return StorageWriteResult{.error = Errc::out_of_memory};
   return store(ChangeViews(piece.changes), piece);
 }
@@ -294,6 +296,7 @@ void FollowerRole::acknowledge(const wire::StreamId& stream, std::uint64_t index
 void FollowerRole::note_applied(wire::StreamPiece&& piece) {
   copy_.clock.observe(piece.last_version);
   if (piece.start == wire::PieceKind::copied) {
+    DHT_ASSERT(!held_);
     copy_.is_complete = true;
     copy_.is_suspect = false;
     copy_.erases.begin_at(piece.seq);

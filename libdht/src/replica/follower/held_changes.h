@@ -1,5 +1,5 @@
 // HeldChanges: the changes that an old copy gets while it catches up. They are stored together at the end, because the
-// copy may have to serve before that, and the pages of a tree fit together only if they are of one moment.
+// copy may have to serve before that, and a tree is valid only if all its pages are from the same point in time.
 //
 // Thread rule: guarded by the replica's lock. Pure.
 #pragma once

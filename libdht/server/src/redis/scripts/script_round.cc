@@ -18,7 +18,7 @@ namespace dhtd::redis {
 namespace {
 
 constexpr std::size_t kFewJobs = 3;
-/// A script's further keys are read in batches, because each read checks the slots of all its keys.
+/// Beyond so many undeclared keys a script's reads go in batches, because each read checks the slots of all keys.
 constexpr std::size_t kMostSingleKeys = 32;
 constexpr std::size_t kRoundReplyBytes = std::size_t{1} << 20U;
 /// After this time a round reads no further keys, because its results may become outdated meanwhile.
@@ -132,7 +132,7 @@ class ScriptQueues::Round : public std::enable_shared_from_this<Round> {
   }
 
   /// Reads a key, or its missing pages, for the running script. Returns true if the primary has answered inside the
-  /// call. After one later answer the round asks only between attempts, and so for many keys and pages together.
+  /// call. After the first asynchronous answer, the round reads only between attempts, in batches.
   bool read_at_once(std::string_view key) {
     const dht::Instant now = service_.now();
     if (!reads_at_once_ || !had_slot_) return false;

@@ -61,7 +61,7 @@ TreeExport::Lines TreeExport::take_small() {
     Tree tree = std::move(small_.front());
     small_.pop_front();
     const bool has_grown = result.value && result.value->size() > most_unsliced_bytes_;
-    // The scan tells what an error means for the export.
+    // Retry as a scan, which decides whether the error fails the export or marks the collection as damaged.
     const bool is_of_tree = error == dht::Errc::too_large || error == dht::Errc::corrupt ||
                             error == dht::Errc::incomplete || (error && is_salvage_);
     if (has_grown || is_of_tree) {

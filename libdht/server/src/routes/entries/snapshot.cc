@@ -103,7 +103,7 @@ class SnapshotSource final : public http::BodySource {
 void send_snapshot(ClusterAdmin& admin, const http::Limits& limits, const WallClock& clock,
                    const http::Request& request, http::Responder responder) {
   ParameterReader reader(request.query);
-  // Before the raise the feed has no pages, so it must give no head either.
+  // Below protocol version 7 the feed has no pages, so it must send values instead of heads.
   const bool with_pages = reader.flag("pages") && admin.map()->least_protocol >= dht::kSharedKeysProtocol;
   ExportScope scope(reader, limits, request);
   if (reader.failure()) return responder.fail(*reader.failure());
