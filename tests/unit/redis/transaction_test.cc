@@ -32,7 +32,9 @@ TEST_CASE_FIXTURE(ServiceOver<FakeTable>, "a write that is done for some slots o
 TEST_CASE_FIXTURE(ServiceOver<FakeTable>, "a failed EXEC has an error for each command") {
   wire.ask("MULTI\nINCR a\nINCR a");
   table.fail_next(dht::Errc::out_of_memory);
-  CHECK(wire.ask("EXEC") == "*2\r\n" + repeated("-OOM command not allowed when used memory > 'maxmemory'.\r\n", 2));
+  const std::string refusal =
+      "-OOM command not allowed when used memory > 'maxmemory'. Or a disk is full: 'dht status' tells which.\r\n";
+  CHECK(wire.ask("EXEC") == "*2\r\n" + repeated(refusal, 2));
 }
 
 TEST_CASE("an EXEC that takes many turns has the replies of one that takes one") {

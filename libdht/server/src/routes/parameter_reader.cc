@@ -42,6 +42,12 @@ std::optional<std::string> ParameterReader::text(std::string_view name) {
   return std::nullopt;
 }
 
+void ParameterReader::refuse_if_present(std::string_view name, std::string sentence) {
+  for (std::string_view rest = query_; !rest.empty();) {
+    if (http::take_query_item(rest).name == name) return refuse(std::move(sentence));
+  }
+}
+
 bool ParameterReader::flag(std::string_view name, bool by_default) {
   const auto value = text(name);
   if (!value) return by_default;

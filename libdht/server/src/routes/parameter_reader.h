@@ -34,6 +34,7 @@ class ParameterReader {
 
   /// Notes that the request is not valid. The sentence says why.
   void refuse(std::string sentence);
+  void refuse_if_present(std::string_view name, std::string sentence);
   /// Call this after all parameters were asked for.
   void refuse_others();
   /// The first fault, or nullopt.

@@ -51,7 +51,8 @@ std::string error_text(std::error_code error) {
   if (error == Errc::access_denied)
     return "NOPERM the command was not carried out: a key is outside the token's prefix.";
   if (error == Errc::different_slots) return fmt::format("{}. Nothing was changed. {}", kCrossSlot, kHashTagAdvice);
-  if (error == Errc::out_of_memory) return "OOM command not allowed when used memory > 'maxmemory'.";
+  if (error == Errc::out_of_memory)
+    return "OOM command not allowed when used memory > 'maxmemory'. Or a disk is full: 'dht status' tells which.";
   if (error == Errc::outcome_unknown) {
     return "OUTCOMEUNKNOWN the write was done or was not: no answer came from the primary. It may still be applied, so "
            "a retry may apply it twice.";

@@ -41,7 +41,7 @@ inline constexpr std::string_view kNoPrimaryInTime =
     "TRYAGAIN the command was not carried out: no primary took it in time.";
 inline constexpr std::string_view kLateScript =
     "TRYAGAIN the script was not run to its end, and nothing was changed: slow scripts or a failover have used up "
-    "its time.";
+    "its time. If it loops over large collections, give its keys one {tag}, or shorten the loop.";
 
 // The limits that a command can hit, for `limit_text`.
 inline constexpr std::string_view kStepsLimit =

@@ -101,6 +101,8 @@ void read_element_listing(ParameterReader& reader, ElementRequest& wanted) {
   const std::optional<std::int64_t> cursor = reader.integer("cursor", 0, UINT32_MAX);
   const bool is_sorted = wanted.type == dht::ValueType::sorted_set;
   wanted.has_limit = limit || cursor;
+  reader.refuse_if_present("pop", "a pop changes the entry, so send it with POST.");
+  if (cursor) reader.refuse_if_present("reverse", "the pages of a cursor have no order. Use 'offset' and 'limit'.");
   if (cursor || (limit && !is_sorted)) {
     wanted.kind = ElementRequest::Kind::page;
     wanted.query = scan_query(static_cast<std::uint64_t>(cursor.value_or(0)),
