@@ -9,6 +9,7 @@
 
 #include <dht/collections.h>
 #include <dht/testing/cluster.h>
+#include <dht/watch.h>
 
 namespace scenario::tree_storage {
 namespace {
@@ -114,6 +115,26 @@ TEST_CASE("a read that waits gets the flat form of a tree") {
   dht::Hash(table, "key").put("new", fields["new"] = "value");
   cluster.run_for(200ms);
   CHECK(dht::fields_of(changed.value().value) == fields);
+}
+
+TEST_CASE("each member of a group gives a watch the summary that it has left") {
+  Cluster cluster(tiny_pages());
+  dht::Table& table = cluster.table(0);
+  fill(table, "key", 300);
+  dht::Watch watch(table, {.prefix = "key", .summarizes = true});
+  std::vector<std::size_t> sizes{dht::summary_of(watch.next().entry).value().size};
+  REQUIRE(watch.next().kind == dht::WatchEvent::Kind::synced);
+  std::vector<dht::TransactionStep> steps;
+  for (std::uint16_t member = 0; member < 3; ++member) {
+    steps.push_back(dht::Edit(dht::Edit::Kind::put_fields, {std::to_string(member), "new"}).on("key"));
+    steps.back().member = member;
+  }
+  table.transact(steps);
+  while (sizes.back() != 303) {
+    const dht::WatchEvent event = watch.next();
+    if (event.kind == dht::WatchEvent::Kind::put) sizes.push_back(dht::summary_of(event.entry).value().size);
+  }
+  CHECK(sizes == std::vector<std::size_t>{300, 301, 302, 303});
 }
 
 TEST_CASE("a join sends a tree in its flat form, and ends the tree that it replaces") {
