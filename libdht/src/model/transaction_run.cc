@@ -301,7 +301,7 @@ inline std::error_code TransactionRun::return_value(KeyState& state, StepResult&
     result.value = state.entry.value().value;
     return {};
   }
-  std::expected<std::string, Errc> flat = trees_->flat_form(state);
+  std::expected<std::string, Errc> flat = trees_->flat_form(state, repeats_a_key(steps_, keys()));
   if (!flat) return flat.error();
   result.value = Value(*std::move(flat));
   return {};

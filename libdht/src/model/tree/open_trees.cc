@@ -47,6 +47,9 @@ bool OpenTrees::has_gap(std::string_view key) const noexcept {
 
 // The form of a collection.
 
+/// Smaller pages would cost a disk more, because an edit then changes more entries.
+PageSizes OpenTrees::page_sizes() const noexcept { return {flat_bytes_ / 4, flat_bytes_ / 8}; }
+
 bool OpenTrees::may_page(const KeyState& state) const noexcept {
   return paging_.is_allowed && fits_tree(state.key, value_in(state).value_or("").size());
 }
@@ -97,6 +100,7 @@ void OpenTrees::drop(KeyState& state) {
 // Changing.
 
 EditResult OpenTrees::edit(std::string_view edit, KeyState& state, bool is_one_of_several) {
+  if (state.tree != nullptr) state.tree->kept_flat_form_.clear();
   if (kind_of_edit(edit) == kSlice) return add_slice(edit.substr(1), state);
   if (state.tree != nullptr && state.tree->is_incomplete()) return {Errc::incomplete};
   if (type_edited_by(edit) && !has_fitting_words(edit, max_value_bytes_)) return {Errc::too_large};
@@ -161,17 +165,20 @@ std::optional<Errc> OpenTrees::load(KeyState& state) {
 
 // Reading.
 
-std::expected<std::string, Errc> OpenTrees::flat_form(KeyState& state) {
+std::expected<std::string, Errc> OpenTrees::flat_form(KeyState& state, bool may_repeat) {
   CollectionTree& collection = state.tree->collection_;
   if (!state.tree->replaces_value()) return std::string(value_in(state).value_or(""));
   if (state.tree->is_incomplete()) return std::unexpected(Errc::incomplete);
   if (collection.flat_bytes() > most_collection_bytes(max_value_bytes_)) return std::unexpected(Errc::too_large);
-  return collection.flat_form();
+  if (!may_repeat) return collection.flat_form();
+  std::string& kept = state.tree->kept_flat_form_;
+  if (kept.empty()) kept = collection.flat_form();
+  return kept;
 }
 
 bool OpenTrees::equals(KeyState& state, std::string_view value) {
   if (state.tree->replaces_value() && state.tree->collection_.flat_bytes() != value.size()) return false;
-  return flat_form(state) == value;
+  return flat_form(state, /*may_repeat=*/false) == value;
 }
 
 std::expected<std::size_t, Errc> OpenTrees::answer(std::string_view query, KeyState& state, StepResult& read) {

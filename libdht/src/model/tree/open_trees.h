@@ -44,6 +44,7 @@ class OpenTree final : private PageSource {
   const std::string_view key_;
   const Version head_version_;  ///< zero if it was opened from a flat form
   CollectionTree collection_;
+  std::string kept_flat_form_;
   bool is_edited_ = false;
   bool may_page_ = true;
   bool lacks_asked_page_ = false;
@@ -68,7 +69,8 @@ class OpenTrees {
   std::optional<Errc> load(KeyState& state);
 
   // These need an open tree.
-  std::expected<std::string, Errc> flat_form(KeyState& state);
+  /// `may_repeat`: further steps may ask for it, so it is kept until the next edit.
+  std::expected<std::string, Errc> flat_form(KeyState& state, bool may_repeat);
   bool equals(KeyState& state, std::string_view value);
   /// For a read with a query. Returns the cost, like `answer_query`.
   std::expected<std::size_t, Errc> answer(std::string_view query, KeyState& state, StepResult& read);
@@ -90,7 +92,7 @@ class OpenTrees {
  private:
   friend class OpenTree;
 
-  PageSizes page_sizes() const noexcept { return {flat_bytes_ / 4, flat_bytes_ / 8}; }
+  PageSizes page_sizes() const noexcept;
   bool may_page(const KeyState& state) const noexcept;
   std::size_t most_flat_bytes(const KeyState& state, bool may_page) const noexcept;
   bool is_stored_flat(const KeyState& state) const noexcept;
