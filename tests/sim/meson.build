@@ -18,6 +18,8 @@ endforeach
 if not is_sanitized
   # A false notice of a loss, when an eligible copy won a comparison after a power cut.
   test('sim_seed_7101426', sim, args: ['--kind', 'disks', '--first', '7101426', '--runs', '1'], suite: 'sim')
+  # After a power cut only a copy with a hole returns within the patience.
+  test('sim_seed_hole', sim, args: ['--kind', 'disks', '--first', '20270110810295', '--runs', '1'], suite: 'sim')
   # An old copy takes over in the middle of its catch-up.
   test('sim_seed_torn_tree', sim, args: ['--kind', 'chaos', '--first', '20270110800107', '--runs', '1'], suite: 'sim')
   # A failed sync ends the only member after the faults.

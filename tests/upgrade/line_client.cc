@@ -106,7 +106,8 @@ class Commands {
   std::string mirrored(const std::string& key) {
     if (!mirror_) mirror_.emplace(*table_, key);
     mirror_->sync();
-    return text_of(mirror_->get(key).value_or(dht::Entry{}).value.view());
+    const dht::Entry entry = mirror_->get(key).value_or(dht::Entry{});
+    return text_of(entry.value.view());
   }
 
   dht::Table* table_;

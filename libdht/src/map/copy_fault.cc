@@ -137,8 +137,8 @@ std::string describe(const CopyFault& fault, const ClusterMap& map) {
   }
   return fmt::format(
       "The keys of {0} wait, because \"{1}\" did not stop cleanly, and may have lost writes that \"{2}\" still has. "
-      "Start "
-      "\"{2}\", or repair its network. After --return-patience the keys are served without it.",
+      "Start \"{2}\", or repair its network. After --return-patience the keys are served without it. If the copy on "
+      "\"{1}\" is damaged, they wait until you forget \"{2}\".",
       counted_partitions(fault), node, name_in(map, fault.peer));
 }
 

@@ -44,12 +44,21 @@ struct CountedTable final : WithFake, dht::TableDecorator {
     timeouts.push_back(options.deadline);
     steps += sent.size();
     rival();
+    if (timeouts.size() == late_call) {
+      handler = [this, inner = std::move(handler)](std::error_code error, dht::TransactionResult result) mutable {
+        late_answer = [inner = std::move(inner), error, result = std::move(result)]() mutable {
+          inner(error, std::move(result));
+        };
+      };
+    }
     return fake.transact(sent, options, std::move(handler));
   }
 
   std::function<void()> rival = [] {};  ///< acts before each transaction
   std::vector<dht::base::Tenant> tenants;
   std::vector<std::chrono::milliseconds> timeouts;
+  std::size_t late_call = 0;  ///< with so many `timeouts`, the answer waits in `late_answer`
+  dht::Function<void()> late_answer;
   std::size_t steps = 0;
   std::size_t releases = 0;  ///< of claims; they count nowhere else
 };
@@ -114,14 +123,28 @@ TEST_CASE_FIXTURE(Counted, "a key that a script finds inside MULTI repeats only 
   CHECK(table.steps == 401 + 401 + 400);
 }
 
-TEST_CASE_FIXTURE(Counted, "a round reads the key that its scripts compute once, and repeats only the first script") {
+TEST_CASE_FIXTURE(Counted, "a round reads the key that its scripts compute once, and repeats no script") {
   wire.ask("SET {t}name {t}n");
   table.timeouts.clear();
   for (int i = 0; i < 50; ++i)
     send(resp_command({"EVAL", "return redis.call('incr', redis.call('get', KEYS[1]))", "1", "{t}name"}));
   CHECK(finish(clients.back()) == ":50\r\n");
-  CHECK(runs() == 51);
+  CHECK(runs() == 50);
   CHECK(table.timeouts.size() == 3);  // two reads and the commit
+}
+
+TEST_CASE_FIXTURE(Counted, "after a late answer a round reads the other keys together, and repeats the script once") {
+  wire.ask("MSET {t}1 1 {t}2 2 {t}3 3 {t}4 4");
+  table.timeouts.clear();
+  table.late_call = 3;
+  const std::string script =
+      "local sum = 0 for i = 1, 4 do sum = sum + (redis.call('get', KEYS[1] .. i) or 0) end return sum";
+  RedisWire& client = send(resp_command({"EVAL", script, "1", "{t}"}));
+  CHECK(finish(client).empty());
+  table.late_answer();
+  CHECK(finish(client) == ":10\r\n");
+  CHECK(runs() == 2);
+  CHECK(table.timeouts.size() == 5);  // KEYS, the first key, the second, the other two, and the validation
 }
 
 TEST_CASE_FIXTURE(Counted, "entries of different moments give neither a reply nor a stop") {

@@ -164,12 +164,15 @@ void SuspectPartitions::resolve(PartitionId partition, const std::vector<Holder>
       trusted.push_back(node);
     }
   }
+  // A copy with a hole cannot be copied, so alone it would keep the partition below its minimum for good.
+  const auto has_hole = [&](const Holder& holder) { return context.members.of(holder.node).has_hole(partition); };
+  const bool needs_absent = context.map->copies.wanted_minimum > 1 && std::ranges::all_of(suspects, has_hole);
   if (!trusted.empty() && is_suspect(record.primary)) {
     change.hand_over(partition, trusted.front(), {trusted.begin() + 1, trusted.end()});
   } else if (!trusted.empty()) {
     for (const Holder& holder : suspects)
       change.remove_backup(partition, holder.node);
-  } else if (!absent || is_out_of_patience(suspects, context)) {
+  } else if (!absent || (!needs_absent && is_out_of_patience(suspects, context))) {
     accept_newest(partition, suspects, context, change);
   } else {
     note_waiting(partition, suspects.front().node, absent);
