@@ -127,7 +127,10 @@ void Lifecycle::on_joined(std::size_t place, const Status& status) {
     recorder_.findings().add("joins stay at home", world_.name(place) + " has followed its host out of the cluster");
   hosts_.erase(place);
   if (world_.is_at_home(place)) {
+    // A restarted node looks for its cluster until a join has succeeded, also if it is removed meanwhile.
+    const bool goes_on_looking = status && may_return(place);
     settle(place);
+    if (goes_on_looking) returning_[place] = world_.incarnation(place);
   } else if (status) {
     world_.set_standing(place, Standing::alone);
     if (status.code == Errc::conflict) conflicting_.insert(place);
@@ -160,6 +163,7 @@ bool Lifecycle::may_return(std::size_t place) const {
 }
 
 void Lifecycle::leave(std::size_t place, bool for_good) {
+  returning_.erase(place);
   world_.set_standing(place, Standing::leaving);
   workload_.end_stay(place);
   when_idle(place, [this, place, for_good] { ask_to_leave(place, for_good); });

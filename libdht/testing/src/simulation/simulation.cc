@@ -194,6 +194,7 @@ SimulationReport simulate_room_and_eviction(const SimulationOptions& options) {
   SimulationReport room = simulate_room(options);
   if (room.ending != Ending::clean || options.seed % kSeedsPerEvictionRun != 1) return room;
   SimulationReport eviction = simulate_eviction(options);
+  room.tree_cases["evicted_trees"] += eviction.tree_cases["evicted_trees"];
   return eviction.ending == Ending::clean ? room : eviction;
 }
 
