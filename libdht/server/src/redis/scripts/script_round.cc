@@ -8,6 +8,7 @@
 #include "base/accounting/memory_budgets.h"
 #include "base/accounting/request_memory.h"
 #include "redis/protocol/error_texts.h"
+#include "redis/scripts/round_read.h"
 #include "redis/scripts/script_messages.h"
 #include "redis/scripts/script_queues.h"
 #include "redis/transactions/claim.h"
@@ -73,6 +74,12 @@ class ScriptQueues::Round : public std::enable_shared_from_this<Round> {
  private:
   using Next = OptimisticTransaction::Next;
   using State = ClientWork::State;
+  /// Of the job that runs next.
+  enum class Stage : std::uint8_t {
+    due,
+    attempted,  ///< its attempt has ended before the answer to its read has come
+    lost,       ///< a read has ended the transaction while the script was running
+  };
 
   void send(dht::Instant now, dht::TransactionOptions options,
             void (Round::*take)(std::error_code, dht::TransactionResult&)) {
@@ -91,27 +98,24 @@ class ScriptQueues::Round : public std::enable_shared_from_this<Round> {
   /// have little time. Otherwise another thread may change the round.
   bool read(dht::Instant now) {
     send_read(now);
-    reads_at_once_ &= is_other_side_ready_;
-    return await_entries();
+    reads_at_once_ &= read_.is_answered();
+    return read_.await() && take_entries_or_end();
   }
 
   void send_read(dht::Instant now) {
     dht::TransactionOptions options = transaction_.options(now);
     if (is_paused_) options.deadline = std::min(options.deadline, OptimisticTransaction::kLeastTime);
-    is_other_side_ready_ = false;
-    is_reading_ = true;
+    read_.begin();
     send(now, options, &Round::keep_answer);
   }
 
   /// The script that has asked may still be running, so this changes nothing else before the task is ready.
   void keep_answer(std::error_code error, dht::TransactionResult& result) {
-    answer_ = {error, std::move(result)};
-    if (await_entries()) compute_later();
+    if (read_.answer(error, std::move(result)) && take_entries_or_end()) compute_later();
   }
 
-  /// The task and the read's handler both call this. Returns true to the later one, unless the round has ended.
-  bool await_entries() {
-    if (!is_other_side_ready_.exchange(true)) return false;
+  /// Returns false if the round has ended.
+  bool take_entries_or_end() {
     if (take_entries()) return true;
     go_on(Next::end, service_.now(), true);
     return false;
@@ -119,8 +123,7 @@ class ScriptQueues::Round : public std::enable_shared_from_this<Round> {
 
   /// Returns false if the round must end.
   bool take_entries() {
-    auto [error, result] = std::move(answer_);
-    is_reading_ = false;
+    auto [error, result] = read_.take();
     const std::size_t bytes = dht::base::value_bytes_in(result);
     held_bytes_ += bytes;
     const bool has_room = queues_.held_bytes_.fetch_add(bytes) < dht::base::kScriptEntriesBytes;
@@ -143,9 +146,9 @@ class ScriptQueues::Round : public std::enable_shared_from_this<Round> {
     transaction_.need_pages_of(key);
     is_paused_ = true;
     send_read(now);
-    const bool is_answered = is_other_side_ready_;
-    has_lost_ = is_answered && !take_entries();
-    reads_at_once_ = is_answered && !has_lost_ && !is_full_;
+    const bool is_answered = read_.is_answered();
+    if (is_answered && !take_entries()) stage_ = Stage::lost;
+    reads_at_once_ = is_answered && stage_ != Stage::lost && !is_full_;
     return reads_at_once_;
   }
 
@@ -191,13 +194,13 @@ class ScriptQueues::Round : public std::enable_shared_from_this<Round> {
       } else if (is_late(job)) {
         job.fail(dht::Errc::not_applied);
       } else if (job.has_time(now)) {
-        if (!has_attempted_) attempt(*interpreter, job, now);
-        has_attempted_ = true;
-        if (has_lost_) return go_on(Next::end, now, true);
-        if (is_reading_ && !await_entries()) return;
+        if (stage_ == Stage::due) attempt(*interpreter, job, now);
+        if (stage_ == Stage::lost) return go_on(Next::end, now, true);
+        stage_ = Stage::attempted;
+        if (read_.is_open() && !(read_.await() && take_entries_or_end())) return;
         has_found = job.run.lacks_entries() && !is_full_;
       }
-      has_attempted_ = false;
+      stage_ = Stage::due;
       is_paused_ = has_found && job.state == State::open && may_pause_for(job, now);
       if (!is_paused_) {
         ++next_;
@@ -247,7 +250,7 @@ class ScriptQueues::Round : public std::enable_shared_from_this<Round> {
     EntryCopies::Fetch fetch = [this](std::string_view key) { return read_at_once(key); };
     std::optional<EntryCopies> used =
         job.run.attempt(interpreter, service_, transaction_.entries(), job.deadline, now, &fetch);
-    if (is_reading_ || has_lost_ || is_full_) return;
+    if (read_.is_open() || stage_ == Stage::lost || is_full_) return;
     const ScriptOutcome& outcome = job.run.outcome();
     // The cause of a stop may be entries that have never existed together. The next round finds its keys unchanged.
     is_full_ = outcome.was_stopped && !transaction_.is_snapshot();
@@ -353,8 +356,7 @@ class ScriptQueues::Round : public std::enable_shared_from_this<Round> {
   dht::Table& table_ = database_ != 0 ? queues_.databases_[database_ - 1] : service_.unchecked_table;
   const std::shared_ptr<dht::base::Flow> flow_ = std::make_shared<dht::base::Flow>();
   OptimisticTransaction transaction_{service_.copy_rules()};
-  std::atomic<bool> is_other_side_ready_ = false;  ///< of the task and the read's handler, the later one goes on
-  std::pair<std::error_code, dht::TransactionResult> answer_;
+  RoundRead read_;
   dht::Instant sent_at_{};
   std::size_t held_bytes_ = 0;
   std::size_t kept_bytes_ = 0;
@@ -362,10 +364,8 @@ class ScriptQueues::Round : public std::enable_shared_from_this<Round> {
   std::size_t next_ = 0;    ///< index of the job that runs next
   bool is_paused_ = false;  ///< that job has found further keys
   bool is_full_ = false;
-  bool is_reading_ = false;
-  bool has_attempted_ = false;  ///< the attempt of the next job has ended before the answer to its read has come
   bool reads_at_once_ = true;
-  bool has_lost_ = false;  ///< a read has ended the transaction while a script was running
+  Stage stage_ = Stage::due;
 };
 
 void ScriptQueues::begin_round(QueueId id, const ScriptRun& first) {
