@@ -18,7 +18,5 @@ inline constexpr Errc kKeyIsWatched = Errc::unchanged;
 inline constexpr Errc kKeyIsLocked = Errc::would_deadlock;
 /// One of `TransactionExtras::records` is of another term, or its caller has been told that it is absent.
 inline constexpr Errc kRecordIsRefused = Errc::unreachable;
-/// Steps on a copy have met pages that are not read yet (model/tree/tree_copy.h).
-inline constexpr Errc kPagesAreMissing = Errc::not_applied;
 
 }  // namespace dht::base

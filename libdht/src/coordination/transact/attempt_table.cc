@@ -131,13 +131,7 @@ void AttemptTable::answer(std::span<const TransactionStep> steps, std::error_cod
   {
     const base::Lock lock(mutex_);
     if (!error && is_finished_) error = Errc::cancelled;
-    if (!error) {
-      error = outcome_.buffer.run(steps, result);
-      if (error == base::kPagesAreMissing) {
-        questions = outcome_.buffer.take_questions(steps);
-        error = Errc::corrupt;
-      }
-    }
+    if (!error) error = outcome_.buffer.run(steps, result, questions);
     if (error && questions.empty()) outcome_.last_error = error;
   }
   if (!questions.empty())

@@ -54,15 +54,6 @@ void WriteBuffer::add_reads(std::span<const TransactionStep> reads, std::span<St
   }
 }
 
-std::vector<TransactionStep> WriteBuffer::take_questions(std::span<const TransactionStep> steps) {
-  std::vector<TransactionStep> questions;
-  for (const TransactionStep& step : steps) {
-    base::TreeCopy& pages = state_of(step.key).pages;
-    if (pages.lacks_pages()) questions.push_back(pages.take_question(step.key));
-  }
-  return questions;
-}
-
 std::optional<std::size_t> WriteBuffer::add_pages(std::span<const TransactionStep> questions,
                                                   std::span<const StepResult> answers) {
   for (std::size_t i = 0; i < questions.size(); ++i) {
@@ -82,24 +73,31 @@ bool WriteBuffer::catch_up(std::string_view name, Key& key) {
   const std::vector<TransactionStep> deferred(first, key.steps.end());
   key.steps.erase(first, key.steps.end());
   TransactionResult unused;
-  const std::error_code error = run_on_copies(deferred, unused);
-  if (error == base::kPagesAreMissing) {
+  const std::optional<std::error_code> error = run_on_copies(deferred, unused);
+  if (!error) {
     key.steps.append_range(deferred);
     return false;
   }
-  if (error && !failure_.error) failure_ = {error, std::string(name)};
+  if (*error && !failure_.error) failure_ = {*error, std::string(name)};
   return true;
 }
 
-std::error_code WriteBuffer::run(std::span<const TransactionStep> steps, TransactionResult& result) {
+std::error_code WriteBuffer::run(std::span<const TransactionStep> steps, TransactionResult& result,
+                                 std::vector<TransactionStep>& questions) {
   bool has_pages = true;
   for (const TransactionStep& step : steps)
     has_pages &= catch_up(step.key, state_of(step.key));
-  if (!has_pages) return base::kPagesAreMissing;
-  return failure_.error ? failure_.error : run_on_copies(steps, result);
+  if (has_pages && failure_.error) return failure_.error;
+  if (const auto error = has_pages ? run_on_copies(steps, result) : std::nullopt) return *error;
+  for (const TransactionStep& step : steps) {
+    base::TreeCopy& pages = state_of(step.key).pages;
+    if (pages.lacks_pages()) questions.push_back(pages.take_question(step.key));
+  }
+  return Errc::corrupt;
 }
 
-std::error_code WriteBuffer::run_on_copies(std::span<const TransactionStep> steps, TransactionResult& result) {
+std::optional<std::error_code> WriteBuffer::run_on_copies(std::span<const TransactionStep> steps,
+                                                          TransactionResult& result) {
   if (const std::error_code error = base::check_steps(steps, kMaxKeyBytes, kMaxValueBytes)) return error;
   base::TransactionRun copies(steps);
   for (std::size_t i = 0; i < copies.keys().size(); ++i)
@@ -110,7 +108,7 @@ std::error_code WriteBuffer::run_on_copies(std::span<const TransactionStep> step
   };
   const std::error_code error = copies.run(base::kCopyTimeMs, kMaxValueBytes, next_version, nullptr,
                                            {.is_allowed = true, .is_copy = true, .store = &pages});
-  if (copies.has_gap() && error != Errc::too_large) return base::kPagesAreMissing;
+  if (copies.has_gap() && error != Errc::too_large) return std::nullopt;
   result = std::move(copies.result());
   if (error) return error;
   if (copies.changed_page_bytes() != 0) pages.apply(copies.changes());
@@ -128,7 +126,7 @@ std::error_code WriteBuffer::run_on_copies(std::span<const TransactionStep> step
     key.steps.push_back(without_conditions(std::move(step)));
     key.decided = key.steps.size();
   }
-  return {};
+  return std::error_code();
 }
 
 /// The primary decides the steps that lack pages.

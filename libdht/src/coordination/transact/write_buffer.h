@@ -36,11 +36,10 @@ class WriteBuffer {
   bool knows(std::string_view key) const;
   /// Takes the results of one snapshot. A key that is known already keeps its entry.
   void add_reads(std::span<const TransactionStep> reads, std::span<StepResult> results);
-  /// All keys must be known. After an error the steps have changed nothing. After base::kPagesAreMissing, call
-  /// `take_questions`. If there are none, the stored tree is corrupt.
-  std::error_code run(std::span<const TransactionStep> steps, TransactionResult& result);
-  /// The reads of the pages that these steps have lacked.
-  std::vector<TransactionStep> take_questions(std::span<const TransactionStep> steps);
+  /// All keys must be known. After an error the steps have changed nothing. If they lack pages, the error is
+  /// Errc::corrupt, and `questions` gets the reads of these pages. Without questions the stored tree is corrupt.
+  std::error_code run(std::span<const TransactionStep> steps, TransactionResult& result,
+                      std::vector<TransactionStep>& questions);
   /// Returns the index of a question whose collection has changed, if there is one.
   std::optional<std::size_t> add_pages(std::span<const TransactionStep> questions, std::span<const StepResult> answers);
   void defer(const TransactionStep& step);
@@ -76,7 +75,8 @@ class WriteBuffer {
 
   Key& state_of(std::string_view key);
   bool catch_up(std::string_view name, Key& key);
-  std::error_code run_on_copies(std::span<const TransactionStep> steps, TransactionResult& result);
+  /// Nullopt if the steps lack pages.
+  std::optional<std::error_code> run_on_copies(std::span<const TransactionStep> steps, TransactionResult& result);
 
   Keys keys_;
   std::size_t snapshots_ = 0;

@@ -65,6 +65,10 @@ void EntryCopies::Copy::add_edit(std::string_view edit) {
   dht::base::append_item(edits, edit);
 }
 
+void EntryCopies::Copy::take_question(std::string_view key, std::vector<Step>& steps) const {
+  if (entry && entry->pages.lacks_pages()) steps.push_back(entry->pages.take_question(key));
+}
+
 EntryCopies::Copy& EntryCopies::copy_of(std::string_view key) {
   const auto found = copies_.lower_bound(key);
   return found != copies_.end() && found->first == key ? found->second
@@ -210,12 +214,11 @@ void EntryCopies::note_edits(dht::base::TransactionRun& transaction) {
 
 void EntryCopies::take_questions(std::vector<Step>& steps) {
   for (const auto& [key, copy] : copies_)
-    take_question(key, steps);
+    copy.take_question(key, steps);
 }
 
 void EntryCopies::take_question(std::string_view key, std::vector<Step>& steps) {
-  const SharedEntry& entry = copy_of(key).entry;
-  if (entry && entry->pages.lacks_pages()) steps.push_back(entry->pages.take_question(key));
+  copy_of(key).take_question(key, steps);
 }
 
 bool EntryCopies::add_pages(const Step& question, const dht::StepResult& answer) {

@@ -113,6 +113,7 @@ class EntryCopies {
     dht::Ttl ttl() const;
     Step storing_step(std::string_view key) const;
     void add_edit(std::string_view edit);
+    void take_question(std::string_view key, std::vector<Step>& steps) const;
     void append_steps(std::string_view key, std::vector<Step>& steps) const;
   };
 
