@@ -1,5 +1,5 @@
 // CollectionDigest: tells whether two collections have the same elements. Their order and their division into slices do
-// not matter, because a tree stores the elements in an order of its own.
+// not matter, because a tree stores the elements in an order of its own. Only in a list does the order count.
 //
 // Thread rule: a plain value.
 #pragma once
@@ -20,9 +20,11 @@ class CollectionDigest {
     const std::optional<dht::base::Collection> collection = dht::base::Collection::in(value);
     if (!collection) return false;
     const dht::base::SeededHash hash(static_cast<std::uint64_t>(collection->type()));
-    for (const dht::base::Element& element : *collection)
-      sum_ += hash(element.bytes);
-    elements_ += collection->size();
+    const bool is_list = collection->type() == dht::ValueType::list;
+    for (const dht::base::Element& element : *collection) {
+      sum_ += hash(element.bytes) * (is_list ? 2 * elements_ + 1 : 1);
+      ++elements_;
+    }
     return true;
   }
   bool operator==(const CollectionDigest&) const = default;

@@ -33,7 +33,8 @@
 
 namespace dht {
 
-enum class ValueType : std::uint8_t { string, hash, set, sorted_set };
+/// Lists and streams are for Redis clients. dht/queue.h has the queue.
+enum class ValueType : std::uint8_t { string, hash, set, sorted_set, list, stream, queue };
 
 /// A larger collection is stored as a tree of pages. Clients get it in the same form as a small one.
 inline constexpr std::size_t kFlatCollectionBytes = 8 * 1024;
@@ -45,7 +46,7 @@ inline constexpr std::size_t kMaxCollectionLoadBytes = 8 * 1024 * 1024;
 /// A member of a sorted set, and its score.
 using ScoredMember = std::pair<std::string, double>;
 
-/// Every value that is no well-formed hash, set or sorted set is a string.
+/// Every value that is no well-formed collection is a string.
 ValueType type_of(std::string_view value) noexcept;
 
 struct CollectionSummary {

@@ -1,10 +1,11 @@
-// Collection: a hash, set or sorted set inside a value. The value is a mark of 16 bytes, the items, and the CRC32C of
-// both. An item is a varint and that many bytes. A field is two items, a member of a set is one, and a member of a
-// sorted set is followed by its score. Stored data has this form, so it never changes.
+// Collection: a hash, set, sorted set or sequence inside a value. The value is a mark of 16 bytes, the items, and the
+// CRC32C of both. An item is a varint and that many bytes. A field is two items, a member of a set is one, and a member
+// of a sorted set is followed by its score. Stored data has this form, so it never changes.
 //
 // Thread rule: plain values. Views borrow the bytes of the value.
 #pragma once
 
+#include <array>
 #include <bit>
 #include <cstddef>
 #include <cstdint>
@@ -19,9 +20,23 @@
 
 namespace dht::base {
 
-inline constexpr std::string_view kHashMark = "\377dht-fields/hash";
-inline constexpr std::string_view kSetMark = "\377dht-members/set";
-inline constexpr std::string_view kSortedSetMark = "\377dht-scores/zset";
+inline constexpr ValueType kLastValueType = ValueType::queue;
+/// By ValueType. All begin with the same byte.
+inline constexpr auto kCollectionMarks =
+    std::to_array<std::string_view>({"", "\377dht-fields/hash", "\377dht-members/set", "\377dht-scores/zset",
+                                     "\377dht-ranked/list", "\377dht-ids/stream1", "\377dht-jobs/queue1"});
+constexpr std::string_view mark_of(ValueType type) noexcept { return kCollectionMarks[static_cast<std::size_t>(type)]; }
+/// Looks at neither the items nor the checksum.
+ValueType type_by_mark(std::string_view value) noexcept;
+
+/// The elements of a *sequence* are the items of its Tree: pairs of a name and a value. In a list all names are empty,
+/// and in the other sequences they ascend.
+constexpr bool is_sequence(ValueType type) noexcept { return type >= ValueType::list; }
+/// True for an element that is no entry of a stream, and no job of a queue.
+constexpr bool is_bookkeeping(std::string_view name_in_sequence) noexcept {
+  return !name_in_sequence.empty() && static_cast<std::uint8_t>(name_in_sequence.front()) < 'a';
+}
+
 /// The mark and the checksum.
 inline constexpr std::size_t kCollectionOverheadBytes = 20;
 
@@ -124,13 +139,15 @@ class Collection {
   explicit Collection(ValueType type) noexcept : type_(type) {}
   /// Returns nullopt if the value is a string.
   static std::optional<Collection> in(std::string_view value) noexcept {
-    return value.starts_with(kHashMark.front()) ? parse(value) : std::nullopt;
+    return value.starts_with(mark_of(ValueType::hash).front()) ? parse(value) : std::nullopt;
   }
   /// Returns nullopt if the value has another type. An absent value has every type.
   static std::optional<Collection> in(std::optional<std::string_view> value, ValueType type) noexcept;
 
   ValueType type() const noexcept { return type_; }
   std::size_t size() const noexcept { return size_; }
+  /// The size without the bookkeeping.
+  std::size_t length() const noexcept;
   std::string_view items() const noexcept { return items_; }
   /// The elements are in the order in which they were added. A sorted set is ordered by score, and then by name.
   Iterator begin() const noexcept { return {items_, type_}; }

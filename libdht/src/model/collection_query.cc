@@ -19,6 +19,7 @@ using QueryKind = CollectionQuery::Kind;
 
 /// A pattern looks at every byte of a name, while the other queries skip from one element to the next.
 constexpr std::size_t kPatternCostFactor = 8;
+constexpr std::size_t kMostScannedBytes = std::size_t{1} << 20U;
 
 /// Queries and excerpts both consist of varints, followed by one text.
 std::string numbers_and_text(std::initializer_list<std::uint64_t> numbers, std::string_view text) {
@@ -42,7 +43,7 @@ std::optional<Excerpt> decode_excerpt(std::string_view bytes) {
   const auto numbers = take_numbers<3>(bytes);
   if (!numbers) return std::nullopt;
   const auto [type, size, number] = *numbers;
-  if (type > static_cast<std::uint64_t>(ValueType::sorted_set)) return std::nullopt;
+  if (type > static_cast<std::uint64_t>(kLastValueType)) return std::nullopt;
   return Excerpt{static_cast<ValueType>(type), size, number, std::string(bytes)};
 }
 
@@ -64,7 +65,6 @@ std::uint64_t scan(const FlatView& all, const CollectionQuery& query, auto visit
 
 /// The cursor is the CRC32C of the next name. So the names that share it must come together.
 std::uint64_t scan(CollectionTree& all, const CollectionQuery& query, auto visitor) {
-  constexpr std::size_t kMostScannedBytes = std::size_t{1} << 20U;
   if (static_cast<std::uint64_t>(query.first) > UINT32_MAX) return 0;
   const std::uint64_t wanted = std::clamp<std::uint64_t>(query.limit, 1, kMostScannedBytes);
   std::optional<std::uint32_t> last;
@@ -97,6 +97,22 @@ std::uint64_t scan(CollectionTree& all, const CollectionQuery& query, auto visit
   return next;
 }
 
+/// Returns the next cursor.
+std::uint64_t scan_sequence(auto& all, const CollectionQuery& query, Selection& selection) {
+  const std::uint64_t usual = 2 * kMostScannedBytes * all.size() / all.flat_bytes() + 1;
+  const std::size_t begin = std::min<std::uint64_t>(static_cast<std::uint64_t>(query.first), all.size());
+  const std::size_t count =
+      std::min<std::uint64_t>(std::clamp<std::uint64_t>(query.limit, 1, usual), all.size() - begin);
+  std::size_t next = begin;
+  std::size_t bytes = 0;
+  all.visit(RankRange{begin, begin + count}, [&](std::string_view name, std::string_view value) {
+    ++next;
+    bytes += name.size() + value.size() + 2;
+    return selection.add(name, value) && bytes < kMostScannedBytes;
+  });
+  return next == all.size() ? 0 : next;
+}
+
 std::size_t queried_rank(auto& set, const CollectionQuery& query) {
   const std::optional<std::string_view> score = set.find(query.text);
   if (!score) return set.size();
@@ -126,6 +142,8 @@ RankRange queried_range(auto& set, const CollectionQuery& query) {
 
 /// Returns the excerpt's number.
 std::uint64_t select(auto& all, const CollectionQuery& query, Selection& selection) {
+  if (is_sequence(all.type()) && query.kind != QueryKind::summary)
+    return query.kind == QueryKind::scan ? scan_sequence(all, query, selection) : 0;
   const RankRange everything{0, all.size()};
   switch (query.kind) {
     case QueryKind::summary:
@@ -165,7 +183,7 @@ std::uint64_t select(auto& all, const CollectionQuery& query, Selection& selecti
 
 /// Nullopt if the elements would exceed `most_bytes`.
 std::optional<Excerpt> excerpt_of(auto& all, const CollectionQuery& query, std::size_t most_bytes) {
-  Excerpt excerpt{all.type(), all.size()};
+  Excerpt excerpt{all.type(), all.length()};
   const bool needs_scores = query.kind >= QueryKind::rank && query.kind != QueryKind::scan;
   if (needs_scores && all.type() != ValueType::sorted_set) return excerpt;
   Selection selection(query.kind == QueryKind::names ? ValueType::set : all.type(), most_bytes);

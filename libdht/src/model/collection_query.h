@@ -1,5 +1,5 @@
-// CollectionQuery: asks for a number or for some elements of a hash, set or sorted set, or for some bytes of a string,
-// so that the primary need not send the whole value.
+// CollectionQuery: asks for a number or for some elements of a collection, or for some bytes of a string, so that
+// the primary need not send the whole value.
 //
 // A query is a hint on a read step. A table that answers the query skips the read (`is_done` is false), and returns the
 // encoded Excerpt as the step's value. Any table may ignore the hint and return the whole value, as the tables of
@@ -46,7 +46,8 @@ struct CollectionQuery {
     count_names,  ///< the number of members within the range
     by_name,      ///< like `by_score`, for the range
     /// About `limit` elements from the cursor `first` on, of which it keeps those that match the GlobPattern `text`.
-    /// `number` is the next cursor, or zero at the end. A flat form gives all that are left.
+    /// `number` is the next cursor, or zero at the end. A flat form gives all that are left. In a sequence the cursor
+    /// is a rank, and the pattern does not count. A sequence answers only this kind and `summary`.
     scan,
   };
 
@@ -63,7 +64,7 @@ struct CollectionQuery {
 /// `Kind::bytes`.
 struct Excerpt {
   ValueType type = ValueType::string;
-  std::uint64_t size = 0;  ///< the number of elements in the whole collection
+  std::uint64_t size = 0;  ///< the number of elements in the whole collection, without the bookkeeping
   std::uint64_t number = 0;
   std::string elements{};  ///< in the stored form of a collection, or empty; or the bytes of a string
 

@@ -7,6 +7,7 @@
 #include "base/integer_text.h"
 #include "model/collection.h"
 #include "model/collection_editor.h"
+#include "model/sequences/sequence_edit.h"
 #include "model/sorted_set.h"
 
 namespace dht::base {
@@ -123,7 +124,7 @@ std::optional<ValueType> type_edited_by(std::string_view edit) noexcept {
   const EditKind kind = kind_of_edit(edit);
   if (kind <= EditKind::add_float_to_field || kind == EditKind::find_fields) return ValueType::hash;
   if (kind <= EditKind::pop_members || kind == EditKind::find_members) return ValueType::set;
-  return sorted_set_kind_of(edit) ? std::optional(ValueType::sorted_set) : std::nullopt;
+  return sorted_set_kind_of(edit) ? std::optional(ValueType::sorted_set) : sequence_edited_by(edit);
 }
 
 std::optional<RandomPop> random_pop_in(std::string_view words) noexcept {
@@ -142,13 +143,28 @@ std::optional<std::string> repeatable_edit(std::string_view edit, std::string_vi
 
 bool is_search(std::string_view edit) noexcept {
   return kind_of_edit(edit) == EditKind::find_fields || kind_of_edit(edit) == EditKind::find_members ||
-         sorted_set_kind_of(edit) == SortedSetEdit::find;
+         sorted_set_kind_of(edit) == SortedSetEdit::find || effect_on_sequence(edit) == SequenceEffect::none;
+}
+
+bool is_restoration(std::string_view edit) noexcept {
+  if (kind_of_edit(edit) == kEditList) {
+    bool has_one = false;
+    walk_items(edit.substr(1), ValueType::set, [&has_one](const Element& one) {
+      has_one |= kind_of_edit(one.name) != kEditList && is_restoration(one.name);
+    });
+    return has_one;
+  }
+  if (sorted_set_kind_of(edit) != SortedSetEdit::put) return is_edit(edit, ListEdit::restore);
+  std::string_view words = edit.substr(1);
+  const std::string_view options = take_item(words).value_or("");
+  return !options.empty() && ScoreOptions{static_cast<std::uint8_t>(options.front())}.has(ScoreOptions::restores);
 }
 
 std::uint64_t most_growth(std::string_view edit) noexcept {
   const EditKind kind = kind_of_edit(edit);
   if (kind == EditKind::erase_fields || kind == EditKind::erase_members || kind == EditKind::pop_members ||
-      is_search(edit) || sorted_set_kind_of(edit) > SortedSetEdit::put)
+      is_search(edit) || sorted_set_kind_of(edit) > SortedSetEdit::put ||
+      effect_on_sequence(edit) == SequenceEffect::drains || (kind != kEditList && is_restoration(edit)))
     return 0;
   if (kind == kEditList) {
     std::uint64_t bytes = 0;
@@ -163,8 +179,10 @@ std::uint64_t most_growth(std::string_view edit) noexcept {
   return edit.size() + (offset <= kMaxValueBytes ? offset : 0);
 }
 
-EditResult apply_edit(std::string_view edit, std::optional<std::string_view> value, std::size_t max_value_bytes) {
+EditResult apply_edit(std::string_view edit, std::optional<std::string_view> value, std::size_t max_value_bytes,
+                      const EditContext& context) {
   const EditKind kind = kind_of_edit(edit);
+  if (sequence_edited_by(edit)) return edit_flat_sequence(edit, value, max_value_bytes, context);
   if (const auto sorted = sorted_set_kind_of(edit))
     return edit_sorted_set(*sorted, edit.substr(1), value, max_value_bytes);
   if (kind == kSetBit) return set_bit(edit.substr(1), value.value_or(""), max_value_bytes);

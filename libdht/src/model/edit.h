@@ -39,6 +39,14 @@ struct EditResult {
   bool is_change = false;
   std::optional<std::string> value{};  ///< after a change; nullopt erases the entry
   std::optional<std::string> answer{};
+  std::string_view events{};  ///< see model/key_events.h. Static, and empty if they follow from the edit's kind
+};
+
+/// What only the primary knows. The edits of a queue need it.
+struct EditContext {
+  std::optional<std::uint64_t> now_ms{};  ///< the cluster time; nullopt on a copy of the entry
+  Version new_id = 0;                     ///< for a new job
+  std::uint32_t waiting_reads = 0;        ///< of the key
 };
 
 /// An empty edit gets a number that no kind has.
@@ -48,7 +56,7 @@ inline Edit::Kind kind_of_edit(std::string_view edit) noexcept {
 /// An absent value counts as 0.
 std::expected<std::int64_t, Errc> sum_of(std::optional<std::string_view> value, std::int64_t amount) noexcept;
 std::string encode_edit(Edit::Kind kind, std::span<const std::string_view> words);
-/// Nullopt unless the edit is that of a hash, set or sorted set, which `apply_edit` takes.
+/// Nullopt unless the edit is that of a collection, which `apply_edit` takes.
 std::optional<ValueType> type_edited_by(std::string_view edit) noexcept;
 /// True for all edits that may meet, or make, a collection above the limit of a value.
 inline bool edits_collection(std::string_view edit) noexcept {
@@ -71,6 +79,9 @@ bool is_search(std::string_view edit) noexcept;
 /// About the most bytes that the edit adds. Zero if it only erases, which must work when memory is full.
 std::uint64_t most_growth(std::string_view edit) noexcept;
 /// `edit` may be malformed. A value that is over the limit already may still shrink.
-EditResult apply_edit(std::string_view edit, std::optional<std::string_view> value, std::size_t max_value_bytes);
+EditResult apply_edit(std::string_view edit, std::optional<std::string_view> value, std::size_t max_value_bytes,
+                      const EditContext& context = {});
+/// True if the edit gives back what a pop has taken. It passes a full node, so no Client may send it.
+bool is_restoration(std::string_view edit) noexcept;
 
 }  // namespace dht::base

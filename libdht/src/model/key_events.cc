@@ -57,7 +57,8 @@ KeyEvent event_of_edit(std::string_view edit) noexcept {
 
 }  // namespace
 
-void append_events(const TransactionStep& step, bool existed, bool exists, std::string& events) {
+void append_events(const TransactionStep& step, std::string_view of_edit, bool existed, bool exists,
+                   std::string& events) {
   using Action = TransactionStep::Action;
   if (!step.events.empty()) {
     events += step.events;
@@ -66,7 +67,8 @@ void append_events(const TransactionStep& step, bool existed, bool exists, std::
   const auto add = [&events](KeyEvent event) { events += std::to_underlying(event); };
   if (step.action == Action::put) add(KeyEvent::set);
   if (step.action == Action::add) add(KeyEvent::incrby);
-  if (step.action == Action::edit) add(event_of_edit(step.value));
+  if (step.action == Action::edit && of_edit.empty()) add(event_of_edit(step.value));
+  events += of_edit;
   if (!exists) return add(KeyEvent::del);
   if (step.action == Action::expire) return add(step.ttl == Ttl() ? KeyEvent::persist : KeyEvent::expire);
   // An addition and an edit give their TTL only to a new entry.

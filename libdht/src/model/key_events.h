@@ -49,6 +49,28 @@ enum class KeyEvent : char {
   zinterstore,
   zunionstore,
   zdiffstore,
+  none,  ///< a change that Redis does not report, such as XACK
+  lpush,
+  rpush,
+  lpop,
+  rpop,
+  linsert,
+  lset,
+  lrem,
+  ltrim,
+  xadd,
+  xtrim,
+  xdel,
+  xsetid,
+  xgroup_create,
+  xgroup_setid,
+  xgroup_destroy,
+  xgroup_createconsumer,
+  xgroup_delconsumer,
+  qpush,
+  qtake,
+  qack,
+  qretry,
 };
 
 /// In the order of KeyEvent.
@@ -85,8 +107,30 @@ inline constexpr auto kKeyEventNames = std::to_array<std::string_view>({"set",
                                                                         "zrangestore",
                                                                         "zinterstore",
                                                                         "zunionstore",
-                                                                        "zdiffstore"});
-static_assert(kKeyEventNames.size() == static_cast<std::size_t>(KeyEvent::zdiffstore) + 1);
+                                                                        "zdiffstore",
+                                                                        "",
+                                                                        "lpush",
+                                                                        "rpush",
+                                                                        "lpop",
+                                                                        "rpop",
+                                                                        "linsert",
+                                                                        "lset",
+                                                                        "lrem",
+                                                                        "ltrim",
+                                                                        "xadd",
+                                                                        "xtrim",
+                                                                        "xdel",
+                                                                        "xsetid",
+                                                                        "xgroup-create",
+                                                                        "xgroup-setid",
+                                                                        "xgroup-destroy",
+                                                                        "xgroup-createconsumer",
+                                                                        "xgroup-delconsumer",
+                                                                        "qpush",
+                                                                        "qtake",
+                                                                        "qack",
+                                                                        "qretry"});
+static_assert(kKeyEventNames.size() == static_cast<std::size_t>(KeyEvent::qretry) + 1);
 
 /// The list of these events.
 template <KeyEvent... kEvents>
@@ -96,6 +140,8 @@ std::string_view event_list() noexcept {
 }
 
 /// Appends at least one event for a step that has changed its key. The key `existed` before, and `exists` now.
-void append_events(const TransactionStep& step, bool existed, bool exists, std::string& events);
+/// `of_edit` is `EditResult::events`.
+void append_events(const TransactionStep& step, std::string_view of_edit, bool existed, bool exists,
+                   std::string& events);
 
 }  // namespace dht::base

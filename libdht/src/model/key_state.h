@@ -25,10 +25,11 @@ struct KeyState {
   bool has_version_condition = false;
 
   bool is_changed = false;
-  bool has_new_ttl = false;       ///< a put or an expire step has set it
-  bool is_watched = false;        ///< see `TransactionRun::watch`
-  bool has_value_watch = false;   ///< a collection is stored flat up to the limit of a value
-  std::string* events = nullptr;  ///< if set, each change appends its events (model/key_events.h)
+  bool has_new_ttl = false;         ///< a put or an expire step has set it
+  bool is_watched = false;          ///< see `TransactionRun::watch`
+  bool has_value_watch = false;     ///< a collection is stored flat up to the limit of a value
+  std::uint32_t waiting_reads = 0;  ///< for `EditContext`
+  std::string* events = nullptr;    ///< if set, each change appends its events (model/key_events.h)
   /// While this is set, it has the entry's collection, and the entry's value may be outdated.
   OpenTree* tree = nullptr;
 };

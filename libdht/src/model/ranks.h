@@ -62,6 +62,7 @@ class FlatView {
 
   ValueType type() const noexcept { return all_.type(); }
   std::size_t size() const noexcept { return all_.size(); }
+  std::size_t length() const noexcept { return all_.length(); }
   std::size_t flat_bytes() const noexcept { return all_.items().size() + kCollectionOverheadBytes; }
   std::optional<std::string_view> find(std::string_view name) const noexcept { return all_.find(name); }
 

@@ -37,6 +37,7 @@ struct ScoreOptions {
     counts_changes = 16,
     /// Adds to the score, and answers the sum, or nullopt if another bit forbids it. Errc::out_of_range means NaN.
     increments = 32,
+    restores = 64,  ///< see `is_restoration`
   };
   std::uint8_t bits = 0;
 

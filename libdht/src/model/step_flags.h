@@ -20,6 +20,8 @@ inline constexpr std::uint8_t kMarksAbsence = 4;
 /// For a read: `StepResult::ttl` is the entry's expiry in cluster time, but at most Ttl::kLongest. For a put: `ttl` is
 /// such an expiry. So an expiry can move to another partition unchanged.
 inline constexpr std::uint8_t kAbsoluteExpiry = 8;
+/// For an edit that erases its entry: `StepResult::ttl` is the time that the entry had left.
+inline constexpr std::uint8_t kTellsFormerTtl = kAbsoluteExpiry;
 /// For a read: no backup answers it, so an answer shows that the primary is alive.
 inline constexpr std::uint8_t kAsksPrimary = 16;
 /// The flags so far. An `add` has none of them. The further ones need kSharedKeysProtocol.

@@ -1,9 +1,12 @@
 #include "model/transaction_parts.h"
 
 #include <algorithm>
+#include <forward_list>
+#include <string>
 #include <utility>
 
 #include "base/assert.h"
+#include "model/sequences/list.h"
 #include "model/transaction_run.h"
 
 namespace dht::base {
@@ -18,6 +21,27 @@ void TransactionPart::add_result(TransactionResult part, TransactionResult& whol
 TransactionResult TransactionPart::failure(const TransactionResult& part) const {
   if (!part.failed_step || *part.failed_step >= places.size()) return {};
   return {.failed_step = places[*part.failed_step]};
+}
+
+bool TransactionPart::awaits_pop(std::size_t step) const noexcept {
+  return pushes_popped(steps[step]) && places[step] > 0 && (step == 0 || places[step - 1] + 1 != places[step]);
+}
+
+bool TransactionPart::awaits_pop() const noexcept {
+  for (std::size_t i = 0; i < steps.size(); ++i) {
+    if (awaits_pop(i)) return true;
+  }
+  return false;
+}
+
+OwnedSteps TransactionPart::with_popped(const TransactionResult& whole) const {
+  std::vector<TransactionStep> resolved(steps.begin(), steps.end());
+  std::forward_list<std::string> pushes;
+  for (std::size_t i = 0; i < steps.size(); ++i) {
+    if (awaits_pop(i))
+      resolved[i].value = pushes.emplace_front(push_of_popped(steps[i].value, whole.steps[places[i] - 1]));
+  }
+  return OwnedSteps(resolved);
 }
 
 TransactionParts::TransactionParts(std::span<const TransactionStep> steps,
@@ -41,6 +65,10 @@ TransactionParts::TransactionParts(std::span<const TransactionStep> steps,
     part.steps = std::span(steps_).last(part.steps.size() + 1);
     part.places = std::span(places_).last(part.places.size() + 1);
   }
+}
+
+bool TransactionParts::can_run_in_order() const noexcept {
+  return std::ranges::none_of(get().subspan(1), [](const TransactionPart& part) { return part.awaits_pop(); });
 }
 
 bool TransactionParts::are_within_limits(std::size_t max_steps) const noexcept {

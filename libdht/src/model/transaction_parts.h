@@ -1,5 +1,6 @@
 // TransactionPart: the steps of a transaction that belong to one partition. Each step uses one key, so the parts can
-// run separately, and their results together are those of the whole.
+// run separately, and their results together are those of the whole. Only the push of a list move needs the result of
+// another step, its pop. So the first part, the *home*, runs last.
 //
 // Thread rule: plain values and pure functions.
 #pragma once
@@ -26,6 +27,13 @@ struct TransactionPart {
   void add_result(TransactionResult part, TransactionResult& whole) const;
   /// The result of the whole transaction if this part has failed.
   TransactionResult failure(const TransactionResult& part) const;
+  /// True if a step pushes what another part pops. Only the home may do so.
+  bool awaits_pop() const noexcept;
+  /// These steps, with plain pushes of what the other parts have popped.
+  OwnedSteps with_popped(const TransactionResult& whole) const;
+
+ private:
+  bool awaits_pop(std::size_t step) const noexcept;
 };
 
 class TransactionParts {
@@ -40,6 +48,8 @@ class TransactionParts {
   std::size_t step_count() const noexcept { return steps_.size(); }
   /// False if a part exceeds `max_steps` or the bytes for one partition, or the whole exceeds the limits for several.
   bool are_within_limits(std::size_t max_steps) const noexcept;
+  /// False if another part than the home awaits a pop.
+  bool can_run_in_order() const noexcept;
 
  private:
   std::vector<TransactionStep> steps_;

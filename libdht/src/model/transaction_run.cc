@@ -13,6 +13,7 @@
 #include "model/edit.h"
 #include "model/key_events.h"
 #include "model/patch.h"
+#include "model/sequences/list.h"
 
 bool dht::TransactionStep::may_write() const noexcept {
   return action != Action::read && (action != Action::edit || !base::is_search(value));
@@ -351,6 +352,7 @@ std::error_code TransactionRun::run_step(const TransactionStep& step, KeyState& 
   if (step.action == Action::expire) result.is_done &= entry && allows(step.only_if, ends_at_ms, next_end_ms);
   if (result.is_done && step.action != Action::read) {
     bool is_change = true;
+    std::string_view edit_events;
     switch (step.action) {
       case Action::put:
         if (state.tree != nullptr) trees_->drop(state);
@@ -369,11 +371,14 @@ std::error_code TransactionRun::run_step(const TransactionStep& step, KeyState& 
       case Action::expire:
         entry->expires_at_ms = next_end_ms;
         break;
-      case Action::edit:
-        is_change = kind_of_edit(step.value) == kEditList ? edit_by_list(step, state, result, now_ms)
-                                                          : edit(step.value, step.ttl, state, result, now_ms);
+      case Action::edit: {
+        const Edited edited = edit_step(step, state, result, now_ms, next_version);
+        is_change = edited.is_change;
+        edit_events = edited.events;
         if (is_change && result.error) return result.error;
+        if (!entry && has_flag(step, kTellsFormerTtl)) result.ttl = ttl_at(now_ms, ends_at_ms);
         break;
+      }
       case Action::read:
         break;
     }
@@ -384,7 +389,8 @@ std::error_code TransactionRun::run_step(const TransactionStep& step, KeyState& 
       entry->copy_of = {};
     }
     state.is_changed |= is_change;
-    if (is_change && state.events != nullptr) append_events(step, result.existed, entry.has_value(), *state.events);
+    if (is_change && state.events != nullptr)
+      append_events(step, edit_events, result.existed, entry.has_value(), *state.events);
     state.has_new_ttl |=
         step.ttl.kind() == Ttl::Kind::after && (step.action == Action::put || step.action == Action::expire);
   }
@@ -409,44 +415,62 @@ std::uint64_t TransactionRun::expiry_of_put(const TransactionStep& step, std::ui
   return source ? source->expires_at_ms : by_ttl_ms;
 }
 
-/// Returns true if the entry has changed.
-bool TransactionRun::edit(std::string_view edit, const Ttl& ttl, KeyState& state, StepResult& result,
-                          std::uint64_t now_ms) {
+inline TransactionRun::Edited TransactionRun::edit_step(const TransactionStep& step, KeyState& state,
+                                                        StepResult& result, std::uint64_t now_ms,
+                                                        NextVersion& next_version) {
+  if (kind_of_edit(step.value) == kEditList) return edit_by_list(step, state, result, now_ms);
+  if (!sequence_edited_by(step.value)) return edit(step.value, step.ttl, state, result, now_ms);
+  // A member of release 0.8.0 would take a sequence for a string.
+  if (!paging_->is_allowed && step.may_write()) return edit("", step.ttl, state, result, now_ms);
+  if (pushes_popped(step)) {
+    const auto place = static_cast<std::size_t>(&step - steps_.data());
+    const std::string push = push_of_popped(step.value, place > 0 ? result_.steps[place - 1] : StepResult());
+    return kind_of_edit(push) == kEditList ? Edited() : edit(push, step.ttl, state, result, now_ms);
+  }
+  const EditContext context{.now_ms = paging_->is_copy ? std::nullopt : std::optional(now_ms),
+                            .new_id = is_edit(step.value, QueueEdit::push) ? next_version(false) : 0,
+                            .waiting_reads = state.waiting_reads};
+  return edit(step.value, step.ttl, state, result, now_ms, context);
+}
+
+TransactionRun::Edited TransactionRun::edit(std::string_view edit, const Ttl& ttl, KeyState& state, StepResult& result,
+                                            std::uint64_t now_ms, const EditContext& context) {
   std::optional<StoredEntry>& entry = state.entry;
   const std::optional<std::string_view> value = entry ? std::optional(entry->value.view()) : std::nullopt;
   const std::size_t most_bytes = value.value_or("").size() + edit.size() + kEditOverheadBytes;
   const bool may_be_large = most_bytes > std::min(paging_->flat_bytes, max_value_bytes_) && edits_collection(edit);
   EditResult edited = state.tree != nullptr || may_be_large || kind_of_edit(edit) == kSlice
-                          ? trees().edit(edit, state, repeats_a_key(steps_, keys()))
-                          : apply_edit(edit, value, max_value_bytes_);
+                          ? trees().edit(edit, state, repeats_a_key(steps_, keys()), context)
+                          : apply_edit(edit, value, max_value_bytes_, context);
   result.error = edited.error;
   result.is_done = !edited.error;
   if (edited.answer) result.value = Value(*std::move(edited.answer));
-  if (!edited.is_change) return false;
+  if (!edited.is_change) return {};
   if (!edited.value && state.tree == nullptr) {
     entry.reset();
-    return true;
+    return {true, edited.events};
   }
   if (!entry) {
     entry = StoredEntry{.expires_at_ms = expiry_after(ttl, now_ms, 0)};
     edited_bytes_ += edited.value ? edited.value->size() : edit.size();
   }
   if (edited.value) entry->value = Value(*std::move(edited.value));
-  return true;
+  return {true, edited.events};
 }
 
 /// Ends at the first edit that fails.
-bool TransactionRun::edit_by_list(const TransactionStep& step, KeyState& state, StepResult& result,
-                                  std::uint64_t now_ms) {
+TransactionRun::Edited TransactionRun::edit_by_list(const TransactionStep& step, KeyState& state, StepResult& result,
+                                                    std::uint64_t now_ms) {
   bool is_change = false;
   for (std::string_view edits = step.value.substr(1); !edits.empty() && !result.error;) {
     const std::string_view next = take_item(edits).value_or("");
-    is_change |= edit(type_edited_by(next) ? next : "", step.ttl, state, result, now_ms);
+    const bool is_known = type_edited_by(next) && (paging_->is_allowed || !sequence_edited_by(next));
+    is_change |= edit(is_known ? next : "", step.ttl, state, result, now_ms).is_change;
     edited_bytes_ += state.tree == nullptr && state.entry ? state.entry->value.size() : 0;
     if (edited_bytes_ > kMaxEditedBytes) result.error = Errc::too_large;
   }
   result.value.reset();
-  return is_change;
+  return {is_change};
 }
 
 std::error_code TransactionRun::add(const TransactionStep& step, std::optional<StoredEntry>& entry,

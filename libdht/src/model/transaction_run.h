@@ -178,6 +178,12 @@ class TransactionRun {
   bool changes_a_key_twice() const noexcept { return member_changes_ && member_changes_->repeats_a_key(); }
 
  private:
+  /// The part of an EditResult that the entry and the StepResult do not have.
+  struct Edited {
+    bool is_change = false;
+    std::string_view events{};
+  };
+
   KeyState& state_of_step(std::size_t i) noexcept { return keys()[key_of_step(i)]; }
   OpenTrees& trees();
   std::error_code run_steps(std::uint64_t now_ms, NextVersion& next_version);
@@ -191,8 +197,11 @@ class TransactionRun {
   std::error_code return_value(KeyState& state, StepResult& result);
   std::error_code return_value_after(const TransactionStep& step, KeyState& state, StepResult& result);
   std::uint64_t expiry_of_put(const TransactionStep& step, std::uint64_t by_ttl_ms) noexcept;
-  bool edit(std::string_view edit, const Ttl& ttl, KeyState& state, StepResult& result, std::uint64_t now_ms);
-  bool edit_by_list(const TransactionStep& step, KeyState& state, StepResult& result, std::uint64_t now_ms);
+  Edited edit_step(const TransactionStep& step, KeyState& state, StepResult& result, std::uint64_t now_ms,
+                   NextVersion& next_version);
+  Edited edit(std::string_view edit, const Ttl& ttl, KeyState& state, StepResult& result, std::uint64_t now_ms,
+              const EditContext& context = {});
+  Edited edit_by_list(const TransactionStep& step, KeyState& state, StepResult& result, std::uint64_t now_ms);
   static std::error_code add(const TransactionStep& step, std::optional<StoredEntry>& entry, std::uint64_t now_ms);
 
   std::span<const TransactionStep> steps_;

@@ -13,9 +13,7 @@ void ReplicaOptions::note_large_value(std::string_view key, std::string_view val
   large_values->note(key, value.size());
   if (has_shared_keys() && base::fits_tree(key, value.size())) return;
   // The mark is enough for a metric. The checksum would cost a pass over the value.
-  if (value.starts_with(base::kHashMark) || value.starts_with(base::kSetMark) ||
-      value.starts_with(base::kSortedSetMark))
-    large_values->note_collection(value.size());
+  if (base::type_by_mark(value) != ValueType::string) large_values->note_collection(value.size());
 }
 
 void ReplicaOptions::note_large_change(const StorageChange& change) const {

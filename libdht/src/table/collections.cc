@@ -63,9 +63,9 @@ ValueType type_of(std::string_view value) noexcept {
 }
 
 std::optional<CollectionSummary> summary_of(const Entry& entry) noexcept {
-  if (const auto head = base::head_in(entry)) return CollectionSummary{head->type, head->size, head->flat_bytes, false};
+  if (const auto head = base::head_in(entry)) return head->summary();
   const auto flat = base::Collection::in(entry.value.view());
-  return flat ? std::optional(CollectionSummary{flat->type(), flat->size(), entry.value.size()}) : std::nullopt;
+  return flat ? std::optional(CollectionSummary{flat->type(), flat->length(), entry.value.size()}) : std::nullopt;
 }
 
 std::optional<FieldMap> fields_of(std::string_view value) { return parse_collection<Hash, FieldMap>(value); }

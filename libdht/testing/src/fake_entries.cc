@@ -56,10 +56,15 @@ std::error_code FakeEntries::flatten(std::string_view key, Entry& entry, std::si
 std::error_code FakeEntries::transact(std::span<const TransactionStep> steps, TransactionResult& result) {
   const base::TransactionParts parts(steps, default_partition_of);
   if (!parts.are_within_limits(kMaxPartitionSteps)) return Errc::too_large;
+  if (!parts.can_run_in_order()) return Errc::invalid_argument;
+  std::vector<base::TransactionPart> in_order(parts.get().begin(), parts.get().end());
+  if (in_order.front().awaits_pop()) std::ranges::rotate(in_order, in_order.begin() + 1);
+  std::optional<OwnedSteps> with_popped;
   std::vector<base::TransactionRun> runs;
   TransactionResult whole{.steps = std::vector<StepResult>(steps.size())};
   std::size_t counted_bytes = 0;
-  for (const base::TransactionPart& part : parts.get()) {
+  for (base::TransactionPart& part : in_order) {
+    if (part.awaits_pop()) part.steps = with_popped.emplace(part.with_popped(whole)).get();
     base::TransactionRun& run = runs.emplace_back(part.steps);
     for (std::size_t i = 0; i < run.keys().size(); ++i) {
       if (const StoredEntry* stored = find(run.keys()[i].key)) run.set_entry(i, *stored);

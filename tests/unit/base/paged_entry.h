@@ -134,7 +134,7 @@ inline std::string in_any_order(std::string_view value) {
   std::set<std::string_view> elements;
   for (const Element& element : *collection)
     elements.insert(element.bytes);
-  std::string items(value.substr(0, kHashMark.size()));
+  std::string items(value.substr(0, mark_of(ValueType::hash).size()));
   for (const std::string_view element : elements)
     items += element;
   return items;

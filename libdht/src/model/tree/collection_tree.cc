@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/big_endian.h"
 #include "base/crc32c.h"
 
 namespace dht::base {
@@ -17,13 +18,9 @@ constexpr char kByScore = 's';
 constexpr std::size_t kScoreKeyBytes = 1 + kScoreBytes;
 constexpr std::uint64_t kSignBit = std::uint64_t{1} << 63U;
 
-void append_big_endian(std::string& out, std::uint64_t number, unsigned bytes) {
-  while (bytes-- > 0)
-    out += static_cast<char>(number >> (8 * bytes));
-}
-
 /// What a key by name has before the name.
 std::size_t checksum_key_bytes(ValueType type) noexcept {
+  if (is_sequence(type)) return 0;
   return sizeof(std::uint32_t) + (type == ValueType::sorted_set ? 1 : 0);
 }
 
@@ -36,7 +33,9 @@ std::string checksum_key(ValueType type, std::uint32_t checksum, std::string_vie
   return key;
 }
 
-std::string name_key(ValueType type, std::string_view name) { return checksum_key(type, crc32c(name), name); }
+std::string name_key(ValueType type, std::string_view name) {
+  return is_sequence(type) ? std::string(name) : checksum_key(type, crc32c(name), name);
+}
 
 /// The bytes of the score sort like the number. Negative zero counts as zero.
 std::string score_key(double score, std::string_view name) {
@@ -60,6 +59,12 @@ std::size_t flat_bytes_of(ValueType type, std::string_view name, std::string_vie
 
 /// One leaf with all items. Counts the elements in `head`.
 std::string leaf_of(const Collection& flat, Head& head) {
+  if (is_sequence(flat.type())) {
+    head.size = flat.size();
+    head.bookkeeping = flat.size() - flat.length();
+    head.flat_bytes += flat.items().size();
+    return empty_node(0).append(flat.items());
+  }
   struct Named {
     std::uint32_t checksum;
     std::uint32_t rank;
@@ -157,10 +162,14 @@ void CollectionTree::visit_by_checksum(RankRange ranks, Visitor visitor) {
 
 std::string CollectionTree::flat_form() {
   CollectionWriter out(type(), std::min(flat_bytes(), kMaxValueBytes));
-  visit(RankRange{0, size()}, [&out](std::string_view name, std::string_view value) {
-    out.add(name, value);
-    return true;
-  });
+  if (is_sequence(type()) && height_of(tree_.root()) == 0) {
+    out.add_items(std::string_view(tree_.root()).substr(1));
+  } else {
+    visit(RankRange{0, size()}, [&out](std::string_view name, std::string_view value) {
+      out.add(name, value);
+      return true;
+    });
+  }
   return std::move(out).finish().value_or("");
 }
 
@@ -176,16 +185,52 @@ void CollectionTree::put(std::string_view name, std::string_view value, std::opt
     if (before) tree_.erase(score_key(decode_score(*before), name));
     tree_.put(score_key(decode_score(value), name), {});
   }
-  head_.flat_bytes += flat_bytes_of(type(), name, value);
-  head_.flat_bytes -= before ? flat_bytes_of(type(), name, *before) : 0;
-  if (!before) ++head_.size;
+  count_added(name, value);
+  if (before) count_erased(name, *before);
 }
 
 void CollectionTree::erase(std::string_view name, std::string_view before) {
   tree_.erase(name_key(type(), name));
   if (type() == ValueType::sorted_set) tree_.erase(score_key(decode_score(before), name));
-  head_.flat_bytes -= flat_bytes_of(type(), name, before);
+  count_erased(name, before);
+}
+
+void CollectionTree::count_added(std::string_view name, std::string_view value) noexcept {
+  head_.flat_bytes += flat_bytes_of(type(), name, value);
+  ++head_.size;
+  if (is_sequence(type()) && is_bookkeeping(name)) ++head_.bookkeeping;
+}
+
+void CollectionTree::count_erased(std::string_view name, std::string_view value) noexcept {
+  head_.flat_bytes -= flat_bytes_of(type(), name, value);
   --head_.size;
+  if (is_sequence(type()) && is_bookkeeping(name)) --head_.bookkeeping;
+}
+
+RankRange CollectionTree::ranks_with_prefix(std::string_view prefix) {
+  const std::size_t begin = rank_of(prefix);
+  std::string above(prefix.substr(0, prefix.find_last_not_of('\377') + 1));
+  if (above.empty()) return {begin, size()};
+  above.back() = static_cast<char>(static_cast<unsigned char>(above.back()) + 1);
+  return {begin, std::max(begin, rank_of(above))};
+}
+
+void CollectionTree::store(std::string_view name, std::string_view value) {
+  const std::optional<std::string> before(find(name));
+  put(name, value, before);
+}
+
+void CollectionTree::insert(std::size_t rank, std::string_view value) {
+  tree_.insert(rank, value);
+  count_added({}, value);
+}
+
+void CollectionTree::erase(RankRange ranks) {
+  tree_.visit(ranks.begin, ranks.end, [this](std::string_view name, std::string_view value) {
+    count_erased(name, value);
+    return true;
+  });
+  tree_.erase(ranks.begin, ranks.end);
 }
 
 std::optional<std::string> read_flat_form(std::string_view key, const Head& head, Version version, PageStore& store) {

@@ -1,6 +1,6 @@
-// CollectionTree: a hash, set or sorted set in a Tree. A hash or set is ordered by the CRC32C of its names, which has
-// no seed, so that all copies of an entry agree. A sorted set has such an item for each member, and then a second one,
-// which is ordered by score and name.
+// CollectionTree: a collection in a Tree. A hash or set is ordered by the CRC32C of its names, which has no seed, so
+// that all copies of an entry agree. A sorted set has such an item for each member, and then a second one, which is
+// ordered by score and name. The names of a sequence are the keys of the tree.
 //
 // Thread rule: use an object from one thread at a time.
 #pragma once
@@ -31,6 +31,8 @@ class CollectionTree {
 
   ValueType type() const noexcept { return head_.type; }
   std::size_t size() const noexcept { return head_.size; }
+  /// The size without the bookkeeping.
+  std::size_t length() const noexcept { return head_.size - head_.bookkeeping; }
   std::size_t flat_bytes() const noexcept { return head_.flat_bytes; }
   /// Its root refers to this object, until the next change.
   Head head() const noexcept;
@@ -60,9 +62,21 @@ class CollectionTree {
   // `before` is the present value of the element. No view may refer to this object.
   void put(std::string_view name, std::string_view value, std::optional<std::string_view> before);
   void erase(std::string_view name, std::string_view before);
+  /// Like `put`, but finds the present value itself.
+  void store(std::string_view name, std::string_view value);
+
+  // Only for a sequence.
+  /// The number of lower names.
+  std::size_t rank_of(std::string_view name) { return std::min(tree_.rank_of(name), head_.size); }
+  RankRange ranks_with_prefix(std::string_view prefix);
+  /// Inserts an element into a list.
+  void insert(std::size_t rank, std::string_view value);
+  void erase(RankRange ranks);
 
  private:
   std::uint64_t first_rank() const noexcept;
+  void count_added(std::string_view name, std::string_view value) noexcept;
+  void count_erased(std::string_view name, std::string_view value) noexcept;
 
   Head head_;  ///< without its root
   Tree tree_;

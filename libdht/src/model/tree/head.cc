@@ -33,6 +33,7 @@ std::string encode(const Head& head) {
   for (const std::uint64_t number : {static_cast<std::uint64_t>(head.type), std::uint64_t{head.is_incomplete}, head.id,
                                      head.next_page, head.size, head.flat_bytes})
     wire::append_varint(value, number);
+  if (is_sequence(head.type)) wire::append_varint(value, head.bookkeeping);
   value += head.root;
   append_little_endian(value, crc32c(value));
   return value;
@@ -48,8 +49,11 @@ std::optional<Head> decode_head(std::string_view value) noexcept {
     if (!wire::take_varint(rest, number)) return std::nullopt;
   }
   const auto [type, is_incomplete, id, next_page, size, flat_bytes] = numbers;
-  if (type == 0 || type > static_cast<std::uint64_t>(ValueType::sorted_set) || rest.empty()) return std::nullopt;
-  return Head{static_cast<ValueType>(type), is_incomplete != 0, id, next_page, size, flat_bytes, rest};
+  if (type == 0 || type > static_cast<std::uint64_t>(kLastValueType)) return std::nullopt;
+  Head head{static_cast<ValueType>(type), is_incomplete != 0, id, next_page, size, flat_bytes};
+  if (is_sequence(head.type) && !wire::take_varint(rest, head.bookkeeping)) return std::nullopt;
+  head.root = rest;
+  return rest.empty() ? std::nullopt : std::optional(head);
 }
 
 ValueType type_in(Version version, std::string_view value) noexcept {

@@ -30,6 +30,9 @@ struct Head {
   std::uint64_t size = 0;        ///< the number of elements
   std::uint64_t flat_bytes = 0;  ///< the size of the flat form
   std::string_view root{};
+  std::uint64_t bookkeeping = 0;  ///< a part of `size`. Only a sequence stores it, before the root
+
+  CollectionSummary summary() const noexcept { return {type, size - bookkeeping, flat_bytes, false}; }
 };
 
 std::string encode(const Head& head);

@@ -99,7 +99,7 @@ void OpenTrees::drop(KeyState& state) {
 
 // Changing.
 
-EditResult OpenTrees::edit(std::string_view edit, KeyState& state, bool is_one_of_several) {
+EditResult OpenTrees::edit(std::string_view edit, KeyState& state, bool is_one_of_several, const EditContext& context) {
   if (state.tree != nullptr) state.tree->kept_flat_form_.clear();
   if (kind_of_edit(edit) == kSlice) return add_slice(edit.substr(1), state);
   if (state.tree != nullptr && state.tree->is_incomplete()) return {Errc::incomplete};
@@ -107,12 +107,12 @@ EditResult OpenTrees::edit(std::string_view edit, KeyState& state, bool is_one_o
   // One pass over the flat form is faster for a search, and for a single edit that leaves it flat.
   const bool leaves_flat = value_in(state).value_or("").size() <= most_flat_bytes(state, may_page(state));
   if (state.tree == nullptr && !is_search(edit) && (is_one_of_several || !leaves_flat)) open_flat(state);
-  return state.tree != nullptr ? edit_open(edit, state) : edit_flat(edit, state);
+  return state.tree != nullptr ? edit_open(edit, state, context) : edit_flat(edit, state, context);
 }
 
-EditResult OpenTrees::edit_flat(std::string_view edit, KeyState& state) {
+EditResult OpenTrees::edit_flat(std::string_view edit, KeyState& state, const EditContext& context) {
   const bool is_pageable = may_page(state);
-  EditResult result = apply_edit(edit, value_in(state), is_pageable ? kAnySize : max_value_bytes_);
+  EditResult result = apply_edit(edit, value_in(state), is_pageable ? kAnySize : max_value_bytes_, context);
   if (!result.value || result.value->size() <= most_flat_bytes(state, is_pageable)) return result;
   open(state, Collection::in(*result.value).value(), is_pageable);
   state.tree->is_edited_ = true;
@@ -120,11 +120,11 @@ EditResult OpenTrees::edit_flat(std::string_view edit, KeyState& state) {
   return result;
 }
 
-EditResult OpenTrees::edit_open(std::string_view edit, KeyState& state) {
+EditResult OpenTrees::edit_open(std::string_view edit, KeyState& state, const EditContext& context) {
   CollectionTree& collection = state.tree->collection_;
   const TreeEditLimits limits{.flat_bytes = state.tree->may_page_ ? kAnySize : max_value_bytes_,
                               .selected_bytes = most_collection_bytes(max_value_bytes_)};
-  auto [result, erases_all, exceeds_limit] = edit_tree(edit, collection, limits);
+  auto [result, erases_all, exceeds_limit] = edit_tree(edit, collection, limits, context);
   exceeds_limit_ |= exceeds_limit;
   if (!result.is_change) return result;
   state.tree->is_edited_ = true;

@@ -64,7 +64,7 @@ class OpenTrees {
   void drop(KeyState& state);
 
   /// Like `apply_edit`, also for kSlice. If the key has an open tree afterwards, `EditResult::value` is empty.
-  EditResult edit(std::string_view edit, KeyState& state, bool is_one_of_several);
+  EditResult edit(std::string_view edit, KeyState& state, bool is_one_of_several, const EditContext& context);
   /// Call this after a put with kIsLoad has stored its value.
   std::optional<Errc> load(KeyState& state);
 
@@ -97,8 +97,8 @@ class OpenTrees {
   std::size_t most_flat_bytes(const KeyState& state, bool may_page) const noexcept;
   bool is_stored_flat(const KeyState& state) const noexcept;
   void open(KeyState& state, const Collection& flat, bool may_page);
-  EditResult edit_flat(std::string_view edit, KeyState& state);
-  EditResult edit_open(std::string_view edit, KeyState& state);
+  EditResult edit_flat(std::string_view edit, KeyState& state, const EditContext& context);
+  EditResult edit_open(std::string_view edit, KeyState& state, const EditContext& context);
   EditResult add_slice(std::string_view words, KeyState& state);
   std::optional<std::string> read_page(const PageName& page, Version head_version);
   std::string read_pages(std::string_view numbers, OpenTree& tree);

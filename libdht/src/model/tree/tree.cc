@@ -36,6 +36,27 @@ Element route(std::string_view node, std::string_view key) noexcept {
   return found;
 }
 
+/// The item of a leaf at this rank. At the end, an item without bytes.
+Element item_at(std::string_view leaf, std::uint64_t rank) noexcept {
+  for (const Element& item : NodeItems(leaf)) {
+    if (rank-- == 0) return item;
+  }
+  return {.bytes = leaf.substr(leaf.size())};
+}
+
+/// The item of an inner node under which `rank` belongs. Afterwards `rank` counts from the first item of that child.
+Element route_rank(std::string_view node, std::uint64_t& rank) noexcept {
+  auto at = NodeItems(node).begin();
+  Element found = *at;
+  for (++at; at != NodeItems::end(); ++at) {
+    const std::uint64_t count = child_of(found).count;
+    if (rank < count) break;
+    rank -= count;
+    found = *at;
+  }
+  return found;
+}
+
 std::size_t offset_of(std::string_view part, std::string_view node) noexcept {
   return static_cast<std::size_t>(part.data() - node.data());
 }
@@ -157,17 +178,22 @@ bool Tree::visit_in(std::string_view node, std::uint64_t begin, std::uint64_t en
 
 // Inserting.
 
-void Tree::put(std::string_view key, std::string_view value) {
-  const Insertion insertion = put_in(root_, key, value, {.is_first = true, .is_last = true});
+void Tree::put(std::string_view key, std::string_view value) { put_at({key}, value); }
+
+void Tree::insert(std::uint64_t rank, std::string_view value) { put_at({.rank = rank}, value); }
+
+void Tree::put_at(const Place& place, std::string_view value) {
+  const Insertion insertion = put_in(root_, place, value, {.is_first = true, .is_last = true});
   if (insertion.is_new) ++size_;
   if (insertion.changes_node) grow(insertion.ends);
 }
 
-Tree::Insertion Tree::put_in(std::string& node, std::string_view key, std::string_view value, Ends ends) {
+Tree::Insertion Tree::put_in(std::string& node, Place place, std::string_view value, Ends ends) {
+  const std::string_view key = place.key;
   if (height_of(node) == 0) {
-    std::uint64_t rank = 0;
-    const Element next = lower_bound(node, key, rank);
-    const bool is_new = !has_key(next, key);
+    std::uint64_t rank = place.rank.value_or(0);
+    const Element next = place.rank ? item_at(node, rank) : lower_bound(node, key, rank);
+    const bool is_new = place.rank || !has_key(next, key);
     ends = {ends.is_first && is_new && rank == 0, ends.is_last && next.bytes.empty()};
     std::string item;
     item.reserve(key.size() + value.size() + 2 * wire::kMaxVarintBytes);
@@ -175,11 +201,11 @@ Tree::Insertion Tree::put_in(std::string& node, std::string_view key, std::strin
     replace(node, next.bytes.substr(0, is_new ? 0 : next.bytes.size()), item);
     return {.is_new = is_new, .changes_node = true, .ends = ends};
   }
-  const Element item = route(node, key);
+  const Element item = place.rank ? route_rank(node, *place.rank) : route(node, key);
   Page* const child = load_child(node, item);
   if (child == nullptr) return {};
   const Ends child_ends{ends.is_first && is_first(item, node), ends.is_last && is_last(item, node)};
-  const Insertion below = put_in(child->node, key, value, child_ends);
+  const Insertion below = put_in(child->node, place, value, child_ends);
   child->is_changed |= below.changes_node;
   const bool splits = below.changes_node && is_too_large(child->node);
   if (splits) {
@@ -268,6 +294,37 @@ bool Tree::erase_in(std::string& node, std::string_view key) {
     replace(node, item.bytes, {});
   }
   return true;
+}
+
+void Tree::erase(std::uint64_t begin, std::uint64_t end) {
+  if (begin >= end) return;
+  size_ -= erase_in(root_, begin, end);
+  shrink();
+}
+
+/// The ranks count from the node's first item. Returns the number of erased items.
+std::uint64_t Tree::erase_in(std::string& node, std::uint64_t begin, std::uint64_t end) {
+  const bool is_leaf = height_of(node) == 0;
+  std::string_view touched;  // the items that have ranks of the range
+  std::string kept;          // what is left of them
+  std::uint64_t erased = 0;
+  std::uint64_t next = 0;
+  for (const Element& item : NodeItems(node)) {
+    const std::uint64_t first = std::exchange(next, next + (is_leaf ? 1 : child_of(item).count));
+    if (first >= end) break;
+    if (next <= begin) continue;
+    touched = {touched.empty() ? item.bytes.data() : touched.data(), touched.size() + item.bytes.size()};
+    std::uint64_t gone = is_leaf ? 1 : 0;
+    if (Page* const child = is_leaf ? nullptr : load_child(node, item)) {
+      gone = erase_in(child->node, begin - std::min(begin, first), end - first);
+      child->is_changed = true;
+      if (gone == next - first) child->node.clear();
+    }
+    if (gone < next - first) append_to_node(kept, item.name, encode_child({child_of(item).page, next - first - gone}));
+    erased += gone;
+  }
+  if (!touched.empty()) replace(node, touched, kept);
+  return erased;
 }
 
 /// Replaces a root that has only one child.

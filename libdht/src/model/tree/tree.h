@@ -64,7 +64,11 @@ class Tree {
   void visit(std::uint64_t begin, std::uint64_t end, Visitor visitor);
   /// Inserts or replaces an item. The views must not refer to this tree.
   void put(std::string_view key, std::string_view value);
+  /// Inserts an item with an empty key, in a tree that has only such items.
+  void insert(std::uint64_t rank, std::string_view value);
   void erase(std::string_view key);
+  /// Erases the items from rank `begin` up to rank `end`, which is excluded. It reads their pages.
+  void erase(std::uint64_t begin, std::uint64_t end);
 
   bool has_gap() const noexcept { return gaps_ > 0; }
   /// True if a loop should end, because it would find more missing pages than one pass can use.
@@ -83,6 +87,11 @@ class Tree {
     bool is_first = false;
     bool is_last = false;
   };
+  /// Where an item belongs.
+  struct Place {
+    std::string_view key{};
+    std::optional<std::uint64_t> rank{};  ///< counts from the first item of the node
+  };
   struct Insertion {
     bool is_new = false;        ///< the key was absent
     bool changes_node = false;  ///< false if only a descendant has changed
@@ -96,8 +105,10 @@ class Tree {
   Page* load_child(std::string_view parent, const Element& item);
   void note_gap(std::string_view parent, PageNumber missing);
   bool visit_in(std::string_view node, std::uint64_t begin, std::uint64_t end, Visitor& visitor);
-  Insertion put_in(std::string& node, std::string_view key, std::string_view value, Ends ends);
+  void put_at(const Place& place, std::string_view value);
+  Insertion put_in(std::string& node, Place place, std::string_view value, Ends ends);
   bool erase_in(std::string& node, std::string_view key);
+  std::uint64_t erase_in(std::string& node, std::uint64_t begin, std::uint64_t end);
   bool is_too_large(std::string_view node) const noexcept;
   std::vector<Part> split(std::string_view node, std::string_view key, Ends ends) const;
   std::string store_parts(std::vector<Part> parts, std::optional<PageNumber> first_page);

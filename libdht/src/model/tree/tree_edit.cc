@@ -7,6 +7,7 @@
 
 #include "base/name_index.h"
 #include "model/collection_editor.h"
+#include "model/sequences/sequence_edit.h"
 #include "model/tree/paging.h"
 
 namespace dht::base {
@@ -114,7 +115,7 @@ TreeEditResult erase_range(SortedSetEdit kind, std::string_view words, Collectio
 /// An edit for another type fails as it does on any collection.
 EditResult refuse(std::string_view edit, ValueType type) {
   CollectionWriter any(type);
-  any.add("", encode_score(0));
+  any.add(type == ValueType::list ? "" : "x", encode_score(0));
   return {apply_edit(edit, std::move(any).finish(), kMaxValueBytes).error};
 }
 
@@ -124,12 +125,15 @@ bool has_fitting_words(std::string_view edit, std::size_t max_value_bytes) {
   if (edit.size() <= std::min(max_value_bytes, kLongestNameBytes) || most_growth(edit) == 0) return true;
   bool fits = true;
   walk_items(edit.substr(1), ValueType::set, [&](const Element& word) { fits &= word.name.size() <= max_value_bytes; });
+  if (sequence_edited_by(edit)) return fits;
   visit_edited_names(edit, [&fits](std::string_view name) { fits &= name.size() <= kLongestNameBytes; });
   return fits;
 }
 
-TreeEditResult edit_tree(std::string_view edit, CollectionTree& tree, TreeEditLimits limits) {
+TreeEditResult edit_tree(std::string_view edit, CollectionTree& tree, TreeEditLimits limits,
+                         const EditContext& context) {
   if (type_edited_by(edit) != tree.type()) return {refuse(edit, tree.type())};
+  if (is_sequence(tree.type())) return edit_sequence(edit, tree, limits, context);
   if (kind_of_edit(edit) == Edit::Kind::pop_members) return pop_members(edit.substr(1), tree, limits.selected_bytes);
   if (const auto kind = sorted_set_kind_of(edit); kind && *kind >= SortedSetEdit::erase_scores)
     return erase_range(*kind, edit.substr(1), tree, limits.selected_bytes);
@@ -138,8 +142,11 @@ TreeEditResult edit_tree(std::string_view edit, CollectionTree& tree, TreeEditLi
 
 void put_all(const Collection& elements, CollectionTree& tree) {
   for (const Element& element : elements) {
-    const std::optional<std::string> before(tree.find(element.name));
-    tree.put(element.name, element.value, before);
+    if (tree.type() == ValueType::list) {
+      tree.insert(tree.size(), element.value);
+    } else {
+      tree.store(element.name, element.value);
+    }
   }
 }
 

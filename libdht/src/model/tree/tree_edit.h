@@ -10,25 +10,17 @@
 
 #include "model/edit.h"
 #include "model/tree/collection_tree.h"
+#include "model/tree/tree_edit_result.h"
 
 namespace dht::base {
 
 /// True if no word of this edit of a collection is larger than a value, and no name larger than kLongestNameBytes.
 bool has_fitting_words(std::string_view edit, std::size_t max_value_bytes);
 
-struct TreeEditLimits {
-  std::size_t flat_bytes = 0;      ///< the edit must not let the collection grow beyond this size
-  std::size_t selected_bytes = 0;  ///< of the elements that it takes out by their ranks
-};
-struct TreeEditResult {
-  EditResult edited{};         ///< without `value`
-  bool erases_all = false;     ///< the tree is unchanged, and the caller must drop it
-  bool exceeds_limit = false;  ///< `selected_bytes`; nothing was changed
-};
-
 /// Like `apply_edit`, but changes `tree`.
-TreeEditResult edit_tree(std::string_view edit, CollectionTree& tree, TreeEditLimits limits);
-/// Puts all elements, which must have the tree's type.
+TreeEditResult edit_tree(std::string_view edit, CollectionTree& tree, TreeEditLimits limits,
+                         const EditContext& context = {});
+/// Puts all elements, which must have the tree's type. A list gets them at its tail.
 void put_all(const Collection& elements, CollectionTree& tree);
 
 }  // namespace dht::base

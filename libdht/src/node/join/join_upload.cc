@@ -107,7 +107,7 @@ void JoinUpload::on_scanned(PartitionId source, std::error_code error, ScanChunk
   for (ScannedEntry& scanned : chunk.entries) {
     if (target_.map()->is_or_was(scanned.entry.copy_of)) continue;
     if (own_.join_source().has_second_mark(scanned.key, scanned.entry.version, target_.cluster())) continue;
-    if (base::head_in(scanned.entry)) return refuse_tree(scanned.key);
+    if (base::head_in(scanned.entry) || is_too_new(scanned.entry)) return refuse_tree(scanned.key);
     if (is_check && scanned.entry.copy_of) continue;  // a copy never conflicts
     if (!is_check && scanned.entry.version > sources_[source].at_beginning)
       sent_writes_[scanned.key] = scanned.entry.version;
@@ -216,6 +216,7 @@ void JoinUpload::copy_written(const std::string& key, Version before, std::error
   if (error == Errc::too_large || error == Errc::incomplete || (is_large && base::Collection::in(entry->value.view())))
     return refuse_tree(key);
   if (error) return fail(error);
+  if (entry && is_too_new(*entry)) return refuse_tree(key);
   // The target may have the last version that was sent. If none is noted, it may have `before`, sent by the scan.
   const auto sent = sent_writes_.find(key);
   const Version at_target = sent != sent_writes_.end() ? sent->second : before;
@@ -410,6 +411,11 @@ void JoinUpload::refuse(const Batch& conflicting) {
 /// Pages are never merged, because both sides may have edited a kept copy. So a tree goes in its flat form.
 std::size_t JoinUpload::most_tree_bytes() const noexcept {
   return target_.table().shares_keys() ? base::most_loaded_bytes(own_.table().max_value_bytes()) : 0;
+}
+
+/// A member of release 0.8.0 would take a sequence for a string.
+bool JoinUpload::is_too_new(const StoredEntry& entry) const noexcept {
+  return !target_.table().shares_keys() && base::is_sequence(type_of(entry.value.view()));
 }
 
 void JoinUpload::refuse_tree(const std::string& key) {

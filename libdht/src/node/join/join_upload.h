@@ -115,6 +115,7 @@ class JoinUpload {
   void mark_next(PartitionId source, ScanCursor from);
   void mark_scanned(PartitionId source, const StorageScanResult& scanned);
   std::size_t most_tree_bytes() const noexcept;
+  bool is_too_new(const StoredEntry& entry) const noexcept;
   void refuse_tree(const std::string& key);
   void fail(std::error_code error);
   void end(Status status);

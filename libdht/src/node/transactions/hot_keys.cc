@@ -73,6 +73,7 @@ GroupMember make_member(OperationId id, std::shared_ptr<ClusterSession> session,
                         Instant now, const TransactionOptions& options) {
   GroupMember member{id, std::move(session), OwnedSteps(steps), now + std::min(options.deadline, kLongestTime)};
   member.arrived = now;
+  member.home = member.session->table().partition_of(steps.front().key);
   member.fails_if_locked = options.extras.fails_if_locked;
   base::Flow* const flow = base::Flow::current();
   if (flow == nullptr) return member;

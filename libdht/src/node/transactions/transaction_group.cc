@@ -4,6 +4,7 @@
 #include <iterator>
 #include <utility>
 
+#include "model/sequences/list.h"
 #include "replica/write_records.h"
 #include "table/time_budget.h"
 
@@ -27,6 +28,8 @@ bool TransactionGroup::admits(const GroupMember& member, Instant now) const {
   if (shortest < std::min<Duration>(longest / 2, base::kLeastTimeForCommit)) return false;
 
   const std::span<const TransactionStep> more = member.steps.get();
+  // The target of a list move must be in the home, which is the partition of the first step.
+  if (member.home != members_.front().home && std::ranges::any_of(more, base::pushes_popped)) return false;
   const bool is_large_anyway = std::min(more.size(), members_.front().steps.get().size()) > kMostStepsWithSmallResult;
   // Each failure repeats the whole group, so a group stays small after the first one.
   const bool may_be_large = is_large_anyway || (shares_keys_ && member.company == Company::any);

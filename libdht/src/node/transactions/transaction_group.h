@@ -48,6 +48,7 @@ struct GroupMember {
   base::Tenant tenant = nullptr;
   std::shared_ptr<std::atomic<bool>> is_cancelled = std::make_shared<std::atomic<bool>>(false);
   Instant arrived{};
+  PartitionId home = 0;
   Company company = Company::any;
   bool fails_if_locked = false;  ///< see TransactionExtras
   bool awaits_lock = false;      ///< one of its keys is locked for long, so no other transaction may wait for it

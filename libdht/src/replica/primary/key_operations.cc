@@ -71,8 +71,8 @@ std::optional<ReadOutcome> KeyOperations::finish_get(const ReadRequest& request,
   }
   if (request.changed_from == (read.entry ? read.entry->version : 0)) {
     if (sequencer_.status().is_stopping) return ReadOutcome{Errc::not_applied, std::nullopt};
-    sequencer_.waiting_reads().add(request.key,
-                                   {*request.changed_from, request.until_ms, std::move(handler), request.operation});
+    sequencer_.waiting_reads().add(request.key, {*request.changed_from, request.until_ms, std::move(handler),
+                                                 request.operation, request.takes_head});
     effects.is_due_earlier = true;
     return std::nullopt;
   }

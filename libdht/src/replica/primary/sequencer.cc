@@ -175,7 +175,7 @@ void Sequencer::wake_readers(std::span<const StorageChange> changes, ReplicaActi
       }
       ReadOutcome outcome;
       const bool has_expired = change.expires_at_ms != 0 && change.expires_at_ms <= now_ms_;
-      if (is_put && (has_expired || base::head_in(change.version, change.value))) {
+      if (is_put && (has_expired || (!read.takes_head && base::head_in(change.version, change.value)))) {
         // The read is repeated. A joining node may bring an expired entry, and `may_end` then decides.
         outcome.error = Errc::not_applied;
       } else if (is_put) {

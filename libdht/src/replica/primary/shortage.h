@@ -1,7 +1,8 @@
 // Shortage: what a client may still store in a partition while one of its holders is full.
 //
 // In memory that is any value that does not grow its entry. On disk every write takes room, so only small renewals of
-// an expiry pass, until a budget is used up.
+// an expiry pass, until a budget is used up. A transaction that shrinks its partition always passes, so that a queue
+// can be drained.
 //
 // Thread rule: a RenewalBudget may be used from any thread. The others are plain values.
 #pragma once
@@ -51,6 +52,7 @@ class ShortageCheck {
 
   /// Call this after the run. If it returns true, it has charged the budget.
   bool admits(const base::TransactionRun& run, std::uint64_t now_ms) const {
+    if (shrinks(run)) return true;
     std::uint64_t bytes = 0;
     bool is_urgent = true;
     for (std::size_t i = 0; i < before_.size(); ++i) {
@@ -81,6 +83,19 @@ class ShortageCheck {
   static std::size_t bytes_of(const StoredEntry& entry) noexcept {
     const std::optional<base::Head> head = base::head_in(entry);
     return head ? head->flat_bytes : entry.value.size();
+  }
+
+  /// True if the changes free at least kOverheadBytes for each entry. Smaller gains would use up a disk's reserve.
+  bool shrinks(const base::TransactionRun& run) const noexcept {
+    std::size_t freed = 0;
+    std::size_t added = 0;
+    for (std::size_t i = 0; i < before_.size(); ++i) {
+      const base::TransactionRun::KeyState& state = run.keys()[i];
+      if (!state.is_changed) continue;
+      freed += before_[i].exists ? state.key.size() + before_[i].value_bytes : 0;
+      added += kOverheadBytes + (state.entry ? state.key.size() + bytes_of(*state.entry) : 0);
+    }
+    return freed > added;
   }
 
   /// Of key and value together.

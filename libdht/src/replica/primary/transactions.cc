@@ -263,6 +263,10 @@ inline void Transactions::compute(TransactionJob& job, Computed& computed) {
     job.run.watch(i);
     state.has_value_watch = copy_.journal.has_values_of(state.key);
   }
+  if (!sequencer_.waiting_reads().empty()) {
+    for (base::KeyState& state : job.run.keys())
+      state.waiting_reads = static_cast<std::uint32_t>(sequencer_.waiting_reads().count(state.key));
+  }
   const base::Paging paging{.flat_bytes = copy_.options.flat_collection_bytes,
                             .is_allowed = copy_.options.has_shared_keys(),
                             .store = &job.pages};

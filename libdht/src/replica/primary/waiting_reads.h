@@ -24,9 +24,14 @@ class WaitingReads {
     std::uint64_t until_ms = 0;  ///< the steady clock's time at which the read ends without a change
     GetHandler handler{};
     OperationId operation = 0;
+    bool takes_head = false;  ///< see `ReadOptions::summarizes`
   };
 
   bool empty() const noexcept { return reads_.empty(); }
+  std::size_t count(std::string_view key) const {
+    const auto found = reads_.find(key);
+    return found != reads_.end() ? found->second.size() : 0;
+  }
   void add(std::string_view key, WaitingRead read) {
     auto found = reads_.find(key);
     if (found == reads_.end()) found = reads_.emplace(key, std::vector<WaitingRead>{}).first;

@@ -220,6 +220,8 @@ void TransactionAttempt::run_commit(Primary& home) {
     commit.whole = std::move(result_.get());
     commit.counted_bytes = counted_bytes_;
   }
+  std::optional<OwnedSteps> with_popped;
+  if (commit.part.awaits_pop()) commit.part.steps = with_popped.emplace(commit.part.with_popped(commit.whole)).get();
   auto on_answer = [self = shared_from_this()](std::error_code error, TransactionResult result) {
     self->on_commit(error, std::move(result));
   };
@@ -289,6 +291,7 @@ void TransactionAttempt::retry() {
 void Coordinators::coordinate(OwnedTransaction request, Instant deadline, TransactionHandler handler) {
   auto transaction = std::make_shared<CoordinatedTransaction>(parts_, std::move(request));
   if (!transaction->parts.are_within_limits(kMaxPartitionSteps)) return handler(Errc::too_large, {});
+  if (!transaction->parts.can_run_in_order()) return handler(Errc::invalid_argument, {});
   transaction->deadline = deadline;
   const std::uint64_t claim = transaction->request.extras.claim;
   transaction->priority = claim != 0 ? claim : next_priority();
