@@ -68,7 +68,7 @@ ALLOWED = {
                 "client_server", "coordination"},
     "server": {"contracts", "facade"},
     "admin": {"base", "contracts", "facade"},
-    "access": {"base", "contracts", "pubsub", "gnutls", "server"},
+    "access": {"base", "contracts", "coordination", "pubsub", "gnutls", "server"},
     "activity": {"base", "contracts", "codec", "access"},
     "doctor": {"base", "contracts", "codec", "facade", "admin"},
     "metrics": {"base", "contracts", "facade", "admin", "access", "activity", "doctor"},
@@ -92,7 +92,7 @@ ALLOWED = {
 
 # Public headers that are not contracts. allowed_for() says what they may include.
 ASIO_HEADERS = tuple(f"libdht/include/dht/{name}.h"
-                     for name in ("asio", "async", "async_collections", "detail/posted_handler",
+                     for name in ("asio", "async", "async_collections", "async_queue", "detail/posted_handler",
                                   "detail/token_operation"))
 FACADE_HEADERS = ("libdht/include/dht/node.h", "libdht/include/dht/cluster_membership.h",
                   "libdht/include/dht/detail/node_hooks.h")

@@ -30,6 +30,9 @@ struct ReadOptions {
   std::optional<Version> changed_from{};
   /// True: a large collection may come as its summary (`summary_of`, dht/collections.h) in place of its value.
   bool summarizes = false;
+  /// Only libdht sets this, if it knows that the cluster has kSharedKeysProtocol. Otherwise a Client asks for no
+  /// summary.
+  bool has_summaries = false;
 };
 
 namespace detail {

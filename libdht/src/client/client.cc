@@ -188,8 +188,8 @@ void Client::when_ready(std::chrono::milliseconds timeout, const std::stop_token
 
 OperationId Client::do_get(std::string_view key, const ReadOptions& options, GetHandler handler) {
   if (const std::error_code error = base::check_key(key, kMaxKeyBytes)) return base::refuse(error, std::move(handler));
-  return impl_->submit(
-      client::make_request(request::Get{key, options.changed_from}, options.deadline, std::move(handler)));
+  const request::Get request{key, options.changed_from, options.summarizes && options.has_summaries};
+  return impl_->submit(client::make_request(request, options.deadline, std::move(handler)));
 }
 
 OperationId Client::do_write(const WriteRequest& request, const WriteOptions& options, WriteHandler handler) {

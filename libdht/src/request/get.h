@@ -13,7 +13,7 @@ struct Get {
 
   std::string_view key{};
   std::optional<Version> changed_from{};  ///< see ReadOptions
-  bool summarizes = false;                ///< needs kSharedKeysProtocol, so a Client does not send it
+  bool summarizes = false;                ///< needs kSharedKeysProtocol
 
   Facts facts() const {
     return {Effect::reads, changed_from ? Label::wait : Label::get, key, changed_from.has_value()};
