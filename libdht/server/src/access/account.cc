@@ -5,6 +5,7 @@
 #include "access/account_broker.h"
 #include "access/all_databases_table.h"
 #include "access/audited_table.h"
+#include "coordination/wait_lines.h"
 
 namespace dhtd::access {
 namespace {
@@ -57,6 +58,12 @@ Account& Account::prefixed(Database database) {
 Account& Account::in_own_table(dht::Table& table) {
   std::call_once(has_own_table_, [&] { own_table_ = std::make_unique<InOwnTable>(*this, table); });
   return own_table_->account;
+}
+
+const std::shared_ptr<dht::coordination::WaitLines>& Account::wait_lines() {
+  std::call_once(has_wait_lines_,
+                 [this] { wait_lines_ = dht::base::TableUser::make<dht::coordination::WaitLines>(table()); });
+  return wait_lines_;
 }
 
 std::unique_ptr<dht::Table> Account::make_all_databases_table() {

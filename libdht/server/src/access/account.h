@@ -22,6 +22,10 @@
 #include "access/database.h"
 #include "access/token.h"
 
+namespace dht::coordination {
+class WaitLines;
+}
+
 namespace dhtd::access {
 
 class Account final : private dht::TableDecorator {
@@ -53,6 +57,8 @@ class Account final : private dht::TableDecorator {
   std::unique_ptr<dht::Table> make_all_databases_table();
   /// Like `table`, but --audit-prefix does not apply. For a flush, which has audit lines of its own.
   dht::Table& unaudited_table(Database database) { return in(database).checked_table(); }
+  /// The clients of this account that wait for keys of `table()`.
+  const std::shared_ptr<dht::coordination::WaitLines>& wait_lines();
   /// Never null. Unlike that of `table()`, it always ends its subscriptions when the token is revoked.
   using dht::Table::broker;
 
@@ -98,6 +104,8 @@ class Account final : private dht::TableDecorator {
   std::array<std::unique_ptr<InDatabase>, Database::kCount> databases_;
   std::once_flag has_own_table_;
   std::unique_ptr<InOwnTable> own_table_;
+  std::once_flag has_wait_lines_;
+  std::shared_ptr<dht::coordination::WaitLines> wait_lines_;
 };
 
 }  // namespace dhtd::access

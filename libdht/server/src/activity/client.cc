@@ -47,7 +47,8 @@ void Client::report() {
   const ObservedConnection::State state = connection_->state();
   const Usage total{requests(), state.bytes, state.cpu + dht::Duration(job_ticks.load())};
   const Usage added = total - facts_.usage;
-  if (added.requests == 0 && added.bytes == 0 && state.has_subscription == facts_.has_subscription) return;
+  const bool waits_alike = state.has_subscription == facts_.has_subscription && state.is_blocked == facts_.is_blocked;
+  if (added.requests == 0 && added.bytes == 0 && waits_alike) return;
   const dht::base::Lock lock(recorder_->mutex_);
   sender_->seconds.front() += added;
   if (added.requests != 0) {
@@ -56,6 +57,7 @@ void Client::report() {
   }
   facts_.usage = total;
   facts_.has_subscription = state.has_subscription;
+  facts_.is_blocked = state.is_blocked;
 }
 
 void Client::switch_to(const access::Account& account) {

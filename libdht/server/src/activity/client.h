@@ -20,6 +20,7 @@ class ObservedConnection {
     std::uint64_t bytes = 0;
     dht::Duration cpu{};
     bool has_subscription = false;
+    bool is_blocked = false;
   };
 
   virtual State state() const noexcept = 0;

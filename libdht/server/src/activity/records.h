@@ -103,6 +103,7 @@ struct ConnectionFacts {
   std::string library{};  ///< this and the next one are from CLIENT SETINFO
   std::string library_version{};
   bool has_subscription = false;
+  bool is_blocked = false;  ///< it waits for a change
   dht::Duration age{};
   dht::Duration idle{};
   Usage usage{};

@@ -168,7 +168,8 @@ Service::Service(const dht::ServerOptions& options, const dht::ServerParts& part
       options.move_bytes_per_s == 0 ? 0 : 2 * options.max_value_bytes / options.move_bytes_per_s);
   stop_sequence_ = std::make_unique<StopSequence>(
       StopSequence::Parts{*admin_, *scheduler_, state_, log_, [this] { listener_->finish(); },
-                          [this] { return listener_->has_finished(); }, [this] { return listener_->connections(); },
+                          [this] { return listener_->has_finished() && redis_->blocked_clients == 0; },
+                          [this] { return listener_->connections(); },
                           [this](dht::Status result) { end(std::move(result)); },
                           storage_->is_durable() || storage_->replacement().is_unreadable,
                           [this] { return node_->metrics().copied_bytes.load(); }, longest_copy_pause,
@@ -346,6 +347,8 @@ std::string Service::metrics_page() const {
                                 .requests_by_token = activity_.requests_by_token(),
                                 .unknown_commands = redis_->unsupported.commands(),
                                 .unknown_scripts = redis_->unsupported.scripts(),
+                                .blocked_clients = redis_->blocked_clients,
+                                .lost_elements = redis_->lost_elements,
                                 .memory_bytes = storage_->memory_bytes(),
                                 .memory_limit_bytes = options_.max_memory_bytes,
                                 .request_memory_bytes = request_memory_->used_bytes(),

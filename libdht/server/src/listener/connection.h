@@ -112,7 +112,9 @@ class Connection final : public SessionHost, public TurnAccount, private activit
   static constexpr std::size_t kWrittenInOneRound = 256 * 1024;
 
   std::shared_ptr<Connection> shared() { return {shared_from_this(), this}; }
-  State state() const noexcept override { return {stream_.moved_bytes(), total_cpu(), session_->has_subscription()}; }
+  State state() const noexcept override {
+    return {stream_.moved_bytes(), total_cpu(), session_->has_subscription(), session_->has_waiting_read()};
+  }
   void close_soon() override;
   void choose_protocol(char first_byte);
   void switch_to(Protocol& protocol);

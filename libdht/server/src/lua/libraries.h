@@ -1,7 +1,8 @@
 // The libraries that scripts can use. Each function pushes a table, or adds functions to the table on top of the stack.
 //
 // Debian's cjson and bit are not used: cjson takes memory outside of the budget and ends the process if there is none,
-// and both lack the fixes of overflows that scripts can cause (CVE-2022-24834, CVE-2024-31449).
+// and both lack the fixes of overflows that scripts can cause (CVE-2022-24834, CVE-2024-31449). Debian has no
+// cmsgpack, and its mpack converts tables in another way, with memory outside of the budget.
 //
 // Thread rule: as for the lua_State.
 #pragma once
@@ -35,6 +36,7 @@ void push_sandbox(lua_State* lua, RunState& state);
 
 void push_bit_library(lua_State* lua);
 void push_json_library(lua_State* lua);
+void push_msgpack_library(lua_State* lua);
 void push_redis_library(lua_State* lua, RunState& state);
 void push_struct_library(lua_State* lua);
 /// Replaces Lua's own functions for patterns, whose time and depth have no bound.

@@ -13,7 +13,7 @@ inline constexpr std::string_view kOnlyInRedis = ". Redis has it, but dhtd does 
 inline constexpr std::string_view kOnlyInValkey = ". Valkey has it, but dhtd does not; see its scripts.md.";
 
 inline std::string_view note_on_global(std::string_view name) noexcept {
-  constexpr std::string_view kOfRedis[] = {"cmsgpack", "collectgarbage", "coroutine", "gcinfo", "load", "loadstring"};
+  constexpr std::string_view kOfRedis[] = {"collectgarbage", "coroutine", "gcinfo", "load", "loadstring"};
   if (name == "server" || name == "os") return kOnlyInValkey;
   return std::ranges::contains(kOfRedis, name) ? kOnlyInRedis : std::string_view();
 }

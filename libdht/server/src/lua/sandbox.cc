@@ -268,6 +268,8 @@ void push_sandbox(lua_State* lua, RunState& state) {
   add_library("bit");
   push_json_library(lua);
   add_library("cjson");
+  push_msgpack_library(lua);
+  add_library("cmsgpack");
   push_struct_library(lua);
   add_library("struct");
   push_redis_library(lua, state);

@@ -191,6 +191,11 @@ void write_clients(PageWriter& page, const MetricsSources& sources) {
       .value(sources.unknown_commands);
   page.counter("dhtd_unknown_scripts_total", "Redis scripts that this node has refused.")
       .value(sources.unknown_scripts);
+  page.gauge("dhtd_blocked_clients", "Redis clients of this node that wait in a blocking command.")
+      .value(sources.blocked_clients);
+  page.counter("dhtd_lost_elements_total",
+               "Pops for Redis clients that had gone, whose elements may not have been given back.")
+      .value(sources.lost_elements);
 }
 
 void write_transactions(PageWriter& page, const MetricsSources& sources) {

@@ -6,6 +6,7 @@
 #include "base/integer_text.h"
 #include "model/reserved_keys.h"
 #include "model/transaction_run.h"
+#include "redis/blocking/blocked_client.h"
 #include "redis/commands/support/table_walk.h"
 #include "redis/protocol/error_texts.h"
 #include "redis/scripts/spanning_script.h"
@@ -65,8 +66,8 @@ Arguments key_arguments(const Command& command, Arguments arguments) noexcept {
     if (keys.first == 0) return count <= rest.size() ? rest.first(count) : Arguments();
     return arguments.subspan(keys.count_at - 1, count <= rest.size() ? 2 + count : 1);
   }
-  if (keys.first == 0) return {};
-  const std::size_t end = keys.last < 0 ? arguments.size() : static_cast<std::size_t>(keys.last) + 1;
+  if (keys.first == 0) return keys.find != nullptr ? keys.find(arguments) : Arguments();
+  const auto end = static_cast<std::size_t>((keys.last < 0 ? std::ssize(arguments) : 0) + keys.last + 1);
   return arguments.first(end).subspan(static_cast<std::size_t>(keys.first));
 }
 
@@ -207,6 +208,7 @@ void run_command(const CommandCall& call, SlotUse slots, Replier& replier) {
     if (command.name == "watch" && !call.client.queued) call.client.watch_error = error.what();
     throw;
   }
+  if (command.block != nullptr && BlockedClient::begin(call, replier)) return;
   if (command.run != nullptr && command.run(call, replier)) return;
   if (command.script != nullptr) {
     if (std::optional<ScriptRequest> request = command.script(call))

@@ -25,6 +25,8 @@
 
 namespace dhtd::redis {
 
+class BlockedClient;
+class BlockingCommand;
 struct CommandCall;
 struct KeyCall;
 class TableWalk;
@@ -35,13 +37,15 @@ constexpr std::string_view mode_of(View view) noexcept {
   return view == View::cluster ? "cluster" : view == View::sentinel ? "sentinel" : "standalone";
 }
 
-/// The indexes of the keys among the arguments, as COMMAND tells them. A `last` of -1 is the last argument.
+/// The indexes of the keys among the arguments, as COMMAND tells them. A negative `last` counts from the end.
 struct KeyPositions {
   int first = 0;
   int last = 0;
   int step = 0;
   std::size_t count_at = 0;  ///< as in EVAL: the index of the number of keys, which the keys follow
+  Arguments (*find)(Arguments) noexcept = nullptr;  ///< for XREAD, whose keys follow its options
 
+  bool are_movable() const noexcept { return count_at != 0 || find != nullptr; }
   bool is_one_key() const noexcept { return first != 0 && first == last && count_at == 0; }
   std::size_t stride() const noexcept { return step > 1 ? static_cast<std::size_t>(step) : 1; }
   /// The index of the key after the one at `index`, among the `key_arguments`.
@@ -76,6 +80,9 @@ struct Command {
   /// Optional, and tried first: a fast path, or a command that needs the Replier itself. Returns false, and leaves the
   /// Replier untouched, if one of the functions above must do the work. Never called for a queued command.
   bool (*run)(const CommandCall&, Replier&) = nullptr;
+  /// Optional, and tried before `run`. Returns null if this call does not block. In MULTI and in scripts nothing
+  /// blocks.
+  std::unique_ptr<BlockingCommand> (*block)(const KeyCall&) = nullptr;
   SlotUse (*slots)(const CommandCall&) = nullptr;  ///< only if the slots do not follow from `keys`
   bool is_never_queued = false;                    ///< true if the command runs at once between MULTI and EXEC, too
   bool is_for_subscribers = false;  ///< true if a connection with subscriptions may send it in RESP2, too
@@ -122,6 +129,7 @@ struct ClientState {
   /// True after a SELECT that has failed. Some clients ignore the error, and would write into the former database.
   bool has_select_failed = false;
   bool has_quit = false;
+  BlockedClient* blocked = nullptr;  ///< no later command begins while this is set
   std::optional<QueuedCommands> queued{};
   WatchedVersions watched{};
   std::size_t watched_bytes = 0;

@@ -25,7 +25,7 @@ struct IndexedCommand {
 
 /// A hash table with linear probing. Every command needs a look-up, and std::unordered_map would need a copy of the
 /// name in lower case.
-constexpr unsigned kIndexBits = 9;
+constexpr unsigned kIndexBits = 10;
 using CommandIndex = std::array<IndexedCommand, 1U << kIndexBits>;
 
 /// The last eight bytes in lower case. Most names are no longer, so one comparison finds them.
@@ -94,6 +94,7 @@ std::span<const Command> all_commands() {
     std::vector<Command> all;
     for (const auto part : {activity_commands(),
                             bit_commands(),
+                            bit_field_commands(),
                             cluster_commands(),
                             connection_commands(),
                             copying_commands(),
@@ -102,8 +103,10 @@ std::span<const Command> all_commands() {
                             introspection_commands(),
                             key_commands(),
                             keyspace_commands(),
+                            list_commands(),
                             multi_get_commands(),
                             number_commands(),
+                            pop_commands(),
                             pubsub_commands(),
                             script_commands(),
                             sentinel_commands(),
@@ -112,6 +115,9 @@ std::span<const Command> all_commands() {
                             sorted_set_commands(),
                             sorted_set_operation_commands(),
                             sorted_set_range_commands(),
+                            stream_commands(),
+                            stream_group_commands(),
+                            stream_read_commands(),
                             string_commands(),
                             transaction_commands()}) {
       all.insert(all.end(), part.begin(), part.end());
@@ -125,7 +131,7 @@ std::span<const metrics::OperationLabel> command_labels() {
   static const dht::base::NoDestructor labels([] {
     std::vector<metrics::OperationLabel> all;
     for (const Command& command : all_commands())
-      all.push_back({command.name});
+      all.push_back({command.name, command.block == nullptr});
     all.push_back({"other"});
     return all;
   }());

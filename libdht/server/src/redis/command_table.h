@@ -38,6 +38,7 @@ void write_time(const RedisService& service, ReplyWriter& out);
 // The parts of the table. Each is in a file of the folder `commands`.
 std::span<const Command> activity_commands();
 std::span<const Command> bit_commands();
+std::span<const Command> bit_field_commands();
 std::span<const Command> cluster_commands();
 std::span<const Command> connection_commands();
 std::span<const Command> copying_commands();
@@ -46,8 +47,10 @@ std::span<const Command> hash_commands();
 std::span<const Command> introspection_commands();
 std::span<const Command> key_commands();
 std::span<const Command> keyspace_commands();
+std::span<const Command> list_commands();
 std::span<const Command> multi_get_commands();
 std::span<const Command> number_commands();
+std::span<const Command> pop_commands();
 std::span<const Command> pubsub_commands();
 std::span<const Command> script_commands();
 std::span<const Command> sentinel_commands();
@@ -56,6 +59,9 @@ std::span<const Command> set_commands();
 std::span<const Command> sorted_set_commands();
 std::span<const Command> sorted_set_operation_commands();
 std::span<const Command> sorted_set_range_commands();
+std::span<const Command> stream_commands();
+std::span<const Command> stream_group_commands();
+std::span<const Command> stream_read_commands();
 std::span<const Command> string_commands();
 std::span<const Command> transaction_commands();
 

@@ -98,7 +98,11 @@ struct RedisService : RedisParts {
   std::atomic<dht::TableCursor> random_key_cursor = 0;  ///< where the next RANDOMKEY looks
   std::atomic<bool> has_large_hashes = false;           ///< HGET has met one
 
+  std::atomic<bool> has_sequences = false;         ///< see `require_sequences`
+  std::atomic<std::uint64_t> blocked_clients = 0;  ///< with those that have gone, and whose pops are not settled
+
   // Counted since the start.
+  std::atomic<std::uint64_t> lost_elements = 0;  ///< popped for a client that had gone, and perhaps not given back
   std::atomic<std::uint64_t> connections = 0;
   std::atomic<std::uint64_t> random_keys = 0;
   std::atomic<std::uint64_t> scripts_begun = 0;

@@ -23,12 +23,7 @@ struct CommandFamily {
 };
 
 constexpr CommandFamily kMissingFamilies[] = {
-    {"lists",
-     " blmove blmpop blpop brpop brpoplpush lindex linsert llen lmove lmpop lpop lpos lpush lpushx lrange lrem lset "
-     "ltrim rpop rpoplpush rpush rpushx sort sort_ro "},
-    {"blocking pops", " bzmpop bzpopmax bzpopmin "},
-    {"streams",
-     " xack xadd xautoclaim xclaim xdel xgroup xinfo xlen xpending xrange xread xreadgroup xrevrange xsetid xtrim "},
+    {"SORT", " sort sort_ro "},
     {"TTLs of fields",
      " hexpire hexpireat hexpiretime hgetex hpersist hpexpire hpexpireat hpexpiretime hpttl hsetex httl "},
     {"HyperLogLogs", " pfadd pfcount pfmerge "},
@@ -36,7 +31,7 @@ constexpr CommandFamily kMissingFamilies[] = {
      " geoadd geodist geohash geopos georadius georadius_ro georadiusbymember georadiusbymember_ro geosearch "
      "geosearchstore "},
     {"functions", " fcall fcall_ro function "},
-    {"bit fields, or commands on several bitmaps", " bitfield bitfield_ro bitop "},
+    {"commands on several bitmaps", " bitop "},
     {"comparison of strings", " lcs "},
     {"conditional deletions", " delex delifeq "},
     {"HGETDEL or MSETEX", " hgetdel msetex "},

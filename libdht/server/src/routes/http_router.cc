@@ -15,6 +15,7 @@
 #include "routes/entries/entry_listing.h"
 #include "routes/entries/key_listing.h"
 #include "routes/entries/prefix_deletion.h"
+#include "routes/entries/queue.h"
 #include "routes/entries/snapshot.h"
 #include "routes/entries/watch.h"
 #include "routes/long_answer.h"
@@ -199,6 +200,8 @@ void HttpRouter::serve(HttpOperation operation, const http::Request& request, ht
       return send_snapshot(parts_.admin, parts_.limits, parts_.wall_clock, request, std::move(responder));
     case HttpOperation::watch:
       return send_watch(parts_.admin, parts_.limits, request, std::move(responder));
+    case HttpOperation::queue:
+      return serve_queue({parts_.admin, parts_.limits, parts_.audit}, request, std::move(responder));
     case HttpOperation::root:
       return send_root(request, std::move(responder));
     case HttpOperation::metrics:

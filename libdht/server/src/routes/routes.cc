@@ -29,6 +29,10 @@ constexpr Route kRoutes[] = {
     // A batch may have only reads. The account's table refuses each line that writes.
     {"/batch", HttpOperation::batch, Role::read, kPost},
     {"/watch", HttpOperation::watch, Role::read, kGet},
+    {"/queue/",
+     HttpOperation::queue,
+     Role::read,
+     {.reads = kGet.reads, .changes = PathMethods::set_of(Method::post, Method::del)}},
     {"/", HttpOperation::root, Role::nobody, kGetForAnyHost},
     {"/healthz", HttpOperation::healthz, Role::nobody, kGetForAnyHost},
     {"/readyz", HttpOperation::readyz, Role::nobody, kGetForAnyHost},
@@ -80,6 +84,8 @@ constexpr metrics::OperationLabel kLabels[] = {{"other"},
                                                {"export", kUntimed},
                                                {"snapshot", kUntimed},
                                                {"watch", kUntimed},
+                                               {"queue"},
+                                               {"queue_wait", kUntimed},
                                                {"client", kUntimed},
                                                {"root"},
                                                {"healthz"},
@@ -122,9 +128,9 @@ const Route& find_route(std::string_view path) noexcept {
 
 http::ReadWriteSet Route::read_write_set_of(const http::Request& request) const {
   http::ReadWriteSet read_write_set{.writes = methods.may_change(request.method)};
-  const bool may_wait = has_key() && !request.query.empty();
+  const HttpOperation asked = request.query.empty() ? operation : operation_of(request);
   read_write_set.is_endless =
-      operation == HttpOperation::watch || (may_wait && operation_of(request) == HttpOperation::wait);
+      asked == HttpOperation::watch || asked == HttpOperation::wait || asked == HttpOperation::queue_wait;
   if (!has_key() || request.path.size() == path.size()) return read_write_set;
   const std::string_view encoded = request.path.substr(path.size());
   std::string space;
@@ -133,6 +139,7 @@ http::ReadWriteSet Route::read_write_set_of(const http::Request& request) const 
 }
 
 HttpOperation Route::operation_of(const http::Request& request) const noexcept {
+  if (operation == HttpOperation::queue) return request.query.contains("wait=") ? HttpOperation::queue_wait : operation;
   if (!has_key())
     return operation == HttpOperation::list && request.method == Method::del ? HttpOperation::erase_prefix : operation;
   if (http::is_read(request.method))

@@ -30,6 +30,8 @@ enum class HttpOperation : std::uint8_t {
   export_entries,
   snapshot,
   watch,
+  queue,
+  queue_wait,
   client,
   root,
   healthz,
@@ -79,13 +81,13 @@ struct Route {
   }
   bool takes_database() const noexcept {
     using enum HttpOperation;
-    return !is_of_program &&
-           (has_key() || operation == list || operation == batch || operation == watch || operation == where);
+    return !is_of_program && (has_key() || operation == list || operation == batch || operation == watch ||
+                              operation == queue || operation == where);
   }
   access::Role role_for(http::Method method) const noexcept {
     if (method == http::Method::del && operation == HttpOperation::list) return access::Role::write;
     if (operation == HttpOperation::slow && methods.may_change(method)) return access::Role::operate;
-    return has_key() && methods.may_change(method) ? access::Role::write : role;
+    return (has_key() || operation == HttpOperation::queue) && methods.may_change(method) ? access::Role::write : role;
   }
   HttpOperation operation_of(const http::Request& request) const noexcept;
   http::ReadWriteSet read_write_set_of(const http::Request& request) const;

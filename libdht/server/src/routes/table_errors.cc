@@ -43,8 +43,8 @@ http::HttpFailure corrupt_data(std::string_view key) {
 http::HttpFailure too_large_to_read(std::string_view key) {
   return {413, "too_large",
           fmt::format("Nothing was read or changed: the response would have too much of {}. The limit is {} MiB, or "
-                      "--max-value-bytes if that is more. Read it by pages, with GET /kv/KEY?fields, ?members or "
-                      "?scores and limit=N, or with 'dht get --table'. 'dht export' saves all of it.",
+                      "--max-value-bytes if that is more. Read it by pages, with GET /kv/KEY?fields, ?members, "
+                      "?scores or ?elements and limit=N, or with 'dht get --table'. 'dht export' saves all of it.",
                       collection_called(key), dht::kMaxCollectionReadBytes >> 20U)};
 }
 
@@ -103,7 +103,8 @@ http::HttpFailure describe_table_error(std::error_code error, const ClusterAdmin
   if (error == dht::Errc::wrong_type) {
     return {409, "wrong_type",
             "Nothing was changed: this entry is of another type, which ?size tells. A hash takes ?field, a set "
-            "?member, and a sorted set ?scores and ?rank. To add to a sorted set, use Redis or C++."};
+            "?member, a sorted set ?scores and ?rank, and a list, stream or queue ?elements. To add to a sorted set, "
+            "use Redis or C++."};
   }
   if (error == dht::Errc::out_of_range) {
     return {409, "out_of_range", "Nothing was changed: the sum does not fit into an integer of 64 bits."};

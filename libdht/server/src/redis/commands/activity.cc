@@ -35,9 +35,11 @@ void append_client_line(std::string& out, const ConnectionFacts& facts) {
                  "qbuf-free=0 argv-mem=0 multi-mem=0 obl=0 oll=0 omem=0 tot-mem=0 events=r cmd={} user={} redir=-1 "
                  "lib-name={} lib-ver={} tot-cmds={}\n",
                  facts.id, address_of(facts), facts.identity.name, facts.age / kSecond, facts.idle / kSecond,
-                 facts.has_subscription ? "P" : "N", facts.database.number(),
-                 facts.last_operation.empty() ? "NULL" : facts.last_operation, user_of(facts), facts.library,
-                 facts.library_version, facts.usage.requests);
+                 facts.has_subscription ? "P"
+                 : facts.is_blocked     ? "b"
+                                        : "N",
+                 facts.database.number(), facts.last_operation.empty() ? "NULL" : facts.last_operation, user_of(facts),
+                 facts.library, facts.library_version, facts.usage.requests);
 }
 
 ConnectionFilter filter_of_type(std::string_view type) {

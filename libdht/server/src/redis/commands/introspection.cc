@@ -24,7 +24,7 @@ void describe_all(const std::vector<const Command*>& commands, ReplyWriter& out)
 
 void describe(const Command& command, ReplyWriter& out) {
   out.array(10).bulk(command.name).integer(command.arity);
-  if (command.keys.count_at != 0) {
+  if (command.keys.are_movable()) {
     out.set(1).status("movablekeys");
   } else if (command.is_of_pubsub()) {
     out.set(1).status("pubsub");
@@ -79,7 +79,7 @@ void command_getkeys(const CommandCall& call, ReplyWriter& out) {
   const Arguments arguments = call.arguments.subspan(2);
   const Command& command = find_described(arguments);
   const Arguments keys = key_arguments(command, arguments);
-  if (keys.empty() && command.keys.count_at == 0) throw CommandError("ERR The command has no key arguments");
+  if (keys.empty() && !command.keys.are_movable()) throw CommandError("ERR The command has no key arguments");
   std::vector<std::string_view> names;
   for (std::size_t i = 0; i < keys.size(); i = command.keys.next(i))
     names.push_back(keys[i]);
@@ -111,6 +111,8 @@ constexpr Command kIntrospectionCommands[] = {
     {.name = "script|help", .arity = 2, .answer = help},
     {.name = "sentinel|help", .arity = 2, .answer = help},
     {.name = "slowlog|help", .arity = 2, .answer = help},
+    {.name = "xgroup|help", .arity = 2, .answer = help},
+    {.name = "xinfo|help", .arity = 2, .answer = help},
 };
 
 }  // namespace

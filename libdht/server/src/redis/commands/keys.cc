@@ -55,6 +55,8 @@ Translation memory_usage(const KeyCall& call) {
 /// Returns the encoding that Redis has if one command stores this value.
 std::string_view encoding_of(const dht::StepResult& read) {
   const Excerpt summary = dht::base::excerpt_in(read, {.limit = kMostCompactBytes});
+  if (dht::base::is_sequence(summary.type))
+    return summary.type == ValueType::list ? "quicklist" : type_name_of(summary.type);
   if (const auto collection = Collection::in(summary.elements)) {
     if (is_integer_set(*collection)) return "intset";
     if (is_small_hash(*collection)) return "listpack";

@@ -136,7 +136,7 @@ void info(const CommandCall& call, ReplyWriter& out) {
   info.section("Clients");
   info.field("connected_clients", process.clients);
   info.field("maxclients", process.max_clients);
-  info.field("blocked_clients", 0);
+  info.field("blocked_clients", service.blocked_clients.load());
   if (call.client.view == View::sentinel) {
     add_masters(info, *service.sentinel_port, service.sentinel.listed_names());
     out.verbatim(info.text());

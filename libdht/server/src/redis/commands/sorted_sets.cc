@@ -1,6 +1,6 @@
-// The commands on single members of a sorted set, and its pops. Ranges and set operations have their own files.
+// The commands on single members of a sorted set. Ranges, set operations and the pops from several keys have their own
+// files.
 
-#include <array>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -98,81 +98,31 @@ Translation zrem(const KeyCall& call) {
 
 // Pops.
 
-struct MemberPop {
-  bool is_highest = false;
-  std::int64_t count = 1;
-
-  /// Calls `reply` with the ReplyWriter and the popped members.
-  template <typename Reply>
-  Translation from(std::string_view key, Reply reply) const {
-    const std::int64_t first = count == 0 ? 1 : is_highest ? -count : 0;
-    const std::int64_t last = count == 0 ? 0 : is_highest ? -1 : count - 1;
-    return edit_scores(key, SortedSetEdit::pop_ranks,
-                       std::array<std::string_view, 2>{std::to_string(first), std::to_string(last)},
-                       reply_with_collection(ValueType::sorted_set, std::move(reply)));
-  }
-};
-
 template <bool kIsHighest>
 Translation zpop(const KeyCall& call) {
   using enum MembersReply::Pairs;
   constexpr const char* kBadCount = "ERR value is out of range, must be positive";
   if (call.size() > 3) throw CommandError(kSyntaxError);
   const bool has_count = call.size() == 3;
-  const MemberPop pop{kIsHighest, has_count ? to_integer(call[2], kBadCount) : 1};
-  if (pop.count < 0) throw CommandError(kBadCount);
-  return pop.from(call.key(),
-                  MembersReply{.is_reversed = kIsHighest, .with_scores = true, .pairs = has_count ? in_resp3 : never});
-}
-
-/// `words` are those of ZMPOP after its keys.
-MemberPop to_member_pop(Arguments words) {
-  constexpr const char* kBadCount = "ERR count should be greater than 0";
-  if (words.empty() || !(is_word(words[0], "min") || is_word(words[0], "max"))) throw CommandError(kSyntaxError);
-  MemberPop pop{.is_highest = is_word(words[0], "max")};
-  const bool has_count = words.size() >= 3 && is_word(words[1], "count");
-  if (has_count) pop.count = to_integer(words[2], kBadCount);
-  if (pop.count <= 0) throw CommandError(kBadCount);
-  if (words.size() != (has_count ? 3U : 1U)) throw CommandError(kSyntaxError);
-  return pop;
-}
-
-/// The reply names the key.
-Translation pop_with_key(std::string_view key, MemberPop pop) {
-  const MembersReply members{.is_reversed = pop.is_highest, .with_scores = true, .pairs = MembersReply::Pairs::always};
-  return pop.from(key, [name = std::string(key), members](ReplyWriter& out, const Collection& popped) {
-    if (popped.size() == 0) {
-      out.null_array();
-    } else {
-      members(out.array(2).bulk(name), popped);
-    }
-  });
-}
-
-/// With one key it is one edit, so it has no conflicts.
-Translation zmpop(const KeyCall& call) {
-  const Arguments keys = counted_keys(call, kSyntaxError);
-  const MemberPop pop = to_member_pop(call.arguments.subspan(2 + keys.size()));
-  if (keys.size() == 1) return pop_with_key(keys.front(), pop);
-  Translation translation;
-  for (const std::string_view key : keys)
-    translation.steps.push_back(read_without_value(key));
-  translation.decide = [keys, pop](StepResults reads) -> Translation {
-    for (std::size_t i = 0; i < keys.size(); ++i) {
-      if (reads[i].existed) return pop_with_key(keys[i], pop);
-    }
-    return {.reply = [](ReplyWriter& out, StepResults) { out.null_array(); }};
-  };
-  return translation;
+  const std::int64_t count = has_count ? to_integer(call[2], kBadCount) : 1;
+  if (count < 0) throw CommandError(kBadCount);
+  const MembersReply reply{.is_reversed = kIsHighest, .with_scores = true, .pairs = has_count ? in_resp3 : never};
+  return edit_value(call.key(), pop_members_edit(kIsHighest, count),
+                    reply_with_collection(ValueType::sorted_set, reply));
 }
 
 constexpr Command kSortedSetCommands[] = {
-    {"zadd", -4, Access::writes, kOneKey, zadd},           {"zcard", 2, Access::reads, kOneKey, zcard},
-    {"zincrby", 4, Access::writes, kOneKey, zincrby},      {"zmpop", -4, Access::writes, {.count_at = 1}, zmpop},
-    {"zmscore", -3, Access::reads, kOneKey, zmscore},      {"zpopmax", -2, Access::writes, kOneKey, zpop<true>},
-    {"zpopmin", -2, Access::writes, kOneKey, zpop<false>}, {"zrandmember", -2, Access::reads, kOneKey, zrandmember},
-    {"zrank", 3, Access::reads, kOneKey, zrank<false>},    {"zrem", -3, Access::writes, kOneKey, zrem},
-    {"zrevrank", 3, Access::reads, kOneKey, zrank<true>},  {"zscan", -3, Access::reads, kOneKey, zscan},
+    {"zadd", -4, Access::writes, kOneKey, zadd},
+    {"zcard", 2, Access::reads, kOneKey, zcard},
+    {"zincrby", 4, Access::writes, kOneKey, zincrby},
+    {"zmscore", -3, Access::reads, kOneKey, zmscore},
+    {"zpopmax", -2, Access::writes, kOneKey, zpop<true>},
+    {"zpopmin", -2, Access::writes, kOneKey, zpop<false>},
+    {"zrandmember", -2, Access::reads, kOneKey, zrandmember},
+    {"zrank", 3, Access::reads, kOneKey, zrank<false>},
+    {"zrem", -3, Access::writes, kOneKey, zrem},
+    {"zrevrank", 3, Access::reads, kOneKey, zrank<true>},
+    {"zscan", -3, Access::reads, kOneKey, zscan},
     {"zscore", 3, Access::reads, kOneKey, zscore},
 };
 

@@ -55,7 +55,7 @@ class ChannelSet {
 /// Nullopt if the channels need no key of this database.
 std::optional<std::string> key_prefix_in(unsigned database, const ChannelSet& channels, std::string_view allowed) {
   const auto is_wanted = [&](std::string_view event) {
-    return channels.contains(channel_name(kKeyeventStem, database, event));
+    return !event.empty() && channels.contains(channel_name(kKeyeventStem, database, event));
   };
   if (is_wanted(kExpiredEvent) || is_wanted(kEvictedEvent) || std::ranges::any_of(dht::base::kKeyEventNames, is_wanted))
     return std::string(allowed);
@@ -101,6 +101,7 @@ void for_each_notification(access::Database database, const dht::WatchEvent& cha
   if (change.events.empty()) notify(event_name_of(change));
   for (const char event : change.events) {
     const auto number = static_cast<unsigned char>(event);
+    if (event == std::to_underlying(dht::base::KeyEvent::none)) continue;
     // A later release may know more events.
     notify(number < dht::base::kKeyEventNames.size() ? dht::base::kKeyEventNames[number] : event_name_of(change));
   }

@@ -74,11 +74,11 @@ inline constexpr const char* kWrongType = "WRONGTYPE Operation against a key hol
 inline constexpr const char* kCollectionTooLarge =
     "ERR this command has changed nothing: an element would be larger than --max-value-bytes, or its name than 1 MiB. "
     "Or the command has over 32 MiB, so send fewer elements at a time. "
-    "Below protocol version 7 (dht raise-protocol), and under a key of over 1,024 bytes, a whole hash, set or sorted "
-    "set has the limit of a value.";
+    "Below protocol version 7 (dht raise-protocol), and under a key of over 1,024 bytes, a whole collection has "
+    "the limit of a value.";
 inline constexpr const char* kLoadTooLarge =
     "ERR this command has changed nothing: it stores a whole collection of at most 8 MiB, or --max-value-bytes if that "
-    "is more. Copy the elements in parts, with HSCAN, SSCAN or ZSCAN.";
+    "is more. Copy the elements in parts, with HSCAN, SSCAN, ZSCAN, LRANGE or XRANGE.";
 inline constexpr const char* kForgedValue =
     "ERR nothing was changed, because this string would look like a hash or set of dhtd. Use HSET or SADD, or copy "
     "the entry with COPY or over HTTP.";

@@ -19,7 +19,7 @@ constexpr std::string_view kCollectionLimits =
     "a command reads at most 32 MiB of a collection, and stores one of at most 8 MiB; a transaction reads 64 MiB of "
     "their pages, and changes 32 MiB";
 constexpr std::string_view kPartsAdvice =
-    " Take a large collection in parts: by HSCAN, SSCAN or ZSCAN, or by ranges of a few thousand members.";
+    " Take a large collection in parts: by HSCAN, SSCAN or ZSCAN, or by ranges of a few thousand elements.";
 
 std::string over(std::string_view limit) { return "it is over a limit: " + std::string(limit) + "."; }
 

@@ -13,7 +13,7 @@ namespace {
 /// a time.
 bool may_be_batched(const CommandCall& call, bool follows_write) {
   const Command& command = call.command;
-  if (command.translate == nullptr || command.is_lua_script(call.service)) return false;
+  if (command.translate == nullptr || command.block != nullptr || command.is_lua_script(call.service)) return false;
   if (command.access == Access::writes) return true;
   return follows_write ? command.name == "get" || command.name == "hget" : command.access == Access::reads;
 }

@@ -5,6 +5,7 @@
 #include <string>
 #include <utility>
 
+#include "redis/blocking/blocked_client.h"
 #include "redis/command_table.h"
 #include "redis/protocol/error_texts.h"
 #include "redis/topology/sentinel_port.h"
@@ -183,7 +184,7 @@ void RedisSession::run_commands() {
   if (refusal_ && !is_closing_) return continue_refusing();
   std::uint64_t begun = 0;
   std::uint64_t next_check = kCommandsBetweenClockReads;
-  while (!is_closing_ && (reader_.has_command() || read_commands())) {
+  while (!is_closing_ && client_.blocked == nullptr && (reader_.has_command() || read_commands())) {
     waits_for_room_ = !replies_.has_room();
     if (waits_for_room_) break;
     // A batch has limits of its own, and the end of the turn would end it.
@@ -206,7 +207,31 @@ void RedisSession::run_commands() {
   send_batch();
   replies_.continue_long_reply();
   begun_commands_ += begun;
+  if (has_input_ended_) stop_blocking();
   if (is_closing_) reader_.clear();
+}
+
+void RedisSession::end_of_input() {
+  has_input_ended_ = true;
+  end_waiting_reads();
+}
+
+void RedisSession::end_waiting_reads() {
+  if (client_.blocked != nullptr) client_.blocked->abandon();
+}
+
+void RedisSession::finish() {
+  has_input_ended_ = true;
+  stop_blocking();
+}
+
+void RedisSession::stop_taking_requests() {
+  is_closing_ = true;
+  stop_blocking();
+}
+
+void RedisSession::stop_blocking() {
+  if (client_.blocked != nullptr) client_.blocked->stop();
 }
 
 /// A subscriber gets no error, because clients expect none between messages. They subscribe again if the connection
@@ -221,6 +246,7 @@ void RedisSession::write_messages() {
 }
 
 void RedisSession::on_closed() {
+  end_waiting_reads();
   replies_.break_off();
   subscriber_.clear();
 }
@@ -291,6 +317,10 @@ bool RedisSession::begin(Arguments arguments) {
   if (client_.queued && !command->is_never_queued) {
     queue(*command, arguments, slots);
     return true;
+  }
+  if (command->block != nullptr && !replies_.empty()) {
+    send_batch();
+    if (!replies_.empty()) return false;
   }
   const Access access = !client_.queued ? command->access : client_.queued->writes ? Access::writes : Access::reads;
   std::optional<Translation> batched;
@@ -422,7 +452,8 @@ void RedisSession::output_written(std::size_t bytes) {
 
 /// Some clients send their writes and disconnect without reading the replies.
 bool RedisSession::goes_on_without_client() const noexcept {
-  return reader_.has_command() && !replies_.is_output_full() && reader_.waiting_bytes() <= kMostOrphanedBytes;
+  return reader_.has_command() && client_.blocked == nullptr && !replies_.is_output_full() &&
+         reader_.waiting_bytes() <= kMostOrphanedBytes;
 }
 
 listener::SessionEnd RedisSession::end() const noexcept {

@@ -9,6 +9,8 @@
 // between them, or only reads. Calls of one writing script do not wait for each other in different slots, because they
 // cannot join a batch.
 //
+// A blocking command begins when all earlier commands are answered, and later ones wait behind it.
+//
 // Backpressure: no command begins while too many replies wait. Many clients send a whole pipeline before they read the
 // first reply. So the session goes on reading while its output is full, up to `max_batch_bytes`. The session buffers
 // these commands without running them, because their replies may be much larger. If such a client is stuck at the
@@ -78,12 +80,14 @@ class RedisSession final : public listener::ProtocolSession {
   std::string_view output() const noexcept override { return is_dropped_ ? std::string_view() : replies_.unsent(); }
   void output_written(std::size_t bytes) override;
 
-  void end_of_input() override { has_input_ended_ = true; }
+  void end_of_input() override;
+  bool has_waiting_read() const noexcept override { return client_.blocked != nullptr; }
+  void end_waiting_reads() override;
   void time_out() override { close_with_error("ERR Protocol error: the rest of the command did not arrive in time"); }
   bool refuse_backlog() override;
   bool is_refusing() const noexcept override { return refusal_.has_value(); }
-  void finish() override { has_input_ended_ = true; }
-  void stop_taking_requests() override { is_closing_ = true; }
+  void finish() override;
+  void stop_taking_requests() override;
   bool takes_writes() const noexcept override { return client_.view != View::sentinel; }
   void on_closed() override;
   bool goes_on_without_client() const noexcept override;
@@ -125,6 +129,7 @@ class RedisSession final : public listener::ProtocolSession {
   void release_arguments();
   void send_batch();
   void write_messages();
+  void stop_blocking();
   void refuse_command(Arguments arguments, std::string_view error, const Command* command);
   void queue(const Command& command, Arguments arguments, SlotUse slots);
   void reply_with(std::string_view reply, const Command* command);

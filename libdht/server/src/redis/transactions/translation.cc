@@ -1,6 +1,7 @@
 #include "redis/transactions/translation.h"
 
 #include <algorithm>
+#include <ranges>
 #include <utility>
 
 #include "model/edit.h"
@@ -45,9 +46,24 @@ Translation load_collection(std::string_view key, std::string flat, std::size_t 
 }
 
 Translation edit_value(std::string_view key, dht::Edit::Kind kind, Arguments words, ReplyFunction reply) {
-  Translation translation{.reply = std::move(reply),
-                          .value = std::make_unique<const std::string>(dht::base::encode_edit(kind, words))};
+  return edit_value(key, dht::base::encode_edit(kind, words), std::move(reply));
+}
+
+Translation edit_value(std::string_view key, std::string edit, ReplyFunction reply) {
+  Translation translation{.reply = std::move(reply), .value = std::make_unique<const std::string>(std::move(edit))};
   translation.steps = {{.action = Step::Action::edit, .key = key, .value = *translation.value, .skips = true}};
+  return translation;
+}
+
+Translation edit_values(Arguments keys, std::span<const std::string> edits, ReplyFunction reply) {
+  Translation translation{.reply = std::move(reply),
+                          .value = std::make_unique<const std::string>(std::from_range, edits | std::views::join)};
+  std::string_view rest = *translation.value;
+  for (const auto& [key, edit] : std::views::zip(keys, edits)) {
+    translation.steps.push_back(
+        {.action = Step::Action::edit, .key = key, .value = rest.substr(0, edit.size()), .skips = true});
+    rest.remove_prefix(edit.size());
+  }
   return translation;
 }
 

@@ -60,6 +60,9 @@ Translation load_collection(std::string_view key, std::string flat, std::size_t 
 
 /// One edit, which the primary applies. If it fails, `reply` finds the cause in `StepResult::error`.
 Translation edit_value(std::string_view key, dht::Edit::Kind kind, Arguments words, ReplyFunction reply);
+Translation edit_value(std::string_view key, std::string edit, ReplyFunction reply);
+/// The same with one edit for each key.
+Translation edit_values(Arguments keys, std::span<const std::string> edits, ReplyFunction reply);
 /// Throws RefusedEntry if a string with these bytes would be read as a hash or set.
 void refuse_forgery(std::string_view value);
 

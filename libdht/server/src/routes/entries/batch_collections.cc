@@ -9,6 +9,7 @@
 
 #include "base/export_slices.h"
 #include "model/edit.h"
+#include "model/sequences/queue_job.h"
 #include "model/tree/head.h"
 #include "model/tree/paging.h"
 #include "routes/entries/scanned_slice.h"
@@ -36,9 +37,10 @@ std::vector<dht::TransactionStep> slice_steps(const BatchLine& line, std::string
 
 std::optional<http::HttpFailure> check_elements(const BatchLine& line, std::size_t max_value_bytes) {
   const std::optional<dht::base::Collection> collection = dht::base::Collection::in(line.value);
-  if (!collection) return http::HttpFailure{400, "bad_request", "the value is no hash, set or sorted set."};
+  if (!collection) return http::HttpFailure{400, "bad_request", "the value is no collection."};
+  const std::size_t overhead = collection->type() == dht::ValueType::queue ? dht::base::kJobOverheadBytes : 0;
   for (const dht::base::Element& element : *collection) {
-    if (element.name.size() > max_value_bytes || element.value.size() > max_value_bytes) {
+    if (element.name.size() > max_value_bytes || element.value.size() > max_value_bytes + overhead) {
       return http::HttpFailure{
           413, "too_large",
           fmt::format("an element is over the limit of {} bytes (option --max-value-bytes).", max_value_bytes)};

@@ -103,7 +103,7 @@ void read_element_listing(ParameterReader& reader, ElementRequest& wanted) {
   wanted.has_limit = limit || cursor;
   reader.refuse_if_present("pop", "a pop changes the entry, so send it with POST.");
   if (cursor) reader.refuse_if_present("reverse", "the pages of a cursor have no order. Use 'offset' and 'limit'.");
-  if (cursor || (limit && !is_sorted)) {
+  if (cursor || (limit && !is_sorted) || dht::base::is_sequence(wanted.type)) {
     wanted.kind = ElementRequest::Kind::page;
     wanted.query = scan_query(static_cast<std::uint64_t>(cursor.value_or(0)),
                               static_cast<std::uint64_t>(limit.value_or(kElementsOfPage)));
@@ -147,6 +147,7 @@ ElementRequest read_element_request(http::Method method, ParameterReader& reader
   const std::string_view selector = read_selector(reader, wanted.name);
   if (selector.starts_with("member")) wanted.type = dht::ValueType::set;
   if (selector == "scores" || selector == "rank") wanted.type = dht::ValueType::sorted_set;
+  if (selector == "elements") wanted.type = dht::ValueType::list;
   if (selector == "field" || selector == "member") {
     read_element_write(method, reader, wanted);
   } else if (method == http::Method::post && (selector == "members" || selector == "scores")) {

@@ -1,4 +1,4 @@
-// ElementRequest: what the parameters of `/kv/KEY` ask of a hash, set or sorted set.
+// ElementRequest: what the parameters of `/kv/KEY` ask of a collection.
 //
 // Thread rule: plain values and pure functions.
 #pragma once
@@ -17,8 +17,8 @@
 namespace dhtd {
 
 /// A request for elements has exactly one of these parameters. The first three take a name, and the others are flags.
-inline constexpr std::string_view kElementSelectors[] = {"field",   "member", "rank", "fields",
-                                                         "members", "scores", "size"};
+inline constexpr std::string_view kElementSelectors[] = {"field",   "member", "rank",     "fields",
+                                                         "members", "scores", "elements", "size"};
 
 struct ElementRequest {
   enum class Kind : std::uint8_t {
@@ -38,6 +38,11 @@ struct ElementRequest {
   bool is_whole = false;  ///< the range has all elements
   std::optional<std::int64_t> add{};
   dht::Ttl ttl{};
+
+  /// A list stands for all sequences.
+  bool takes(dht::ValueType found) const noexcept {
+    return found == type || (dht::base::is_sequence(found) && dht::base::is_sequence(type));
+  }
 };
 
 /// True if the query has one of kElementSelectors.

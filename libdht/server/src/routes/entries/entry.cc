@@ -16,6 +16,7 @@
 #include "routes/entries/entry_json.h"
 #include "routes/entries/etag.h"
 #include "routes/entries/fields.h"
+#include "routes/entries/path_key.h"
 #include "routes/parameter_reader.h"
 #include "routes/seconds.h"
 #include "routes/table_errors.h"
@@ -131,20 +132,8 @@ void send_unchanged(dht::Table& table, std::string_view key, dht::Version versio
 
 void EntryHandler::handle(const http::Request& request, Responder&& responder) {
   std::string space;
-  const auto key = http::percent_decode(key_in(request.path), space);
-  if (!key) return responder.fail({400, "bad_request", "A % in the key is not followed by two hexadecimal digits."});
-  if (key->empty()) return responder.fail({400, "bad_request", "The key is empty."});
-  if (key->size() > limits_.max_key_bytes) {
-    return responder.fail({414, "key_too_long",
-                           fmt::format("The key is over the limit of {} bytes (option "
-                                       "--max-key-bytes).",
-                                       limits_.max_key_bytes)});
-  }
-  // The account's table would refuse the key, too, but cannot log the client's address.
-  if (!request.account->may_use(*key)) {
-    audit_.log_refusal(access::RefusalReason::prefix, request.client_name(), request.path.substr(0, kPrefixBytes));
-    return responder.fail(describe_table_error(dht::Errc::access_denied, admin_));
-  }
+  const auto key = checked_key(request, kPrefixBytes, {admin_, limits_, audit_}, space);
+  if (!key) return responder.fail(key.error());
   if (has_conditions(request) && has_empty_condition(request)) {
     return responder.fail({400, "bad_request", "If-Match or If-None-Match is empty. Both take * or entity tags."});
   }

@@ -1,5 +1,6 @@
 #include "routes/entries/entry_json.h"
 
+#include <array>
 #include <iterator>
 
 #include <fmt/format.h>
@@ -33,16 +34,14 @@ void append_listed_fields(std::string& out, const dht::ListedEntry& listed, bool
 }
 
 std::string summary_to_json(const dht::CollectionSummary& summary, bool is_incomplete) {
-  const char* const type = summary.type == dht::ValueType::hash  ? "hash"
-                           : summary.type == dht::ValueType::set ? "set"
-                                                                 : "sorted_set";
+  constexpr auto kNames =
+      std::to_array<std::string_view>({"string", "hash", "set", "sorted_set", "list", "stream", "queue"});
+  const std::string_view type = kNames[static_cast<std::size_t>(summary.type)];
   return fmt::format(R"({{"type":"{}","elements":{},"bytes":{}{}}})", type, summary.size, summary.bytes,
                      is_incomplete ? R"(,"incomplete":true)" : "");
 }
 
-std::string summary_to_json(const dht::base::Head& head) {
-  return summary_to_json(dht::CollectionSummary{head.type, head.size, head.flat_bytes}, head.is_incomplete);
-}
+std::string summary_to_json(const dht::base::Head& head) { return summary_to_json(head.summary(), head.is_incomplete); }
 
 void append_exported_fields(std::string& out, const dht::ListedEntry& listed, std::int64_t now_ms) {
   append_entry_fields(out, listed, /*with_value=*/true);

@@ -145,9 +145,11 @@ bool TreeExport::pass_over_gap(std::string_view damage) {
     return true;
   }
   scan.damage = damage;
-  scan.skip = std::max(scan.skip + scan.skip / 4, UINT32_MAX / (large_.front().size + 1)) + 1;
+  const Tree& tree = large_.front();
+  const std::uint64_t last_cursor = dht::base::is_sequence(tree.type) ? tree.size - 1 : UINT32_MAX;
+  scan.skip = std::max(scan.skip + scan.skip / 4, last_cursor / (tree.size + 1)) + 1;
   scan.query.first += static_cast<std::int64_t>(scan.skip);
-  return std::cmp_less_equal(scan.query.first, UINT32_MAX);
+  return std::cmp_less_equal(scan.query.first, last_cursor);
 }
 
 void TreeExport::begin_slices(Lines& lines, const dht::StepResult& read) {

@@ -1,15 +1,11 @@
 #include "routes/entries/fields.h"
 
-#include <algorithm>
 #include <chrono>
-#include <cmath>
 #include <cstdint>
-#include <iterator>
 #include <memory>
 #include <optional>
 #include <string>
 #include <utility>
-#include <vector>
 
 #include <fmt/format.h>
 
@@ -25,6 +21,7 @@
 #include "model/sorted_set.h"
 #include "model/tree/head.h"
 #include "model/tree/paging.h"
+#include "routes/entries/element_lines.h"
 #include "routes/entries/element_request.h"
 #include "routes/entries/entry_json.h"
 #include "routes/entries/etag.h"
@@ -36,26 +33,6 @@ namespace dhtd {
 namespace {
 
 using ElementKind = ElementRequest::Kind;
-
-/// `flat` is the flat form of the elements, or empty.
-std::string json_lines_of(std::string_view flat, dht::ValueType type, bool is_reversed) {
-  std::vector<dht::base::Element> elements;
-  for (const dht::base::Element& element : dht::base::Collection::in(flat).value_or(dht::base::Collection(type)))
-    elements.push_back(element);
-  if (is_reversed) std::ranges::reverse(elements);
-  std::string lines;
-  for (const dht::base::Element& element : elements) {
-    dht::append_bytes_field(lines.append("{"), type == dht::ValueType::hash ? "field" : "member", element.name);
-    if (type == dht::ValueType::hash) dht::append_bytes_field(lines.append(","), "value", element.value);
-    if (type == dht::ValueType::sorted_set) {
-      const double score = dht::base::decode_score(element.value);
-      // JSON has no infinite number.
-      fmt::format_to(std::back_inserter(lines), R"(,"score":{0}{1}{0})", std::isinf(score) ? "\"" : "", score);
-    }
-    lines.append("}\n");
-  }
-  return lines;
-}
 
 http::HttpFailure no_such_element() {
   return {404, "no_such_element", "The entry has no field or member with this name."};
@@ -121,7 +98,7 @@ class ElementRead {
   bool answer_by_summary(const dht::base::Head& head, const dht::StepResult& read) {
     if (head.is_incomplete) {
       fail(dht::Errc::incomplete);
-    } else if (head.type != wanted_.type) {
+    } else if (!wanted_.takes(head.type)) {
       fail(dht::Errc::wrong_type);
     } else if (has_overlong_name()) {
       responder_.fail(no_such_element());
@@ -139,7 +116,7 @@ class ElementRead {
     if (wanted_.kind == ElementKind::element) return answer_search(read);
     const dht::base::Excerpt excerpt = dht::base::excerpt_in(read, wanted_.query);
     const bool has_type =
-        wanted_.kind == ElementKind::size ? excerpt.type != dht::ValueType::string : excerpt.type == wanted_.type;
+        wanted_.kind == ElementKind::size ? excerpt.type != dht::ValueType::string : wanted_.takes(excerpt.type);
     if (!has_type) return fail(dht::Errc::wrong_type);
     if (wanted_.kind == ElementKind::size)
       return send(read, http::ContentType::json,

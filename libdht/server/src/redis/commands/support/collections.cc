@@ -126,7 +126,7 @@ struct RandomPick {
 }  // namespace
 
 std::string_view type_name_of(ValueType type) noexcept {
-  constexpr std::array<std::string_view, 4> kNames{"string", "hash", "set", "zset"};
+  constexpr auto kNames = std::to_array<std::string_view>({"string", "hash", "set", "zset", "list", "stream", "queue"});
   return kNames[static_cast<std::size_t>(type)];
 }
 
@@ -182,7 +182,7 @@ std::string new_random_seed(const KeyCall& call) {
 
 Arguments counted_keys(const KeyCall& call, const char* too_few) {
   constexpr const char* kBadKeyCount = "ERR numkeys should be greater than 0";
-  if (to_integer(call[1], kBadKeyCount) <= 0) throw CommandError(kBadKeyCount);
+  if (to_integer(call[call.command.keys.count_at], kBadKeyCount) <= 0) throw CommandError(kBadKeyCount);
   const Arguments keys = key_arguments(call.command, call.arguments);
   if (keys.empty()) throw CommandError(too_few);
   return keys;

@@ -5,6 +5,7 @@
 
 #include "base/float_text.h"
 #include "base/integer_text.h"
+#include "model/sequences/words.h"
 
 namespace dhtd::redis {
 
@@ -16,6 +17,11 @@ double to_score(std::string_view argument, const char* error) {
 
 void write_score(ReplyWriter& out, std::optional<std::string_view> score) {
   score ? out.floating(dht::base::decode_score(*score)) : out.null();
+}
+
+std::string pop_members_edit(bool is_highest, std::int64_t count) {
+  if (count == 0) return dht::base::make_edit(SortedSetEdit::pop_ranks, 1, 0);
+  return dht::base::make_edit(SortedSetEdit::pop_ranks, is_highest ? -count : 0, is_highest ? -1 : count - 1);
 }
 
 void MembersReply::operator()(ReplyWriter& out, const Collection& set) const {

@@ -30,6 +30,8 @@ struct MembersReply {
   void operator()(ReplyWriter& out, const Collection& set) const;
 };
 
+std::string pop_members_edit(bool is_highest, std::int64_t count);
+
 inline Translation edit_scores(std::string_view key, SortedSetEdit kind, Arguments words,
                                ReplyFunction reply = reply_edit_number) {
   return edit_value(key, static_cast<EditKind>(kind), words, std::move(reply));
