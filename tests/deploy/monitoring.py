@@ -93,7 +93,7 @@ def check_redis_counts(node):
         with contextlib.suppress(redis.ResponseError):
             client.execute_command(*command.split())
     with contextlib.suppress(redis.ResponseError):
-        app.lpush("private-key", "private-value")
+        app.pfadd("private-key", "private-value")
     page = node.metrics()
     page.expect("dhtd_unknown_commands_total", 1)
     for _, command, result in commands:

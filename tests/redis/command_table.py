@@ -1,8 +1,9 @@
-"""Reads commands.txt and scripts.txt. Their heads describe the formats."""
+"""Reads commands.txt, blocking.txt and scripts.txt. Their heads describe the formats."""
 import dataclasses
 import re
 
 _WORD = re.compile(r'"((?:\\.|[^"\\])*)"(?:\*(\d+))?|(\S+)')
+_CONNECTION = re.compile(r"(?:(\d):)?(.*)", re.DOTALL)
 _CHOICE = re.compile(r"<([^<>]*)>")
 
 
@@ -64,9 +65,10 @@ def _expand(line, choices):
 def _parse_step(text):
     command, _, comparison = text.partition(" ~")
     marker, _, beginning = comparison.partition(" ")
+    number, words_text = _CONNECTION.fullmatch(command).groups("1")
     words = [_unescape(quoted or bare) * int(times or 1)
-             for quoted, times, bare in _WORD.findall(command.removeprefix("2:"))]
-    return Step(command, words, int(command.startswith("2:")), marker or "equal", _unescape(beginning))
+             for quoted, times, bare in _WORD.findall(words_text)]
+    return Step(command, words, int(number) - 1, marker or "equal", _unescape(beginning))
 
 
 def _unescape(text):

@@ -2,7 +2,7 @@
 """Sends the same commands to redis-server and to three dhtd nodes, and compares the answers byte by byte.
 
 The commands are those of commands.txt and scripts.txt, and random ones. They run in RESP2 and RESP3, one by one and pipelined.
-Only the scores in the answers of Redis are rewritten first, see score_text.py.
+The scores in the answers of Redis are rewritten first, see score_text.py. The times in XINFO and XPENDING are ignored.
 """
 import argparse
 import contextlib
@@ -24,6 +24,10 @@ NODE_OPTIONS = ("--partitions=16", "--threads=2", "--lease=10000", "--max-value-
                 "--max-memory=0")
 CLOSED = b"(closed)"
 INTEGER = re.compile(rb"^:(\d+)\r$", re.MULTILINE)
+# In XINFO and XPENDING: the times of consumers and of pending entries, and the size of Redis' radix tree.
+INCOMPARABLE = re.compile(rb"""( \n(?:idle|seen-time|radix-tree-keys|radix-tree-nodes)\r\n
+                               | \*4\r\n \$\d+\r\n\d+-\d+\r\n \$\d+\r\n\w*\r\n
+                               | \*3\r\n \$\d+\r\n\d+-\d+\r\n ) :\d+""", re.VERBOSE)
 
 
 def is_near(redis, dhtd):
@@ -48,7 +52,9 @@ MARKERS = {
 
 
 def is_expected(step, redis, dhtd):
-    return dhtd.startswith(step.beginning) if step.marker == "dhtd" else MARKERS[step.marker](redis, dhtd)
+    if step.marker == "dhtd":
+        return dhtd.startswith(step.beginning)
+    return redis == dhtd or MARKERS[step.marker](*(INCOMPARABLE.sub(rb"\1:0", answer) for answer in (redis, dhtd)))
 
 
 def send_bytes(connection, *pieces):

@@ -1,14 +1,15 @@
 #!/usr/bin/python3
 """Compares redis-server and three dhtd nodes on collections that are stored flat, as trees, and as deep trees.
 
-Random commands let the collections grow and shrink. They run alone, in MULTI and in scripts.
+Random commands let the collections grow and shrink. They run alone, in MULTI and in scripts. Lists and streams
+are also compared on a single node.
 """
 import argparse
 
 from compare_answers import NODE_OPTIONS, Comparison
 from harness import require
 from harness.nodes import Servers
-from random_commands import random_collection_cases
+from random_commands import random_collection_cases, random_sequence_cases
 
 # The limit of a value, and the elements with which each collection begins. A collection becomes a tree at 8 KiB or at
 # that limit, and its leaves have a quarter of that.
@@ -25,11 +26,17 @@ def main():
     for limit, elements in SIZES:
         with Servers(options.dhtd) as servers:
             nodes = servers.start_cluster(3, *NODE_OPTIONS, f"--max-value-bytes={limit}")
-            comparison = Comparison(servers.start_redis(), nodes)
-            for number, case in enumerate(random_collection_cases(options.seed, options.cases, elements)):
-                comparison.compare_cases([case], 2 + number % 2)
-        differences += len(comparison.differences)
-        answers += comparison.answers
+            single = servers.start_node(*NODE_OPTIONS, f"--max-value-bytes={limit}")
+            redis = servers.start_redis()
+            collections = random_collection_cases(options.seed, options.cases, elements)
+            sequences = random_sequence_cases(options.seed, 2 * options.cases // 3, elements)
+            half = len(sequences) // 2
+            for targets, cases in ((nodes, collections + sequences[half:]), ([single] * 2, sequences[:half])):
+                comparison = Comparison(redis, targets)
+                for number, case in enumerate(cases):
+                    comparison.compare_cases([case], 2 + number % 2)
+                differences += len(comparison.differences)
+                answers += comparison.answers
     require(not differences, f"{differences} differences between Redis and dhtd")
     print(f"{answers} answers are as expected.")
 

@@ -38,6 +38,16 @@ CHANGES = parse_case("changes", r"""
     ZADD {t}j 0 a 0 b 0 c 0 d; ZREMRANGEBYLEX {t}j - [a; ZREMRANGEBYLEX {t}j - [a; ZRANGESTORE {t}s {t}j 0 1;
     ZUNIONSTORE {t}s 1 {t}j; ZINTERSTORE {t}s 1 {t}j; ZDIFFSTORE {t}s 1 {t}j; ZDIFFSTORE {t}s 2 {t}j {t}j;
     ZRANGESTORE {t}s {t}j 8 9; ZMPOP 1 {t}j MIN; ZMPOP 2 {t}s {t}j MAX COUNT 5;
+    RPUSH {t}j a b c d e f g; LPUSH {t}j h; LPUSHX {t}j i; RPUSHX {t}s j; LINSERT {t}j AFTER a k;
+    LINSERT {t}j AFTER no k; LSET {t}j 0 l; LREM {t}j 0 k; LREM {t}j 0 no; LTRIM {t}j 0 -1; LPOP {t}j; RPOP {t}j 2;
+    LPOP {t}j 0; RPOPLPUSH {t}j {t}j; BLMOVE {t}j {t}j LEFT RIGHT 0; BLPOP {t}j 0; BRPOP {t}s {t}j 0; LMPOP 1 {t}j LEFT;
+    BLMPOP 0 1 {t}j RIGHT COUNT 9; RPUSH {t}j a; LTRIM {t}j 1 0; ZADD {t}j 1 a 2 b 3 c; BZPOPMIN {t}j 0;
+    BZPOPMAX {t}j 0; BZMPOP 0 1 {t}j MIN; XGROUP CREATE {t}j g 0 MKSTREAM; XADD {t}j 1 f v; XADD {t}j 2 f v;
+    XADD {t}j MAXLEN 2 3 f v; XADD {t}j MAXLEN 9 4 f v; XREADGROUP GROUP g anna COUNT 1 STREAMS {t}j >;
+    XREADGROUP GROUP g anna STREAMS {t}j >; XCLAIM {t}j g bert 0 2; XAUTOCLAIM {t}j g carl 0 0; XACK {t}j g 2;
+    XGROUP CREATECONSUMER {t}j g dora; XGROUP CREATECONSUMER {t}j g dora; XGROUP DELCONSUMER {t}j g anna;
+    XGROUP SETID {t}j g 0; XGROUP DESTROY {t}j g; XDEL {t}j 2; XDEL {t}j 2; XTRIM {t}j MAXLEN 0; XTRIM {t}j MAXLEN 0;
+    XSETID {t}j 9; DEL {t}j; BITFIELD {t}j SET u8 0 1 INCRBY u8 8 1; BITFIELD {t}j SET u8 0 1; BITFIELD {t}j GET u8 0;
     MULTI; SET {t}j 1; INCR {t}j; DEL {t}j; EXEC; SET {t}j 1 PX 1""").steps
 LAST_CHANGES = (("SET", "{t}k", 1), ("DEL", "{t}k"))
 LAST_MESSAGES = ([b"__keyspace@0__:{t}k", b"del"], [b"__keyevent@0__:del", b"{t}k"])

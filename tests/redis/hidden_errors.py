@@ -90,11 +90,14 @@ def check_full(node, client, code):
 
 
 def check_missing_features(client):
-    for script, part in (("redis.call('lpush', 'k', 1)", "'lpush'. dhtd has no lists"),
+    for script, part in (("redis.call('pfadd', 'k', 1)", "'pfadd'. dhtd has no HyperLogLogs"),
                          ("redis.call('json.get', 'k')", "'json.get'"), ("redis.call('keys', '*')", "'keys'"),
-                         ("cmsgpack.pack(1)", "'cmsgpack'. Redis has it, but dhtd does not")):
+                         ("coroutine.running()", "'coroutine'. Redis has it, but dhtd does not")):
         reply = client.call("EVAL", script, 0)
         require(reply.code == "ERR" and part in reply.text, reply.text)
+    for command in (("LPUSH", "list", 1), ("XADD", "stream", "*", "f", 1), ("BLPOP", "list", 0)):
+        reply = client.call(*command)
+        require(error_code(reply) == "ERR" and "dht raise-protocol" in reply.text, f"{command[0]} answered {reply}")
     require(f"\nos:{os.uname().sysname} ".encode() in client.call("INFO", "server"), "INFO lacks the system")
 
 

@@ -83,6 +83,25 @@ def check_pages_of_script(client):
     require(client.call("GET", "{wide}runs") == b"1", "a script over the limit has changed a key")
 
 
+def check_sequences(client):
+    """A list and a stream of 70 MB each."""
+    for number in range(1, 71):
+        client.call("RPUSH", "list", "x" * 1_000_000)
+        client.call("XADD", "stream", number, "field", "x" * 1_000_000)
+    for command in (("LRANGE", "list", 0, -1), ("LPOP", "list", 69), ("LTRIM", "list", 0, 0), ("LREM", "list", 0, "no"),
+                    ("XRANGE", "stream", "-", "+"), ("XTRIM", "stream", "MAXLEN", 1)):
+        reply = client.call(*command)
+        require(error_code(reply) == "ERR", f"{command} answered {str(reply)[:500]}")
+    require(client.call("LLEN", "list") == client.call("XLEN", "stream") == 70, "a refusal has changed a key")
+    client.call("XGROUP", "CREATE", "stream", "group", 0)
+    for command in (("XREAD", "STREAMS", "stream", 0),
+                    ("XREADGROUP", "GROUP", "group", "anna", "STREAMS", "stream", ">")):
+        [[_, entries]] = client.call(*command)
+        require(len(entries) == 5, f"{command[0]} returned {len(entries)} entries, and not about 4 MiB")
+    require(0 < client.call("XTRIM", "stream", "MAXLEN", "~", 1) < 20, "an approximate trim has no limit of bytes")
+    require(client.call("LTRIM", "list", 1, 0) == "OK" and not client.call("EXISTS", "list"), "LTRIM of everything")
+
+
 def main(dhtd):
     with Servers(dhtd) as servers, servers.start_node("--lua", "--lease=10000", "--max-memory=0").redis() as client:
         fill(client)
@@ -90,6 +109,7 @@ def main(dhtd):
         check_parts(client)
         check_limits(client)
         check_pages_of_script(client)
+        check_sequences(client)
 
 
 if __name__ == "__main__":

@@ -1,6 +1,7 @@
 # dhtd's Redis protocol: against the answers of redis-server, and with real clients.
 redis_test = {'env': harness_env, 'workdir': meson.project_source_root(), 'suite': 'redis', 'timeout': 300}
 test('redis_answers', system_python, args: ['-B', files('compare_answers.py'), dhtd_exe, '--cases=10'], kwargs: redis_test)
+test('redis_blocking', system_python, args: ['-B', files('compare_blocking.py'), dhtd_exe], kwargs: redis_test)
 test('redis_collections', system_python, args: ['-B', files('compare_collections.py'), dhtd_exe], kwargs: redis_test)
 test('redis_notifications', system_python, args: ['-B', files('compare_notifications.py'), dhtd_exe], kwargs: redis_test)
 test('redis_valkey', system_python, args: ['-B', files('compare_with_valkey.py'), dhtd_exe], kwargs: redis_test)

@@ -17,6 +17,12 @@ _WORDS = {
     "end": ["MIN", "MAX"],
     "combine": ["", "WEIGHTS 2 0.5", "AGGREGATE MIN", "WEIGHTS 1 3 AGGREGATE MAX"],
     "bit": ["0", "1"],
+    "side": ["LEFT", "RIGHT"],
+    "where": ["BEFORE", "AFTER"],
+    "id": ["1", "1-1", "2", "3-5", "7"],
+    "newid": ["1-*", "2", "3-*", "3-*", "7-*", "7-*"],
+    "width": ["u1", "u8", "i5", "i64"],
+    "overflow": ["", "OVERFLOW SAT"],
     "exists": ["", "", "NX", "XX"],
     "get": ["", "GET"],
     "only": ["", "NX", "XX", "GT", "LT", "XX LT"],
@@ -30,7 +36,8 @@ _FOR_ONE_TYPE = [commands.split(";") for commands in (
     PSETEX key millis value; GETSET key value; GETDEL key; GETEX key; GETEX key EX seconds; GETEX key PERSIST;
     MGET key key key; MSET key value key value; MSETNX key value key value; STRLEN key; INCR key; DECR key;
     INCRBY key amount; DECRBY key amount; INCRBYFLOAT key fraction; APPEND key value; GETRANGE key index index;
-    SETRANGE key index value; GETBIT key index; SETBIT key index bit; BITCOUNT key index index; BITPOS key bit index""",
+    SETRANGE key index value; GETBIT key index; SETBIT key index bit; BITCOUNT key index index; BITPOS key bit index;
+    BITFIELD key overflow INCRBY width index amount; BITFIELD key overflow SET width bit amount GET width bit""",
     """HSET key field value; HSET key field value field value; HMSET key field value; HSETNX key field value;
     HDEL key field field; HGET key field; HGETALL key; HINCRBY key field amount; HINCRBYFLOAT key field fraction""",
     """SADD key index; SADD key index index; SADD key index index index; SREM key index; SREM key index index index;
@@ -42,7 +49,14 @@ _FOR_ONE_TYPE = [commands.split(";") for commands in (
     ZREVRANGEBYSCORE key bound bound; ZMPOP 1 key end; ZMPOP 3 key key key end COUNT 2; ZRANGESTORE key key index index;
     ZUNIONSTORE key 2 key key combine; ZINTERSTORE key 2 key key combine; ZDIFFSTORE key 2 key key;
     ZUNION 2 key key combine WITHSCORES; ZINTER 2 key key combine WITHSCORES; ZDIFF 2 key key; ZINTERCARD 2 key key;
-    ZREMRANGEBYLEX key - +""")]
+    ZREMRANGEBYLEX key - +""",
+    """LPUSH key field; RPUSH key field field; RPUSH key field field field; LPUSHX key field; RPUSHX key field; LPOP key;
+    RPOP key; RPOP key index; LLEN key; LRANGE key index index; LINDEX key index; LSET key index field;
+    LREM key index field; LTRIM key index index; LINSERT key where field value; LPOS key field COUNT 0;
+    LMOVE key key side side; RPOPLPUSH key key; LMPOP 3 key key key side COUNT 2""",
+    """XADD key newid field value; XADD key newid field value; XADD key MAXLEN 2 newid field value;
+    XADD key NOMKSTREAM newid field value; XDEL key id id; XLEN key; XRANGE key id +; XREVRANGE key id - COUNT 2;
+    XTRIM key MAXLEN bit; XTRIM key MINID id; XREAD STREAMS key key id id""")]
 # For large collections. Each key keeps its type, and the scores of `lex` stay equal.
 _TYPED_KEYS = {"hash": ["{a}h", "h"], "set": ["{a}s", "s", "t"], "zset": ["{a}y", "{a}z", "z"], "lex": ["{a}l", "l"]}
 _FILLS = {"hash": "HSET {} fields", "set": "SADD {} names", "zset": "ZADD {} scored", "lex": "ZADD {} unscored"}
@@ -61,10 +75,28 @@ _FOR_COLLECTIONS = """HSET hash fields; HSET hash name score; HSETNX hash name s
     ZDIFF 2 zset lex WITHSCORES; ZINTERCARD 2 zset lex; ZRANDMEMBER zset 99999 WITHSCORES ~unordered; RENAME zset zset;
     ZADD lex unscored; ZLEXCOUNT lex edge edge; ZRANGEBYLEX lex edge edge; ZREVRANGEBYLEX lex edge edge LIMIT few few;
     ZREMRANGEBYLEX lex edge edge; ZRANGESTORE lex lex edge edge BYLEX; EXPIRE zset 5000; PERSIST zset""".split(";")
+# For large lists and streams. Their elements repeat, and the entries have the ids from 1 upwards.
+_SEQUENCE_KEYS = {"list": ["{a}k", "{a}l", "l"], "stream": ["{a}x", "x"]}
+_FILL_STREAM = "for id = 1, ARGV[1] do redis.call('xadd', KEYS[1], id, 'field', string.rep('v', id % 30)) end"
+_FOR_SEQUENCES = """LPUSH list names; RPUSH list names; RPUSHX list name; LPOP list; LPOP list few; RPOP list few;
+    LLEN list; LRANGE list rank rank; LINDEX list rank; LSET list rank name; LREM list 0 name; LREM list -1 name;
+    LTRIM list few -few; LINSERT list where name name; LPOS list name COUNT 0; LPOS list name RANK -1 MAXLEN score;
+    LMOVE list list side side; RPOPLPUSH list list; LMPOP 3 ABSENT list list side COUNT few; COPY list list REPLACE;
+    XADD stream next name score; XADD stream MAXLEN most next name score; XDEL stream score score score; XLEN stream;
+    XTRIM stream MINID few; XRANGE stream score score; XREVRANGE stream score - COUNT few; XINFO STREAM stream;
+    XREAD COUNT few STREAMS stream stream score score; XREADGROUP GROUP group consumer COUNT few STREAMS stream >;
+    XREADGROUP GROUP group consumer COUNT few STREAMS streams > >; XREADGROUP GROUP group consumer STREAMS stream few;
+    XREADGROUP GROUP group consumer NOACK COUNT 3 STREAMS stream >; XACK stream group few few few score;
+    XPENDING stream group; XPENDING stream group few + few; XPENDING stream group - + few consumer;
+    XCLAIM stream group consumer 0 few score; XCLAIM stream group consumer 0 score FORCE JUSTID;
+    XAUTOCLAIM stream group consumer 0 score COUNT few; XGROUP DELCONSUMER stream group consumer;
+    XGROUP SETID stream group score; XINFO GROUPS stream; XINFO CONSUMERS stream group;
+    COPY stream stream REPLACE""".split(";")
 _SCANS = {"hash": "HSCAN", "set": "SSCAN", "zset": "ZSCAN", "lex": "ZSCAN"}
 # Each leaves an absent key absent.
 _VISITS = ["SET {0} 1; DEL {0}", "INCR {0}; GETDEL {0}", "SADD {0} 1; SREM {0} 1", "HSET {0} f 1; HDEL {0} f",
-           "ZADD {0} 1 f; ZPOPMIN {0}", "SET {0} 1; EXPIRE {0} -1", "SET {0} 1; RENAME {0} {1}"]
+           "ZADD {0} 1 f; ZPOPMIN {0}", "RPUSH {0} 1; LPOP {0}", "SET {0} 1; EXPIRE {0} -1",
+           "SET {0} 1; RENAME {0} {1}"]
 
 
 def random_cases(seed, count):
@@ -82,6 +114,13 @@ def random_collection_cases(seed, count, elements):
     chance = random.Random(seed)
     return [parse_case(f"seed {seed}, {elements} elements, case {number}",
                        "; ".join(_CollectionGenerator(chance, elements).steps())) for number in range(count)]
+
+
+def random_sequence_cases(seed, count, elements):
+    """The same for lists and streams."""
+    chance = random.Random(seed)
+    return [parse_case(f"seed {seed}, sequences of {elements} elements, case {number}",
+                       "; ".join(_SequenceGenerator(chance, elements).steps())) for number in range(count)]
 
 
 def random_pattern_cases(seed, count):
@@ -251,3 +290,38 @@ class _CollectionGenerator(_Generator):
 
     def _command(self):
         return re.sub(r"(?<= )[a-z]+", self._fill, self._chance.choice(_FOR_COLLECTIONS)).strip()
+
+
+class _SequenceGenerator(_CollectionGenerator):
+    """Makes the steps of one case with large lists and streams."""
+
+    def __init__(self, chance, elements):
+        super().__init__(chance, elements)
+        self._last_id = elements
+
+    def steps(self):
+        for key in _SEQUENCE_KEYS["list"]:
+            yield f"RPUSH {key} {self._items('names', self._elements)}"
+        for key in _SEQUENCE_KEYS["stream"]:
+            yield f'EVAL "{_FILL_STREAM}" 1 {key} {self._elements}'
+            yield from (f"XGROUP CREATE {key} {group} 0" for group in "gh")
+            yield f"XREADGROUP GROUP g anna COUNT {self._elements // 2} STREAMS {key} >"
+        for _ in range(30):
+            yield from self._block()
+        yield from (f"LRANGE {key} 0 -1" for key in _SEQUENCE_KEYS["list"])
+        yield from (f"XINFO STREAM {key} FULL COUNT 0" for key in _SEQUENCE_KEYS["stream"])
+
+    def _next_id(self):
+        self._last_id += 1
+        return self._last_id
+
+    def _fill(self, match):
+        choices = _SEQUENCE_KEYS | {"group": "ggh", "consumer": ["anna", "bert", "carl"]}
+        if match[0] in choices:
+            return self._chance.choice(choices[match[0]])
+        makers = {"next": self._next_id, "most": lambda: self._chance.randint(self._elements // 2, self._elements),
+                  "streams": lambda: " ".join(_SEQUENCE_KEYS["stream"])}
+        return str(makers[match[0]]()) if match[0] in makers else super()._fill(match)
+
+    def _command(self):
+        return re.sub(r"(?<=[ -])[a-z]+", self._fill, self._chance.choice(_FOR_SEQUENCES)).strip()
