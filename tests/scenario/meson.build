@@ -12,7 +12,7 @@ scenario_names = ['catch_up', 'churn', 'client', 'clock', 'crash', 'deployment',
                   'scrub', 'bad_disk', 'twins', 'restart_clock', 'static_membership', 'placement', 'discovery', 'wrong_parts',
                   'orderly_stop', 'sick_disk', 'empty_table', 'tree_storage', 'eligible_copies', 'private_copy',
                   'move_progress', 'rollout', 'even_bytes', 'backup_reads', 'greeting', 'member_file', 'two_tables',
-                  'automatic_minimum', 'shared_keys', 'partition_count', 'function_transactions']
+                  'automatic_minimum', 'shared_keys', 'partition_count', 'function_transactions', 'queues']
 scenario_sources = files('support/cluster_checks.cc', 'support/workload.cc')
 foreach name : scenario_names
   scenario_sources += files(name + '_test.cc')

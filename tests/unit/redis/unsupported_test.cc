@@ -21,14 +21,14 @@ struct Noted {
 
 TEST_CASE_FIXTURE(Noted,
                   "each unknown command and script is logged once, except a probe that libraries expect to fail") {
-  for (const char* name : {"LPUSH", "lpush", "JSON.SET", "CLIENT|MAINT_NOTIFICATIONS"})
+  for (const char* name : {"PFADD", "pfadd", "JSON.SET", "CLIENT|MAINT_NOTIFICATIONS"})
     log.note_command(name);
   log.note_script("abc");
   log.note_script("abc");
   CHECK(log.commands() == 3);
   CHECK(log.scripts() == 2);
   REQUIRE(lines.size() == 3);
-  CHECK(lines[0].find("'lpush', which is logged only once: dhtd has no lists") != std::string::npos);
+  CHECK(lines[0].find("'pfadd', which is logged only once: dhtd has no HyperLogLogs") != std::string::npos);
   CHECK(lines[1].find("'json.set'") != std::string::npos);
   CHECK(lines[2].find("script abc") != std::string::npos);
 }
@@ -41,7 +41,7 @@ TEST_CASE_FIXTURE(Noted, "invented names fill neither the log nor the memory, an
       log.note_command(std::string{first, second});
   }
   CHECK(lines.size() == 256);
-  log.note_command("XADD");
+  log.note_command("BITOP");
   CHECK(lines.size() == 257);
 }
 
@@ -49,10 +49,10 @@ TEST_CASE_FIXTURE(Noted, "a refused script or command of Redis counts for one pe
   using std::chrono::minutes;
   CHECK(log.collect_recent({}) == RefusedCalls());
   log.note_script("abc");
-  log.note_command("LPUSH");
-  CHECK(log.collect_recent({}) == RefusedCalls{.has_scripts = true, .commands = {"lpush"}});
+  log.note_command("PFADD");
+  CHECK(log.collect_recent({}) == RefusedCalls{.has_scripts = true, .commands = {"pfadd"}});
   log.note_script("abc");
-  CHECK(log.collect_recent({minutes(14)}) == RefusedCalls{.has_scripts = true, .commands = {"lpush"}});
+  CHECK(log.collect_recent({minutes(14)}) == RefusedCalls{.has_scripts = true, .commands = {"pfadd"}});
   CHECK(log.collect_recent({minutes(15)}) == RefusedCalls{.has_scripts = true});
   CHECK(log.collect_recent({minutes(29)}) == RefusedCalls());
 }
