@@ -43,10 +43,10 @@ if not builds_tests
 endif
 
 # Classes to copy from, each in a header, with tests that show how to test such a class.
-class_names = ['patterns/session_store', 'patterns/rate_limiter', 'patterns/leader_election', 'patterns/job_queue',
+class_names = ['patterns/session_store', 'patterns/rate_limiter', 'patterns/leader_election', 'patterns/shipping',
                'patterns/live_config', 'patterns/service_registry', 'patterns/coroutine_service', 'patterns/payment',
                'patterns/user_directory', 'patterns/shop', 'patterns/order_history', 'parts/metered_transport',
-               'parts/map_storage']
+               'parts/map_storage', 'embedding/sharded_worker']
 class_sources = sqlite_dep.found() ? ['parts/sqlite_storage_test.cc'] : []
 foreach name : class_names
   class_sources += name + '_test.cc'
@@ -57,11 +57,6 @@ class_tests = executable('example_tests', class_sources, dependencies: [dht_test
 foreach name : class_names
   test(fs.name(name), class_tests, args: '--source-file=*/' + name + '_test.cc', suite: 'examples', timeout: 60)
 endforeach
-# A program of its own, because job_queue.h has a `Job`, too.
-test('sharded_worker', executable('example_sharded_worker_test', 'embedding/sharded_worker_test.cc',
-                                  dependencies: [dht_testing_dep, doctest_header_dep],
-                                  cpp_args: program_args, override_options: 'optimization=0'),
-     suite: 'examples', timeout: 60)
 if dht_server_dep.found()
   test('user_service', executable('example_user_service_test', 'embedding/user_service_test.cc',
                                   dependencies: [dht_server_dep, dht_testing_dep, doctest_header_dep],

@@ -8,9 +8,9 @@
 #include <doctest/doctest.h>
 
 #include <dht/lock.h>
+#include <dht/queue.h>
 #include <dht/testing/cluster.h>
 
-#include "../../examples/patterns/job_queue.h"
 #include "../../examples/patterns/leader_election.h"
 #include "../../examples/patterns/rate_limiter.h"
 #include "../../examples/patterns/session_store.h"
@@ -88,11 +88,11 @@ TEST_CASE("the classes of the examples run on a client") {
   second.wait();
   cluster.run_for(1s);
   CHECK(second.lead() != 0);
-  JobQueue queue{client, "mail", "worker"};
-  CHECK(queue.add("1", "send"));
-  const Job job = queue.take().value_or(Job{});
-  CHECK(job.task == "send");
-  CHECK(queue.finish(job));
+  const dht::Queue<> queue{client, "mail"};
+  queue.push("send");
+  const dht::Job<> job = queue.take().value_or(dht::Job<>{});
+  CHECK(job.body == "send");
+  CHECK(queue.ack(job));
 }
 
 TEST_CASE("a client that reaches only its seed is served through it, without waiting") {
