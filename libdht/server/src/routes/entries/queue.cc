@@ -125,6 +125,7 @@ class QueueRequest {
                   http::is_read(request.method)} {}
 
   void serve() {
+    if (request_.path == kQueuePath) reader_.text("key");
     if (http::is_read(request_.method)) return describe();
     const std::optional<dht::JobReceipt> receipt = read_job_receipt(reader_);
     if (request_.method == http::Method::del) {
@@ -236,8 +237,15 @@ class QueueRequest {
 }  // namespace
 
 void serve_queue(const KeyRouteParts& parts, const http::Request& request, http::Responder responder) {
+  http::Request with_key = request;
+  // Proxies and browsers normalize a path, but leave a query alone.
+  std::string path;
+  if (request.path == kQueuePath) {
+    path = http::path_of_key_in(request.query);
+    with_key.path = path.replace(0, std::string_view("/kv/").size(), kQueuePath);
+  }
   std::string space;
-  const auto key = checked_key(request, kQueuePath.size(), parts, space);
+  const auto key = checked_key(with_key, kQueuePath.size(), parts, space);
   if (!key) return responder.fail(key.error());
   QueueRequest(parts.admin, *key, request, responder).serve();
 }
