@@ -108,7 +108,9 @@ void ToolParser::add_activity_commands() {
       ->excludes("--over", "--limit");
   json("Print the answer of /dht/slow");
 
-  command("clients", run_clients, "List the connections of all members, or close one", "Needs the role operate.");
+  command("clients", run_clients, "List the connections of all members, or close one",
+          "Needs the role operate. The column LAST has the last operation, and (blocked) if the client waits in it, as "
+          "in BRPOP.");
   option("--match", call_.match, "TEXT", "Only connections with this text in their address, token or name");
   order("The order of the connections (default: requests)");
   option("--limit", call_.limit, "N", "Show the first N connections, up to 1000 (default: 100)");

@@ -66,6 +66,7 @@ ToolParser::ToolParser(Invocation& call) : call_(call), app_(kDescription, "dht"
   heading_ = "Use entries";
   add_entry_commands();
   add_lock_command();
+  add_queue_command();
   add_lookup_commands();
   heading_ = "Inspect the cluster";
   add_health_commands();

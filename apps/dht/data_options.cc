@@ -7,12 +7,11 @@ namespace dht_tool {
 
 void ToolParser::add_entry_commands() {
   command("get", run_get, "Print the value of an entry",
-          "On a terminal a newline follows the value, and a hash or (sorted) set is a table; one above 8 KiB comes "
-          "by pages. A pipe gets the stored bytes, up to 32 MiB.");
+          "On a terminal a newline follows the value, and a hash, set, sorted set, list, stream or queue is a table; "
+          "one above 8 KiB comes by pages. A pipe gets the stored bytes, up to 32 MiB.");
   key();
   json("Print key, version, TTL and value as JSON");
-  flag("--table", call_.as_table, "Print a whole hash, set or sorted set as a table, also into a pipe")
-      ->excludes("--json");
+  flag("--table", call_.as_table, "Print a whole collection as a table, also into a pipe")->excludes("--json");
   option("--limit", call_.count, "N", "Print a page of about N elements (default on a terminal: 100)")
       ->check(up_to(1'000'000))
       ->excludes("--json");
@@ -75,6 +74,26 @@ void ToolParser::add_lock_command() {
   option("--linger", call_.lock_linger_s, "SECONDS",
          "How long to wait for processes that outlive the command, before\ndht ends them and fails (default: 60)")
       ->check(check_seconds);
+}
+
+void ToolParser::add_queue_command() {
+  command("queue", run_queue, "Show the jobs and workers of a queue, or revive its dead letters",
+          "The queue is one of dht::Queue or /queue/KEY, and an absent key counts as empty. For a list or stream of a "
+          "Redis client, use 'dht get'. The columns:\n"
+          "  READY    jobs that are due, including those whose lease has ended\n"
+          "  DELAYED  jobs that are due later\n"
+          "  LEASED   jobs that a worker has\n"
+          "  DEAD     jobs that have used up their attempts\n"
+          "  OLDEST   how long the next job has been due\n"
+          "  WAITING  programs and nodes whose workers wait for a job");
+  key();
+  flag("--dead", call_.lists_dead_letters, "List the dead letters, the lowest id first");
+  option("--limit", call_.count, "N", "Stop after N dead letters")->check(up_to(1'000'000'000))->needs("--dead");
+  option("--revive", call_.receipt, "RECEIPT", "Make this dead letter due again, with no attempt so far")
+      ->check(check_not_empty)
+      ->excludes("--dead");
+  flag("--revive-all", call_.revives_all, "Revive all dead letters, in batches")->excludes("--dead", "--revive");
+  json("Print the counts, each dead letter, or the number of revived ones as JSON");
 }
 
 void ToolParser::add_lookup_commands() {

@@ -23,7 +23,7 @@ NodeAnswer send_for_key(HttpClient& client, const std::string& key, NodeRequest 
   if (is_fragile_in_path(key)) {
     add_parameter(request.target, "key", key);
   } else {
-    request.target.insert(kEntryPath.size(), percent_encode(key));
+    request.target.insert(std::min(request.target.find('?'), request.target.size()), percent_encode(key));
   }
   return client.send(request);
 }

@@ -15,7 +15,7 @@ NodeRequest entry_request(const char* method, const Invocation& call);
 /// Makes a GET wait for another version. After `seconds` the node answers 304.
 void wait_while_version_is(NodeRequest& request, const std::string& version, double seconds);
 
-/// Adds the key to `request`, and sends it.
+/// Adds the key to `request`, whose path is `/kv/` or `/queue/`, and sends it.
 NodeAnswer send_for_key(HttpClient& client, const std::string& key, NodeRequest request);
 /// Sends a request whose answer must describe an entry. Throws if the answer has no version, unless it is a 304.
 NodeAnswer ask_for_entry(HttpClient& client, const Invocation& call, const NodeRequest& request);

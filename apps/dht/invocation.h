@@ -73,6 +73,9 @@ struct Invocation {
   double lock_hold_s = 0;
   double lock_linger_s = 60;
   std::vector<std::string> locked_command;
+  bool lists_dead_letters = false;
+  std::optional<std::string> receipt;  ///< of the dead letter to revive
+  bool revives_all = false;
 
   std::string wait;
   std::uint32_t least_members = 1;

@@ -20,6 +20,9 @@ namespace dht_tool {
 NodeAnswer send_with_flag(NodeRequest request, std::string_view flag,
                           const std::function<NodeAnswer(const NodeRequest&)>& send);
 
+/// The field `name` of a line of JSON. Bytes that are not UTF-8 come in base64, under another name.
+std::string bytes_in(const Json& line, const std::string& name);
+
 /// Such as `(large hash) 20000 fields, 1.2 MiB`. `summary` is the node's JSON.
 std::string summary_as_line(const Json& summary);
 // `entry` is parsed from `line` of a listing or watch, which has a value or a summary.

@@ -33,6 +33,7 @@ class ToolParser {
   void add_common_options();
   void add_entry_commands();
   void add_lock_command();
+  void add_queue_command();
   void add_lookup_commands();
   void add_health_commands();
   void add_cluster_commands();

@@ -12,7 +12,7 @@ test('tool_incident', python, args: ['-B', files('incident_test.py')],
 foreach name : ['advice', 'backup', 'cluster', 'command_line', 'copies', 'databases', 'doctor', 'entries', 'export',
                 'payment', 'prefixes', 'protocol', 'proxy', 'query', 'restart', 'restore', 'room', 'servers',
                 'surroundings', 'symptoms', 'watch', 'input', 'interrupt', 'leave', 'lock_processes', 'options',
-                'plan_names', 'records', 'slices', 'collections']
+                'plan_names', 'records', 'slices', 'collections', 'queues']
   test('tool_' + name, python, args: ['-B', files(name + '_test.py')], env: tool_env,
        depends: [dht_exe, dhtd_exe], suite: 'tool', timeout: 300)
 endforeach

@@ -66,7 +66,7 @@ void print_connections(const Json& report) {
                     client.at("age_s").dump() + " s", client.at("idle_s").dump() + " s", client.at("requests").dump(),
                     dht::format_byte_size(client.at("bytes")),
                     fmt::format("{:.2f} s", client.at("cpu_ms").get<double>() / 1000),
-                    cell_of(client, "last_operation")});
+                    cell_of(client, "last_operation") + (client.value("blocked", false) ? " (blocked)" : "")});
   }
   print_table("<<<<<>>>>>><", std::move(rows));
 }

@@ -21,6 +21,9 @@ void run_watch(const Invocation& call);
 // lock.cc
 void run_lock(const Invocation& call);
 
+// queue.cc
+void run_queue(const Invocation& call);
+
 // du.cc
 void run_du(const Invocation& call);
 

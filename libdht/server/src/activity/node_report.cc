@@ -228,6 +228,7 @@ void append_connections(std::string& out, const Question& question, const Activi
             R"(,"db":{},"last_operation":"{}","age_s":{},"idle_s":{},"requests":{},"bytes":{},"cpu_ms":{:.3f})",
             facts.database.number(), facts.last_operation, facts.age / kSecond, facts.idle / kSecond,
             facts.usage.requests, facts.usage.bytes, in_milliseconds(facts.usage.cpu));
+        row += fmt::format(R"(,"blocked":{})", facts.is_blocked);
       });
 }
 
