@@ -1,7 +1,5 @@
 // The view of who makes the load, and hashes, sets, sorted sets and databases in the key browser.
 import assert from 'node:assert/strict';
-import { once } from 'node:events';
-import { connect } from 'node:net';
 import { it } from 'node:test';
 
 import { checkFitsScreen, checkFitsTelephone, screenshot, selectKey, shows, visit } from './browser.mjs';
@@ -15,12 +13,7 @@ async function put(node, path, body) {
 
 /** Adds new members, given as [score, name], through Redis' protocol. */
 async function addScores(node, key, members) {
-  const words = ['ZADD', key, ...members.flat()].map(String);
-  const socket = connect(Number(node.port), '127.0.0.1');
-  socket.write(`*${words.length}\r\n${words.map((word) => `$${Buffer.byteLength(word)}\r\n${word}\r\n`).join('')}`);
-  const [reply] = await once(socket, 'data');
-  socket.destroy();
-  assert.equal(String(reply), `:${members.length}\r\n`);
+  assert.equal(await node.redis('ZADD', key, ...members.flat()), `:${members.length}\r\n`);
 }
 
 export function activityTests() {

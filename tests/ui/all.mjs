@@ -6,6 +6,7 @@ import { browser } from './browser.mjs';
 import { clusterTests } from './cluster_tests.mjs';
 import { keyTests } from './key_tests.mjs';
 import { outageTests } from './outage_tests.mjs';
+import { sequenceTests } from './sequence_tests.mjs';
 import { tokenTests } from './token_tests.mjs';
 import { watchTests } from './watch_tests.mjs';
 
@@ -20,6 +21,7 @@ describe('the page', () => {
     describe('cluster', { concurrency: 2 }, clusterTests);
     describe('outages', { concurrency: 2 }, outageTests);
     describe('activity', { concurrency: 2 }, activityTests);
+    describe('sequences', { concurrency: 2 }, sequenceTests);
     describe('watches', watchTests);
   }
 });

@@ -1,7 +1,9 @@
 // Real dhtd processes. Each ends with the test that has started it.
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { closeSync, mkdirSync, mkdtempSync, openSync, readFileSync } from 'node:fs';
+import { connect } from 'node:net';
 
 import { eventually } from './eventually.mjs';
 
@@ -39,6 +41,16 @@ class NodeProcess {
 
   async get(path) {
     return (await fetch(this.url + path, { headers: this.headers })).json();
+  }
+
+  /** Sends one Redis command, and returns the beginning of its reply. */
+  async redis(...command) {
+    const words = command.map(String).map((word) => `$${Buffer.byteLength(word)}\r\n${word}\r\n`);
+    const socket = connect(Number(this.port), '127.0.0.1');
+    socket.write(`*${words.length}\r\n${words.join('')}`);
+    const [reply] = await once(socket, 'data');
+    socket.destroy();
+    return String(reply);
   }
 
   /** Carries out lines of /batch, by default puts, and returns the answers. */

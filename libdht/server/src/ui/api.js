@@ -1,12 +1,14 @@
 // All requests of the page. Each of them only reads.
-import { bytesField, percentEncode } from './bytes.js';
-import { collectionKind } from './collections.js';
+import { bytesField, percentEncode, utf8 } from './bytes.js';
+import { DEAD_LETTERS, collectionKind } from './collections.js';
 import { token } from './token.js';
 
 const ANSWER_SECONDS = 4;
 const LISTING_SECONDS = 120;
 const WAIT_SECONDS = 20;
 const KEYS_PER_PAGE = 100;
+// So many of the largest values fit into one response.
+const DEAD_LETTERS_PER_PAGE = 20;
 export const MOST_STRING_BYTES = 16 * 1024;
 const MOST_COLLECTION_BYTES = 8 * 1024 * 1024;
 const PROXY_LOGIN = { message: 'A proxy asks for a login, or redirects. This page sends no cookie and no password.' };
@@ -76,11 +78,11 @@ export async function listKeys(db, prefix, cursor, signal) {
   return { keys: lines.map((line) => bytesField(line, 'key')), next: last.next };
 }
 
-function entryTarget(db, key) {
+function entryTarget(db, key, route = 'kv') {
   const segment = percentEncode(key);
   // Browsers and proxies normalize a path, even if it is percent-encoded.
   const isFragile = /(^|%2F)\.{0,2}($|%2F)|%(5C|3B|25|3F|23)/.test(segment);
-  return isFragile ? `kv/?key=${segment}&db=${db}` : `kv/${segment}?db=${db}`;
+  return isFragile ? `${route}/?key=${segment}&db=${db}` : `${route}/${segment}?db=${db}`;
 }
 
 const jsonLines = (text) => text.split('\n').filter(Boolean).map((line) => JSON.parse(line));
@@ -90,12 +92,60 @@ function itemOf(line, name) {
   return { bytes, size: bytes.length };
 }
 
+const readLines = async (path, signal) => jsonLines(await (await request(path, { signal })).text());
+
+function textItem(text) {
+  const bytes = utf8(String(text));
+  return { bytes, size: bytes.length };
+}
+
+const SEQUENCE_ROWS = {
+  list: (line, index) => [textItem(index), itemOf(line, 'value')],
+  stream: ({ id, fields }) => [textItem(id), fields.map((field) => [itemOf(field, 'field'), itemOf(field, 'value')])],
+  queue: (job) => [...[job.id, job.state, job.attempts].map(textItem), itemOf(job, 'value')],
+};
+
+/**
+ * The first ranks of a stream or queue are its bookkeeping, which has no lines. A stream may have millions of them, so
+ * this searches for their end.
+ */
+async function readSequence(db, key, type, firstRank, limit, signal) {
+  const read = (rank, count) => readLines(`${entryTarget(db, key)}&elements&cursor=${rank}&limit=${count}`, signal);
+  const hasOnlyBookkeeping = (lines) => lines.length === 1 && lines[0].next !== null;
+  let cursor = Number(firstRank);
+  let lines = await read(cursor, limit);
+  while (hasOnlyBookkeeping(lines)) {
+    cursor = Number(lines[0].next);
+    for (let step = limit; step > 0; ) {
+      const maySkip = hasOnlyBookkeeping(await read(cursor + step - 1, 1));
+      if (maySkip) cursor += step;
+      step = maySkip ? 2 * step : Math.floor(step / 2);
+    }
+    lines = await read(cursor, limit);
+  }
+  const { next } = lines.pop();
+  return { rows: lines.map((line, index) => SEQUENCE_ROWS[type](line, cursor + index)), next };
+}
+
+async function readDeadLetters(db, key, offset, signal) {
+  const limit = DEAD_LETTERS_PER_PAGE;
+  // One more dead letter shows whether a page follows.
+  const lines = await readLines(`${entryTarget(db, key, 'queue')}&dead&offset=${offset}&limit=${limit + 1}`, signal);
+  const row = (job) => [textItem(job.receipt), textItem(job.attempts), itemOf(job, 'value')];
+  return { rows: lines.slice(0, limit).map(row), next: lines.length > limit ? offset + limit : null };
+}
+
+export const getQueueCounts = async (db, key, signal) =>
+  (await request(entryTarget(db, key, 'queue'), { signal })).json();
+
 /**
  * Returns {rows, next}: a page of a large collection, and the cursor of the following page or null. The rows are those
  * of parseCollection. The cursor of a sorted set is a rank, so that its members come in their order.
  */
 export async function readElements(db, key, type, cursor, limit, signal) {
-  const read = async (query) => jsonLines(await (await request(`${entryTarget(db, key)}&${query}`, { signal })).text());
+  if (type === DEAD_LETTERS.type) return readDeadLetters(db, key, cursor, signal);
+  if (type in SEQUENCE_ROWS) return readSequence(db, key, type, cursor, limit, signal);
+  const read = (query) => readLines(`${entryTarget(db, key)}&${query}`, signal);
   if (type === 'sorted_set') {
     // One more member shows whether a page follows.
     const lines = await read(`scores&offset=${cursor}&limit=${limit + 1}`);
@@ -113,14 +163,27 @@ export const ABSENT = { version: '0' };
 
 /**
  * Returns ABSENT or {version, end, size, value}. `end` is on the clock of Date.now(), or null. `value` is only the
- * beginning of a large value. A large collection has {version, end, summary}. If an entry is `known`, the request may
- * wait for a change.
+ * beginning of a large value. A large collection, and any list, stream or queue, has {version, end, summary}. If an
+ * entry is `known`, the request may wait for a change.
  */
 export async function readEntry(db, key, known, signal) {
   try {
-    return await readAt(`${entryTarget(db, key)}&summary`, known, signal);
+    const entry = await readAt(`${entryTarget(db, key)}&summary`, known, signal);
+    const maySummarize = entry !== known && entry.value && collectionKind(entry.value)?.isSequence;
+    return maySummarize ? await withSummary(db, key, entry, signal) : entry;
   } catch (error) {
     if (error.code === 'no_such_key') return ABSENT;
+    throw error;
+  }
+}
+
+/** A string that only begins with the mark of a sequence stays as it is. */
+async function withSummary(db, key, entry, signal) {
+  try {
+    const response = await request(`${entryTarget(db, key)}&size`, { signal });
+    return { version: entry.version, end: entry.end, summary: await response.json() };
+  } catch (error) {
+    if (error.code === 'wrong_type') return entry;
     throw error;
   }
 }

@@ -4,7 +4,7 @@ const hex = (byte) => byte.toString(16).padStart(2, '0');
 const isPrintable = (byte) => byte >= 0x20 && byte < 0x7f;
 const escapeByte = (byte) => `\\x${hex(byte)}`;
 
-const utf8 = (text) => new TextEncoder().encode(text);
+export const utf8 = (text) => new TextEncoder().encode(text);
 
 /** The field `name` of a line of JSON. Bytes that are not UTF-8 come in base64, under another name. */
 export function bytesField(line, name) {

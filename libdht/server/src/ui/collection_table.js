@@ -1,4 +1,4 @@
-// Shows a hash, set or sorted set as a table.
+// Shows a collection as a table.
 import { valueText } from './bytes.js';
 import { scoreOf } from './collections.js';
 import { element } from './dom.js';
@@ -6,7 +6,8 @@ import { UNKNOWN, formatBytes } from './format.js';
 
 /**
  * @typedef {{bytes: Uint8Array, size: number}} Item
- * @typedef {{columns: string[], rows: Item[][], hasScores?: boolean}} Collection
+ * @typedef {Item | Item[][]} Cell  The fields of a stream's entry are pairs of a name and a value.
+ * @typedef {{columns: string[], rows: Cell[][], hasScores?: boolean, isSequence?: boolean}} Collection
  * @typedef {{rows: number, itemBytes: number}} Limits
  */
 
@@ -19,7 +20,7 @@ const EXCERPT_BYTES = 80;
 
 /** @type {(collection: Collection) => boolean} */
 export const exceedsPreview = ({ rows }) =>
-  rows.length > PREVIEW.rows || rows.flat().some(({ size }) => size > PREVIEW.itemBytes);
+  rows.length > PREVIEW.rows || rows.flat(Infinity).some(({ size }) => size > PREVIEW.itemBytes);
 
 /** @type {(item: Item, mostBytes: number) => (string | Element)[]} */
 function itemContent({ bytes, size }, mostBytes) {
@@ -34,13 +35,14 @@ function itemContent({ bytes, size }, mostBytes) {
 const scoreText = (item) => String(scoreOf(item) ?? UNKNOWN).replace('Infinity', 'inf');
 
 /** @type {(collection: Collection, limits: Limits) => Element} */
-export function collectionTable({ columns, rows, hasScores }, limits) {
-  const content = (item) => itemContent(item, limits.itemBytes);
+export function collectionTable({ columns, rows, hasScores, isSequence }, limits) {
+  const fieldLine = ([name, value]) => element('div', {}, ...content(name), '=', ...content(value));
+  const content = (cell) => (Array.isArray(cell) ? cell.map(fieldLine) : itemContent(cell, limits.itemBytes));
   const valueCell = (item) => element('td', {}, ...(hasScores ? [scoreText(item)] : content(item)));
   const body = element('tbody', {});
   for (const [name, ...values] of rows.slice(0, limits.rows)) {
     body.append(element('tr', {}, element('th', { scope: 'row' }, ...content(name)), ...values.map(valueCell)));
   }
   const titles = element('tr', {}, ...columns.map((title) => element('th', {}, title)));
-  return element('table', {}, element('thead', {}, titles), body);
+  return element('table', isSequence ? { class: 'sequence' } : {}, element('thead', {}, titles), body);
 }

@@ -1,10 +1,22 @@
-// Reads the stored form of a hash, set or sorted set: a mark, items with their lengths, and a checksum.
+// Reads the stored form of a hash, set or sorted set: a mark, items with their lengths, and a checksum. The node
+// decodes a sequence, which is a list, stream or queue, so the page needs only its mark.
 
 const KINDS = [
   { mark: '\xffdht-fields/hash', type: 'hash', noun: 'field', columns: ['Field', 'Value'] },
   { mark: '\xffdht-members/set', type: 'set', noun: 'member', columns: ['Member'] },
   { mark: '\xffdht-scores/zset', type: 'sorted set', noun: 'member', columns: ['Member', 'Score'], hasScores: true },
+  { mark: '\xffdht-ranked/list', type: 'list', noun: 'element', columns: ['Index', 'Value'], isSequence: true },
+  {
+    mark: '\xffdht-ids/stream1', type: 'stream', noun: 'entry', plural: 'entries', columns: ['Id', 'Fields'],
+    isSequence: true,
+  },
+  {
+    mark: '\xffdht-jobs/queue1', type: 'queue', noun: 'job', columns: ['Id', 'State', 'Attempts', 'Value'],
+    isSequence: true,
+  },
 ];
+/** The dead letters of a queue have pages of their own. */
+export const DEAD_LETTERS = { type: 'dead_letters', columns: ['Receipt', 'Attempts', 'Value'], isSequence: true };
 const SCORE_BYTES = 8;
 const MARK_BYTES = 16;
 const CHECKSUM_BYTES = 4;
@@ -39,7 +51,7 @@ export const collectionKind = (value) =>
  */
 export function parseCollection(value, size) {
   const kind = collectionKind(value);
-  if (!kind) return null;
+  if (!kind || kind.isSequence) return null;
   const { items, isWhole } = splitItems(value.subarray(MARK_BYTES, size - CHECKSUM_BYTES));
   const width = kind.columns.length;
   if (value.length === size && (!isWhole || items.length === 0 || items.length % width !== 0)) return null;

@@ -36,7 +36,7 @@ export class ElementPages {
     this.#type = type;
     const cursor = this.#cursors.at(-1);
     const { rows, next } = await readElements(this.#db, this.#key, type, cursor, ELEMENTS_PER_PAGE, signal);
-    if (cursor !== this.#cursors.at(-1)) return null;
+    if (type !== this.#type || cursor !== this.#cursors.at(-1)) return null;
     this.#next = next;
     return rows;
   }

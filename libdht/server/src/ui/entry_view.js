@@ -1,11 +1,11 @@
 // EntryView: follows the entry of one key, and the members that have it.
-import { ABSENT, MOST_STRING_BYTES, explain, locateKey, readEntry } from './api.js';
+import { ABSENT, MOST_STRING_BYTES, explain, getQueueCounts, locateKey, readEntry } from './api.js';
 import { keyLink, keyText, valueText } from './bytes.js';
 import { PREVIEW, UNLIMITED, collectionTable, exceedsPreview } from './collection_table.js';
-import { kindOfType, parseCollection } from './collections.js';
+import { DEAD_LETTERS, kindOfType, parseCollection } from './collections.js';
 import { byId, element, fill } from './dom.js';
 import { ElementPages } from './element_pages.js';
-import { UNKNOWN, counted, formatBytes, formatTimeLeft } from './format.js';
+import { UNKNOWN, counted, formatBytes, formatCount, formatTimeLeft } from './format.js';
 import { formatJson } from './json_text.js';
 import { memberLabel } from './member_colours.js';
 import { repeat } from './repeat.js';
@@ -23,6 +23,16 @@ function showBox(name, hasPages = false) {
   byId('entry-pages').hidden = !hasPages;
 }
 
+/** `counts` is null for any entry that is no queue. */
+function showQueueCounts(counts) {
+  byId('entry-dead').hidden = counts === null;
+  if (counts === null) return showFact('queue');
+  const figure = (name, text = formatCount(counts[name])) => element('li', {}, `${name} `, element('b', {}, text));
+  const jobs = ['ready', 'delayed', 'leased', 'dead'].map((name) => figure(name));
+  const oldest = counts.ready > 0 ? formatTimeLeft(counts.oldest) : UNKNOWN;
+  showFact('queue', ...jobs, figure('oldest', oldest), figure('waiting'));
+}
+
 export class EntryView {
   #db;
   #key;
@@ -30,6 +40,7 @@ export class EntryView {
   #entry = null;
   #hasExisted = false;
   #showsAll = false;
+  #showsDeadLetters = false;
   #running = new AbortController();
   #reading = null;
 
@@ -44,6 +55,7 @@ export class EntryView {
     this.#showNoEntry('');
     const { signal } = this.#running;
     byId('entry-all').addEventListener('click', () => this.#toggleAll(), { signal });
+    byId('entry-dead').addEventListener('click', () => this.#toggleDeadLetters(), { signal });
     byId('entry-previous').addEventListener('click', () => this.#turnPage(-1), { signal });
     byId('entry-next').addEventListener('click', () => this.#turnPage(1), { signal });
     repeat(signal, () => this.#read());
@@ -69,8 +81,10 @@ export class EntryView {
   async #read() {
     this.#reading = new AbortController();
     const signal = AbortSignal.any([this.#running.signal, this.#reading.signal]);
+    // A queue's counts change with the time, and a waiting read would count as a waiting worker.
+    const known = this.#entry?.summary?.type === 'queue' ? null : this.#entry;
     try {
-      this.#entry = await readEntry(this.#db, this.#key, this.#entry, signal);
+      this.#entry = await readEntry(this.#db, this.#key, known, signal);
       signal.throwIfAborted();
     } catch (error) {
       this.#entry = null;
@@ -101,6 +115,7 @@ export class EntryView {
   #showNoEntry(reason) {
     showNotices(reason);
     clearFacts('version', 'ttl', 'size');
+    showQueueCounts(null);
     showBox(null);
   }
 
@@ -108,6 +123,7 @@ export class EntryView {
     const { version, size, value, summary } = entry;
     showFact('version', version);
     this.#showTimeLeft();
+    if (summary?.type !== 'queue') showQueueCounts(null);
     if (summary) return this.#showPage(entry);
     const collection = parseCollection(value, size);
     if (collection) this.#showCollection(collection, value, size);
@@ -138,17 +154,25 @@ export class EntryView {
     const { type, elements, bytes } = entry.summary;
     const kind = kindOfType(type);
     const { signal } = this.#running;
-    const isCurrent = () => !signal.aborted && entry === this.#entry;
-    showFact('size', `${formatBytes(bytes)}, ${kind.type} of ${counted(elements, kind.noun)}`);
+    const showsDeadLetters = this.#showsDeadLetters;
+    const isCurrent = () => !signal.aborted && entry === this.#entry && showsDeadLetters === this.#showsDeadLetters;
+    const isDeadLetters = type === 'queue' && showsDeadLetters;
+    showFact('size', `${formatBytes(bytes)}, ${kind.type} of ${counted(elements, kind.noun, kind.plural)}`);
     try {
-      const rows = await this.#pages.read(type, signal);
+      const [rows, counts] = await Promise.all([
+        this.#pages.read(isDeadLetters ? DEAD_LETTERS.type : type, signal),
+        type === 'queue' ? getQueueCounts(this.#db, this.#key, signal) : null,
+      ]);
       if (rows === null || !isCurrent()) return;
       showNotices();
+      showQueueCounts(counts);
+      showFact('dead', isDeadLetters ? 'All jobs' : 'Dead letters');
       showFact('page', `Page ${this.#pages.number}`);
       // A disabled button would lose the focus.
       byId('entry-previous').setAttribute('aria-disabled', this.#pages.number === 1);
       byId('entry-next').setAttribute('aria-disabled', !this.#pages.hasNext);
-      this.#showTable({ ...kind, rows }, true);
+      const hasPages = !kind.isSequence || this.#pages.number > 1 || this.#pages.hasNext;
+      this.#showTable({ ...(isDeadLetters ? DEAD_LETTERS : kind), rows }, hasPages);
     } catch (error) {
       if (!isCurrent()) return;
       showNotices(explain(error));
@@ -169,6 +193,11 @@ export class EntryView {
     this.#pages.turn(step);
     await this.#showPage(this.#entry);
     byId('entry-elements').scrollTop = 0;
+  }
+
+  #toggleDeadLetters() {
+    this.#showsDeadLetters = !this.#showsDeadLetters;
+    if (this.#entry?.summary) this.#showPage(this.#entry);
   }
 
   #toggleAll() {
