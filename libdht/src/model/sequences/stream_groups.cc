@@ -9,6 +9,9 @@
 namespace dht::base {
 namespace {
 
+/// Each delivery writes two elements, and the partition waits meanwhile.
+constexpr std::uint64_t kMostDeliveredEntries = 10'000;
+
 class GroupEditor {
  public:
   /// Reads the first word, which names the group.
@@ -71,7 +74,7 @@ class GroupEditor {
   /// blocked clients would wake each other for ever.
   void read() {
     read_consumer();
-    const std::uint64_t count = run_.words.count();
+    const std::uint64_t count = std::min(run_.words.count(), kMostDeliveredEntries);
     const bool is_acknowledged = run_.words.flag();
     const std::optional<StreamId> after = read_optional_id(run_.words);
     std::optional<StreamGroup> group = find_or_fail();
@@ -136,7 +139,7 @@ class GroupEditor {
     read_consumer();
     Claim rules{.least_idle_ms = run_.words.count(), .delivered_ms = consumer_.seen_ms};
     const StreamId first = read_id(run_.words);
-    const std::uint64_t count = std::min<std::uint64_t>(run_.words.count(), kMostReadEntries);
+    const std::uint64_t count = std::min(run_.words.count(), kMostDeliveredEntries);
     rules.answers_only_ids = run_.words.flag();
     if (!require_group()) return;
     const std::uint64_t most_examined = count * kExaminedPerEntry;
@@ -205,8 +208,7 @@ class GroupEditor {
     const RankRange all = first ? stream_.pending_ranks(name_, consumer_.name, {*first}) : RankRange();
     AnswerWriter entries;
     std::size_t answered = 0;
-    for (PendingEntry& pending :
-         stream_.pending_at(name_, first_ranks(all, std::min<std::uint64_t>(count, kMostReadEntries)))) {
+    for (PendingEntry& pending : stream_.pending_at(name_, first_ranks(all, count))) {
       if (entries.size() > kMostReadEntryBytes) break;
       const std::optional<std::string_view> fields = stream_.find_entry(pending.id);
       answer_entry(entries, pending.id, fields);
