@@ -86,6 +86,16 @@ provide_redis_clients() {
     install_npm_packages tests/redis/clients build/redis
 }
 
+# For tests/jobs. Debian 12 has no arq, and old releases of Celery and RQ.
+provide_python_job_libraries() {
+  [ ! -x "$root/build/jobs/python/bin/celery" ] || return 0
+  command -v micromamba >/dev/null || return 0  # their tests are then skipped
+  echo "Installing with micromamba into $root/build/jobs/python: arq celery rq"
+  rm -rf "$root/build/jobs/python"
+  micromamba create --quiet --yes --prefix "$root/build/jobs/python" --override-channels --channel conda-forge \
+    arq=0.26 celery=5.6 rq=2.4 </dev/null
+}
+
 # For tests/redis/compare_with_valkey.py. Debian 12 has no Valkey.
 provide_valkey() {
   [ ! -x "$root/build/valkey/bin/valkey-server" ] || return 0
@@ -125,7 +135,7 @@ for step in "$@"; do
     package | pgo | first_year | subproject)
       more="$packages_for_clang $packages_to_consume $packages_to_package $packages_to_boot" ;;
     redis) more='redis-server redis-tools' ;;
-    redis_long) more=$packages_for_redis ;;
+    redis_long) more="$packages_for_redis $packages_for_jobs" ;;
     tool) more=openssl ;;
     upgrade | upgrade_long) more=$packages_for_clang ;;
     security | security_long) more=$packages_for_security ;;
@@ -147,8 +157,10 @@ for step in "$@"; do
     manual) require_node ;;
     newest) provide_newest_packages ;;
     package) require_cmake && provide_newest_libraries ;;
-    redis) provide_valkey ;;
-    redis_long) provide_redis_clients && provide_traefik ;;
+    redis) provide_valkey && install_npm_packages tests/jobs/libraries build/jobs ;;
+    redis_long)
+      provide_redis_clients && provide_traefik && install_npm_packages tests/jobs/libraries build/jobs &&
+        provide_python_job_libraries ;;
     subproject) require_cmake ;;
     ui | ui_long) install_npm_packages tests/ui build/ui ;;
   esac || failed=1

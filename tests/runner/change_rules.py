@@ -51,7 +51,7 @@ RULES = (
                             *below("apps/dht", "**backup*", "**restore*", "**export*", "**import.cc", "**snapshot*"))),
     Rule(("kubernetes",), ("examples/deploy/kubernetes*", "tests/kubernetes",
                            *below(f"{CORE}/membership", "**join*", "**probes*"))),
-    Rule(("redis_long",), (*below(SERVER, "redis", "lua"), "examples/migration", "tests/redis")),
+    Rule(("redis_long",), (*below(SERVER, "redis", "lua"), "examples/migration", *below("tests", "jobs", "redis"))),
     Rule(("security_long",), (*below(SERVER, "access", "http", "listener"), "libdht/gnutls", "tests/security")),
     Rule(("ui_long",), (f"{SERVER}/ui", "tests/ui")),
     Rule(("chaos",), below("tests", "chaos", "failover")),
