@@ -1,10 +1,11 @@
 #!/usr/bin/python3
-"""Copies the strings, hashes, sets and sorted sets of one Redis database into dhtd, each with its time to live.
+"""Copies the strings, hashes, sets, sorted sets, lists and streams of one Redis database into dhtd, with their TTLs.
 
     copy_from_redis.py redis://localhost:6379/0 redis://localhost:9876
 
 For a Redis Cluster, name any one of its nodes: all primaries are copied.
-Redis is only read. The copy may be interrupted and repeated. It is no snapshot, and deletes nothing in dhtd.
+Redis is only read. The copy may be interrupted and repeated. It is no snapshot, and erases no other keys in dhtd.
+A large collection is written in parts. Until the last one, dhtd also has the key KEY:unfinished-copy.
 A password or token goes into the URL (redis://:TOKEN@HOST:PORT), or into SOURCE_PASSWORD and DHT_TOKEN.
 With TLS: rediss://HOST:PORT?ssl_ca_certs=FILE
 
@@ -14,6 +15,7 @@ Unless the URL of the source names a database, the keys of other databases count
 import argparse
 import collections
 import contextlib
+import itertools
 import os
 import re
 import sys
@@ -30,9 +32,14 @@ KEYS_PER_SCAN = 1000
 BYTES_PER_BATCH = 4 * 1024 * 1024
 TIMEOUT_SECONDS = 30
 PTTL_NO_END = -1
-COLLECTION_COMMANDS = {b"hash": "HSET", b"set": "SADD", b"zset": "ZADD"}
-SCORE_BYTES = 9
-COLLECTION_OVERHEAD_BYTES = 20
+COLLECTION_COMMANDS = {b"hash": "HSET", b"set": "SADD", b"zset": "ZADD", b"list": "RPUSH"}
+# A transaction has limits on its words, its commands, and the pages that it changes in a large collection.
+WORD_OVERHEAD_BYTES = 16
+ELEMENTS_PER_PART = 1000
+MARKER_SUFFIX = b":unfinished-copy"
+MARKER_KEY_BYTES = 1024
+SIZE_ERROR = re.compile("it is over a limit|an element would be larger than")
+FIELD_TTLS_REASON = "fields with a TTL, which dhtd lacks (--drop-field-ttls makes them permanent)"
 HASH_SLOTS = 16384
 # The magic word, the encoding, three unused bytes, and the cached count.
 HYPERLOGLOG_HEADER = re.compile(rb"HYLL[\0\1]\0\0\0.{8}", re.DOTALL)
@@ -40,6 +47,14 @@ HYPERLOGLOG_HEADER = re.compile(rb"HYLL[\0\1]\0\0\0.{8}", re.DOTALL)
 
 class CopyError(Exception):
     """The text names the server and the cause."""
+
+
+class LeftOutError(Exception):
+    """dhtd cannot store this key. The text is the reason."""
+
+
+class EndedError(Exception):
+    """The key has expired in Redis, or was deleted."""
 
 
 @contextlib.contextmanager
@@ -50,9 +65,83 @@ def errors_of(server):
         raise CopyError(f"{server}: {error}") from error
 
 
-def stored_bytes(item):
-    """dhtd stores a length before each name and value, with seven bits in a byte."""
-    return len(item) + max(1, (len(item).bit_length() + 6) // 7)
+def raw_reply(reply, **_):
+    return reply
+
+
+def read_info(source, *words):
+    """The reply to XINFO, with a dict for the stream, or a list of dicts for its groups or consumers."""
+    def to_dict(reply):
+        return reply if isinstance(reply, dict) else dict(zip(reply[::2], reply[1::2]))
+
+    reply = source.execute_command("XINFO", *words)
+    return to_dict(reply) if words[0] == "STREAM" else [to_dict(item) for item in reply]
+
+
+def read_by_id(source, command, *words, count_option=()):
+    """Yields all rows of XRANGE or XPENDING. Each begins with its id."""
+    # redis-py would turn the fields of an entry into a dict, but a field may occur twice.
+    source.set_response_callback(command, raw_reply)
+    first = 0
+    while first < 1 << 128:
+        first_id = f"{first >> 64}-{first % (1 << 64)}"
+        rows = source.execute_command(command, *words, first_id, "+", *count_option, KEYS_PER_SCAN)
+        yield from rows
+        if len(rows) < KEYS_PER_SCAN:
+            return
+        milliseconds, sequence = map(int, rows[-1][0].split(b"-"))
+        first = (milliseconds << 64) + sequence + 1  # Redis has exclusive ranges only since 6.2
+
+
+def read_stream(source, key):
+    """Yields the commands that rebuild the stream. Redis has the counters of entries only since 7.0."""
+    yield "XGROUP", "CREATE", key, "temporary", 0, "MKSTREAM"  # a stream may have neither entries nor groups
+    yield "XGROUP", "DESTROY", key, "temporary"
+    for entry_id, fields in read_by_id(source, "XRANGE", key, count_option=["COUNT"]):
+        yield "XADD", key, entry_id, *fields
+    stream = read_info(source, "STREAM", key)
+    yield ("XSETID", key, stream[b"last-generated-id"], "MAXDELETEDID", stream.get(b"max-deleted-entry-id", 0),
+           *(["ENTRIESADDED", stream[b"entries-added"]] if b"entries-added" in stream else []))
+    for group in read_info(source, "GROUPS", key):
+        name, entries_read = group[b"name"], group.get(b"entries-read")
+        yield ("XGROUP", "CREATE", key, name, group[b"last-delivered-id"],
+               "ENTRIESREAD", -1 if entries_read is None else entries_read)
+        for consumer in read_info(source, "CONSUMERS", key, name):
+            yield "XGROUP", "CREATECONSUMER", key, name, consumer[b"name"]
+        for entry_id, owner, idle_ms, deliveries in read_by_id(source, "XPENDING", key, name):
+            yield "XCLAIM", key, name, owner, 0, entry_id, "IDLE", idle_ms, "RETRYCOUNT", deliveries, "FORCE", "JUSTID"
+
+
+def read_list(source, key):
+    for first in itertools.count(step=KEYS_PER_SCAN):
+        elements = source.lrange(key, first, first + KEYS_PER_SCAN - 1)
+        yield from elements
+        if len(elements) < KEYS_PER_SCAN:
+            return
+
+
+def read_elements(source, key, kind):
+    """Returns an iterator over the words of each element. For a stream these are whole commands."""
+    if kind == b"hash":
+        return source.hscan_iter(key, count=KEYS_PER_SCAN)
+    if kind == b"set":
+        return ((member,) for member in source.sscan_iter(key, count=KEYS_PER_SCAN))
+    if kind == b"zset":
+        return ((score, member) for member, score in source.zscan_iter(key, count=KEYS_PER_SCAN))
+    if kind == b"list":
+        return ((element,) for element in read_list(source, key))
+    return read_stream(source, key)
+
+
+def commands_for(key, kind, elements):
+    if kind == b"stream":
+        return elements
+    return [(COLLECTION_COMMANDS[kind], key, *itertools.chain.from_iterable(elements))]
+
+
+def marker_of(key):
+    """While dhtd has only a part of a collection, this string has its key. So --keep-existing does not keep a part."""
+    return key[:MARKER_KEY_BYTES] + MARKER_SUFFIX
 
 
 def is_cluster(source: redis.Redis) -> bool:
@@ -104,6 +193,7 @@ class Copier:
         self._source = source
         self._source_name = "Redis"
         self._target = target
+        target.set_response_callback("XCLAIM", raw_reply)  # redis-py would miss the option JUSTID
         self._max_value_bytes = max_value_bytes
         self._keeps_existing = keeps_existing
         self._checks_field_ttls = not drops_field_ttls
@@ -141,8 +231,8 @@ class Copier:
             for batch in self._batches(by_type.pop(b"string", [])):
                 self._copy(batch)
             for kind, collections_of_kind in by_type.items():
-                for key in collections_of_kind:
-                    self._copy_collection(key, kind)
+                for key, marked_key in zip(collections_of_kind, self._read_markers(collections_of_kind)):
+                    self._copy_collection(key, kind, is_unfinished=marked_key == key)
             if cursor == 0:
                 return
 
@@ -187,7 +277,7 @@ class Copier:
         for key, kind in zip(keys, self._ask_source("TYPE", keys)):
             if kind == b"none":
                 self.done["ended meanwhile"] += 1
-            elif kind != b"string" and kind not in COLLECTION_COMMANDS:
+            elif kind not in (b"string", b"stream", *COLLECTION_COMMANDS):
                 self._leave_out(key, f"type {kind.decode()}")
             elif not 0 < len(key) <= MAX_KEY_BYTES - (DATABASE_PREFIX_BYTES if database_of(self._target) else 0):
                 self._leave_out(key, "key empty or over 64 KiB")
@@ -238,55 +328,97 @@ class Copier:
             if errors:
                 raise errors[0]
 
-    def _read_collection(self, key, kind):
-        """Returns the names and values in one list, or None if they are too large for dhtd."""
-        scan = {b"hash": self._source.hscan_iter, b"set": self._source.sscan_iter, b"zset": self._source.zscan_iter}[kind]
-        elements, size = {}, COLLECTION_OVERHEAD_BYTES
-        for element in scan(key, count=KEYS_PER_SCAN):
-            items = (element,) if kind == b"set" else element
-            if items[0] not in elements:  # a scan may repeat an element
-                size += stored_bytes(items[0]) + SCORE_BYTES if kind == b"zset" else sum(map(stored_bytes, items))
-            if size > self._max_value_bytes:
-                return None
-            elements[items[0]] = items[::-1] if kind == b"zset" else items  # ZADD takes the score first
-        return [item for items in elements.values() for item in items]
+    def _read_markers(self, keys):
+        pipeline = self._target.pipeline(transaction=False)
+        for key in keys:
+            pipeline.get(marker_of(key))
+        with errors_of("dhtd"):
+            return pipeline.execute()
 
-    def _copy_collection(self, key, kind):
+    def _split(self, key, kind):
+        """Yields the elements of each transaction, and whether it is the last.
+
+        Additions all over a hash or set change many pages, so only its first part may have many elements.
+        """
+        part, part_bytes, is_limited = [], 0, kind in (b"list", b"stream")
+        for words in read_elements(self._source, key, kind):
+            sizes = [len(word) for word in words if isinstance(word, bytes)]
+            if max(sizes) > max(self._max_value_bytes, len(key) if kind == b"stream" else 0):
+                raise LeftOutError("an element over --max-value-bytes")
+            if part_bytes >= BYTES_PER_BATCH or (is_limited and len(part) == ELEMENTS_PER_PART):
+                yield part, False
+                part, part_bytes, is_limited = [], 0, True
+            part.append(words)
+            part_bytes += sum(sizes) + WORD_OVERHEAD_BYTES * len(words)
+        yield part, True
+
+    def _read_parts(self, key, kind):
+        """Yields the commands of each transaction, and whether it is the last."""
         with errors_of(self._source_name):
-            items = self._read_collection(key, kind)
-            has_field_ttls = items and kind == b"hash" and self._has_field_ttls(key, items[::2])
-            left_ms = self._source.pttl(key)
-        if items is None:
-            self._leave_out(key, "value over --max-value-bytes")
-        elif not items or (left_ms <= 0 and left_ms != PTTL_NO_END):
-            self.done["ended meanwhile"] += 1
-        elif has_field_ttls:
-            self._leave_out(key, "fields with a TTL, which dhtd lacks (--drop-field-ttls makes them permanent)")
-        else:
-            with errors_of("dhtd"):
-                self.done[self._write_collection(key, kind, items, left_ms)] += 1
+            try:
+                for part, is_last in self._split(key, kind):
+                    if kind == b"hash" and self._has_field_ttls(key, [name for name, _ in part]):
+                        raise LeftOutError(FIELD_TTLS_REASON)
+                    left_ms = self._source.pttl(key) if is_last else PTTL_NO_END
+                    if not part or (left_ms <= 0 and left_ms != PTTL_NO_END):
+                        raise EndedError
+                    expiry = [("PEXPIRE", key, left_ms)] if left_ms > 0 else []
+                    yield commands_for(key, kind, part) + expiry, is_last
+            except redis.ResponseError:
+                if self._source.exists(key):
+                    raise
+                raise EndedError from None  # XINFO and XPENDING fail without the key
 
-    def _write_collection(self, key, kind, items, left_ms):
-        """One transaction, so that no reader sees a part. Returns the outcome."""
+    def _copy_collection(self, key, kind, is_unfinished):
+        """A collection of one part is one transaction, so that no reader sees a part."""
+        keeps_existing = self._keeps_existing and not is_unfinished
+        has_marker = has_part = is_unfinished
+        with errors_of("dhtd"):
+            try:
+                for number, (commands, is_last) in enumerate(self._read_parts(key, kind)):
+                    if number == 0 and not is_last and not (keeps_existing and self._target.exists(key)):
+                        has_marker = self._target.set(marker_of(key), key)
+                    if number > 0:
+                        self._write(commands)
+                    elif not self._write([("DEL", key), *commands], unless_exists=key if keeps_existing else None):
+                        self.done["kept in dhtd"] += 1
+                        break
+                    has_part = not is_last
+                else:
+                    self.done["copied"] += 1
+            except EndedError:
+                self.done["ended meanwhile"] += 1
+            except LeftOutError as error:
+                self._leave_out(key, str(error))
+            if has_part:
+                self._target.delete(key)
+            if has_marker:
+                self._target.delete(marker_of(key))
+
+    def _write(self, commands, unless_exists=None):
+        """One transaction. Returns False, and writes nothing, if dhtd has the key `unless_exists`."""
         with self._target.pipeline() as transaction:
-            if self._keeps_existing:
-                transaction.watch(key)
-                if transaction.exists(key):
-                    return "kept in dhtd"
+            if unless_exists:
+                transaction.watch(unless_exists)
+                if transaction.exists(unless_exists):
+                    return False
             transaction.multi()
-            transaction.delete(key).execute_command(COLLECTION_COMMANDS[kind], key, *items)
-            if left_ms > 0:
-                transaction.pexpire(key, left_ms)
+            for command in commands:
+                transaction.execute_command(*command)
             try:
                 replies = transaction.execute(raise_on_error=False)
             except redis.WatchError as error:
                 if isinstance(error.__context__, (redis.ConnectionError, redis.TimeoutError)):
                     raise error.__context__ from None
-                return "kept in dhtd"
+                return False
+            except redis.ResponseError as error:
+                replies = [error]
         for reply in replies:
+            if isinstance(reply, Exception) and SIZE_ERROR.search(str(reply)):
+                raise LeftOutError("over a limit of dhtd")
             if isinstance(reply, Exception):
                 raise reply
-        return "copied"
+        return True
 
     def print_counts(self):
         for outcome, count in self.done.items():
@@ -322,7 +454,7 @@ def main():
     parser.add_argument("--drop-field-ttls", action="store_true",
                         help="also copy hashes whose fields have TTLs; these fields then do not expire")
     parser.add_argument("--max-value-bytes", type=int, default=1024 * 1024, metavar="BYTES",
-                        help="leave larger values out; as the option of dhtd (default: %(default)s)")
+                        help="leave out keys with a larger value or element; as the option of dhtd (default: %(default)s)")
     options = parser.parse_args()
     try:
         source, target = connect(options.source, "SOURCE_PASSWORD"), connect(options.target, "DHT_TOKEN")

@@ -2,6 +2,7 @@
 
     copy_recipe.py DHTD
 """
+import contextlib
 import math
 import os
 import pathlib
@@ -16,6 +17,7 @@ import redis
 
 from harness import HOST, PATIENCE, free_port, require
 from harness.nodes import Servers
+from harness.resp import Connection, error_code
 
 RECIPE = pathlib.Path(__file__).resolve().parents[2] / "examples/migration" / "copy_from_redis.py"
 RELEASED_RECIPES = sorted(pathlib.Path(__file__).resolve().parents[1].glob(f"compatibility/*/examples/{RECIPE.name}"))
@@ -66,25 +68,24 @@ def check_repetition(source, target, ports):
 
 def check_left_out_keys(source, target, ports):
     source.mset({"": "1", "k" * 65537: "1", "huge": "v" * (MIB + 1), "small": "1"})
-    source.rpush(b"queue\xff", "job")
-    source.xadd("events", {"name": "anna"})
+    source.rpush(b"queue\xff", "job", "v" * (MIB + 1))
     source.set("forged", FORGED)
-    copy(*ports, code=3, says=["1 copied", "1 left out: type stream", r"Left out 'queue\xff': type list",
-                               "Left out 'forged': a string", "2 left out: key empty", "1 left out: value over"])
+    copy(*ports, code=3, says=["1 copied", r"Left out 'queue\xff': an element over", "Left out 'forged': a string",
+                               "2 left out: key empty", "1 left out: value over"])
     require(target.keys() == [b"small"], "other keys than the small string were copied")
     copy(*ports, f"--max-value-bytes={2 * MIB}", code=1, says=["Stopped by dhtd", "over a limit"])
 
 
 def check_hashes_and_sets(source, target, ports):
     many = {b"field%d" % i: bytes([i % 256]) * (i % 200) for i in range(5000)}
-    largest = {b"f": b"v" * (MIB - 20 - 2 - 3)}
+    largest = {b"f": b"v" * MIB}
     hashes = {"user": {b"name": b"anna", b"": b""}, "many": many, "largest": largest}
-    for key, fields in {**hashes, "over": {b"ff": largest[b"f"]}}.items():
+    for key, fields in {**hashes, "over": {b"f": b"v" * (MIB + 1)}}.items():
         source.hset(key, mapping=fields)
     source.sadd("tags", *many)
     source.pexpire("tags", HOUR_MS)
     target.hset("user", "old", "1")
-    copy(*ports, "--keep-existing", code=3, says=["3 copied", "1 kept in dhtd", "Left out 'over': value over"])
+    copy(*ports, "--keep-existing", code=3, says=["3 copied", "1 kept in dhtd", "Left out 'over': an element"])
     require(target.hgetall("user") == {b"old": b"1"}, "--keep-existing changed a hash")
     copy(*ports, code=3, says=["4 copied"])
     require({key: target.hgetall(key) for key in hashes} == hashes, "the hashes differ")
@@ -95,21 +96,106 @@ def check_hashes_and_sets(source, target, ports):
 def check_sorted_sets(source, target, ports):
     scores = {b"top": math.inf, b"bottom": -math.inf, b"tenth": 0.1, b"huge": 1e18, b"tiny": 5e-324, b"": 0, b"\xff": 0}
     many = {b"member%d" % i: i % 1000 / 7 - 50 for i in range(5000)}
-    # The mark and the checksum, the length of the name, and the score with its length.
-    longest = b"m" * (MIB - 20 - 3 - 9)
+    longest = b"m" * MIB
     sorted_sets = {"scores": scores, "many": many, "largest": {longest: 1}}
     for key, members in {**sorted_sets, "over": {longest + b"m": 1}}.items():
         source.zadd(key, members)
     source.pexpire("many", HOUR_MS)
     target.zadd("scores", {"old": 1})
-    copy(*ports, "--keep-existing", code=3, says=["2 copied", "1 kept in dhtd", "Left out 'over': value over"])
+    copy(*ports, "--keep-existing", code=3, says=["2 copied", "1 kept in dhtd", "Left out 'over': an element"])
     require(target.zrange("scores", 0, -1) == [b"old"], "--keep-existing changed a sorted set")
-    copy(*ports, code=3, says=["3 copied", "1 left out: value over"])
+    copy(*ports, code=3, says=["3 copied", "1 left out: an element over"])
     for key, members in sorted_sets.items():
         copied = target.zrange(key, 0, -1, withscores=True)
         require(dict(copied) == members and copied == source.zrange(key, 0, -1, withscores=True), f"{key} differs")
     require(0 < target.pttl("many") <= HOUR_MS and target.pttl("scores") == -1, "the times left differ")
     require(not target.exists("over"), "a part of the set over the limit was copied")
+
+
+def check_lists(source, target, ports):
+    lists = {"jobs": [b"", b"\xff", b"same", b"same"], "pages": [b"%d" % i for i in range(2000)], "one": [b"v" * MIB]}
+    for key, elements in lists.items():
+        source.rpush(key, *elements)
+    source.pexpire("jobs", HOUR_MS)
+    for _ in range(2):
+        copy(*ports, code=0, says=["3 copied"])
+        require({key: target.lrange(key, 0, -1) for key in lists} == lists, "the lists differ")
+    require(0 < target.pttl("jobs") <= HOUR_MS and target.pttl("pages") == -1, "the times left differ")
+
+
+def stream_state(port, key):
+    """Without the times, and without the nodes of Redis' radix tree."""
+    with Connection(port) as connection:
+        def info(*words):
+            return [dict(zip(row[::2], row[1::2], strict=True)) for row in connection.call("XINFO", *words)]
+
+        summary = connection.call("XINFO", "STREAM", key)
+        state = [pair for pair in zip(summary[::2], summary[1::2], strict=True) if b"radix" not in pair[0]]
+        state.append(connection.call("XRANGE", key, "-", "+"))
+        for group in info("GROUPS", key):
+            consumers = [(row[b"name"], row[b"pending"]) for row in info("CONSUMERS", key, group[b"name"])]
+            pending = connection.call("XPENDING", key, group[b"name"], "-", "+", 10_000)
+            state += [group, consumers, [(entry_id, owner, deliveries) for entry_id, owner, _, deliveries in pending]]
+        return state
+
+
+def check_streams(source, target, ports):
+    commands = [f"XADD events {i // 7 + 1}-{i % 7} number {i}" for i in range(2500)] + [
+        "XADD events 900-0 twice 1 twice 2", "XADD events 901-0 deleted 1", "XDEL events 901-0", "XTRIM events MINID 2",
+        "XGROUP CREATE events mail 0", "XGROUP CREATE events temporary $", "XGROUP CREATECONSUMER events mail idle",
+        "XREADGROUP GROUP mail anna COUNT 1200 STREAMS events >", "XREADGROUP GROUP mail bert COUNT 5 STREAMS events >",
+        "XACK events mail 2-1", f"XCLAIM events mail bert 0 2-0 IDLE {HOUR_MS} RETRYCOUNT 7",
+        f"PEXPIRE events {HOUR_MS}",
+        "XADD drained 1-0 a 1", "XGROUP CREATE drained mail 0", "XREADGROUP GROUP mail anna STREAMS drained >",
+        "XDEL drained 1-0",
+        "XGROUP CREATE empty mail 0 MKSTREAM", "XGROUP DESTROY empty mail"]
+    with Connection(ports[0]) as connection:
+        require(not any(map(error_code, connection.pipeline(map(str.split, commands)))), "Redis has refused a command")
+    for _ in range(2):
+        copy(*ports, code=0, says=["3 copied"])
+    source.xack("drained", "mail", "1-0")  # a pending entry that the stream has lost is not copied
+    for key in "events", "drained", "empty":
+        require(stream_state(ports[0], key) == stream_state(ports[1], key), f"the stream {key} differs")
+    idle_ms = target.xpending_range("events", "mail", "-", "+", 1)[0]["time_since_delivered"]
+    require(HOUR_MS <= idle_ms < 2 * HOUR_MS, f"the pending entry has been idle for {idle_ms} ms")
+    require(0 < target.pttl("events") <= HOUR_MS and target.dbsize() == 3, "the TTL or the number of keys differs")
+
+
+def check_large_collections(source, target, ports):
+    names = [b"%02000d" % i for i in range(4500)]  # more than RENAME could take
+    source.hset("hash", mapping=dict.fromkeys(names, b"1"))
+    source.sadd("set", *names)
+    source.zadd("zset", {name: -i for i, name in enumerate(names)})
+    source.rpush("list", *names)
+    source.pexpire("list", HOUR_MS)
+    target.sadd("set", "old")
+    copy(*ports, "--keep-existing", code=0, says=["3 copied", "1 kept in dhtd"])
+    require(target.smembers("set") == {b"old"} and target.dbsize() == 4, "--keep-existing changed the set")
+    source.rpush("late", *names, "v" * (MIB + 1))
+    source.rpush("k" * 1025, *names[:600])  # dhtd stores a collection with so long a key as one value
+    source.xadd("wide", {"a": "v" * MIB, "b": "v" * MIB})
+    copy(*ports, code=3, says=["4 copied", "Left out 'late': an element over", "2 left out: over a limit of dhtd"])
+    require(target.hgetall("hash") == dict.fromkeys(names, b"1") and target.smembers("set") == set(names)
+            and target.zrevrange("zset", 0, -1) == target.lrange("list", 0, -1) == names, "the collections differ")
+    require(0 < target.pttl("list") <= HOUR_MS, "the list has lost its TTL")
+    require(target.dbsize() == 4, "a part or a marker has stayed")
+
+
+def check_interrupted_collection(source, target, ports):
+    class BreakingRedis(redis.Redis):
+        def lrange(self, key, first, last):
+            if first >= 4000:
+                raise redis.ConnectionError("cut")
+            return super().lrange(key, first, last)
+
+    elements = [b"%02000d" % i for i in range(4500)]
+    source.rpush("list", *elements)
+    recipe = runpy.run_path(str(RECIPE))
+    with contextlib.suppress(recipe["CopyError"]):
+        recipe["Copier"](BreakingRedis(HOST, ports[0]), target, MIB, True).run()
+    require(0 < target.llen("list") < len(elements), "the copy was not interrupted within the list")
+    copy(*ports, "--keep-existing", code=0, says=["1 copied"])
+    require(target.lrange("list", 0, -1) == elements and target.keys() == [b"list"], "--keep-existing kept a part")
 
 
 def check_other_database(_, target, ports):
@@ -229,8 +315,9 @@ def main(dhtd):
         ports = servers.start_redis().port, servers.start_cluster(2, "--partitions=16")[0].port
         source, target = (redis.Redis(HOST, port) for port in ports)
         for check in (check_strings_and_ends, check_released_recipes, check_repetition, check_left_out_keys,
-                      check_hashes_and_sets, check_sorted_sets, check_other_database, check_field_ttls,
-                      check_hyperloglogs, check_errors):
+                      check_hashes_and_sets, check_sorted_sets, check_lists, check_streams, check_large_collections,
+                      check_interrupted_collection, check_other_database, check_field_ttls, check_hyperloglogs,
+                      check_errors):
             source.flushall()
             target.flushall()
             check(source, target, ports)
