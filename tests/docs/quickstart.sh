@@ -33,7 +33,7 @@ expect_three() {
 
 DHT_QUICKSTART_BUILD=$checkout/build/new sh "$root/apps/quickstart.sh" setup
 quickstart first.log
-for page in libdht/doc/guide/curl.md libdht/doc/guide/redis_clients.md README.md; do
+for page in libdht/doc/guide/curl.md libdht/doc/guide/redis_clients.md README.md libdht/doc/guide/queues.md; do
   # Only the system's Python has the system's packages, such as requests.
   PATH=/usr/bin:$PATH python3 -B "$root/tests/docs/check_commands.py" "$root/$page" "$build" first.log
 done
