@@ -169,7 +169,8 @@ std::optional<HttpFailure> RequestHead::complete(const HeadInfo& facts) {
 /// Decides from the path what the body is used for, and how large it may be.
 void RequestHead::set_body_use(Method method) noexcept {
   const std::string_view path = is_entry_path(url()) ? url() : split_target(url()).path;
-  if (is_entry_path(path) || (limits_.takes_value && limits_.takes_value(path, method))) {
+  if (is_entry_path(path) || path.starts_with("/queue/") ||
+      (limits_.takes_value && limits_.takes_value(path, method))) {
     body_use_ = BodyUse::value;
     max_body_bytes_ = limits_.max_value_bytes;
   } else if (path == "/batch") {

@@ -4,7 +4,6 @@
 
 #include <fmt/format.h>
 
-#include "base/assert.h"
 #include "base/integer_text.h"
 #include "http/target.h"
 #include "http/text.h"
@@ -23,8 +22,7 @@ void ParameterReader::refuse(std::string sentence) {
 }
 
 std::optional<std::string> ParameterReader::text(std::string_view name) {
-  DHT_ASSERT(count_ < names_.size());
-  names_[count_++] = name;
+  names_.push_back(std::string_view(name));
   std::optional<std::string_view> encoded;
   for (std::string_view rest = query_; !rest.empty();) {
     const http::QueryItem item = http::take_query_item(rest);
@@ -85,9 +83,9 @@ std::optional<std::int64_t> ParameterReader::integer(std::string_view name, std:
 void ParameterReader::refuse_others() {
   for (std::string_view rest = query_; !rest.empty();) {
     const http::QueryItem item = http::take_query_item(rest);
-    if (item.name.empty() || std::ranges::find(names(), item.name) != names().end()) continue;
+    if (item.name.empty() || std::ranges::contains(names_, item.name)) continue;
     std::string known;
-    for (const std::string_view name : names())
+    for (const std::string_view name : names_)
       known += (known.empty() ? "" : ", ") + std::string(name);
     return refuse(known.empty()
                       ? fmt::format("it takes no parameters, and has '{}'.", shown(item.name))

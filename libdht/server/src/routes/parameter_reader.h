@@ -6,15 +6,13 @@
 // Thread rule: used from one thread. The query must stay valid.
 #pragma once
 
-#include <array>
 #include <chrono>
-#include <cstddef>
 #include <cstdint>
 #include <optional>
-#include <span>
 #include <string>
 #include <string_view>
 
+#include "base/small_vector.h"
 #include "http/failure.h"
 
 namespace dhtd {
@@ -41,13 +39,8 @@ class ParameterReader {
   const std::optional<http::HttpFailure>& failure() const noexcept { return failure_; }
 
  private:
-  static constexpr std::size_t kMostNames = 16;
-
-  std::span<const std::string_view> names() const noexcept { return std::span(names_).first(count_); }
-
   std::string_view query_;
-  std::array<std::string_view, kMostNames> names_{};  ///< the parameters that were asked for
-  std::size_t count_ = 0;
+  dht::base::SmallVector<std::string_view, 24> names_;  ///< the parameters that were asked for
   std::optional<http::HttpFailure> failure_;
 };
 
