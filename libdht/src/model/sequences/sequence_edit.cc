@@ -9,6 +9,9 @@
 namespace dht::base {
 namespace {
 
+/// Each insertion scans its leaf, so one leaf would make a long push quadratic.
+constexpr PageSizes kScratchPageSizes{.leaf_bytes = 4096, .inner_bytes = 1024};
+
 class NoPages final : public PageSource {
  public:
   std::optional<std::string> read(PageNumber /*page*/) override { return std::nullopt; }
@@ -40,7 +43,7 @@ EditResult edit_flat_sequence(std::string_view edit, std::optional<std::string_v
   const std::optional<Collection> flat = Collection::in(value, sequence_edited_by(edit).value());
   if (!flat) return {Errc::wrong_type};
   NoPages pages;
-  CollectionTree tree(*flat, {SIZE_MAX, SIZE_MAX}, pages);
+  CollectionTree tree(*flat, kScratchPageSizes, pages);
   TreeEditResult result = edit_sequence(edit, tree, {max_value_bytes, most_collection_bytes(max_value_bytes)}, context);
   if (result.exceeds_limit) return {Errc::too_large};
   if (result.edited.is_change && !result.erases_all && tree.size() > 0) result.edited.value = tree.flat_form();
