@@ -11,8 +11,6 @@
 namespace dht::base::paged_test {
 namespace {
 
-constexpr std::size_t kNeverPaged = SIZE_MAX;
-
 std::string members(unsigned first, unsigned end, ValueType type = ValueType::set) {
   CollectionWriter out(type);
   for (unsigned i = first; i < end; ++i)

@@ -25,6 +25,8 @@ namespace dht::base::paged_test {
 using Step = TransactionStep;
 using Kind = Edit::Kind;
 
+inline constexpr std::size_t kNeverPaged = SIZE_MAX;
+
 class RandomSteps {
  public:
   explicit RandomSteps(unsigned seed) : random_(seed), type_(static_cast<ValueType>(1 + seed % 3)) {}

@@ -21,23 +21,21 @@ namespace {
 constexpr unsigned kDeepestPackedTable = 16;
 constexpr unsigned kDeepestUnpackedTable = 1000;
 
-/// The first bytes of the formats. In each family the next byte stands for a number that is twice as wide.
-enum MsgpackByte : std::uint8_t {
-  kFixMap = 0x80,
-  kFixArray = 0x90,
-  kFixString = 0xa0,
-  kNil = 0xc0,
-  kFalse = 0xc2,
-  kTrue = 0xc3,
-  kFloat32 = 0xca,
-  kFloat64 = 0xcb,
-  kUnsigned8 = 0xcc,
-  kSigned8 = 0xd0,
-  kString8 = 0xd9,
-  kArray16 = 0xdc,
-  kMap16 = 0xde,
-  kNegativeFixInteger = 0xe0,
-};
+// The first bytes of the formats. In each family the next byte stands for a number that is twice as wide.
+constexpr std::uint8_t kFixMap = 0x80;
+constexpr std::uint8_t kFixArray = 0x90;
+constexpr std::uint8_t kFixString = 0xa0;
+constexpr std::uint8_t kNil = 0xc0;
+constexpr std::uint8_t kFalse = 0xc2;
+constexpr std::uint8_t kTrue = 0xc3;
+constexpr std::uint8_t kFloat32 = 0xca;
+constexpr std::uint8_t kFloat64 = 0xcb;
+constexpr std::uint8_t kUnsigned8 = 0xcc;
+constexpr std::uint8_t kSigned8 = 0xd0;
+constexpr std::uint8_t kString8 = 0xd9;
+constexpr std::uint8_t kArray16 = 0xdc;
+constexpr std::uint8_t kMap16 = 0xde;
+constexpr std::uint8_t kNegativeFixInteger = 0xe0;
 
 class MsgpackWriter {
  public:

@@ -3,6 +3,7 @@
 #include <exception>
 #include <memory>
 #include <mutex>
+#include <tuple>
 #include <utility>
 
 #include <dht/detail/queue_calls.h>
@@ -91,7 +92,8 @@ void run_worker(const QueuePlace& queue, const WorkOptions& options, bool acks, 
     try {
       function(*job);
     } catch (const std::exception&) {
-      settle_job(*queue.table, queue_calls::retry(queue.key, *job, delay_after(job->attempt, options.retry_delay)));
+      std::ignore =
+          settle_job(*queue.table, queue_calls::retry(queue.key, *job, delay_after(job->attempt, options.retry_delay)));
       if (!options.on_error) throw;
       options.on_error(*job, std::current_exception());
       continue;
