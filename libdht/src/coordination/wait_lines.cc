@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <chrono>
 
+#include "base/accounting/flow.h"
 #include "coordination/transact/retry_policy.h"
 #include "model/collection.h"
 
@@ -247,6 +248,7 @@ void WaitLines::start_read(const LinePtr& line, Version known) {
   const std::uint64_t earlier_reads = line->reads;
   const ReadOptions options{
       .deadline = kLineReadTime, .changed_from = known, .summarizes = true, .has_summaries = true};
+  const base::FlowScope no_client(nullptr);  // the read serves all waiters, and may outlive them
   const OperationId read = used->get(
       line->key, options, [self = shared_from_this(), line](std::error_code error, const std::optional<Entry>& entry) {
         self->on_read(line, error, entry);

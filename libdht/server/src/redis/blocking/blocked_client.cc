@@ -8,6 +8,7 @@
 #include <fmt/format.h>
 
 #include "access/shown_text.h"
+#include "base/accounting/flow.h"
 #include "redis/commands/support/sequences.h"
 #include "redis/protocol/error_texts.h"
 
@@ -139,6 +140,11 @@ void BlockedClient::wait() {
 
 void BlockedClient::restore() {
   ++restorations_;
+  // After a stall or a failover the node drops the writes of a flow that has hung up, so this write has its own.
+  const auto flow = std::make_shared<dht::base::Flow>();
+  flow->tenant = replier_.host().client().tenant;
+  flow->address = replier_.host().client().address;
+  const dht::base::FlowScope scope(*flow);
   send({&restoration_.value(), 1}, &BlockedClient::on_restored);
 }
 
@@ -170,7 +176,10 @@ void BlockedClient::close() {
   if (restoration_) note_loss(dht::Errc::stopped);
   end();
   replier_.break_off();
-  replier_.host().wake();
+  // When the process ends, another thread stops the sessions.
+  listener::SessionHost& host = replier_.host();
+  if (!host.runs_here()) return host.resume_later();
+  host.wake();
 }
 
 void BlockedClient::end() {
