@@ -42,6 +42,19 @@ Fate Client::fate_of(const Item& item) {
   return is_refused ? Fate::refused : Fate::unknown;
 }
 
+void Client::join_others(std::size_t choice) {
+  choice_ = choice;
+  token_ = kTokens.front();
+}
+
+Client::Link Client::link() const {
+  const std::shared_ptr<Connection> connection = connection_.lock();
+  const bool has_output = pieces_on_the_way_ > 0 || !input_.empty() || (connection && connection->has_output());
+  return {place_.value(), connection_, is_hanging_up_ && has_output, was_serving_};
+}
+
+bool Client::has_blocking_request() const { return std::ranges::any_of(sent_, &Request::blocks); }
+
 void Client::send(Request request) {
   waiting_.push_back(std::move(request));
   planned_.after(0s, [this] { send_waiting(); });
@@ -56,12 +69,15 @@ void Client::send_waiting() {
 }
 
 void Client::connect() {
-  place_ = home_ ? *home_ : dice_.pick(fleet_.running());
+  const std::vector<std::size_t> running = fleet_.running();
+  place_ = home_ ? *home_ : choice_ ? running[*choice_ % running.size()] : dice_.pick(running);
   Server& server = fleet_.server(*place_);
   connection_ = server.accept(protocol_, [this, &server, generation = generation_](std::string_view bytes) {
     if (generation != generation_) return;
-    if (bytes.empty() && server.is_serving() && !on_message_)
-      seen_.wrong("answered once", "a serving node closes a connection");
+    const bool may_close = on_message_ || !server.is_serving() || (has_blocking_request() && server.has_left());
+    if (bytes.empty() && !may_close) seen_.wrong("answered once", "a serving node closes a connection");
+    was_serving_ = server.is_serving();
+    ++pieces_on_the_way_;
     planned_.after(0s, [this, copy = std::string(bytes)] { copy.empty() ? on_closed() : receive(copy); });
   });
   watch_deadline();
@@ -85,6 +101,7 @@ void Client::write_piece() {
 }
 
 void Client::receive(const std::string& bytes) try {
+  --pieces_on_the_way_;
   input_ += bytes;
   while (const std::optional<Reply> reply = take_reply(protocol_, input_))
     take(*reply);
@@ -134,13 +151,14 @@ void Client::on_closed() {
   place_.reset();
   output_.clear();
   input_.clear();
+  pieces_on_the_way_ = 0;
   send_waiting();
 }
 
 /// The node's clock may be 5 % slow.
 void Client::watch_deadline() {
   planned_.after(100ms, [this] { watch_deadline(); });
-  if (sent_.empty() || !fleet_.cluster().is_running(*place_)) return;
+  if (sent_.empty() || sent_.front().blocks || !fleet_.cluster().is_running(*place_)) return;
   const Request& first = sent_.front();
   const Duration deadline = fleet_.deadline(protocol_) * first.deadlines;
   Duration waited = std::min(timeline_.now() - first_since_, fleet_.time_since_pause(*place_));

@@ -38,7 +38,9 @@ void Connection::stop_taking_requests() {
 }
 
 void Connection::end(bool has_crashed) {
-  while (!has_crashed && (!tasks_.empty() || (is_open_ && !session_->output().empty())))
+  if (has_crashed) close();
+  // Even after a crash the tasks must run, because a blocked client keeps itself alive until it has ended.
+  while (!tasks_.empty() || (is_open_ && !session_->output().empty()))
     run_turn();
   has_ended_ = true;
   close();

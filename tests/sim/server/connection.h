@@ -33,6 +33,7 @@ class Connection final : public dhtd::listener::SessionHost, public dhtd::activi
   // For the client.
   void write(std::string_view bytes);
   void hang_up(bool resets);
+  bool has_output() const { return is_open_ && !session_->output().empty(); }
 
   // For the server.
   bool is_open() const noexcept { return is_open_; }

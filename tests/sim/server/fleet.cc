@@ -121,6 +121,10 @@ Duration Fleet::time_since_pause(std::size_t place) {
   return world_.timeline().now() - processes_.at(place)->paused_until;
 }
 
+bool Fleet::has_crashed_since(std::size_t place, Instant time) const {
+  return last_crashes_.contains(place) && last_crashes_.at(place) >= time;
+}
+
 void Fleet::after(Duration delay, std::size_t place, dht::Function<void()> task) {
   planned_.after(delay, [this, place, incarnation = world_.incarnation(place), task = std::move(task)]() mutable {
     if (world_.incarnation(place) == incarnation) task();
@@ -216,6 +220,7 @@ bool Fleet::crash(std::size_t place, Crash kind, std::optional<Duration> downtim
   world_.crash(place, kind);
   server(place).detach();  // the node is destroyed in a later task
   ++crashes_;
+  last_crashes_[place] = world_.timeline().now();
   restart_later(place, downtime);
   return true;
 }

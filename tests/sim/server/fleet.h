@@ -50,6 +50,7 @@ class Fleet {
   const dht::testing::FaultCounts& counts() const noexcept { return counts_; }
   /// How many processes have crashed.
   std::size_t crashes() const noexcept { return crashes_; }
+  bool has_crashed_since(std::size_t place, Instant time) const;
   bool has_lasting_pressure() const noexcept { return has_lasting_pressure_; }
   /// The deadline of a request, as in guarantees.md.
   Duration deadline(Protocol protocol) const;
@@ -102,6 +103,7 @@ class Fleet {
   PlannedTasks planned_;
   dht::testing::FaultCounts counts_;
   std::size_t crashes_ = 0;
+  std::map<std::size_t, Instant> last_crashes_;  ///< by place
 };
 
 }  // namespace sim::server

@@ -8,7 +8,9 @@ server_sim = executable('server_sim', sim_parts,
   files('banks.cc', 'client.cc', 'messages.cc', 'renames.cc', 'workload.cc', 'connection.cc', 'fleet.cc',
         'script_lanes.cc', 'server.cc', 'server_run.cc', 'main.cc', 'renewals.cc', 'forms.cc', 'contest.cc',
         'notifications.cc', 'pointers.cc', 'script_failover.cc', 'shared_keys.cc', 'watches.cc',
-        'order_history.cc', 'pipeline_round.cc', 'pipelines.cc', 'trees.cc'),
+        'order_history.cc', 'pipeline_round.cc', 'pipelines.cc', 'trees.cc', 'queues/job_history.cc',
+        'queues/job_round.cc', 'queues/native_round.cc', 'queues/pop_history.cc', 'queues/pop_round.cc',
+        'queues/queue_round.cc', 'queues/queues.cc', 'queues/stream_round.cc'),
   cpp_args: light_test_args, include_directories: [server_include, dht_testing_src],
   dependencies: [dht_server_dep, dht_testing_dep, fmt_dep], objects: optimized_objects, override_options: in_units)
 # Each case must be reached, and only about one seed in 30 reaches the rarest.

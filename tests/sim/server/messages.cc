@@ -75,6 +75,7 @@ bool read_http(std::string_view& rest, Reply& reply) {
   constexpr std::string_view kBatchLine = R"({"status":)";
   if (!body.starts_with(kBatchLine)) {
     reply.push_back(http_item(text_between(*head, " ", " "), body));
+    if (head->contains("DHT-Receipt: ")) reply.push_back({text_between(*head, "DHT-Receipt: ", "\r")});
     return true;
   }
   for (std::string_view lines = body; const auto line = take_until(lines, "\n");)

@@ -20,7 +20,7 @@ struct Item {
   std::string text;  ///< empty for an absent value; the status of an HTTP error
   bool is_error = false;
 };
-/// Arrays are flattened. An empty array is an absent value.
+/// Arrays are flattened. An empty array is an absent value. The receipt of a job follows its body.
 using Reply = std::vector<Item>;
 
 /// The errors that stand for EXEC's null reply, and for no reply.

@@ -8,6 +8,7 @@
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "../outcome.h"
 #include "simulation/dice.h"
@@ -43,7 +44,9 @@ struct Observations {
                     {"refused", 0},        {"unknown", 0},          {"long_read", 0}};
   std::uint64_t fingerprint = 0xCBF29CE484222325U;
   std::size_t requests = 0;
-  bool is_healed = false;  ///< every request must succeed
+  std::size_t transactions = 0;            ///< that the servers have begun for their clients
+  std::vector<std::string> logged_losses;  ///< the lines in which a server says that an element may be lost
+  bool is_healed = false;                  ///< every request must succeed
 };
 
 }  // namespace sim::server

@@ -53,7 +53,8 @@ PipelineRound::Shape Pipelines::draw_shape() {
     shape.plain_percent = 100;
   }
   const std::size_t drawn = dice_.below(100);
-  shape.has_large_values = drawn < 5;
+  // Write pressure admits 1 MiB/s, so the node would rightly refuse a part of such a round. At rest that is a finding.
+  shape.has_large_values = drawn < 5 && !(seen_.is_healed && fleet_.has_lasting_pressure());
   if (drawn < 92 || !shares_keys_) return shape;
   // Each request may need a commit of its own, and the pipeline must still end soon.
   const Fleet::Setting& setting = fleet_.setting();

@@ -19,7 +19,8 @@ Server::Server(Parts parts, std::uint64_t seed)
       http_requests_("http", dhtd::http_operation_labels(), {.now = clock()}),
       redis_requests_("redis", dhtd::redis::command_labels(), {.now = clock()}),
       admin_(parts_.node, ""),
-      table_(parts_.node, state_),
+      observed_table_(parts_.node, parts_.seen),
+      table_(observed_table_, state_),
       access_(table_, audit_, {.has_tokens = true}),
       activity_({.now = clock(), .wall_ms = [this] { return static_cast<std::int64_t>(parts_.scheduler.wall_ms()); }}),
       reporter_(activity_, dht::detail::NodeHooks::inspection(parts_.node).large_values, parts_.scheduler, {}),
@@ -43,11 +44,11 @@ Server::Server(Parts parts, std::uint64_t seed)
 }
 
 Server::~Server() {
-  const bool has_crashed = parts_.scheduler.is_crashed();
+  has_crashed_ = parts_.scheduler.is_crashed();
   const std::vector<std::shared_ptr<Connection>> last = connections();
   parts_.scheduler.crash();  // destroys the waiting tasks
   for (const auto& connection : last)
-    connection->end(has_crashed);
+    connection->end(has_crashed_);
 }
 
 std::function<Instant()> Server::clock() const {
@@ -62,7 +63,14 @@ dhtd::redis::RedisParts Server::redis_parts() {
           .wall_us = [this] { return static_cast<std::int64_t>(parts_.scheduler.wall_ms()) * 1000; },
           .process_facts = [] { return dhtd::redis::ProcessFacts{}; },
           .requests = redis_requests_,
-          .log_sink = parts_.log};
+          .log_sink = std::bind_front(&Server::log_for_redis, this)};
+}
+
+void Server::log_for_redis(dht::LogLevel level, std::string_view line) {
+  parts_.log(level, line);
+  if (has_crashed_ || !line.starts_with("an element of")) return;
+  parts_.seen.logged_losses.emplace_back(line);
+  if (parts_.seen.is_healed) parts_.seen.wrong("no element lost", fmt::format("without a fault, {}", line));
 }
 
 dhtd::StopSequence::Parts Server::stop_parts() {
@@ -71,7 +79,7 @@ dhtd::StopSequence::Parts Server::stop_parts() {
           .state = state_,
           .log = parts_.log,
           .finish_connections = [this] { std::ranges::for_each(open_, &Connection::finish); },
-          .connections_have_finished = [this] { return open_connections() == 0; },
+          .connections_have_finished = [this] { return open_connections() == 0 && redis_.blocked_clients == 0; },
           .open_connections = [this] { return open_connections(); },
           .end = parts_.on_stopped,
           .comes_back = parts_.is_durable,
@@ -98,7 +106,7 @@ std::shared_ptr<Connection> Server::accept(Protocol protocol, Connection::Receiv
       Connection::Parts{parts_.scheduler, protocol == Protocol::http ? http : redis_protocol_, access_, parts_.memory,
                         recorder_, scripts_, parts_.seen},
       std::move(receiver), dice_.roll());
-  open_connections();  // frees the closed ones
+  free_closed_connections();
   open_.push_back(connection);
   accepted_.push_back(connection);
   flows_.push_back(connection->client().weak_from_this());
@@ -118,8 +126,12 @@ void Server::detach() {
   state_ = dhtd::ServiceState::left;
 }
 
-std::size_t Server::open_connections() {
+void Server::free_closed_connections() {
   std::erase_if(open_, [](const auto& connection) { return !connection->is_open(); });
+}
+
+std::size_t Server::open_connections() {
+  free_closed_connections();
   return open_.size();
 }
 
@@ -133,6 +145,7 @@ std::vector<std::shared_ptr<Connection>> Server::connections() const {
 
 std::string Server::remains() {
   if (open_connections() != 0) return "an open connection";
+  if (redis_.blocked_clients != 0) return "a blocked client";
   if (!connections().empty()) return "a request of a closed connection";
   if (!std::ranges::all_of(flows_, [](const auto& flow) { return flow.expired(); })) return "an operation of a flow";
   if (!scripts_.is_idle()) return "a script";

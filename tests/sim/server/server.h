@@ -15,6 +15,7 @@
 #include "lifecycle/closable_table.h"
 #include "lifecycle/stop_sequence.h"
 #include "messages.h"
+#include "observed_table.h"
 #include "redis/scripts/script_router.h"
 #include "redis/session/redis_session.h"
 #include "routes/http_router.h"
@@ -42,8 +43,11 @@ class Server {
   /// As after SIGTERM.
   void begin_stop();
   void detach();
+  /// A closed connection then lives only as long as its requests.
+  void free_closed_connections();
 
   bool is_serving() const noexcept { return state_ == dhtd::ServiceState::serving; }
+  bool has_left() const { return admin_.has_left(); }
   ScriptLanes& scripts() noexcept { return scripts_; }
   /// Names something that a server without clients must not hold. Empty if there is nothing.
   std::string remains();
@@ -51,6 +55,7 @@ class Server {
  private:
   std::function<Instant()> clock() const;
   dhtd::redis::RedisParts redis_parts();
+  void log_for_redis(dht::LogLevel level, std::string_view line);
   dhtd::StopSequence::Parts stop_parts();
   void answer_member(const std::string& question, dht::Function<void(std::string)> reply);
   void give_back_scripts_regularly();
@@ -60,6 +65,7 @@ class Server {
 
   const Parts parts_;
   Dice dice_;
+  bool has_crashed_ = false;  ///< is set only by the destructor
   dhtd::http::Limits limits_;
   dhtd::SharedServiceState state_{dhtd::ServiceState::serving};
   ScriptLanes scripts_;
@@ -67,6 +73,7 @@ class Server {
   dhtd::metrics::RequestMetrics http_requests_;
   dhtd::metrics::RequestMetrics redis_requests_;
   dhtd::NodeClusterAdmin admin_;
+  ObservedTable observed_table_;
   dhtd::ClosableTable table_;
   dhtd::access::AccessControl access_;
   dhtd::activity::Activity activity_;

@@ -4,6 +4,7 @@
 
 #include "contest.h"
 #include "pipelines.h"
+#include "queues/queues.h"
 #include "script_failover.h"
 #include "server.h"
 #include "shared_keys.h"
@@ -22,6 +23,7 @@ bool shares_keys(std::uint64_t seed) { return seed % 4 == 0; }
 bool has_trees(std::uint64_t seed) { return !keeps_protocol(seed); }
 bool subscribes_to_contest(std::uint64_t seed) { return seed % 8 == 0; }
 bool checks_order(std::uint64_t seed) { return seed % 8 >= 5; }
+bool has_queues(std::uint64_t seed) { return seed % 4 == 3 || seed % 8 == 6; }
 Workload::Options workload_options(std::uint64_t seed) {
   return {.has_long_reads = seed % 8 == 3, .has_busy_locks = seed % 4 == 1};
 }
@@ -60,7 +62,9 @@ class ServerRun {
         checks_order_(checks_order(options.seed)),
         pipelines_(fleet_, seen_, dice_.roll()),
         has_trees_(has_trees(options.seed)),
-        trees_(fleet_, seen_, ~options.seed) {}
+        trees_(fleet_, seen_, ~options.seed),
+        has_queues_(has_queues(options.seed)),
+        queues_(fleet_, seen_, options.seed * 3 + 1) {}
   ~ServerRun() { fleet_.end_all(); }
 
   Report run() {
@@ -68,6 +72,7 @@ class ServerRun {
     if (shares_keys_) shared_keys_.start();
     if (has_trees_) trees_.start();
     if (checks_order_) pipelines_.start();
+    if (has_queues_) queues_.start();
     workload_.start();
     fleet_.inject_faults();
     fleet_.cluster().run_until([this] { return !seen_.findings.empty(); }, fleet_.time_of_faults());
@@ -75,9 +80,11 @@ class ServerRun {
     shared_keys_.stop();
     pipelines_.stop();
     trees_.stop();
+    queues_.stop();
     fleet_.heal();
     wait_for_replies();
     wait_for_rest();
+    conclude_queues();
     if (shares_keys_) fail_over();
     drain();
     seen_.is_healed = true;
@@ -86,6 +93,8 @@ class ServerRun {
     if (shares_keys_) hold_contest();
     if (checks_order_) send_unrelated_pipelines();
     if (has_trees_) edit_trees_at_rest();
+    if (has_queues_) queues_.add_two_rounds();
+    conclude_queues();
     drain();
     if (seen_.findings.empty()) workload_.check_end();
     fleet_.check_trees();
@@ -137,6 +146,10 @@ class ServerRun {
       trees_.send_batch();
       wait_for_replies();
     }
+  }
+
+  void conclude_queues() {
+    wait("no idle waiter", 40ms, [this] { return queues_.conclude(); });
   }
 
   /// The races go on beside this single crash, which ends only the subscriptions and watches of one node.
@@ -211,6 +224,8 @@ class ServerRun {
   Pipelines pipelines_;
   const bool has_trees_;
   Trees trees_;
+  const bool has_queues_;
+  Queues queues_;
 };
 
 }  // namespace

@@ -8,7 +8,7 @@
 //   ordered pipelines   the Redis commands of one connection and slot take effect in their order
 //   safe renames        a rename loses no value, write or expiry, and only one rename of a value succeeds
 //   safe renewals       a script over several slots renews the locks that it reports, and none of another owner
-//   answered once       no reply lacks a request, and only a node that stops closes a connection
+//   answered once       no reply lacks a request, and only a node that stops or has left closes a connection
 //   answered in order   each reply fits its request
 //   answered in time    a request with none before it is answered within its deadline
 //   lawful answers      each error is one that a fault may cause
@@ -32,6 +32,18 @@
 // In three runs of eight, further clients send pipelines that read each other's keys:
 //
 //   ordered connections  the requests of a connection take effect in their order, except two reads or two EVALs
+//
+// In three runs of eight, further clients use lists, sorted sets, streams and /queue as queues, and some hang up:
+//
+//   no element lost      unless its client's node crashes, the reply is written or OUTCOMEUNKNOWN, or the node logs it
+//   no element doubled   one pop gets an element, and only from a key that it was pushed or moved to
+//   elements in order    no pop passes an element over, unless that may be on its way back from a client that has gone
+//   exact priorities     a pop of several keys takes from the first one that has an element
+//   true empty replies   a pop or take finds nothing only after its timeout, and if its keys may have been empty
+//   no job doubled       a job has one id, and one worker gets each attempt
+//   first in, first out  the first attempts of jobs without a delay follow the order of the pushes
+//   one ack              one ack of a job succeeds, with the last receipt, and no delivery follows it
+//   no idle waiter       at rest each job is acknowledged, no client waits beside an element, and waiters send nothing
 #pragma once
 
 #include "../outcome.h"
