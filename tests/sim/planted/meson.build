@@ -11,9 +11,10 @@ test('planted_bugs_apply', python, args: ['-B', files('check_bugs.py'), meson.pr
 replaceable = ['-fsemantic-interposition']
 replaceable_options = ['optimization=1', 'unity=on', 'unity_size=40']
 planted_includes = [dht_include, dht_src, dht_rocksdb_include, dht_rocksdb_src]
-planted_parts = [dht_codec_lib, dht_coordination_lib, dht_wire_node_lib]
-foreach folder : ['agreement', 'base', 'client', 'client_protocol', 'client_server', 'leader', 'lease', 'map',
-                  'membership', 'model', 'net', 'node', 'plan', 'pubsub', 'replica', 'rocksdb', 'storage', 'table']
+planted_parts = [dht_codec_lib, dht_wire_node_lib]
+foreach folder : ['agreement', 'base', 'client', 'client_protocol', 'client_server', 'coordination', 'leader', 'lease',
+                  'map', 'membership', 'model', 'net', 'node', 'plan', 'pubsub', 'replica', 'rocksdb', 'storage',
+                  'table']
   planted_parts += static_library('replaceable_' + folder, get_variable('dht_' + folder + '_sources'),
     include_directories: planted_includes, cpp_args: [replaceable, dht_node_args],
     dependencies: [asio_dep, fmt_dep, rocksdb_dep.partial_dependency(compile_args: true, includes: true)],
