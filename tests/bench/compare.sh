@@ -9,7 +9,7 @@
 #   production pipelines
 # These parts only print their figures, and take up to minutes each:
 #   single forwarded copies connections threads idle start disk peers large tail move growth eviction ends tls export
-#   written huge
+#   written huge queues durable_queues
 # --write tests/bench/RESULTS.md rewrites the page's tables and its chart.
 # --dhtd names a dhtd that is built already. Paths are absolute, or begin at the root of the repository.
 # --old-dhtd names an earlier release, as a further side of `pipelines` and `written`.

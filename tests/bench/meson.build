@@ -83,7 +83,7 @@ if benchmark_dep.found()
     bench_client = hiredis_dep.found() ? executable('bench_client', 'client_bench.cc', 'table_calls.cc',
                                                     dependencies: [dht_dep, fmt_dep, hiredis_dep]) : []
     brief_parts = ['single', 'forwarded', 'copies', 'connections', 'threads', 'idle', 'start', 'tail', 'move', 'growth',
-                   'memory', 'cluster', 'hashes', 'pubsub', 'listings', 'ends', 'huge']
+                   'memory', 'cluster', 'hashes', 'pubsub', 'listings', 'ends', 'huge', 'queues']
     if dht_rocksdb_dep.found()
       brief_parts += ['disk', 'watches']
       brief_parts += crypto_dep.found() ? ['breadth', 'transfers'] : []

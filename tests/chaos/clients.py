@@ -46,8 +46,7 @@ class ReconnectingClient:
 
 class HttpClient(ReconnectingClient):
 
-    def request(self, method, path, body=None, headers=None, expected=(200, 201)):
-        """Returns the status, the entry's version or None, and the body."""
+    def answer(self, method, path, body=None, headers=None, expected=(200, 201)):
         with self._connected(self._node.http) as connection:
             answer = connection.request(method, path, body, headers)
         if answer.fields.get("Connection") == "close":
@@ -55,6 +54,11 @@ class HttpClient(ReconnectingClient):
         if answer.status not in expected:
             error_type = {503: RefusedError, 504: OutcomeUnknownError}.get(answer.status, UnexpectedAnswerError)
             raise error_type(f"{method} {path}: {answer.status} {answer.body.decode()}")
+        return answer
+
+    def request(self, method, path, body=None, headers=None, expected=(200, 201)):
+        """Returns the status, the entry's version or None, and the body."""
+        answer = self.answer(method, path, body, headers, expected)
         return answer.status, answer.version, answer.body.decode()
 
     def get(self, key):

@@ -209,6 +209,7 @@ def majority_restart(trial):
                                lambda: survivor.status().get("possible_loss") not in (None, earlier_loss))
     if is_declared and trial.expect_health():
         trial.workload.accept_loss(crash_s)
+        trial.queues.accept_loss()
 
 
 @fault("aabbc")

@@ -1,4 +1,5 @@
 """Shows that the checks accept correct histories, and reject doctored ones."""
+import collections
 import itertools
 import random
 import unittest
@@ -6,6 +7,7 @@ import unittest
 from history import (UNKNOWN, Operation, check_counter, check_group, check_growth, check_register, check_succession,
                      until)
 from probe import Round, is_steady, longest_wait_s
+from queues import Ledger
 
 
 def write(begin_s, end_s, value):
@@ -23,6 +25,18 @@ def is_legal(order):
         if operation.value != value or any(later.end_s < operation.begin_s for later in order[index:]):
             return False
     return True
+
+
+class LedgerTest(unittest.TestCase):
+
+    def test_only_a_doubt_excuses_a_missing_job(self):
+        self.assertIn("lost", Ledger(pushed={1}).errors()[0])
+        self.assertIn("lost", Ledger(pushed={1, 2}, doubtful_pops=1, doubtful_acks={3}).errors()[0])
+        self.assertEqual(Ledger(pushed={1, 2}, doubtful_pops=1, doubtful_acks={2}).errors(), [])
+
+    def test_doubled_and_invented_jobs(self):
+        self.assertIn("twice", Ledger(pushed={1}, finished=collections.Counter([1, 1])).errors()[0])
+        self.assertIn("refused", Ledger(refused={1}, finished=collections.Counter([1])).errors()[0])
 
 
 class RegisterTest(unittest.TestCase):

@@ -10,6 +10,7 @@ import processes
 from harness import now_s, require, say, wait_for
 from monitor import Monitor
 from probe import Probe, is_steady, longest_wait_s
+from queues import QueueWorkload
 from workload import Workload
 
 PORT = 9876
@@ -29,6 +30,7 @@ class Trial:
         self.rng = random.Random(options.seed)
         self.errors = []
         self.workload = Workload(nodes, options.seed, CLIENT_PAUSE_S)
+        self.queues = QueueWorkload(nodes, CLIENT_PAUSE_S)
         self.monitor = Monitor(nodes)
         self._network = private_network
         self._fault_begin_s = 0
@@ -170,7 +172,8 @@ def running(options):
             trial.start(node)
         wait_for("the nodes form a cluster", lambda: processes.is_healthy(nodes))
         trial.workload.start()
+        trial.queues.start()
         trial.hold(1)
         yield trial
-        errors = trial.errors + trial.monitor.finish() + trial.workload.finish()
+        errors = trial.errors + trial.monitor.finish() + trial.workload.finish() + trial.queues.finish()
         require(not errors, "\n  ".join([f"{len(errors)} errors", *errors[:12]]))

@@ -28,6 +28,7 @@ import page
 import peers
 import pipelines
 import production
+import queues
 import security
 import strings
 import structures
@@ -58,6 +59,7 @@ class Bench:
         self.elements = 300 if brief else 100_000
         self.called_elements = 300 if brief else 12_000
         self.huge_sizes = (1_000, 3_000) if brief else (1_000, 100_000, 10_000_000)
+        self.backlog = 2_000 if brief else 5_000_000
         self.string_bytes = 15_000 if brief else 600_000
         self.bulk_keys = 10 if brief else 300
         self.bulk_depth = 50 if brief else 1000
@@ -119,7 +121,8 @@ def parts_of(prefix, *modules):
 
 PAGE_PARTS = parts_of("tables_", strings, structures, client, interfaces, watches, listings, heavy, breadth, transfers,
                       pipelines, production)
-PARTS = PAGE_PARTS | parts_of("part_", one_node, durable, peers, moves, ends, security, listings, pipelines, huge)
+PARTS = PAGE_PARTS | parts_of("part_", one_node, durable, peers, moves, ends, security, listings, pipelines, huge,
+                              queues)
 
 
 def run_page_part(bench, part, path, seconds):
