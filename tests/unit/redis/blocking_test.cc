@@ -87,6 +87,15 @@ TEST_CASE_FIXTURE(Blocking, "a move to another primary keeps its element if the 
   CHECK(ask(plain, "EXISTS " + key + "\nLRANGE " + target + " 0 -1") == ":0\r\n" + resp_command({"a"}));
 }
 
+TEST_CASE_FIXTURE(Blocking, "a client that leaves without the element passes its turn to the next one") {
+  ask(plain, "SET target text");
+  block(first, "BLMOVE " + key + " target LEFT RIGHT 0");
+  block(second, "BLPOP " + key + " 0");
+  ask(plain, "RPUSH " + key + " a");
+  CHECK(after(200ms, first).starts_with("-WRONGTYPE"));
+  CHECK(after(200ms, second) == resp_command({key, "a"}));
+}
+
 TEST_CASE_FIXTURE(Blocking, "a new entry goes to each reader, but to one consumer of a group") {
   ask(plain, "XGROUP CREATE " + key + " g $ MKSTREAM");
   RedisWire reader{service};

@@ -57,7 +57,7 @@ void JobRound::end_ack(Worker& worker, Fate fate) {
 }
 
 std::string JobRound::conclude() {
-  if (is_checked_) return erase({key_});
+  if (is_checked_) return "";
   for (Worker& worker : workers_)
     act(worker);
   std::string obstacle = conclude_protocol();
@@ -70,7 +70,8 @@ std::string JobRound::conclude() {
   if (!obstacle.empty()) return obstacle;
   history_.check_order();
   is_checked_ = true;
-  return erase({key_});
+  disconnect();
+  return "";
 }
 
 std::string JobRound::await_quiet_workers() {

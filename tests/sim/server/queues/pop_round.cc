@@ -169,7 +169,7 @@ void PopRound::take_disconnection(const Consumer& consumer) {
 // At rest.
 
 std::string PopRound::conclude() {
-  if (is_checked_) return erase(keys_);
+  if (is_checked_) return "";
   if (has_requests()) return obstacle_.empty() ? "a request of " + name_ + " does not end" : obstacle_;
   if (!std::ranges::all_of(contents_, [](const auto& elements) { return elements.has_value(); })) {
     read_keys();
@@ -189,6 +189,7 @@ std::string PopRound::conclude() {
   } else {
     check();
     is_checked_ = true;
+    disconnect();
   }
   contents_ = {};
   return conclude();

@@ -52,22 +52,4 @@ void QueueRound::after_requests_of(const Client::Link& link, std::function<void(
 
 void QueueRound::disconnect() { std::ranges::for_each(clients_, &Client::disconnect); }
 
-/// The check of the stored trees knows no sequences, but finds each page that they leave behind.
-std::string QueueRound::erase(const Words& keys) {
-  if (is_erased_) {
-    eraser_.disconnect();
-    return "";
-  }
-  if (eraser_.unanswered() == 0) {
-    disconnect();
-    Words command{"DEL"};
-    command.append_range(keys);
-    eraser_.send({.name = "DEL of " + name_, .bytes = redis_command(command), .on_reply = [this](const Reply& reply) {
-                    is_erased_ = eraser_.fate_of(reply.front()) == Fate::applied;
-                    note_progress();
-                  }});
-  }
-  return "the keys of " + name_ + " are not erased";
-}
-
 }  // namespace sim::server

@@ -49,8 +49,6 @@ class QueueRound {
   /// True while such a task waits.
   bool has_orphaned_requests() const noexcept { return orphans_ > 0; }
   void disconnect();
-  /// Erases the keys, and disconnects. Like `conclude`.
-  std::string erase(const Words& keys);
   void note_progress() noexcept { ++progress_; }
 
   Fleet& fleet_;
@@ -71,8 +69,6 @@ class QueueRound {
   std::size_t steps_left_ = kSteps;
   std::size_t progress_ = 0;
   std::size_t orphans_ = 0;
-  Client eraser_{fleet_, seen_, Protocol::redis, dice_.roll(), std::nullopt};
-  bool is_erased_ = false;
 };
 
 }  // namespace sim::server

@@ -51,8 +51,12 @@ class TreeWalk {
     const bool has_scores = head.type == ValueType::sorted_set;
     require(head.size > 0 && tree.items.size() == head.size * (has_scores ? 2 : 1), tree, "has a wrong size");
     if (fault_) return;
-    // The first items have a checksum and a name as their key. Those of a sorted set have one more byte.
-    const std::size_t name_offset = sizeof(std::uint32_t) + (has_scores ? 1 : 0);
+    // Except in a sequence, the first items have a checksum before their names. A sorted set has one more byte.
+    const bool is_sequence = base::is_sequence(head.type);
+    const std::size_t name_offset = is_sequence ? 0 : sizeof(std::uint32_t) + (has_scores ? 1 : 0);
+    const auto is_kept = [&](const base::Element& item) { return is_sequence && base::is_bookkeeping(item.name); };
+    require(std::cmp_equal(std::ranges::count_if(tree.items, is_kept), head.bookkeeping), tree,
+            "has a wrong count of its bookkeeping");
     std::uint64_t bytes = base::kCollectionOverheadBytes;
     for (const base::Element& item : std::span(tree.items).first(head.size)) {
       bytes += base::size_of_item(item.name.substr(name_offset));
@@ -69,7 +73,9 @@ class TreeWalk {
       const std::size_t before = tree.items.size();
       const bool is_leaf = base::height_of(node) == 0;
       const bool is_bound = !std::exchange(is_first, false) || is_leaf;
-      require(!is_bound || before == 0 || tree.items.back().name < item.name, tree, "has keys out of order");
+      // All keys of a list are empty.
+      const bool has_order = is_bound && before > 0 && !tree.items.back().name.empty();
+      require(!has_order || tree.items.back().name < item.name, tree, "has keys out of order");
       if (is_leaf) {
         tree.items.push_back(item);
         continue;
