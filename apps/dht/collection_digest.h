@@ -27,6 +27,7 @@ class CollectionDigest {
     }
     return true;
   }
+  std::uint64_t elements() const noexcept { return elements_; }
   bool operator==(const CollectionDigest&) const = default;
 
  private:

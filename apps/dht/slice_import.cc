@@ -4,6 +4,7 @@
 
 #include <fmt/format.h>
 
+#include <dht/collections.h>
 #include <dht/export_format.h>
 
 #include "http_client.h"
@@ -83,6 +84,8 @@ void SliceImport::take_description(const JsonLine& answer, std::string_view line
   if (is_own && present_.version == 0 && answer.version >= version_) {
     version_ = answer.version;
     next_ = Request::slice;
+    const bool is_list = dht::type_of(slice_->entry.value.value()) == dht::ValueType::list;
+    if (is_list && parse_json(line).value("elements", std::uint64_t{0}) == of_file_.elements()) end_slice();
   } else if (present_.version == 0 || !slice_->is_last) {
     end_as_changed(now_ms);
   } else if (is_own) {

@@ -2,8 +2,9 @@
 //
 // The first slice replaces the key under the condition of --if, and each further one requires the version of the one
 // before. A slice may be sent twice, because it sets the same elements again. So if a condition fails, as after an
-// unknown outcome, it is enough to know that the key still has the collection that the first slice has begun.
-// If the cluster's entry stays, its elements are compared with those of the file.
+// unknown outcome, it is enough to know that the key still has the collection that the first slice has begun. Only a
+// list would grow again, so its length tells whether it has the slice. If the cluster's entry stays, its elements are
+// compared with those of the file.
 //
 // Thread rule: use an object from one thread at a time.
 #pragma once

@@ -240,6 +240,24 @@ class SlicesTest(ToolTest):
             self.assertEqual(len(seen), 3)
             self.assertEqual(elements(self.b, "z"), elements(self.a, "z"))
 
+    def test_a_lost_answer_doubles_no_slice_of_a_list(self):
+        jobs = [f"{i:01000}".encode() for i in range(250)]
+        for job in jobs:
+            call(self.a, "RPUSH", "list", job)
+        self.dht(self.a, "export", self.file)
+        seen = set()
+
+        def lose_first_answer(_, body, forward):
+            answer, request = forward(), json.loads(body or "{}")
+            if request.get("op") != "slice" or request["value64"] in seen:
+                return answer
+            seen.add(request["value64"])
+            return 200, b'{"status":504,"error":"outcome_unknown","message":"Lost."}\n'
+
+        self.dht(self.proxy(lose_first_answer)(self.b), "import", self.file, says="Imported 1 of 1")
+        self.assertGreater(len(seen), 2)
+        self.assertEqual(call(self.b, "LRANGE", "list", 0, -1), jobs)
+
     def test_a_client_that_replaces_the_key_meanwhile_wins(self):
         self.export_of_three_slices()
 

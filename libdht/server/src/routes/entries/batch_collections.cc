@@ -64,7 +64,9 @@ std::vector<dht::TransactionStep> collection_steps(const BatchLine& line, std::s
 std::string collection_fields(const BatchLine& line, const dht::StepResult& read) {
   if (line.collection_op == CollectionOp::describe) {
     const std::optional<dht::base::Head> head = dht::base::head_in(read);
-    return head ? fmt::format(R"(,"since":"{}","incomplete":{})", head->id, head->is_incomplete) : "";
+    return head ? fmt::format(R"(,"since":"{}","incomplete":{},"elements":{})", head->id, head->is_incomplete,
+                              head->summary().size)
+                : "";
   }
   const ScannedSlice slice = scanned_slice_in(read, query_of_line(line));
   std::string fields = fmt::format(R"(,"next":{})", slice.next);
