@@ -89,7 +89,7 @@ void ToolParser::add_queue_command() {
   key();
   flag("--dead", call_.lists_dead_letters, "List the dead letters, the lowest id first");
   option("--limit", call_.count, "N", "Stop after N dead letters")->check(up_to(1'000'000'000))->needs("--dead");
-  option("--revive", call_.receipt, "RECEIPT", "Make this dead letter due again, with no attempt so far")
+  option("--revive", call_.receipt, "RECEIPT", "Make this dead letter due again, with new attempts")
       ->check(check_not_empty)
       ->excludes("--dead");
   flag("--revive-all", call_.revives_all, "Revive all dead letters, in batches")->excludes("--dead", "--revive");

@@ -27,9 +27,7 @@ TEST_CASE("workers do each job of a large queue once, while any node crashes") {
       queue.push(std::string(1000, ' ') + std::to_string(i));
     std::stop_source stop;
     const auto count = [](dht::Transaction& t, const dht::Job<>& job) { t.add("done:" + job.body.substr(1000), 1); };
-    const auto worker = [&] {
-      queue.work(count, {.stop = stop.get_token(), .on_error = [](dht::JobReceipt, const std::exception_ptr&) {}});
-    };
+    const auto worker = [&] { queue.work(count, {.stop = stop.get_token()}); };
     const auto fault = [&] {
       cluster.run_for(20ms);
       CHECK(queue.counts().ready > 0);

@@ -171,6 +171,12 @@ class QueueCommand(ToolTest):
         too_long = {"Content-Length": (1 << 20) + 1, "Expect": "100-continue"}
         self.assertEqual(self.a.request("POST", "/queue/q", fields=too_long).status, 413)
 
+    def test_a_mistyped_take_pushes_nothing(self):
+        for query in ("take=false", "revive=false", "wait=5"):
+            self.assertEqual(self.a.request("POST", f"/queue/q?{query}").status, 400)
+        self.assertIn(b"POST", self.a.request("GET", "/queue/q?take").body)
+        self.assertEqual(counts(self.a, "q")["ready"], 0)
+
     def test_wrong_usage(self):
         call_all(self.a, [("RPUSH", "list", "job")])
         self.dht(self.a, "queue", "list", code=REFUSED, says="no queue")
@@ -189,10 +195,10 @@ class QueueCommand(ToolTest):
         self.dht(self.a, "queue", "q", "--revive", rows[7][0], says="Revived 1 dead letter.")
         self.dht(self.a, "queue", "q", "--revive", rows[7][0], code=NO, says="no dead letter has this receipt")
         job = take(self.a, "q", "&lease=1h")
-        self.assertEqual((job.body, job.fields["Dht-Attempt"]), (b"job-7", "1"))
+        self.assertEqual((job.body, job.fields["Dht-Attempt"]), (b"job-7", "2"))
 
         self.dht(self.a, "queue", "q", "--revive-all", says="Revived 2099 dead letters.")
-        self.assertEqual([job["value"] for job in elements(self.a, "q") if job["attempts"] == 0],
+        self.assertEqual([job["value"] for job in elements(self.a, "q") if job["state"] != "leased"],
                          bodies[:7] + bodies[8:])
         self.assertEqual(self.json(self.a, "queue", "q", "--revive-all"), {"revived": 0})
 

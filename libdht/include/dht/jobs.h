@@ -13,10 +13,10 @@
 
 namespace dht {
 
-/// Unique in its queue, also over time.
+/// Unique in its queue. Only a rename or an import of the queue can make an id come again.
 using JobId = std::uint64_t;
 
-/// Proves that a worker has a job. It stays valid after the end of the lease, until another worker takes the job.
+/// Proves that a worker has a job. It stays valid after the end of the lease, until the job is retried or taken again.
 struct JobReceipt {
   JobId id = 0;
   std::uint64_t attempt = 0;

@@ -69,7 +69,7 @@ class Queue {
   bool retry(JobReceipt receipt, std::chrono::milliseconds delay = {}) const {
     return run("retry", detail::queue_calls::retry(key(), receipt, delay));
   }
-  /// Makes a dead letter due, with no attempt so far.
+  /// Makes a dead letter due. Its attempts so far no longer count against `max_attempts`.
   bool revive(JobReceipt receipt) const { return run("revive", detail::queue_calls::revive(key(), receipt)); }
 
   QueueCounts counts() const { return run("counts", detail::queue_calls::counts(key())); }
@@ -101,7 +101,7 @@ class Queue {
     detail::run_worker(place_, options, false, [&](const Job<std::string>& job) { function(decode_or_throw(job)); });
   }
   /// The same with a transaction, which also acknowledges the job. So its writes happen exactly once. As in
-  /// `dht::transact`, the function may run several times.
+  /// `dht::transact`, the function may run several times. An outage or a lost lease fails only the attempt.
   template <std::invocable<Transaction&, const Job<T>&> Handler>
   void work(Handler&& function, const WorkOptions& options = {}) const {
     detail::run_worker(place_, options, true, [&](const Job<std::string>& encoded) {

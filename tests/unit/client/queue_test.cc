@@ -85,7 +85,53 @@ TEST_CASE_FIXTURE(Mails, "a job that has had its attempts is a dead letter, whic
   CHECK(dead[0].body == "poison");
   CHECK(queue.counts() == QueueCounts{.leased = 1, .dead = 1});
   CHECK(queue.revive(dead[0]));
-  CHECK(queue.take() == Job<>{dead[0].id, 1, "poison"});
+  CHECK(queue.take({.max_attempts = 1}) == Job<>{dead[0].id, 2, "poison"});
+  CHECK_FALSE(queue.ack(dead[0]));
+}
+
+TEST_CASE_FIXTURE(Mails, "a retried job goes behind the others, but one whose take is undone stays as it was") {
+  queue.push("a");
+  queue.push("b");
+  const Job<> first = queue.take().value();
+  table.transact({detail::queue_calls::undo_take("mails", first).step});
+  CHECK(queue.take() == first);
+  CHECK(queue.retry(first));
+  CHECK(next() == "b");
+  CHECK(next() == "a");
+}
+
+TEST_CASE_FIXTURE(Mails, "a push replaces and overtakes no job that has come from another partition") {
+  for (int i = 0; i < 20; ++i)
+    queue.push("old");
+  for (int i = 0; i < 10; ++i)
+    queue.take();
+  testing::FakeTable behind{scheduler};
+  behind.put("mails", table.get("mails").value().value);
+  const Queue<> moved{behind, "mails"};
+  for (int i = 0; i < 20; ++i)
+    moved.push("new");
+  for (int i = 0; i < 10; ++i)
+    CHECK(moved.take().value().body == "old");
+  for (int i = 0; i < 20; ++i)
+    CHECK(moved.take().value().body == "new");
+  moved.push("newer");
+  CHECK(moved.take().value().body == "newer");
+  CHECK(moved.counts() == QueueCounts{.leased = 41});
+}
+
+TEST_CASE_FIXTURE(Mails, "a worker goes on after a commit in doubt, and after another worker has finished its job") {
+  for (const char* body : {"in doubt", "lost", "last"})
+    queue.push(body);
+  std::stop_source stop;
+  const auto send = [&](Transaction& t, const Job<>& job) {
+    t.add("sent", 1);
+    if (job.body == "in doubt") table.apply_and_fail_next_write(Errc::outcome_unknown);
+    if (job.body == "lost") queue.ack(job);
+    if (job.body == "last") stop.request_stop();
+  };
+  queue.work(send, {.stop = stop.get_token()});
+  CHECK(table.get("sent").value().value == "2");
+  CHECK_FALSE(table.get("mails"));
 }
 
 TEST_CASE_FIXTURE(Mails, "the writes beside an ack happen once") {

@@ -82,7 +82,7 @@ struct ThreeMembers : ServerDouble {
   std::string metrics_text() {
     const dht::DurationHistogram syncs;
     return metrics::metrics_page(
-        {"1", status, counters, syncs, syncs, shared.audit, {}, {}, 0, 0, 0, 0, 0, 0, {}, {}, false, {}, 0, {}});
+        {"1", status, counters, syncs, syncs, shared.audit, {}, {}, 0, 0, 0, 0, 0, 0, 0, 0, {}, {}, false, {}, 0, {}});
   }
 
   dht::NodeStatus& status = admin.node_status;

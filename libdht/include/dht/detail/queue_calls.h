@@ -34,11 +34,13 @@ struct QueueCall {
 namespace queue_calls {
 
 QueueCall<JobId> push(std::string_view key, std::string_view body, const PushOptions& options);
-// These four give false if the receipt is no longer valid.
+// These five give false if the receipt is no longer valid.
 QueueCall<bool> ack(std::string_view key, JobReceipt receipt);
 QueueCall<bool> renew(std::string_view key, JobReceipt receipt, std::chrono::milliseconds lease);
 QueueCall<bool> retry(std::string_view key, JobReceipt receipt, std::chrono::milliseconds delay);
 QueueCall<bool> revive(std::string_view key, JobReceipt receipt);
+/// For a job that has not reached its worker.
+QueueCall<bool> undo_take(std::string_view key, JobReceipt receipt);
 /// Revives as many dead letters as fit into one change, and gives their number.
 QueueCall<std::size_t> revive_some(std::string_view key);
 QueueCall<QueueCounts> counts(std::string_view key);

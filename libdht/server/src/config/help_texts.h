@@ -22,9 +22,8 @@ inline constexpr const char* kDescription =
     "\n"
     "Point a Redis client at --port of any node, as if the cluster were one Redis:\n"
     "  redis-cli -p 9876 SET a-key 'a value' EX 60\n"
-    "Point a Redis Cluster client at --redis-cluster-port. There are hashes, sets, sorted sets and pub/sub,\n"
-    "but no lists or streams. So caches, sessions, locks and rate limits work, but Celery, Sidekiq and\n"
-    "BullMQ do not.\n";
+    "Point a Redis Cluster client at --redis-cluster-port. There are hashes, sets, sorted sets, lists,\n"
+    "streams and pub/sub. Most libraries for job queues and locks also need --lua.\n";
 
 /// Fits a terminal of 80 by 24 characters.
 inline constexpr const char* kShortHelp = R"(dhtd: one node of a distributed hash table, for HTTP and Redis clients.

@@ -31,8 +31,8 @@ struct MetricsSources {
   std::map<std::string, std::uint64_t> requests_by_token;
   std::uint64_t unknown_commands;
   std::uint64_t unknown_scripts;
-  std::uint64_t blocked_clients = 0;
-  std::uint64_t lost_elements = 0;
+  std::uint64_t blocked_clients;
+  std::uint64_t lost_elements;
   std::uint64_t memory_bytes;
   std::uint64_t memory_limit_bytes;
   std::uint64_t request_memory_bytes;

@@ -83,8 +83,8 @@ void HttpRouter::handle(const http::Request& request, http::Responder responder)
   if (&route == &kNoRoute) {
     return responder.fail(
         {404, "no_such_route",
-         "There is nothing at this path; entries are at /kv/KEY and /db/KEY, and GET /dht/status describes the "
-         "cluster."});
+         "There is nothing at this path; entries are at /kv/KEY and /db/KEY, queues at /queue/KEY, and GET "
+         "/dht/status describes the cluster."});
   }
   const bool asks_for_methods = request.method == http::Method::options;
   if (!asks_for_methods && !route.methods.takes(request.method))

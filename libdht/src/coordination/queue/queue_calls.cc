@@ -74,6 +74,10 @@ QueueCall<bool> revive(std::string_view key, JobReceipt receipt) {
   return {queue_step(key, QueueEdit::revive, receipt.id, receipt.attempt), read_validity};
 }
 
+QueueCall<bool> undo_take(std::string_view key, JobReceipt receipt) {
+  return {queue_step(key, QueueEdit::undo_take, receipt.id, receipt.attempt), read_validity};
+}
+
 QueueCall<std::size_t> revive_some(std::string_view key) {
   return {queue_step(key, QueueEdit::revive_all), read_queue_number<std::size_t>};
 }

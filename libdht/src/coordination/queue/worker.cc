@@ -3,7 +3,6 @@
 #include <exception>
 #include <memory>
 #include <mutex>
-#include <tuple>
 #include <utility>
 
 #include <dht/detail/queue_calls.h>
@@ -60,13 +59,22 @@ class LeaseKeeper final : public base::TableUser, public std::enable_shared_from
 };
 
 /// Sends an ack or a retry. If that fails, the job comes back when its lease ends.
-std::error_code settle_job(Table& table, const QueueCall<bool>& call) {
-  std::error_code error = Errc::not_applied;
+/// Returns false if the receipt was no longer valid.
+bool settle_job(Table& table, const QueueCall<bool>& call, std::error_code& error) {
+  bool is_valid = false;
+  error = Errc::not_applied;
   for (int sent = 0; sent < kMostSettlingRequests && may_succeed_later(error); ++sent) {
     const TransactionResult result = table.transact({&call.step, 1}, {}, error);
-    call.read(error, result);
+    is_valid = call.read(error, result);
   }
-  return error;
+  return is_valid;
+}
+
+/// True if the transaction of an ack has met an outage, or another worker has its job. Neither is the function's fault.
+bool is_mishap(const std::exception& failure, bool has_job) noexcept {
+  const auto* const of_table = dynamic_cast<const std::system_error*>(&failure);
+  const std::error_code error = of_table != nullptr ? of_table->code() : std::error_code();
+  return may_succeed_later(error) || (error == Errc::precondition_failed && !has_job);
 }
 
 milliseconds delay_after(std::uint64_t attempts, milliseconds first) noexcept {
@@ -91,14 +99,17 @@ void run_worker(const QueuePlace& queue, const WorkOptions& options, bool acks, 
     keeper->renew_after(keeper->interval());
     try {
       function(*job);
-    } catch (const std::exception&) {
-      std::ignore =
-          settle_job(*queue.table, queue_calls::retry(queue.key, *job, delay_after(job->attempt, options.retry_delay)));
-      if (!options.on_error) throw;
-      options.on_error(*job, std::current_exception());
+    } catch (const std::exception& failure) {
+      const milliseconds delay = delay_after(job->attempt, options.retry_delay);
+      const bool has_job = settle_job(*queue.table, queue_calls::retry(queue.key, *job, delay), error);
+      if (options.on_error) {
+        options.on_error(*job, std::current_exception());
+      } else if (!acks || !is_mishap(failure, has_job)) {
+        throw;
+      }
       continue;
     }
-    error = acks ? std::error_code() : settle_job(*queue.table, queue_calls::ack(queue.key, *job));
+    if (!acks) settle_job(*queue.table, queue_calls::ack(queue.key, *job), error);
     if (error && !may_succeed_later(error)) throw_queue_error(queue, error, "ack");
   }
 }

@@ -78,6 +78,7 @@ enum class QueueEdit : std::uint8_t {
 
   take = 184,  ///< lease, most attempts: id, attempt and body; or null, and the time until a job is due or -1
   ack,         ///< receipt
+  undo_take,   ///< a receipt that no worker has got. The attempt does not count
 
   counts = 192,  ///< no words: the numbers of dht::QueueCounts
   dead_letters,  ///< offset, count: id, attempts and body of each

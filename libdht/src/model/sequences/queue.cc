@@ -23,8 +23,8 @@ class QueueEditor {
     const std::string_view body = run_.words.text();
     if (!run_.has_valid_words()) return;
     const JobState state = delay_ms == 0 ? JobState::ready : JobState::delayed;
-    add({state, run_.context.new_id, now_ms_ + delay_ms, 0, body});
-    run_.answer.integer(run_.context.new_id);
+    const std::uint64_t id = std::max(run_.context.new_id, last_ready_id() + 1);
+    run_.answer.integer(add({state, id, now_ms_ + delay_ms, 0, body}).id);
     run_.note_change<KeyEvent::qpush>();
   }
 
@@ -37,16 +37,20 @@ class QueueEditor {
     for (std::size_t buried = 0;; ++buried) {
       const std::optional<StoredJob> first = first_in_line();
       const bool may_move = buried < kMostBuriedJobs && buried_bytes < kMostMovedJobBytes;
-      const std::optional<OwnedElement> due =
-          first && first->time_ms <= now_ms_ && may_move ? find(*first) : std::nullopt;
+      const bool is_due = first && first->time_ms <= now_ms_;
+      const std::optional<OwnedElement> due = is_due && may_move ? find(*first) : std::nullopt;
+      if (!due && is_due && buried == 0) {
+        run_.error = Errc::corrupt;
+        return;
+      }
       if (!due) {
         run_.answer.null().integer(first ? static_cast<std::int64_t>(first->time_ms - std::min(first->time_ms, now_ms_))
                                          : -1);
         return;
       }
       const StoredJob job = remove(*due);
-      if (job.attempts < most_attempts) return lease(job, lease_ms);
-      add({JobState::dead, job.id, now_ms_, job.attempts, job.body});
+      if (job.attempts - job.forgiven < most_attempts) return lease(job, lease_ms);
+      add(job.moved_to(JobState::dead, now_ms_));
       buried_bytes += job.body.size();
       run_.note_change<KeyEvent::none>();
     }
@@ -66,9 +70,18 @@ class QueueEditor {
     const std::uint64_t time_ms = read_time();
     const std::optional<OwnedElement> found = find_by_receipt(receipt, {JobState::leased});
     if (!found) return;
-    const StoredJob job = remove(*found);
-    add({state, job.id, now_ms_ + time_ms, job.attempts, job.body});
+    add(remove(*found).moved_to(state, now_ms_ + time_ms));
     run_.events = state == JobState::leased ? event_list<KeyEvent::none>() : event_list<KeyEvent::qretry>();
+  }
+
+  void undo_take() {
+    const Receipt receipt = read_receipt();
+    const std::optional<OwnedElement> found = find_by_receipt(receipt, {JobState::leased});
+    if (!found) return;
+    StoredJob job = remove(*found).moved_to(JobState::ready, now_ms_);
+    --job.attempts;
+    add(job);
+    run_.note_change<KeyEvent::qretry>();
   }
 
   void revive_one() {
@@ -129,7 +142,7 @@ class QueueEditor {
   /// The job that is due first, without its body.
   std::optional<StoredJob> first_in_line() {
     std::optional<StoredJob> first;
-    for (const JobState state : {JobState::lease_end, JobState::delayed, JobState::ready}) {
+    for (const JobState state : {JobState::lease_end, JobState::ready, JobState::delayed}) {
       const std::size_t rank = tree_.rank_of(std::string(1, static_cast<char>(state)));
       tree_.visit(first_ranks({rank, tree_.size()}, 1), [&](std::string_view name, std::string_view value) {
         const StoredJob job = StoredJob::decode(name, value);
@@ -173,9 +186,24 @@ class QueueEditor {
     return dead;
   }
 
-  void add(const StoredJob& job) {
-    tree_.store(job.name(), job.value());
+  /// It may be above this partition's versions, after a rename or an import.
+  std::uint64_t last_ready_id() {
+    std::uint64_t id = 0;
+    tree_.visit(last_ranks({0, tree_.size()}, 1), [&id](std::string_view name, std::string_view value) {
+      const StoredJob job = StoredJob::decode(name, value);
+      if (job.state == JobState::ready) id = job.id;
+      return false;
+    });
+    return id;
+  }
+
+  /// Returns the job as it is stored. If a job from another partition has its id, it gets another one.
+  StoredJob add(StoredJob job) {
+    while (tree_.find(job.name()))
+      ++job.id;
+    tree_.put(job.name(), job.value(), std::nullopt);
     if (job.state == JobState::leased) tree_.store(StoredJob{JobState::lease_end, job.id, job.time_ms}.name(), {});
+    return job;
   }
 
   /// The result borrows `element`.
@@ -188,15 +216,16 @@ class QueueEditor {
   }
 
   void lease(const StoredJob& job, std::uint64_t lease_ms) {
-    const StoredJob leased{JobState::leased, job.id, now_ms_ + lease_ms, job.attempts + 1, job.body};
-    add(leased);
-    answer_job(leased);
+    StoredJob leased = job.moved_to(JobState::leased, now_ms_ + lease_ms);
+    ++leased.attempts;
+    answer_job(add(leased));
     run_.note_change<KeyEvent::qtake>();
   }
 
   void revive(const OwnedElement& element) {
-    const StoredJob job = remove(element);
-    add({JobState::delayed, job.id, now_ms_, 0, job.body});
+    StoredJob job = remove(element).moved_to(JobState::delayed, now_ms_);
+    job.forgiven = job.attempts;
+    add(job);
     run_.note_change<KeyEvent::qretry>();
   }
 
@@ -226,6 +255,8 @@ void edit_queue(QueueEdit kind, SequenceRun& run) {
       return queue.take();
     case QueueEdit::ack:
       return queue.ack();
+    case QueueEdit::undo_take:
+      return queue.undo_take();
     case QueueEdit::counts:
       return queue.answer_counts();
     case QueueEdit::dead_letters:

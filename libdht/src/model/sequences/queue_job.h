@@ -23,7 +23,7 @@ enum class JobState : char {
 };
 
 /// A stored job may be this much larger than its body.
-inline constexpr std::size_t kJobOverheadBytes = 2 * wire::kMaxVarintBytes;
+inline constexpr std::size_t kJobOverheadBytes = 3 * wire::kMaxVarintBytes;
 
 struct StoredJob {
   JobState state = JobState::ready;
@@ -31,16 +31,22 @@ struct StoredJob {
   std::uint64_t time_ms = 0;  ///< when it is due, when its lease ends, or when it has died
   std::uint64_t attempts = 0;
   std::string_view body{};
+  std::uint64_t forgiven = 0;  ///< the attempts before its last revival. They stay counted, so no receipt repeats
 
   static StoredJob decode(std::string_view name, std::string_view value) noexcept {
     StoredJob job{.state = static_cast<JobState>(name.empty() ? '\0' : name.front())};
     name.remove_prefix(name.empty() ? 0 : 1);
     if (job.is_ordered_by_time()) job.time_ms = take_big_endian(name);
     job.id = take_big_endian(name);
-    if (wire::take_varint(value, job.time_ms) && wire::take_varint(value, job.attempts)) job.body = value;
+    const bool is_whole = wire::take_varint(value, job.time_ms) && wire::take_varint(value, job.attempts) &&
+                          wire::take_varint(value, job.forgiven);
+    if (is_whole) job.body = value;
     return job;
   }
 
+  StoredJob moved_to(JobState new_state, std::uint64_t new_time_ms) const noexcept {
+    return {new_state, id, new_time_ms, attempts, body, forgiven};
+  }
   bool is_ordered_by_time() const noexcept { return state == JobState::lease_end || state == JobState::delayed; }
   std::string name() const {
     std::string bytes(1, static_cast<char>(state));
@@ -53,6 +59,7 @@ struct StoredJob {
     bytes.reserve(kJobOverheadBytes + body.size());
     wire::append_varint(bytes, time_ms);
     wire::append_varint(bytes, attempts);
+    wire::append_varint(bytes, forgiven);
     return bytes.append(body);
   }
 };

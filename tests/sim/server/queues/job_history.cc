@@ -71,6 +71,7 @@ void JobHistory::check_order() const {
   for (const auto& [body, job] : jobs_) {
     if (job.is_delayed || !job.attempts.contains(1)) continue;
     for (const Take& take : takes_) {
+      if (take.time.end >= first_unanswered_) continue;
       const TimeSpan& younger = take.body.empty() ? take.time : jobs_.at(take.body).push;
       if (!job.push.precedes(younger) || !take.time.precedes(job.attempts.at(1))) continue;
       seen_.wrong(take.body.empty() ? "true empty replies" : "first in, first out",

@@ -2,6 +2,7 @@
 // reply is checked as it arrives.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <map>
 #include <string>
@@ -26,6 +27,8 @@ class JobHistory {
   void end_push(const std::string& body, Instant now, Fate fate);
   /// `deliveries` is empty if the take has found nothing.
   void note_take(const TimeSpan& time, const std::vector<JobDelivery>& deliveries);
+  /// The node undoes a take whose client has gone. Its job was out of sight meanwhile, and the attempt does not count.
+  void note_unanswered_take(Instant begin) noexcept { first_unanswered_ = std::min(first_unanswered_, begin); }
   /// Fate::refused stands for an invalid receipt.
   void note_ack(const JobDelivery& delivery, Instant now, Fate fate);
 
@@ -57,6 +60,7 @@ class JobHistory {
 
   Observations& seen_;
   std::map<std::string, Job> jobs_;
+  Instant first_unanswered_ = kNever;
   std::vector<Take> takes_;  ///< the empty ones, and the first attempts of jobs without a delay
 };
 

@@ -42,6 +42,7 @@ void NativeRound::send_take(Worker& worker, std::chrono::milliseconds timeout) {
 }
 
 void NativeRound::take(Worker& worker, Instant begin, const Reply& reply) {
+  if (reply.front().is_error && reply.front().text == kDisconnected) history_.note_unanswered_take(begin);
   if (worker.client->fate_of(reply.front()) != Fate::applied) return;
   if (reply.size() == 1) {
     // A node that stops ends each wait with this response.

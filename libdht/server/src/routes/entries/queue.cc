@@ -38,7 +38,8 @@ std::optional<dht::JobReceipt> read_job_receipt(ParameterReader& reader) {
   const std::int64_t attempt =
       dot == std::string_view::npos ? -1 : dht::base::parse_integer(text.substr(dot + 1)).value_or(-1);
   if (id < 0 || attempt < 0)
-    reader.refuse("'receipt' must be the field DHT-Receipt of a take, or the receipt of a dead letter.");
+    reader.refuse(
+        "'receipt' must have the form ID.ATTEMPT, as in the field DHT-Receipt of a take, or in a dead letter.");
   return dht::JobReceipt{static_cast<dht::JobId>(id), static_cast<std::uint64_t>(attempt)};
 }
 
@@ -54,7 +55,9 @@ std::optional<std::chrono::milliseconds> read_time_or_zero(ParameterReader& read
 struct QueueFailures {
   void send(http::Responder& responder, std::error_code error) const {
     if (error == dht::Errc::wrong_type)
-      return responder.fail({409, "wrong_type", "Nothing was changed: this entry is no queue. Use another key."});
+      return responder.fail(
+          {409, "wrong_type",
+           "Nothing was changed: this entry is no queue. 'dht get KEY' shows it, also a list or stream of Redis."});
     if (error == dht::Errc::outcome_unknown) {
       return responder.fail(
           {504, "outcome_unknown",
@@ -93,7 +96,7 @@ void send_settled(http::Responder& responder, bool is_valid) {
   if (is_valid) return responder.send({204, http::ContentType::none, 0, {}, {}});
   responder.fail({412, "precondition_failed",
                   "Nothing was changed: the receipt is not valid for this request. The job is done, was given back, "
-                  "or another worker has taken it."});
+                  "or was taken again; or it is a dead letter, and only these can be revived."});
 }
 
 void send_queue_counts(http::Responder& responder, const dht::QueueCounts& counts) {
@@ -126,7 +129,10 @@ class QueueRequest {
 
   void serve() {
     if (request_.path == kQueuePath) reader_.text("key");
-    if (http::is_read(request_.method)) return describe();
+    if (http::is_read(request_.method)) {
+      reader_.refuse_if_present("take", "a take changes the queue, so it needs the method POST.");
+      return describe();
+    }
     const std::optional<dht::JobReceipt> receipt = read_job_receipt(reader_);
     if (request_.method == http::Method::del) {
       if (!receipt)
@@ -139,6 +145,10 @@ class QueueRequest {
     }
     if (receipt) return postpone(*receipt);
     if (reader_.flag("take")) return take();
+    for (const std::string_view name : {"take", "revive", "wait", "lease", "max-attempts"}) {
+      reader_.refuse_if_present(
+          name, fmt::format("a push has no parameter '{}'. To take a job, write 'take' without a value.", name));
+    }
     takes_body_ = true;
     run(queue_calls::push(key_, request_.body, {read_delay().value_or(std::chrono::milliseconds(0))}), send_job_id);
   }
@@ -195,16 +205,20 @@ class QueueRequest {
     if (const auto attempts = reader_.integer("max-attempts", 1, INT64_MAX))
       options.max_attempts = static_cast<std::uint64_t>(*attempts);
     if (!is_valid()) return;
-    if (options.wait.count() > 0) {
-      const std::stop_source unwanted;
-      options.stop = unwanted.get_token();
-      responder_.when_unwanted([unwanted] { std::stop_source(unwanted).request_stop(); });
-    }
     access::Account& account = *request_.account;
-    auto run_later = [sink = responder_.sink()](dht::Function<void()> task) { sink->post(std::move(task)); };
+    dht::detail::TakeCall call{.options = options, .deadline = failures_.admin.deadline()};
+    if (options.wait.count() > 0) {
+      std::stop_source unwanted;
+      call.options.stop = unwanted.get_token();
+      responder_.when_unwanted([unwanted] { std::stop_source(unwanted).request_stop(); });
+      call.run = [sink = responder_.sink(), &account, unwanted](dht::Function<void()> task) mutable {
+        if (account.is_revoked()) unwanted.request_stop();
+        sink->post(std::move(task));
+      };
+    }
     const dht::detail::QueuePlace queue(account.table(), std::string(key_), account.wait_lines());
-    dht::detail::start_take(queue,
-                            {options, answer_to_take(queue), {}, failures_.admin.deadline(), std::move(run_later)});
+    call.handler = answer_to_take(queue);
+    dht::detail::start_take(queue, std::move(call));
   }
 
   /// A job that nobody may get any more is due again at once.
@@ -215,9 +229,11 @@ class QueueRequest {
             responder = std::move(responder_)](std::error_code error, const std::optional<dht::Job<>>& job) mutable {
       if (error) return failures.send(responder, error);
       const bool is_unwanted = account.is_revoked() || (client && client->has_hung_up);
-      if (job && is_unwanted)
-        queue.table->transact({queue_calls::retry(queue.key, *job, {}).step},
+      if (job && is_unwanted) {
+        const dht::base::FlowScope no_client(nullptr);  // the node may drop the writes of a client that has hung up
+        queue.table->transact({queue_calls::undo_take(queue.key, *job).step},
                               [](std::error_code, const dht::TransactionResult&) {});
+      }
       if (account.is_revoked()) return responder.fail(token_revoked());
       if (!job || is_unwanted) return responder.send({204, http::ContentType::none, 0, {}, {}});
       const std::string fields =
