@@ -20,7 +20,8 @@ from support import RECIPES, ROOT, get, protected_servers
 # These paths are for one certain node, or change the cluster for good, so the proxy refuses them.
 DENIED = ("/dht/join", "/dht/leave", "/dht/forget", "/dht/recover", "/dht/safe-to-stop", "/dht/peer",
           "/dht/raise-protocol", "/dht/set-copies", "/dht/verify")
-QUERIES = {("get", "/dht/where"): "?key=k", ("head", "/dht/where"): "?key=k", ("post", "/dht/slow"): "?threshold=1",
+QUERIES = {("delete", "/queue/{key}"): "?receipt=1.1",
+           ("get", "/dht/where"): "?key=k", ("head", "/dht/where"): "?key=k", ("post", "/dht/slow"): "?threshold=1",
            ("post", "/dht/clients"): "?close=a/999999", ("delete", "/kv"): "?prefix=k",
            ("patch", "/kv/{key}"): "?ttl=1h"}
 SERVER_TIMEOUT_S = 10
@@ -94,11 +95,12 @@ def check_documented_paths(port, login, denies=True):
             continue
         for method in sorted({"get", "head", "put", "post", "patch", "delete"} & set(methods)):
             get("localhost", port, "/kv/k", "PUT", "1", login)
-            target = path.replace("{key}", "k").replace("{file}", "main.js") + QUERIES.get((method, path), "")
+            key = "jobs" if path.startswith("/queue/") else "k"
+            target = path.replace("{key}", key).replace("{file}", "main.js") + QUERIES.get((method, path), "")
             body = '{"op":"get","key":"k"}' if method in ("put", "post") else None
             status, answer = get("localhost", port, target, method.upper(), body, login)
             expected = (403,) if path in DENIED else (200, 201, 204, 302, 426)
-            expected = (404,) if "close=" in target else expected
+            expected = (404,) if "close=" in target else (412,) if "receipt=" in target else expected
             require(status in expected, f"{method} {target} gets {status}: {answer}")
     answer = request("GET", "/kv/absent?wait=2", fields={"If-None-Match": '"0"'}, port=port, **login)
     require(answer.status == 304, f"a wait longer than the proxy's usual timeout gets {answer}")

@@ -241,9 +241,9 @@ class SlicesTest(ToolTest):
             self.assertEqual(elements(self.b, "z"), elements(self.a, "z"))
 
     def test_a_lost_answer_doubles_no_slice_of_a_list(self):
-        jobs = [f"{i:01000}".encode() for i in range(250)]
-        for job in jobs:
-            call(self.a, "RPUSH", "list", job)
+        jobs = [f"{i:01000}".encode() for i in range(3000)]
+        for first in range(0, len(jobs), 50):
+            call(self.a, "RPUSH", "list", *jobs[first:first + 50])
         self.dht(self.a, "export", self.file)
         seen = set()
 
