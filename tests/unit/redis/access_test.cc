@@ -28,6 +28,8 @@ std::map<std::string, Role> command_rules() {
        "zdiff zinter zintercard zlexcount zrandmember zrangebylex zrevrangebylex zunion "
        "eval_ro evalsha_ro role sentinel sentinel|get-master-addr-by-name sentinel|help sentinel|master "
        "sentinel|masters sentinel|myid sentinel|replicas sentinel|sentinels sentinel|slaves "
+       "lindex llen lpos lrange bitfield_ro xlen xpending xrange xread xrevrange xgroup xgroup|help "
+       "xinfo xinfo|consumers xinfo|groups xinfo|help xinfo|stream "
        "asking bitcount bitpos getbit substr "
        "slowlog slowlog|help client|info "
        "client client|getname client|help client|id client|setinfo client|setname cluster cluster|help "
@@ -42,7 +44,11 @@ std::map<std::string, Role> command_rules() {
        "spublish "
        "zadd zincrby zpopmax zpopmin zrem zremrangebyrank zremrangebyscore script|kill "
        "zdiffstore zinterstore zmpop zrangestore zremrangebylex zunionstore "
-       "copy rename renamenx setbit "
+       "blmove blmpop blpop brpop brpoplpush bzmpop bzpopmax bzpopmin "
+       "linsert lmove lmpop lpop lpush lpushx lrem lset ltrim rpop rpoplpush rpush rpushx "
+       "xack xadd xautoclaim xclaim xdel xreadgroup xsetid xtrim "
+       "xgroup|create xgroup|createconsumer xgroup|delconsumer xgroup|destroy xgroup|setid "
+       "bitfield copy rename renamenx setbit "
        "append decr decrby del eval evalsha expire expireat flushall flushdb getdel getex getset incr incrby "
        "incrbyfloat mset msetnx persist pexpire pexpireat psetex script|flush script|load set setex setnx setrange "
        "unlink"},
@@ -57,10 +63,12 @@ std::map<std::string, Role> command_rules() {
   return rules;
 }
 
-/// Returns the command with its fewest arguments, each of which is "1".
+/// Returns the command with its fewest arguments, each of which is "1" or a keyword.
 std::string shortest_use(const redis::Command& command) {
   std::string line(command.name);
   std::ranges::replace(line, '|', ' ');
+  if (line == "xread") return "xread streams 1 1";
+  if (line == "xreadgroup") return "xreadgroup group 1 1 streams 1 1";
   if (command.arity < -1 && redis::command_named(line + "|help") != nullptr) return line + " help";
   const int words = std::abs(command.arity) + int{command.keys.count_at == 2} - int{command.is_subcommand()};
   return line + repeated(" 1", static_cast<std::size_t>(words - 1));

@@ -70,11 +70,12 @@ TEST_CASE_FIXTURE(ServedCluster, "commands on the whole table mean this node's p
   CHECK(ask(plain, "DBSIZE") == ":2\r\n");
 }
 
-TEST_CASE_FIXTURE(ServedCluster, "a node that has no cluster yet answers every command") {
+TEST_CASE_FIXTURE(ServedCluster, "a node that has no cluster yet answers every command that does not block") {
   dht::Node& seeker = cluster.node(cluster.add_node({.join = "nowhere:9876", .partitions = 16}));
   const NodeClusterAdmin its_admin(seeker, "");
   TestService its_service(seeker, its_admin, limits);
   for (const redis::Command& command : redis::all_commands()) {
+    if (command.block != nullptr) continue;
     std::string line(command.name);
     std::ranges::replace(line, '|', ' ');
     for (int words = 0; words < 4; ++words, line += " 1") {
@@ -86,6 +87,8 @@ TEST_CASE_FIXTURE(ServedCluster, "a node that has no cluster yet answers every c
   CHECK(wire.ask("SET a 1").starts_with("-TRYAGAIN "));
   CHECK(wire.ask("MSETNX a 1 b 2").starts_with("-TRYAGAIN "));
   CHECK(wire.ask("INFO").find("loading:1") != std::string::npos);
+  CHECK(wire.ask("BLPOP a 0").empty());
+  CHECK(its_service.blocked_clients == 1);
 }
 
 }  // namespace

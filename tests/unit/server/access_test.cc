@@ -34,6 +34,7 @@ const std::map<std::string_view, std::pair<Role, Role>> kRouteRules{
     {"/watch", {Role::read, Role::read}},
     {"/db/", {Role::read, Role::write}},
     {"/kv/", {Role::read, Role::write}},
+    {"/queue/", {Role::read, Role::write}},
     {"/batch", {Role::read, Role::write}},
     {"/dht/join", {Role::operate, Role::operate}},
     {"/dht/leave", {Role::operate, Role::operate}},
@@ -89,8 +90,12 @@ TEST_CASE("every role against every route") {
   const std::map<http::Method, std::string> names{{get, "GET"},        {head, "HEAD"},  {put, "PUT"},
                                                   {post, "POST"},      {del, "DELETE"}, {patch, "PATCH"},
                                                   {options, "OPTIONS"}};
-  const std::map<std::string_view, std::string> endings{
-      {"/db/", "k"}, {"/kv/", "k"}, {"/batch", "?atomic"}, {"/dht/forget", "?name=a"}, {"/dht/recover", "?force=true"}};
+  const std::map<std::string_view, std::string> endings{{"/db/", "k"},
+                                                        {"/kv/", "k"},
+                                                        {"/queue/", "k"},
+                                                        {"/batch", "?atomic"},
+                                                        {"/dht/forget", "?name=a"},
+                                                        {"/dht/recover", "?force=true"}};
   CHECK(all_routes().size() == kRouteRules.size());
   for (const Route& route : all_routes()) {
     const std::string path(route.path);

@@ -95,7 +95,7 @@ TEST_CASE("a malformed line has an answer that says what is wrong, and the other
         Case{"{\"op\":\"get\"}", "'key' is missing."},
         Case{"{\"op\":\"put\",\"key\":\"k\"}", "'value' is missing."},
         Case{"{\"op\":\"set\",\"key\":\"k\"}", "'op' must be get, put, delete or add."},
-        Case{R"({"op":"load","key":"k","value":"v"})", "the value is no hash, set or sorted set."},
+        Case{R"({"op":"load","key":"k","value":"v"})", "the value is no collection."},
         Case{R"({"op":"slice","key":"k","value":"v"})", "a slice without 'first' needs 'if_version'"},
         Case{R"({"op":"scan","key":"k","cursor":-1})", "'cursor' must be the number 'next' of a scan."},
         Case{"{\"op\":\"get\",\"key\":7}", "'key' must be a string."},
