@@ -10,6 +10,9 @@
 #include <dht/queue.h>
 #include <dht/testing/cluster.h>
 
+#include "model/sequences/edit_kinds.h"
+#include "model/sequences/words.h"
+
 namespace scenario::queues {
 namespace {
 
@@ -57,6 +60,21 @@ TEST_CASE("a queue that has filled the memory can be drained, also by transactio
   CHECK(table.get("{q}done").value().value == std::to_string(pushed));
   cluster.run_for(1s);
   CHECK(queue.push("further") != 0);
+}
+
+TEST_CASE("a Client may send no push that would pass a full node") {
+  using enum dht::base::ListEdit;
+  Cluster cluster{{.nodes = 1}};
+  dht::Table& client = cluster.add_client();
+  const auto error_of = [&](const std::string& edit) {
+    const dht::TransactionStep step{.action = dht::TransactionStep::Action::edit, .key = "list", .value = edit};
+    std::error_code error;
+    client.transact({&step, 1}, {}, error);
+    return error;
+  };
+  CHECK_FALSE(error_of(dht::base::make_edit(push, 1, "a")));
+  CHECK(error_of(dht::base::make_edit(restore, 1, "a")) == dht::Errc::invalid_argument);
+  CHECK(error_of(dht::base::make_edit(push_popped, 1)) == dht::Errc::invalid_argument);
 }
 
 TEST_CASE("a join brings a queue only into a cluster with protocol version 7") {

@@ -4,8 +4,6 @@
 #include <chrono>
 #include <utility>
 
-#include "model/sequences/list.h"
-
 namespace dht::client {
 namespace {
 
@@ -120,11 +118,10 @@ void RequestServer::begin(const wire::RequestHeader& header, Kind& kind, std::si
     facts = kind.facts();
   }
   if constexpr (std::is_same_v<Kind, request::Transact>) {
-    const auto passes_full_node = [](const TransactionStep& step) {
-      return step.action == TransactionStep::Action::edit &&
-             (base::is_restoration(step.value) || base::pushes_popped(step));
+    const auto restores = [](const TransactionStep& step) {
+      return step.action == TransactionStep::Action::edit && base::is_restoration(step.value);
     };
-    if (std::ranges::any_of(kind.steps(), passes_full_node)) return refuse(header.request, Errc::invalid_argument);
+    if (std::ranges::any_of(kind.steps(), restores)) return refuse(header.request, Errc::invalid_argument);
     // The client chooses the priority, so a claim could keep all writers from its keys.
     if (kind.extras.claim != 0 && !host_.may_write(facts.key)) kind.extras = {};
     // Such reads must not fill the connection, because they may wait for a commit that comes behind them.

@@ -154,7 +154,8 @@ bool is_restoration(std::string_view edit) noexcept {
     });
     return has_one;
   }
-  if (sorted_set_kind_of(edit) != SortedSetEdit::put) return is_edit(edit, ListEdit::restore);
+  if (sorted_set_kind_of(edit) != SortedSetEdit::put)
+    return is_edit(edit, ListEdit::restore) || is_edit(edit, ListEdit::push_popped);
   std::string_view words = edit.substr(1);
   const std::string_view options = take_item(words).value_or("");
   return !options.empty() && ScoreOptions{static_cast<std::uint8_t>(options.front())}.has(ScoreOptions::restores);
