@@ -85,6 +85,9 @@ void Connection::run_turn() {
   const std::uint32_t waited = client_->waiting;
   if (can_read()) read();
   enter();
+  // As the listener's sweep does: a connection that takes no input does not see the end of its input.
+  if (is_open_ && input_ == Input::ending && session_->has_waiting_read() && !session_->wants_input())
+    session_->end_waiting_reads();
   for (dht::Function<void()>& task : std::exchange(tasks_, {}))
     task();
   if (is_open_) flush();
