@@ -12,6 +12,7 @@
 #include "model/collection.h"
 #include "model/sequences/queue_job.h"
 #include "model/sequences/stream_id.h"
+#include "model/type_names.h"
 #include "output.h"
 
 namespace dht_tool {
@@ -20,18 +21,6 @@ namespace {
 std::optional<dht::base::Collection> sequence_in(std::string_view value) {
   const std::optional<dht::base::Collection> collection = dht::base::Collection::in(value);
   return collection && dht::base::is_sequence(collection->type()) ? collection : std::nullopt;
-}
-
-const char* name_of_sequence(dht::ValueType type) {
-  if (type == dht::ValueType::list) return "list";
-  return type == dht::ValueType::stream ? "stream" : "queue";
-}
-
-const char* name_of_job_state(dht::base::JobState state) {
-  using enum dht::base::JobState;
-  if (state == delayed) return "delayed";
-  if (state == leased) return "leased";
-  return state == dead ? "dead" : "ready";
 }
 
 std::string fields_of_stream_entry(const dht::base::Element& entry) {
@@ -46,11 +35,11 @@ std::string sequence_element_as_line(const dht::base::Element& element, dht::Val
   if (type == dht::ValueType::stream)
     return fmt::format("{} {{{}}}", dht::base::StreamId::ending(element.name).text(), fields_of_stream_entry(element));
   const auto job = dht::base::StoredJob::decode(element.name, element.value);
-  return fmt::format("{}={}", name_of_job_state(job.state), dht::escape_as_text(job.body, "\\,"));
+  return fmt::format("{}={}", dht::base::name_of_job_state(job.state), dht::escape_as_text(job.body, "\\,"));
 }
 
 std::string sequence_as_line(const dht::base::Collection& sequence) {
-  std::string line = fmt::format("({})", name_of_sequence(sequence.type()));
+  std::string line = fmt::format("({})", dht::base::name_of_type(sequence.type()));
   std::string_view separator = " ";
   for (const dht::base::Element& element : sequence) {
     if (dht::base::is_bookkeeping(element.name)) continue;
@@ -64,7 +53,8 @@ std::vector<std::string> row_of_sequence(const dht::base::Element& element, dht:
   if (type == dht::ValueType::stream)
     return {dht::base::StreamId::ending(element.name).text(), fields_of_stream_entry(element)};
   const auto job = dht::base::StoredJob::decode(element.name, element.value);
-  return {std::to_string(job.id), name_of_job_state(job.state), std::to_string(job.attempts), printable(job.body)};
+  return {std::to_string(job.id), dht::base::name_of_job_state(job.state), std::to_string(job.attempts),
+          printable(job.body)};
 }
 
 }  // namespace
@@ -130,7 +120,7 @@ bool print_as_table(std::string_view value) {
     for (const auto& [member, score] : *scores)
       rows.push_back({printable(member), fmt::format("{}", score)});
   } else if (const auto sequence = sequence_in(value)) {
-    rows.push_back(titles_of_table(name_of_sequence(sequence->type())));
+    rows.push_back(titles_of_table(dht::base::name_of_type(sequence->type())));
     for (const dht::base::Element& element : *sequence) {
       if (!dht::base::is_bookkeeping(element.name))
         rows.push_back(row_of_sequence(element, sequence->type(), rows.size() - 1));

@@ -53,6 +53,18 @@ def with_trailer(lines, count):
     return body + b'{"count":%d,"crc32c":"%08x"}\n' % (count, crc32c(body))
 
 
+def losing_first_answers(seen):
+    """An exchange that loses the first answer to each slice, and adds the slice to `seen`."""
+    def exchange(_, body, forward):
+        answer, request = forward(), json.loads(body or "{}")
+        if request.get("op") != "slice" or request["value64"] in seen:
+            return answer
+        seen.add(request["value64"])
+        return 200, b'{"status":504,"error":"outcome_unknown","message":"Lost."}\n'
+
+    return exchange
+
+
 class SlicesTest(ToolTest):
 
     def setUp(self):
@@ -228,15 +240,8 @@ class SlicesTest(ToolTest):
         self.export_of_three_slices()
         for options in ((), ("--if=always",)):
             seen = set()
-
-            def lose_first_answer(_, body, forward, seen=seen):
-                answer, request = forward(), json.loads(body or "{}")
-                if request.get("op") != "slice" or request["value64"] in seen:
-                    return answer
-                seen.add(request["value64"])
-                return 200, b'{"status":504,"error":"outcome_unknown","message":"Lost."}\n'
-
-            self.dht(self.proxy(lose_first_answer)(self.b), "import", self.file, *options, says="Imported 1 of 1")
+            node = self.proxy(losing_first_answers(seen))(self.b)
+            self.dht(node, "import", self.file, *options, says="Imported 1 of 1")
             self.assertEqual(len(seen), 3)
             self.assertEqual(elements(self.b, "z"), elements(self.a, "z"))
 
@@ -246,15 +251,7 @@ class SlicesTest(ToolTest):
             call(self.a, "RPUSH", "list", *jobs[first:first + 50])
         self.dht(self.a, "export", self.file)
         seen = set()
-
-        def lose_first_answer(_, body, forward):
-            answer, request = forward(), json.loads(body or "{}")
-            if request.get("op") != "slice" or request["value64"] in seen:
-                return answer
-            seen.add(request["value64"])
-            return 200, b'{"status":504,"error":"outcome_unknown","message":"Lost."}\n'
-
-        self.dht(self.proxy(lose_first_answer)(self.b), "import", self.file, says="Imported 1 of 1")
+        self.dht(self.proxy(losing_first_answers(seen))(self.b), "import", self.file, says="Imported 1 of 1")
         self.assertGreater(len(seen), 2)
         self.assertEqual(call(self.b, "LRANGE", "list", 0, -1), jobs)
 

@@ -22,6 +22,12 @@ enum class JobState : char {
   ready = 'r',      ///< id. The ids ascend strictly, while the cluster time may step back by a round trip
 };
 
+constexpr const char* name_of_job_state(JobState state) noexcept {
+  if (state == JobState::delayed) return "delayed";
+  if (state == JobState::leased) return "leased";
+  return state == JobState::dead ? "dead" : "ready";
+}
+
 /// A stored job may be this much larger than its body.
 inline constexpr std::size_t kJobOverheadBytes = 3 * wire::kMaxVarintBytes;
 

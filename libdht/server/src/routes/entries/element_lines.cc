@@ -38,13 +38,9 @@ void append_stream_entry(std::string& out, const dht::base::Element& entry) {
 }
 
 void append_job(std::string& out, const dht::base::Element& element) {
-  using enum dht::base::JobState;
   const auto job = dht::base::StoredJob::decode(element.name, element.value);
-  const char* const state = job.state == delayed  ? "delayed"
-                            : job.state == leased ? "leased"
-                            : job.state == dead   ? "dead"
-                                                  : "ready";
-  fmt::format_to(std::back_inserter(out), R"("id":"{}","state":"{}","attempts":{},)", job.id, state, job.attempts);
+  fmt::format_to(std::back_inserter(out), R"("id":"{}","state":"{}","attempts":{},)", job.id,
+                 dht::base::name_of_job_state(job.state), job.attempts);
   dht::append_bytes_field(out, "value", job.body);
 }
 

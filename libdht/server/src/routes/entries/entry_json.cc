@@ -1,12 +1,12 @@
 #include "routes/entries/entry_json.h"
 
-#include <array>
 #include <iterator>
 
 #include <fmt/format.h>
 
 #include <dht/export_format.h>
 
+#include "model/type_names.h"
 #include "routes/seconds.h"
 
 namespace dhtd {
@@ -34,9 +34,7 @@ void append_listed_fields(std::string& out, const dht::ListedEntry& listed, bool
 }
 
 std::string summary_to_json(const dht::CollectionSummary& summary, bool is_incomplete) {
-  constexpr auto kNames =
-      std::to_array<std::string_view>({"string", "hash", "set", "sorted_set", "list", "stream", "queue"});
-  const std::string_view type = kNames[static_cast<std::size_t>(summary.type)];
+  const std::string_view type = dht::base::name_of_type(summary.type);
   return fmt::format(R"({{"type":"{}","elements":{},"bytes":{}{}}})", type, summary.size, summary.bytes,
                      is_incomplete ? R"(,"incomplete":true)" : "");
 }
