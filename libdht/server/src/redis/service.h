@@ -99,7 +99,7 @@ struct RedisService : RedisParts {
   std::atomic<bool> has_large_hashes = false;           ///< HGET has met one
 
   std::atomic<bool> has_sequences = false;         ///< see `require_sequences`
-  std::atomic<std::uint64_t> blocked_clients = 0;  ///< with those that have gone, and whose pops are not settled
+  std::atomic<std::uint64_t> blocked_clients = 0;  ///< includes disconnected ones with a pop in flight
 
   // Counted since the start.
   std::atomic<std::uint64_t> lost_elements = 0;  ///< popped for a client that had gone, and perhaps not given back

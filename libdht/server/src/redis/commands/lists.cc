@@ -30,13 +30,17 @@ void reply_first_of_list(ReplyWriter& out, StepResults results) {
   write_answer(out, answer);
 }
 
+std::int64_t to_non_negative(std::string_view word, const char* error) {
+  const std::int64_t number = to_integer(word, error);
+  if (number < 0) throw CommandError(error);
+  return number;
+}
+
 template <bool kIsAtTail>
 Translation pop_from_list(const KeyCall& call) {
-  constexpr const char* kBadCount = "ERR value is out of range, must be positive";
   if (call.size() > 3) throw wrong_number_of_arguments(call.command.name);
   if (call.size() == 2) return edit_sequence(call, make_edit(ListEdit::pop, kIsAtTail, 1), reply_first_of_list);
-  const std::int64_t count = to_integer(call[2], kBadCount);
-  if (count < 0) throw CommandError(kBadCount);
+  const std::int64_t count = to_non_negative(call[2], "ERR value is out of range, must be positive");
   return edit_sequence(call, make_edit(ListEdit::pop, kIsAtTail, count), [](ReplyWriter& out, StepResults results) {
     if (results[0].existed) return reply_answer(out, results);
     out.null_array();
@@ -78,12 +82,6 @@ Translation linsert(const KeyCall& call) {
   const bool is_after = is_word(call[2], "after");
   if (!is_after && !is_word(call[2], "before")) throw CommandError(kSyntaxError);
   return edit_sequence(call, make_edit(ListEdit::insert, is_after, call[3], call[4]));
-}
-
-std::int64_t to_non_negative(std::string_view word, const char* error) {
-  const std::int64_t number = to_integer(word, error);
-  if (number < 0) throw CommandError(error);
-  return number;
 }
 
 std::int64_t to_match_rank(std::string_view word) {

@@ -28,7 +28,7 @@ class RoundRead {
     State sent = State::sent;
     return !state_.compare_exchange_strong(sent, State::awaited);
   }
-  /// For the one that goes on.
+  /// For the later of the task and the handler.
   Answer take() noexcept {
     state_ = State::idle;
     return std::move(answer_);

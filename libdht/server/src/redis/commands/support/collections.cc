@@ -1,13 +1,13 @@
 #include "redis/commands/support/collections.h"
 
 #include <algorithm>
-#include <array>
 #include <cstdlib>
 #include <memory>
 #include <random>
 
 #include "base/integer_text.h"
 #include "base/name_index.h"
+#include "model/type_names.h"
 #include "redis/commands/support/scan_options.h"
 #include "redis/protocol/error_texts.h"
 
@@ -126,8 +126,7 @@ struct RandomPick {
 }  // namespace
 
 std::string_view type_name_of(ValueType type) noexcept {
-  constexpr auto kNames = std::to_array<std::string_view>({"string", "hash", "set", "zset", "list", "stream", "queue"});
-  return kNames[static_cast<std::size_t>(type)];
+  return type == ValueType::sorted_set ? "zset" : dht::base::name_of_type(type);
 }
 
 bool is_integer_set(const Collection& set) noexcept {
